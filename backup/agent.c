@@ -17,7 +17,7 @@ enum {
 
 static bool is_primary(const struct agent *agent)
 {
-    return json_is_true(agent_value(agent->orders, "role.primary"));
+    return json_is_true(agent_value(agent->instructions, "role.primary"));
 }
 
 static void set_number(json_t *object, const char *key, int64_t value)
@@ -37,7 +37,7 @@ static void apply_role_change(struct agent *agent)
 {
     static const char *const stale[] = { "read", "repository_error", "failure",       "interrupted",
                                          "next", "foreign_timeline", "timeline_clash" };
-    json_t *role = agent_value(agent->orders, "role");
+    json_t *role = agent_value(agent->instructions, "role");
     json_object_del(agent->status, "running");
     if (json_equal(role, agent_value(agent->status, "role")))
         return;
@@ -70,7 +70,7 @@ static enum err_code refresh_catalog(struct agent *agent, struct err *err)
 static bool refresh_is_due(const struct agent *agent)
 {
     bool failing = agent_value(agent->status, "repository_error") != NULL ||
-                   json_is_true(agent_value(agent->orders, "archive_stuck"));
+                   json_is_true(agent_value(agent->instructions, "archive_stuck"));
     int64_t period_s = failing ? READ_RETRY_S : READ_PRIMARY_S;
     return is_older(agent_number(agent->status, "read"),
                     is_primary(agent) ? period_s : READ_STANDBY_S);
@@ -198,7 +198,7 @@ static bool may_start(const struct agent *agent, struct due due)
 
 static enum err_code do_due_work(struct agent *agent, struct err *err)
 {
-    json_t *request = agent_value(agent->orders, "request");
+    json_t *request = agent_value(agent->instructions, "request");
     if (is_primary(agent) && request != NULL &&
         !json_equal(agent_value(request, "id"), agent_value(agent->status, "request.id")))
         return serve_request(agent, request, err);
@@ -213,11 +213,11 @@ static enum err_code do_due_work(struct agent *agent, struct err *err)
 
 enum err_code agent_pass(struct agent *agent, struct err *err)
 {
-    json_decref(agent->orders);
-    agent->orders = agent_read(agent, BACKUP_ORDERS_FILE);
-    if (agent_value(agent->orders, "role") == NULL)
+    json_decref(agent->instructions);
+    agent->instructions = agent_read(agent, BACKUP_INSTRUCTIONS_FILE);
+    if (agent_value(agent->instructions, "role") == NULL)
         return err_set(err, ERR_NOT_FOUND,
-                       "waiting for the sidecar to write %s/" BACKUP_ORDERS_FILE,
+                       "waiting for the sidecar to write %s/" BACKUP_INSTRUCTIONS_FILE,
                        agent->config->backup.state_dir);
     auto_close int lock = open(agent->config->backup.state_dir, O_RDONLY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
@@ -245,7 +245,7 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
 
 void agent_done(struct agent *agent)
 {
-    json_decref(agent->orders);
+    json_decref(agent->instructions);
     json_decref(agent->status);
     json_decref(agent->written);
 }

@@ -11,9 +11,9 @@ struct agent {
     struct loop *loop;
     const struct config *config;
     bool stopping;
-    json_t *orders;  /* from the sidecar (orders.json), as of the start of this pass */
-    json_t *status;  /* NULL before the first pass */
-    json_t *written; /* the status as it is on disk */
+    json_t *instructions; /* from the sidecar (orders.json), as of the start of this pass */
+    json_t *status;       /* NULL before the first pass */
+    json_t *written;      /* the status as it is on disk */
     bool write_failed;
 };
 

@@ -22,11 +22,11 @@ enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26 };
 static bool may_continue(void *arg)
 {
     struct agent *agent = arg;
-    auto_json json_t *instructions = agent_read(agent, BACKUP_ORDERS_FILE);
+    auto_json json_t *instructions = agent_read(agent, BACKUP_INSTRUCTIONS_FILE);
     agent_publish(agent);
     return !agent->stopping &&
-           (instructions == NULL ||
-            json_equal(agent_value(instructions, "role"), agent_value(agent->orders, "role")));
+           (instructions == NULL || json_equal(agent_value(instructions, "role"),
+                                               agent_value(agent->instructions, "role")));
 }
 
 static enum err_code query_text(struct agent *agent, const char *const *args, struct text *result,
@@ -77,11 +77,13 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
 {
     const struct config_login *login = &agent->config->postgresql.superuser;
     char path[2 * LIMIT_PATH], port[LIMIT_NAME], user[2 * LIMIT_NAME];
-    (void)snprintf(path, sizeof(path), "--pg1-path=%s", agent_text(agent->orders, "data_dir"));
-    (void)snprintf(port, sizeof(port), "--pg1-port=%d", (int)agent_number(agent->orders, "port"));
-    (void)snprintf(user, sizeof(user), "--pg1-user=%s", agent_text(agent->orders, "user"));
-    set_variable("PGHOST", agent_text(agent->orders, "host"));
-    set_variable("PGPASSFILE", agent_text(agent->orders, "pgpass"));
+    (void)snprintf(path, sizeof(path), "--pg1-path=%s",
+                   agent_text(agent->instructions, "data_dir"));
+    (void)snprintf(port, sizeof(port), "--pg1-port=%d",
+                   (int)agent_number(agent->instructions, "port"));
+    (void)snprintf(user, sizeof(user), "--pg1-user=%s", agent_text(agent->instructions, "user"));
+    set_variable("PGHOST", agent_text(agent->instructions, "host"));
+    set_variable("PGPASSFILE", agent_text(agent->instructions, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
     const char *const args[] = { command, option, path, port, user, extra_option, NULL };
@@ -130,9 +132,10 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
     enum err_code code = query_json(agent, args, &info, err);
     if (code != ERR_OK)
         return code;
-    return output_catalog(info, strtoull(agent_text(agent->orders, "role.system_id"), NULL, 10),
-                          (lsn_t)agent_number(agent->orders, "archived_since"),
-                          agent_value(agent->orders, "history"), ret_catalog, err);
+    return output_catalog(info,
+                          strtoull(agent_text(agent->instructions, "role.system_id"), NULL, 10),
+                          (lsn_t)agent_number(agent->instructions, "archived_since"),
+                          agent_value(agent->instructions, "history"), ret_catalog, err);
 }
 
 /* A backup that a former primary did not finish has a directory, but is not in the catalog. */
@@ -151,7 +154,7 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     const char *name;
     json_t *entry;
     json_object_foreach (listing, name, entry) {
-        enum backup_type type = due_unfinished(name, newest);
+        enum backup_type type = due_unfinished_type(name, newest);
         found = type > found ? type : found;
     }
     json_object_set_new(agent->status, "interrupted", json_string(backup_type_name(found)));
@@ -183,7 +186,7 @@ void agent_read_verification(struct agent *agent)
 static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog, struct err *err)
 {
     char directory[4 * LIMIT_NAME], file[5 * LIMIT_NAME];
-    uint32_t own = (uint32_t)agent_number(agent->orders, "role.timeline");
+    uint32_t own = (uint32_t)agent_number(agent->instructions, "role.timeline");
     (void)snprintf(directory, sizeof(directory), "archive/%s/%s", agent->config->backup.stanza,
                    agent_text(catalog, "archive_id"));
     (void)snprintf(file, sizeof(file), "%s/%08X.history", directory, own);
@@ -197,8 +200,8 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     if (code != ERR_OK)
         return code;
     uint32_t newest = output_newest_timeline(listing);
-    bool clash =
-        output_history_differs(own, text_str(&history), agent_value(agent->orders, "history"));
+    bool clash = output_history_differs(own, text_str(&history),
+                                        agent_value(agent->instructions, "history"));
     json_object_set_new(agent->status, "foreign_timeline",
                         json_integer(newest > own || clash ? newest : 0));
     json_object_set_new(agent->status, "timeline_clash", json_boolean(clash));
@@ -213,7 +216,7 @@ static int64_t last_stop(json_t *catalog)
 
 enum err_code agent_read_repository(struct agent *agent, struct err *err)
 {
-    bool primary = json_is_true(agent_value(agent->orders, "role.primary"));
+    bool primary = json_is_true(agent_value(agent->instructions, "role.primary"));
     auto_json json_t *catalog = NULL;
     enum err_code code = read_catalog(agent, &catalog, err);
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)

@@ -52,7 +52,7 @@ static void on_renamed(void *arg, int events)
     (void)events;
     for (size_t at = 0; len > 0 && at < (size_t)len; at += sizeof(event) + event.len) {
         memcpy(&event, buffer + at, sizeof(event));
-        if (event.len > 0 && strcmp(buffer + at + sizeof(event), BACKUP_ORDERS_FILE) == 0)
+        if (event.len > 0 && strcmp(buffer + at + sizeof(event), BACKUP_INSTRUCTIONS_FILE) == 0)
             loop_stop(watch->loop);
     }
 }

@@ -37,11 +37,12 @@ static void update_lease_placement(struct controller *controller, const struct p
     const char *node = self != NULL ? self->node : controller->options->node;
     const struct pod *successor =
         election_successor(&controller->pods.pods, controller->options->name, primary);
-    bool beside = primary != NULL && node[0] != '\0' && strcmp(primary->node, node) == 0;
-    kube_lease_set_place(controller->lease, beside, successor != NULL ? successor->name : NULL);
+    bool on_primary_node = primary != NULL && node[0] != '\0' && strcmp(primary->node, node) == 0;
+    kube_lease_set_placement(controller->lease, on_primary_node,
+                             successor != NULL ? successor->name : NULL);
     const struct pod *holder =
         pods_named(&controller->pods.pods, kube_lease_holder(controller->lease));
-    kube_lease_set_holder_ends(controller->lease, holder != NULL && holder->deleting);
+    kube_lease_set_holder_terminating(controller->lease, holder != NULL && holder->deleting);
 }
 
 static void track_primary(struct controller *controller, const struct cluster_view *cluster,
@@ -56,7 +57,7 @@ static void track_primary(struct controller *controller, const struct cluster_vi
         log_info("primary: %s is no longer primary; no primary is available for client connections",
                  controller->primary);
     if (controller->had_primary)
-        kube_lease_doubt_others(controller->lease); /* its node may host a controller */
+        kube_lease_suspend_handover(controller->lease); /* its node may host a controller */
     controller->had_primary = true;
     (void)text_copy(controller->primary, sizeof(controller->primary), name);
 }
@@ -80,8 +81,8 @@ static void step_settings_and_rollout(struct controller *controller,
 {
     if (controller->values != NULL && cluster->known && !tls->holds_settings)
         values_step(controller->values, cluster);
-    if (controller->fleet != NULL)
-        fleet_step(controller->fleet, cluster, tls);
+    if (controller->rollout_runner != NULL)
+        rollout_runner_step(controller->rollout_runner, cluster, tls);
 }
 
 /* Returns the creation time of the oldest data or witness pod, or 0 if it is unknown. */
@@ -113,25 +114,25 @@ static void on_cycle(void *arg)
     }
     struct cluster_view *cluster = mem_struct(struct cluster_view);
     cluster->ttl_ms = 10000;
-    if (controller->store != NULL)
-        store_fill(controller->store, now, cluster);
-    controller->store_known = cluster->known;
+    if (controller->dcs != NULL)
+        dcs_fill(controller->dcs, now, cluster);
+    controller->dcs_known = cluster->known;
     const struct pod *primary = labels_primary(cluster, &controller->pods.pods);
     track_primary(controller, cluster, primary);
     kube_lease_set_ttl(controller->lease, cluster->ttl_ms);
     update_lease_placement(controller, primary);
     bool holds_lease = kube_lease_held(controller->lease, now);
-    if (holds_lease != controller->writes)
+    if (holds_lease != controller->holds_lease)
         slices_forget(controller->slices);
-    controller->writes = holds_lease;
+    controller->holds_lease = holds_lease;
     const struct tls_gate tls = controller_tls_step(controller, holds_lease);
     secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
     if (kube_watch_current(controller->pods_watch))
-        secrets_see_pods(controller->secrets);
+        secrets_observe_pods(controller->secrets);
     secrets_set_active(controller->secrets, holds_lease);
     roles_set_active(controller->roles, holds_lease);
-    if (controller->fleet != NULL)
-        fleet_set_active(controller->fleet, holds_lease);
+    if (controller->rollout_runner != NULL)
+        rollout_runner_set_active(controller->rollout_runner, holds_lease);
     if (holds_lease && kube_watch_current(controller->pods_watch)) {
         if (!controller->options->slice)
             slices_remove(controller->slices);
@@ -140,7 +141,7 @@ static void on_cycle(void *arg)
         write_labels(controller, cluster);
         step_settings_and_rollout(controller, cluster, &tls);
     }
-    controller_tell(controller, cluster, holds_lease);
+    controller_report_changes(controller, cluster, holds_lease);
     free(cluster);
 }
 
@@ -175,7 +176,7 @@ static void log_unschedulable(const struct controller *controller, const struct 
         log_warn("kubernetes: pod %s cannot be scheduled: %s", pod->name, pod->pending);
 }
 
-static bool apply_pod_change(struct controller *controller, enum kube_news change,
+static bool apply_pod_change(struct controller *controller, enum kube_change change,
                              const json_t *object)
 {
     struct pod pod;
@@ -186,24 +187,24 @@ static bool apply_pod_change(struct controller *controller, enum kube_news chang
         return false;
     }
     log_unschedulable(controller, &pod);
-    if (change == KUBE_NEWS_GONE)
+    if (change == KUBE_CHANGE_DELETED)
         return pod_table_remove(&controller->pods, pod.name, pod.uid);
     return pod_table_put(&controller->pods, &pod);
 }
 
-static void on_pods(void *arg, enum kube_news change, const json_t *object)
+static void on_pods(void *arg, enum kube_change change, const json_t *object)
 {
     struct controller *controller = arg;
     bool changed = true;
     switch (change) {
-    case KUBE_NEWS_LIST:
+    case KUBE_CHANGE_LIST_BEGIN:
         pod_table_begin(&controller->pods);
         return;
-    case KUBE_NEWS_PUT:
-    case KUBE_NEWS_GONE:
+    case KUBE_CHANGE_PUT:
+    case KUBE_CHANGE_DELETED:
         changed = apply_pod_change(controller, change, object);
         break;
-    case KUBE_NEWS_LISTED:
+    case KUBE_CHANGE_LIST_END:
         (void)pod_table_end(&controller->pods);
         break;
     }
@@ -227,12 +228,12 @@ static enum err_code build_kube(struct controller *controller, struct err *err)
     return ERR_OK;
 }
 
-static void share_dcs(struct controller *controller, const struct store *dcs)
+static void share_dcs(struct controller *controller, const struct dcs *dcs)
 {
     if (controller->values != NULL)
-        values_set_store(controller->values, dcs);
-    if (controller->fleet != NULL)
-        fleet_set_store(controller->fleet, dcs);
+        values_set_dcs(controller->values, dcs);
+    if (controller->rollout_runner != NULL)
+        rollout_runner_set_dcs(controller->rollout_runner, dcs);
 }
 
 /* Creates or recreates the etcd client and its watches, also after the client certificate has
@@ -241,7 +242,7 @@ static void build_dcs(struct controller *controller, struct http_tls *tls)
 {
     const struct options *options = controller->options;
     share_dcs(controller, NULL);
-    store_free(controller->store);
+    dcs_free(controller->dcs);
     etcd_free(controller->etcd);
     http_tls_free(controller->etcd_tls);
     controller->etcd_tls = tls;
@@ -254,13 +255,13 @@ static void build_dcs(struct controller *controller, struct http_tls *tls)
         .managed = options->etcd_negotiates,
     };
     controller->etcd = etcd_new(controller->loop, controller->etcd_http, &config);
-    const struct store_spec dcs = { .loop = controller->loop,
-                                    .etcd = controller->etcd,
-                                    .prefix = options->prefix,
-                                    .changed = controller_wake,
-                                    .arg = controller };
-    controller->store = store_new(&dcs);
-    share_dcs(controller, controller->store);
+    const struct dcs_spec dcs = { .loop = controller->loop,
+                                  .etcd = controller->etcd,
+                                  .prefix = options->prefix,
+                                  .changed = controller_wake,
+                                  .arg = controller };
+    controller->dcs = dcs_new(&dcs);
+    share_dcs(controller, controller->dcs);
 }
 
 static const char *member_address(void *arg, const char *host)
@@ -320,7 +321,7 @@ static void build_secrets(struct controller *controller)
                                        .options = controller->options,
                                        .pods = &controller->pods.pods,
                                        .fn = on_own_secrets,
-                                       .say = controller_say,
+                                       .write_event = controller_write_event,
                                        .arg = controller };
     controller->secrets = secrets_new(&spec);
 }
@@ -394,18 +395,18 @@ static void build_values(struct controller *controller)
 
 static void build_rollout_runner(struct controller *controller)
 {
-    const struct fleet_spec spec = { .loop = controller->loop,
-                                     .kube = controller->kube,
-                                     .ns = controller->ns,
-                                     .options = controller->options,
-                                     .pods = &controller->pods.pods,
-                                     .values = controller->values,
-                                     .roles = controller->roles,
-                                     .rest = controller->rest,
-                                     .events = controller->events,
-                                     .changed = controller_wake,
-                                     .arg = controller };
-    controller->fleet = fleet_new(&spec);
+    const struct rollout_runner_spec spec = { .loop = controller->loop,
+                                              .kube = controller->kube,
+                                              .ns = controller->ns,
+                                              .options = controller->options,
+                                              .pods = &controller->pods.pods,
+                                              .values = controller->values,
+                                              .roles = controller->roles,
+                                              .rest = controller->rest,
+                                              .events = controller->events,
+                                              .changed = controller_wake,
+                                              .arg = controller };
+    controller->rollout_runner = rollout_runner_new(&spec);
 }
 
 static void build_management(struct controller *controller)
@@ -426,9 +427,9 @@ static void build_management(struct controller *controller)
                                                             .ns = controller->ns,
                                                             .options = options,
                                                             .pods = &controller->pods.pods });
-    if (options->manages_roll || options->manages_scale || options->watch_nodes)
+    if (options->manages_rollout || options->manages_scale || options->watch_nodes)
         build_rollout_runner(controller);
-    share_dcs(controller, controller->store);
+    share_dcs(controller, controller->dcs);
 }
 
 static enum err_code build_status(struct controller *controller, struct err *err)
@@ -460,7 +461,7 @@ enum err_code controller_new(struct loop *loop, const struct options *options,
     controller->address = text_new(LIMIT_URL);
     controller->cycle = loop_defer(loop, on_cycle, controller);
     controller->tick = loop_timer(loop, on_tick, controller);
-    controller->end = loop_timer(loop, on_stop_timeout, controller);
+    controller->stop_timer = loop_timer(loop, on_stop_timeout, controller);
     enum err_code code = build_kube(controller, err);
     if (code == ERR_OK)
         code = build_etcd(controller, err);
@@ -486,7 +487,7 @@ void controller_stop(struct controller *controller)
         return;
     controller->stopping = true;
     bool waits = kube_lease_resign(controller->lease);
-    source_arm_in(controller->end, waits ? STOP_MS : 0);
+    source_arm_in(controller->stop_timer, waits ? STOP_MS : 0);
 }
 
 struct controller *controller_free(struct controller *controller)
@@ -497,13 +498,13 @@ struct controller *controller_free(struct controller *controller)
     kube_watch_free(controller->pods_watch);
     kube_events_free(controller->events);
     values_free(controller->values);
-    fleet_free(controller->fleet);
+    rollout_runner_free(controller->rollout_runner);
     roles_free(controller->roles);
     secrets_free(controller->secrets);
     kube_lease_free(controller->lease);
     slices_free(controller->slices);
     labeller_free(controller->labeller);
-    store_free(controller->store);
+    dcs_free(controller->dcs);
     etcd_free(controller->etcd);
     kube_free(controller->kube);
     http_free(controller->etcd_http);
@@ -512,7 +513,7 @@ struct controller *controller_free(struct controller *controller)
     rest_free(controller->rest);
     source_free(controller->cycle);
     source_free(controller->tick);
-    source_free(controller->end);
+    source_free(controller->stop_timer);
     text_done(&controller->service);
     text_done(&controller->domain);
     text_done(&controller->address);

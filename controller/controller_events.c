@@ -82,7 +82,7 @@ static void copy_sidecar_events(struct controller *controller)
 {
     int64_t highest = controller->copied_revision;
     const struct etcd_entry *entry = NULL;
-    while ((entry = store_next(controller->store, KEY_EVENTS, entry ? entry->name : "")) != NULL) {
+    while ((entry = dcs_next(controller->dcs, KEY_EVENTS, entry ? entry->name : "")) != NULL) {
         if (entry->mod_revision > controller->copied_revision)
             copy_sidecar_event(controller, entry);
         if (entry->mod_revision > highest)
@@ -91,7 +91,7 @@ static void copy_sidecar_events(struct controller *controller)
     controller->copied_revision = highest;
 }
 
-void controller_say(void *arg, const char *reason, bool warning, const char *text)
+void controller_write_event(void *arg, const char *reason, bool warning, const char *text)
 {
     struct controller *controller = arg;
     const struct kube_event_text event = { .reason = reason, .message = text, .warning = warning };
@@ -106,14 +106,14 @@ static void update_overdue_terminations(struct controller *controller)
     for (size_t i = 0; i < pods->n; i++) {
         int64_t deadline_ms = pods->pod[i].deadline_ms;
         bool over = deadline_ms != 0 && wall_ms > deadline_ms;
-        pods->pod[i].overstayed_ms = over ? wall_ms - deadline_ms : 0;
+        pods->pod[i].overdue_ms = over ? wall_ms - deadline_ms : 0;
     }
 }
 
-void controller_tell(struct controller *controller, const struct cluster_view *cluster,
-                     bool holds_lease)
+void controller_report_changes(struct controller *controller, const struct cluster_view *cluster,
+                               bool holds_lease)
 {
-    if (controller->events == NULL || controller->store == NULL)
+    if (controller->events == NULL || controller->dcs == NULL)
         return;
     update_overdue_terminations(controller);
     /* The standby controller tracks changes too, so that it does not report old ones after a
@@ -123,7 +123,7 @@ void controller_tell(struct controller *controller, const struct cluster_view *c
                                        .cluster = cluster,
                                        .pods = pods };
     struct change_list *list = mem_struct(struct change_list);
-    *list = changes_look(&controller->changes, &view);
+    *list = changes_detect(&controller->changes, &view);
     for (size_t i = 0; holds_lease && i < list->n; i++) {
         const struct change *change = &list->change[i];
         log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = change->reason }, "event: %s: %s",

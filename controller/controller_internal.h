@@ -3,6 +3,7 @@
 #include "controller/controller.h"
 #include "controller/core/changes.h"
 #include "controller/core/tls_gate.h"
+#include "controller/dcs/dcs.h"
 #include "controller/kube/events.h"
 #include "controller/kube/kube.h"
 #include "controller/kube/labeller.h"
@@ -12,17 +13,16 @@
 #include "controller/rest.h"
 #include "controller/roles.h"
 #include "controller/secrets.h"
-#include "controller/dcs/dcs.h"
 #include "status/status.h"
 
-struct fleet;
+struct rollout_runner;
 struct values;
 
 struct controller_tls {
-    char problem[LIMIT_REASON]; /* what is wrong with the user-provided certificates, or "" */
-    struct tls_survey seen;     /* TLS states that any member has ever reported */
-    char said[LIMIT_REASON];    /* text of the last Event */
-    struct mono said_at;
+    char problem[LIMIT_REASON];  /* what is wrong with the user-provided certificates, or "" */
+    struct tls_survey seen;      /* TLS states that any member has ever reported */
+    char reported[LIMIT_REASON]; /* text of the last Event */
+    struct mono reported_at;
 };
 
 struct controller {
@@ -39,7 +39,7 @@ struct controller {
     struct http_tls *etcd_tls;
     struct rest *rest;
     struct etcd *etcd;
-    struct store *store; /* NULL until the client certificate is loaded, if etcd needs one */
+    struct dcs *dcs; /* NULL until the client certificate is loaded, if etcd needs one */
     struct kube_watch *pods_watch;
     struct pod_table pods;
     struct labeller *labeller;
@@ -53,13 +53,13 @@ struct controller {
 
     struct source *cycle; /* deferred, so that many wake-ups cause one reconciliation */
     struct source *tick;  /* periodic reconciliation, for staleness and lag */
-    struct source *end;
+    struct source *stop_timer;
     struct values *values; /* this and the next two are NULL if the task is not managed */
-    struct fleet *fleet;
+    struct rollout_runner *rollout_runner;
     struct roles *roles;
     bool stopping;
-    bool store_known;              /* as of the last cycle */
-    bool writes;                   /* this controller held the Lease in the last cycle */
+    bool dcs_known;                /* as of the last cycle */
+    bool holds_lease;              /* this controller held the Lease in the last cycle */
     char primary[LIMIT_KUBE_NAME]; /* as last seen, for the log */
     bool had_primary;              /* a primary has been seen since startup */
     struct mono certificates_at;   /* when an external etcd's certificates were last reloaded */
@@ -68,11 +68,11 @@ struct controller {
 /* The status_fn for /healthz, /readyz and /metrics (controller_status.c). */
 int controller_status(void *arg, const char *path, struct text *to);
 
-/* Writes an Event about the release (controller_events.c). Usable as a secrets_say_fn. */
-void controller_say(void *arg, const char *reason, bool warning, const char *text);
+/* Writes an Event about the release (controller_events.c). Usable as a secrets_event_fn. */
+void controller_write_event(void *arg, const char *reason, bool warning, const char *text);
 /* Detects changes, and writes Events for them if `holds_lease` is set (controller_events.c). */
-void controller_tell(struct controller *controller, const struct cluster_view *cluster,
-                     bool holds_lease);
+void controller_report_changes(struct controller *controller, const struct cluster_view *cluster,
+                               bool holds_lease);
 
 /* Validates the user-provided certificates (controller_tls.c). */
 void controller_tls_check(struct controller *controller, const struct secrets_own *own);

@@ -31,7 +31,7 @@ static void write_metrics(const struct controller *controller, struct text *to)
                "1 if the pods are listed and watched.", kube_watch_current(controller->pods_watch));
     add_metric(to, "pgvigil_controller_store_current", "gauge",
                "1 if the controller has heard from etcd within the last second.",
-               controller->store_known);
+               controller->dcs_known);
     add_metric(to, "pgvigil_controller_primaries", "gauge", "Pods labelled as primary.",
                count_pods(controller, names->primary));
     add_metric(to, "pgvigil_controller_replicas", "gauge", "Pods labelled as replica.",

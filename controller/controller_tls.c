@@ -15,7 +15,7 @@ enum { REPEAT_MS = 1800000 /* Kubernetes drops an Event after an hour */ };
 
 static enum err_code check_secret(const struct controller *controller, const char *suffix,
                                   const struct http_tls_pem *pem,
-                                  const struct certificate_needs *needs, struct err *err)
+                                  const struct certificate_requirements *needs, struct err *err)
 {
     const char *release = controller->options->release;
     if (pem->cert == NULL)
@@ -37,10 +37,10 @@ static enum err_code check_given(const struct controller *controller, const stru
     (void)snprintf(second, sizeof(second), "%s-1%s", release, domain);
     (void)snprintf(witness, sizeof(witness), "%s-witness%s", release, domain);
     const char *const hosts[] = { first, second, managed ? witness : NULL, NULL };
-    const struct certificate_needs as_server = { .server = true,
-                                                 .client = managed,
-                                                 .hosts = hosts };
-    const struct certificate_needs as_client = { .client = true };
+    const struct certificate_requirements as_server = { .server = true,
+                                                        .client = managed,
+                                                        .hosts = hosts };
+    const struct certificate_requirements as_client = { .client = true };
     struct http_tls_pem server = own->server;
     struct http_tls_pem client = { .ca = own->ca, .cert = own->cert, .key = own->key };
     if (check_secret(controller, "server", &server, &as_server, err) != ERR_OK ||
@@ -65,12 +65,11 @@ void controller_tls_check(struct controller *controller, const struct secrets_ow
                        "cannot use TLS: %.200s; correct the Secret or run helm rollback", err.text);
 }
 
-static struct tls_survey survey_members(const struct store *dcs)
+static struct tls_survey survey_members(const struct dcs *dcs)
 {
     struct tls_survey survey = { 0 };
     const struct etcd_entry *entry = NULL;
-    while (dcs != NULL &&
-           (entry = store_next(dcs, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
+    while (dcs != NULL && (entry = dcs_next(dcs, KEY_MEMBERS, entry ? entry->name : "")) != NULL) {
         const struct tls_report report = tls_report_from_json(entry->value);
         tls_survey_add(&survey, &report);
     }
@@ -81,18 +80,18 @@ static void warn_with_event(struct controller *controller, const char *reason, c
 {
     struct controller_tls *tls = &controller->tls;
     struct mono now = loop_now(controller->loop);
-    if (strcmp(tls->said, text) == 0 && mono_diff(now, tls->said_at) < REPEAT_MS)
+    if (strcmp(tls->reported, text) == 0 && mono_diff(now, tls->reported_at) < REPEAT_MS)
         return;
-    (void)text_copy(tls->said, sizeof(tls->said), text);
-    tls->said_at = now;
+    (void)text_copy(tls->reported, sizeof(tls->reported), text);
+    tls->reported_at = now;
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = reason }, "tls: %s", text);
-    controller_say(controller, reason, true, text);
+    controller_write_event(controller, reason, true, text);
 }
 
 struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease)
 {
     struct controller_tls *tls = &controller->tls;
-    struct tls_survey survey = survey_members(controller->store);
+    struct tls_survey survey = survey_members(controller->dcs);
     /* Members' keys expire, but TLS is never turned off. */
     survey.any_on = tls->seen.any_on |= survey.any_on;
     survey.any_verified = tls->seen.any_verified |= survey.any_verified;
@@ -110,6 +109,6 @@ struct tls_gate controller_tls_step(struct controller *controller, bool holds_le
             "this cluster does not use TLS, because --reuse-values kept the former default "
             "tls.mode=off. Turn TLS on online with helm upgrade --set tls.mode=require");
     else
-        tls->said[0] = '\0';
+        tls->reported[0] = '\0';
     return gate;
 }

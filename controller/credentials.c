@@ -28,7 +28,7 @@ char *credentials_password(const json_t *secret, const char *key)
     return password;
 }
 
-json_t *credentials_news(const struct credentials_input *input)
+json_t *credentials_updates(const struct credentials_input *input)
 {
     json_t *updates = json_object();
     for (size_t i = 0; i < OWN_KEYS; i++) {

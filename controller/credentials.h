@@ -18,7 +18,7 @@ struct credentials_input {
     bool keep;              /* values of `own` must not be replaced by those of `existing` yet */
 };
 /* The keys to write; new reference, possibly empty. */
-json_t *credentials_news(const struct credentials_input *input);
+json_t *credentials_updates(const struct credentials_input *input);
 
 /* Appends why a password in the Secret cannot be used, or nothing. */
 void credentials_check_values(const json_t *secret, struct text *problem);

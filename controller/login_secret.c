@@ -94,7 +94,7 @@ static void update_uris(json_t *updates, const json_t *data, const char *uri_key
     update_uri_password(updates, jdbc_key, jdbc, login->user, login->password);
 }
 
-json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults)
+json_t *login_secret_updates(const json_t *data, const struct login_defaults *defaults)
 {
     json_t *updates = json_object();
     const char *host = value_or_default(

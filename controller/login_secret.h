@@ -15,4 +15,4 @@ struct login_defaults {
 json_t *login_secret_password(void);
 /* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty.
  * Existing values stay, except that the password in the URIs follows the key `password`. */
-json_t *login_secret_news(const json_t *data, const struct login_defaults *defaults);
+json_t *login_secret_updates(const json_t *data, const struct login_defaults *defaults);

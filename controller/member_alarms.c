@@ -10,7 +10,7 @@
 #include "cluster/rest.h"
 #include "controller/rest.h"
 
-enum { POLL_MS = 3000, ANSWER_MS = 3000, VALID_MS = 9000 /* less than ROLL_HEALTHY_MS */ };
+enum { POLL_MS = 3000, ANSWER_MS = 3000, VALID_MS = 9000 /* less than ROLLOUT_HEALTHY_MS */ };
 
 struct reading {
     char member[LIMIT_NAME];
@@ -73,10 +73,10 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
             reset_reading(reading, member->name);
         if (reading->call != NULL || mono_diff(now, reading->sent) < POLL_MS)
             continue;
-        const struct rest_order request = { .api_url = member->api_url,
-                                            .method = "GET",
-                                            .path = REST_PATRONI,
-                                            .timeout_ms = ANSWER_MS };
+        const struct rest_request request = { .api_url = member->api_url,
+                                              .method = "GET",
+                                              .path = REST_PATRONI,
+                                              .timeout_ms = ANSWER_MS };
         reading->sent = now;
         reading->call = rest_send(alarms->rest, &request, on_status, reading);
     }
@@ -88,7 +88,7 @@ void member_alarms_forget(struct member_alarms *alarms)
         reset_reading(&alarms->readings[i], "");
 }
 
-void member_alarms_fill(const struct member_alarms *alarms, struct roll_view *view)
+void member_alarms_fill(const struct member_alarms *alarms, struct rollout_view *view)
 {
     for (size_t i = 0; i < view->cluster->n_members; i++) {
         const char *name = view->cluster->members[i].name;

@@ -188,7 +188,7 @@ static enum err_code read_manage(struct options *options, struct err *err)
         bool *on;
     } parts[] = {
         { "secrets", &options->manages_secrets }, { "settings", &options->manages_settings },
-        { "events", &options->manages_events },   { "roll", &options->manages_roll },
+        { "events", &options->manages_events },   { "roll", &options->manages_rollout },
         { "scale", &options->manages_scale },     { "none", NULL },
     };
     auto_free char *list =

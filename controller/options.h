@@ -39,7 +39,7 @@ struct options {
     bool watch_nodes;
     bool pooler;
     bool roles; /* there is a ConfigMap <release>-roles */
-    bool manages_secrets, manages_settings, manages_events, manages_roll, manages_scale;
+    bool manages_secrets, manages_settings, manages_events, manages_rollout, manages_scale;
     enum log_level log_level;
     bool log_json;
 };

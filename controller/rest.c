@@ -59,7 +59,7 @@ void rest_set_tls(struct rest *rest, struct http_tls *tls)
     rest->tls = tls;
 }
 
-struct http_call *rest_send(const struct rest *rest, const struct rest_order *rest_request,
+struct http_call *rest_send(const struct rest *rest, const struct rest_request *rest_request,
                             http_done_fn *done, void *arg)
 {
     auto_text struct text url = text_new(LIMIT_PATH);

@@ -14,7 +14,7 @@ void rest_set_password(struct rest *rest, const char *password);
 /* Takes ownership of `tls`. */
 void rest_set_tls(struct rest *rest, struct http_tls *tls);
 
-struct rest_order {
+struct rest_request {
     const char *api_url; /* api_url from the member key */
     const char *method;
     const char *path;
@@ -22,7 +22,7 @@ struct rest_order {
     int64_t timeout_ms; /* 0 selects a default that is long enough for a switchover */
 };
 /* The caller frees the returned handle. */
-struct http_call *rest_send(const struct rest *rest, const struct rest_order *rest_request,
+struct http_call *rest_send(const struct rest *rest, const struct rest_request *rest_request,
                             http_done_fn *done, void *arg);
 /* Maps a response to ERR_OK (2xx), ERR_UNREACHABLE (5xx; retry later) or ERR_REFUSED (any other
  * status). The error text includes the body. */

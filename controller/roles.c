@@ -36,7 +36,7 @@ struct roles {
      * Secret. */
     json_t *owner;
     bool map_seen, listed;
-    json_t *member; /* owns the string that roles_obstacle returns */
+    json_t *member; /* owns the string that roles_wait_reason returns */
     char last_error[ERR_TEXT_MAX];
 
     /* State of the current round, which reads each referenced Secret and then writes the members'
@@ -130,7 +130,7 @@ static json_t *reference_updates(void *arg, const json_t *data)
                                              .dbname = text_at(reference, "dbname") };
     if (defaults.user == NULL || defaults.dbname == NULL)
         return NULL;
-    auto_json json_t *updates = login_secret_news(data, &defaults);
+    auto_json json_t *updates = login_secret_updates(data, &defaults);
     if (json_object_size(updates) == 0)
         return NULL;
     log_info("roles: writing the Secret %s", text_at(reference, "name"));
@@ -219,24 +219,24 @@ static void apply_config_map(struct roles *roles, const json_t *object)
     restart_round(roles);
 }
 
-static void on_config_map(void *arg, enum kube_news change, const json_t *object)
+static void on_config_map(void *arg, enum kube_change change, const json_t *object)
 {
     struct roles *roles = arg;
     switch (change) {
-    case KUBE_NEWS_LIST:
+    case KUBE_CHANGE_LIST_BEGIN:
         roles->map_seen = false;
         break;
-    case KUBE_NEWS_PUT:
+    case KUBE_CHANGE_PUT:
         roles->map_seen = true;
         apply_config_map(roles, object);
         if (roles->declared == NULL)
             log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
                      roles->spec.options->release);
         break;
-    case KUBE_NEWS_GONE:
+    case KUBE_CHANGE_DELETED:
         apply_config_map(roles, NULL);
         break;
-    case KUBE_NEWS_LISTED:
+    case KUBE_CHANGE_LIST_END:
         roles->listed = true;
         if (!roles->map_seen)
             apply_config_map(roles, NULL);
@@ -244,19 +244,19 @@ static void on_config_map(void *arg, enum kube_news change, const json_t *object
     }
 }
 
-const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *dcs,
-                           const char *leader)
+const char *roles_wait_reason(struct roles *roles, const char *revision, const struct dcs *dcs,
+                              const char *leader)
 {
     if (roles == NULL || (roles->listed && roles->declared == NULL))
         return NULL;
     auto_text struct text key = text_new(LIMIT_PATH);
     text_addf(&key, KEY_MEMBERS "%s", leader);
-    const struct etcd_entry *entry = store_get(dcs, text_str(&key));
+    const struct etcd_entry *entry = dcs_get(dcs, text_str(&key));
     json_decref(roles->member);
     roles->member = NULL;
     if (entry != NULL)
         (void)json_parse(entry->value, entry->len, entry->name, &roles->member, NULL);
-    return roles_file_obstacle(roles->declared, revision, roles->member);
+    return roles_file_wait_reason(roles->declared, revision, roles->member);
 }
 
 void roles_set_active(struct roles *roles, bool active)

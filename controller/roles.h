@@ -4,9 +4,9 @@
  * the data pods mount. Entries and passwords thus arrive together, and the pod template never
  * changes. */
 #include "controller/core/view.h"
+#include "controller/dcs/dcs.h"
 #include "controller/kube/kube.h"
 #include "controller/options.h"
-#include "controller/dcs/dcs.h"
 
 struct roles;
 
@@ -26,5 +26,5 @@ struct roles *roles_free(struct roles *roles);
 void roles_set_active(struct roles *roles, bool active);
 /* Returns why the rollout of `revision` is not complete, or NULL if it is. The text is valid until
  * the next call. `roles` may be NULL. */
-const char *roles_obstacle(struct roles *roles, const char *revision, const struct store *dcs,
-                           const char *leader);
+const char *roles_wait_reason(struct roles *roles, const char *revision, const struct dcs *dcs,
+                              const char *leader);

@@ -121,7 +121,8 @@ json_t *roles_file_references(const json_t *declared)
     return references;
 }
 
-const char *roles_file_obstacle(const json_t *declared, const char *revision, const json_t *member)
+const char *roles_file_wait_reason(const json_t *declared, const char *revision,
+                                   const json_t *member)
 {
     const json_t *report = json_object_get(member, "pgvigil_roles");
     if (!text_equal(text_at(declared, "revision"), revision))

@@ -13,4 +13,5 @@ json_t *roles_file_references(const json_t *declared);
 
 /* Returns why the rollout of `revision` is not complete, given the primary's member key, or NULL if
  * it is. The text is static or borrowed from `member`. */
-const char *roles_file_obstacle(const json_t *declared, const char *revision, const json_t *member);
+const char *roles_file_wait_reason(const json_t *declared, const char *revision,
+                                   const json_t *member);

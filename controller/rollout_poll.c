@@ -32,7 +32,7 @@ static const char *revision_annotation(const json_t *object)
     return text_at(json_object_get(metadata, "annotations"), "pgvigil/revision");
 }
 
-static void apply_stateful_set(struct fleet *runner, const json_t *object)
+static void apply_stateful_set(struct rollout_runner *runner, const json_t *object)
 {
     if (object != NULL && runner->spec.events != NULL)
         kube_events_set_uid(runner->spec.events,
@@ -43,12 +43,13 @@ static void apply_stateful_set(struct fleet *runner, const json_t *object)
     runner->replicas = number_at(json_object_get(object, "spec"), "replicas");
     (void)text_copy(runner->revision, sizeof(runner->revision),
                     text_at(json_object_get(object, "status"), "updateRevision"));
-    (void)text_copy(runner->stamp, sizeof(runner->stamp), revision_annotation(object));
+    (void)text_copy(runner->chart_revision, sizeof(runner->chart_revision),
+                    revision_annotation(object));
     /* Pods are compared with updateRevision, so nothing can be decided without it. */
     runner->set_known = runner->revision[0] != '\0';
 }
 
-static void apply_witness(struct fleet *runner, const json_t *object)
+static void apply_witness(struct rollout_runner *runner, const json_t *object)
 {
     runner->witness_known = true;
     runner->witness_exists = object != NULL;
@@ -60,11 +61,11 @@ static void apply_witness(struct fleet *runner, const json_t *object)
                                number_at(status, "updatedReplicas") == replicas &&
                                number_at(status, "replicas") == replicas &&
                                number_at(status, "availableReplicas") == replicas;
-    (void)text_copy(runner->witness_stamp, sizeof(runner->witness_stamp),
+    (void)text_copy(runner->witness_chart_revision, sizeof(runner->witness_chart_revision),
                     revision_annotation(object));
 }
 
-static void apply_node(struct fleet *runner, const json_t *object)
+static void apply_node(struct rollout_runner *runner, const json_t *object)
 {
     struct pods *pods = runner->spec.pods;
     const char *name = text_at(json_object_get(object, "metadata"), "name");
@@ -74,32 +75,32 @@ static void apply_node(struct fleet *runner, const json_t *object)
                 json_is_true(json_object_get(json_object_get(object, "spec"), "unschedulable"));
 }
 
-static void apply_object(struct fleet *runner, const json_t *object)
+static void apply_object(struct rollout_runner *runner, const json_t *object)
 {
     switch (runner->object) {
-    case FLEET_SET:
+    case ROLLOUT_POLL_STATEFUL_SET:
         apply_stateful_set(runner, object);
         break;
-    case FLEET_WITNESS:
+    case ROLLOUT_POLL_WITNESS:
         apply_witness(runner, object);
         break;
-    case FLEET_NODES:
+    case ROLLOUT_POLL_NODES:
         apply_node(runner, object);
         break;
-    case FLEET_OBJECTS:
+    case ROLLOUT_POLL_MAX:
         break;
     }
 }
 
-static void poll_next_object(struct fleet *runner);
+static void poll_next_object(struct rollout_runner *runner);
 
 static void on_object(void *arg, const struct http_result *result)
 {
-    struct fleet *runner = arg;
+    struct rollout_runner *runner = arg;
     struct err err;
     auto_json json_t *object = NULL;
-    runner->look = http_call_free(runner->look);
-    enum err_code code = kube_answer(runner->spec.kube, result, "object", &object, &err);
+    runner->poll_call = http_call_free(runner->poll_call);
+    enum err_code code = kube_parse_response(runner->spec.kube, result, "object", &object, &err);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
         apply_object(runner, object);
     else
@@ -110,7 +111,7 @@ static void on_object(void *arg, const struct http_result *result)
         source_arm_in(runner->timer, kube_retry_ms(result, 0));
         return;
     }
-    if (runner->object == FLEET_NODES)
+    if (runner->object == ROLLOUT_POLL_NODES)
         runner->pod++;
     else
         runner->object++;
@@ -118,7 +119,7 @@ static void on_object(void *arg, const struct http_result *result)
 }
 
 /* Returns the next data pod's node to read, or NULL after the last. */
-static const char *next_node(struct fleet *runner)
+static const char *next_node(struct rollout_runner *runner)
 {
     const struct pods *pods = runner->spec.pods;
     for (; runner->spec.options->watch_nodes && runner->pod < pods->n; runner->pod++)
@@ -129,44 +130,44 @@ static const char *next_node(struct fleet *runner)
 }
 
 /* Builds the API path of the next object. Returns false if there is nothing more to read. */
-static bool next_object_path(struct fleet *runner, struct text *path)
+static bool next_object_path(struct rollout_runner *runner, struct text *path)
 {
     const char *release = runner->spec.options->release;
     const char *node;
     switch (runner->object) {
-    case FLEET_SET:
+    case ROLLOUT_POLL_STATEFUL_SET:
         text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", runner->spec.ns, release);
         return true;
-    case FLEET_WITNESS:
+    case ROLLOUT_POLL_WITNESS:
         text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", runner->spec.ns,
                   release);
         return true;
-    case FLEET_NODES:
+    case ROLLOUT_POLL_NODES:
         node = next_node(runner);
         if (node != NULL)
             text_addf(path, "/api/v1/nodes/%s", node);
         return node != NULL;
-    case FLEET_OBJECTS:
+    case ROLLOUT_POLL_MAX:
         break;
     }
     return false;
 }
 
-static void poll_next_object(struct fleet *runner)
+static void poll_next_object(struct rollout_runner *runner)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
-    if (runner->object == FLEET_OBJECTS || !next_object_path(runner, &path)) {
+    if (runner->object == ROLLOUT_POLL_MAX || !next_object_path(runner, &path)) {
         source_arm_in(runner->timer, POLL_MS);
         runner->spec.changed(runner->spec.arg);
         return;
     }
     const struct kube_request request = { .path = text_str(&path), .timeout_ms = ANSWER_MS };
-    runner->look = kube_send(runner->spec.kube, &request, on_object, runner);
+    runner->poll_call = kube_send(runner->spec.kube, &request, on_object, runner);
 }
 
-void fleet_look_begin(struct fleet *runner)
+void rollout_poll_begin(struct rollout_runner *runner)
 {
-    if (runner->look != NULL)
+    if (runner->poll_call != NULL)
         return;
     if (!runner->active) { /* the cached state would become stale */
         runner->set_known = false;
@@ -175,7 +176,7 @@ void fleet_look_begin(struct fleet *runner)
         source_arm_in(runner->timer, POLL_MS);
         return;
     }
-    runner->object = FLEET_SET;
+    runner->object = ROLLOUT_POLL_STATEFUL_SET;
     runner->pod = 0;
     poll_next_object(runner);
 }

@@ -22,29 +22,29 @@ enum {
 /* ---- actions --------------------------------------------------------------------------------- */
 
 /* Records the action in progress, and returns the fields for the log line that announces it. */
-static struct log_fields begin_action(struct fleet *runner, const char *action)
+static struct log_fields begin_action(struct rollout_runner *runner, const char *action)
 {
-    runner->doing = action;
+    runner->action = action;
     return (struct log_fields){ .action = action, .outcome = "started" };
 }
 
-static void finish_action(struct fleet *runner, enum err_code code, const struct err *err)
+static void finish_action(struct rollout_runner *runner, enum err_code code, const struct err *err)
 {
     runner->call = http_call_free(runner->call);
     member_alarms_forget(runner->alarms);
-    const struct log_fields fields = { .action = runner->doing,
+    const struct log_fields fields = { .action = runner->action,
                                        .outcome = code == ERR_OK ? "completed" : "failed" };
     if (code == ERR_OK)
-        log_with(LOG_LEVEL_INFO, fields, "fleet: %s completed", runner->doing);
+        log_with(LOG_LEVEL_INFO, fields, "fleet: %s completed", runner->action);
     else
-        log_with(LOG_LEVEL_WARN, fields, "fleet: %s failed: %s; will retry", runner->doing,
+        log_with(LOG_LEVEL_WARN, fields, "fleet: %s failed: %s; will retry", runner->action,
                  err->text);
     source_arm_in(runner->pause, code == ERR_OK ? EFFECT_MS : FAILURE_MS);
 }
 
 static void on_rest_response(void *arg, const struct http_result *result)
 {
-    struct fleet *runner = arg;
+    struct rollout_runner *runner = arg;
     struct err err;
     finish_action(runner, rest_outcome(result, &err), &err);
 }
@@ -53,7 +53,7 @@ static void on_rest_response(void *arg, const struct http_result *result)
  * requested again. */
 static void on_removed(void *arg, const struct http_result *result)
 {
-    struct fleet *runner = arg;
+    struct rollout_runner *runner = arg;
     struct err err = { .code = ERR_OK };
     /* The member never joined, or the response to an earlier removal was lost. */
     bool unknown = result->code == ERR_OK && result->status == 404;
@@ -67,7 +67,7 @@ static void on_removed(void *arg, const struct http_result *result)
 
 static void on_kube_response(void *arg, const struct http_result *result)
 {
-    struct fleet *runner = arg;
+    struct rollout_runner *runner = arg;
     struct err err;
     enum err_code code = kube_outcome(runner->spec.kube, result, &err);
     finish_action(runner, code == ERR_NOT_FOUND ? ERR_OK : code, &err);
@@ -82,21 +82,21 @@ static const char *leader_url(const struct cluster_view *cluster)
     return cluster->known && leader != NULL ? leader->api_url : "";
 }
 
-static void switch_over(struct fleet *runner, const struct cluster_view *cluster,
+static void switch_over(struct rollout_runner *runner, const struct cluster_view *cluster,
                         const char *candidate, const char *why)
 {
     const char *leader = cluster->leader;
     auto_json json_t *body = json_pack("{s:s,s:s}", "leader", leader, "candidate", candidate);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "switchover"),
              "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
-    const struct rest_order request = {
+    const struct rest_request request = {
         .api_url = leader_url(cluster), .method = "POST", .path = REST_SWITCHOVER, .body = body
     };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
 }
 
 /* The UID precondition protects a replacement pod with the same name. */
-static void delete_pod(struct fleet *runner, const struct pod *pod, const char *why)
+static void delete_pod(struct rollout_runner *runner, const struct pod *pod, const char *why)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, "/api/v1/namespaces/%s/pods/%s", runner->spec.ns, pod->name);
@@ -111,7 +111,7 @@ static void delete_pod(struct fleet *runner, const struct pod *pod, const char *
 }
 
 /* With restart_pending, the member restarts only if a restart is still pending. */
-static void restart_member(struct fleet *runner, const struct cluster_view *cluster,
+static void restart_member(struct rollout_runner *runner, const struct cluster_view *cluster,
                            const struct pod *pod)
 {
     const struct member *member = cluster_member(cluster, pod->name);
@@ -120,7 +120,7 @@ static void restart_member(struct fleet *runner, const struct cluster_view *clus
              "fleet: restarting PostgreSQL on %s to apply changed parameters", pod->name);
     runner->restarted_at = loop_now(runner->spec.loop);
     (void)text_copy(runner->restarted, sizeof(runner->restarted), pod->name);
-    const struct rest_order request = {
+    const struct rest_request request = {
         .api_url = member->api_url, .method = "POST", .path = REST_RESTART, .body = body
     };
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
@@ -130,34 +130,35 @@ static void restart_member(struct fleet *runner, const struct cluster_view *clus
 
 static void on_written(void *arg, const struct etcd_write_result *result)
 {
-    struct fleet *runner = arg;
+    struct rollout_runner *runner = arg;
     runner->write = etcd_call_free(runner->write);
     if (result->outcome.code != ERR_OK)
-        runner->said[0] = '\0';
+        runner->last_written[0] = '\0';
 }
 
-static void write_rollout(struct fleet *runner, const struct roll_decision *decision)
+static void write_rollout(struct rollout_runner *runner, const struct rollout_decision *decision)
 {
     char summary[LIMIT_REASON];
     auto_text struct text line = text_new(sizeof(summary) - 1);
-    text_addf(&line, "%s %s %s", runner->revision, runner->stamp, decision->reason);
+    text_addf(&line, "%s %s %s", runner->revision, runner->chart_revision, decision->reason);
     (void)text_copy(summary, sizeof(summary), text_str(&line));
-    if (runner->write != NULL || !runner->set_known || strcmp(summary, runner->said) == 0)
+    if (runner->write != NULL || !runner->set_known || strcmp(summary, runner->last_written) == 0)
         return;
-    memcpy(runner->said, summary, sizeof(summary));
+    memcpy(runner->last_written, summary, sizeof(summary));
     auto_json json_t *json =
-        json_pack("{s:s,s:s,s:b,s:s}", "revision", runner->stamp, "pods", runner->revision, "done",
-                  decision->move == ROLL_DONE, "text", decision->reason);
-    runner->write = store_put(runner->store, KEY_ROLLOUT, json, on_written, runner);
-    if (decision->move == ROLL_WAIT)
+        json_pack("{s:s,s:s,s:b,s:s}", "revision", runner->chart_revision, "pods", runner->revision,
+                  "done", decision->action == ROLLOUT_DONE, "text", decision->reason);
+    runner->write = dcs_put(runner->dcs, KEY_ROLLOUT, json, on_written, runner);
+    if (decision->action == ROLLOUT_WAIT)
         log_info("fleet: rollout is waiting: %s", decision->reason);
 }
 
 /* ---- rollout --------------------------------------------------------------------------------- */
 
-static struct roll_view build_view(struct fleet *runner, const struct cluster_view *cluster)
+static struct rollout_view build_view(struct rollout_runner *runner,
+                                      const struct cluster_view *cluster)
 {
-    struct roll_view view = {
+    struct rollout_view view = {
         .now = loop_now(runner->spec.loop),
         .cluster = cluster,
         .pods = runner->spec.pods,
@@ -170,25 +171,27 @@ static struct roll_view build_view(struct fleet *runner, const struct cluster_vi
     };
     const struct values *values = runner->spec.values;
     view.settings_current =
-        cluster->known && (values == NULL || values_current(values, runner->stamp, view.now));
+        cluster->known &&
+        (values == NULL || values_current(values, runner->chart_revision, view.now));
     if (values != NULL && view.settings_current)
-        values_due(values, cluster, &view.due);
+        values_pending_restarts(values, cluster, &view.pending_restarts);
     memcpy(view.restarted, runner->restarted, sizeof(view.restarted));
     view.restarted_at = runner->restarted_at;
     memcpy(view.revision, runner->revision, sizeof(view.revision));
-    memcpy(view.stamp, runner->stamp, sizeof(view.stamp));
-    memcpy(view.witness_stamp, runner->witness_stamp, sizeof(view.witness_stamp));
+    memcpy(view.chart_revision, runner->chart_revision, sizeof(view.chart_revision));
+    memcpy(view.witness_chart_revision, runner->witness_chart_revision,
+           sizeof(view.witness_chart_revision));
     if (runner->voters != NULL)
         view.voters = voters_seen(runner->voters, view.now);
-    mono_keep_since(&runner->healthy_since, view.set_known && roll_is_healthy(&view), view.now);
-    mono_keep_since(&runner->barren_since, roll_is_barren(&view), view.now);
+    mono_track_since(&runner->healthy_since, view.set_known && rollout_is_healthy(&view), view.now);
+    mono_track_since(&runner->never_ready_since, rollout_was_never_ready(&view), view.now);
     view.healthy_since = runner->healthy_since;
-    view.barren_since = runner->barren_since;
-    mono_keep_since(&runner->broken_since, roll_has_broken(&view), view.now);
+    view.never_ready_since = runner->never_ready_since;
+    mono_track_since(&runner->broken_since, rollout_has_broken_pod(&view), view.now);
     view.broken_since = runner->broken_since;
-    mono_keep_since(&runner->staying_since, roll_witness_stays(&view), view.now);
-    view.staying_since = runner->staying_since;
-    mono_keep_since(&runner->stuck_since, recovery_is_stuck(&view), view.now);
+    mono_track_since(&runner->witness_waiting_since, rollout_witness_is_waiting(&view), view.now);
+    view.witness_waiting_since = runner->witness_waiting_since;
+    mono_track_since(&runner->stuck_since, recovery_is_stuck(&view), view.now);
     view.stuck_since = runner->stuck_since;
     if (values != NULL)
         view.settings_modified = values_modified(values);
@@ -197,33 +200,33 @@ static struct roll_view build_view(struct fleet *runner, const struct cluster_vi
 }
 
 /* Performs the next step of the rollout. Returns true if it started an action. */
-static bool step_rollout(struct fleet *runner, const struct cluster_view *cluster,
+static bool step_rollout(struct rollout_runner *runner, const struct cluster_view *cluster,
                          const struct tls_gate *tls)
 {
-    struct roll_view view = build_view(runner, cluster);
-    struct roll_decision decision = roll_decide(&view);
+    struct rollout_view view = build_view(runner, cluster);
+    struct rollout_decision decision = rollout_decide(&view);
     const char *unapplied = NULL;
-    if (decision.move == ROLL_DONE)
-        unapplied =
-            roles_obstacle(runner->spec.roles, runner->stamp, runner->store, cluster->leader);
+    if (decision.action == ROLLOUT_DONE)
+        unapplied = roles_wait_reason(runner->spec.roles, runner->chart_revision, runner->dcs,
+                                      cluster->leader);
     if (unapplied != NULL)
-        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = unapplied };
+        decision = (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = unapplied };
     if (tls->refusal != NULL)
-        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = tls->refusal };
-    else if (decision.move == ROLL_DONE && tls->pending != NULL)
-        decision = (struct roll_decision){ .move = ROLL_WAIT, .reason = tls->pending };
+        decision = (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = tls->refusal };
+    else if (decision.action == ROLLOUT_DONE && tls->pending != NULL)
+        decision = (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = tls->pending };
     write_rollout(runner, &decision);
-    switch (decision.move) {
-    case ROLL_DONE:
-    case ROLL_WAIT:
+    switch (decision.action) {
+    case ROLLOUT_DONE:
+    case ROLLOUT_WAIT:
         return false;
-    case ROLL_DELETE:
+    case ROLLOUT_DELETE:
         delete_pod(runner, decision.pod, decision.reason);
         return true;
-    case ROLL_SWITCHOVER:
+    case ROLLOUT_SWITCHOVER:
         switch_over(runner, cluster, decision.pod->name, decision.reason);
         return true;
-    case ROLL_RESTART:
+    case ROLLOUT_RESTART:
         restart_member(runner, cluster, decision.pod);
         return true;
     }
@@ -231,10 +234,10 @@ static bool step_rollout(struct fleet *runner, const struct cluster_view *cluste
 }
 
 /* Replaces a pod when the ordinary rollout cannot run. Returns true if it started a deletion. */
-static bool recover_stuck_cluster(struct fleet *runner, const struct cluster_view *cluster)
+static bool recover_stuck_cluster(struct rollout_runner *runner, const struct cluster_view *cluster)
 {
-    struct roll_view view = build_view(runner, cluster);
-    const struct pod *pod = roll_begin_anew(&view);
+    struct rollout_view view = build_view(runner, cluster);
+    const struct pod *pod = rollout_next_pod_to_recreate(&view);
     const char *why = "it is outdated and no data pod has ever been ready";
     if (pod == NULL) {
         pod = recovery_next_pod(&view);
@@ -242,7 +245,7 @@ static bool recover_stuck_cluster(struct fleet *runner, const struct cluster_vie
     }
     if (pod == NULL)
         return false;
-    runner->barren_since = (struct mono){ 0 }; /* wait for the effect before the next one */
+    runner->never_ready_since = (struct mono){ 0 }; /* wait for the effect before the next one */
     runner->stuck_since = (struct mono){ 0 };
     delete_pod(runner, pod, why);
     return true;
@@ -250,34 +253,35 @@ static bool recover_stuck_cluster(struct fleet *runner, const struct cluster_vie
 
 /* ---- a cordoned node ------------------------------------------------------------------------- */
 
-static bool leave_cordoned_node(struct fleet *runner, const struct cluster_view *cluster)
+static bool leave_cordoned_node(struct rollout_runner *runner, const struct cluster_view *cluster)
 {
     const struct pod *primary = labels_primary(cluster, runner->spec.pods);
     struct mono now = loop_now(runner->spec.loop);
     /* During a round of polling, one node's cordon may be known while another's is not yet. */
-    if (runner->look != NULL || runner->throttled || primary == NULL || !primary->cordoned ||
+    if (runner->poll_call != NULL || runner->throttled || primary == NULL || !primary->cordoned ||
         cluster->paused ||
-        (runner->moved_at.ms != 0 && mono_diff(now, runner->moved_at) < CORDON_MS))
+        (runner->cordon_switchover_at.ms != 0 &&
+         mono_diff(now, runner->cordon_switchover_at) < CORDON_MS))
         return false;
-    struct roll_view view = build_view(runner, cluster);
-    const struct pod *pod = roll_successor(&view, true);
+    struct rollout_view view = build_view(runner, cluster);
+    const struct pod *pod = rollout_switchover_target(&view, true);
     if (pod == NULL)
         return false;
-    runner->moved_at = now;
+    runner->cordon_switchover_at = now;
     switch_over(runner, cluster, pod->name, "the primary's node is cordoned");
     return true;
 }
 
 /* ---- scale-in -------------------------------------------------------------------------------- */
 
-static bool has_pod(const struct fleet *runner, const char *name)
+static bool has_pod(const struct rollout_runner *runner, const char *name)
 {
     return pods_named(runner->spec.pods, name) != NULL;
 }
 
 /* The leader refuses the removal while the member is the leader or its key's lease has not
  * expired. */
-static bool is_scaled_in(const struct fleet *runner, const struct cluster_view *cluster,
+static bool is_scaled_in(const struct rollout_runner *runner, const struct cluster_view *cluster,
                          const char *member)
 {
     if (pod_ordinal(runner->spec.options->release, member) < runner->replicas ||
@@ -286,12 +290,12 @@ static bool is_scaled_in(const struct fleet *runner, const struct cluster_view *
         return false;
     auto_text struct text key = text_new(LIMIT_PATH);
     text_addf(&key, KEY_MEMBERS "%s", member);
-    const struct etcd_entry *entry = store_get(runner->store, text_str(&key));
+    const struct etcd_entry *entry = dcs_get(runner->dcs, text_str(&key));
     return entry == NULL || entry->lease == 0;
 }
 
 /* Removes the member's keys and replication slot. Its PVC is left to the administrator. */
-static void remove_member(struct fleet *runner, const struct cluster_view *cluster,
+static void remove_member(struct rollout_runner *runner, const struct cluster_view *cluster,
                           const char *member)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
@@ -299,23 +303,23 @@ static void remove_member(struct fleet *runner, const struct cluster_view *clust
     log_with(LOG_LEVEL_INFO, begin_action(runner, "member removal"),
              "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(runner->removed, sizeof(runner->removed), member);
-    const struct rest_order request = { .api_url = leader_url(cluster),
-                                        .method = "DELETE",
-                                        .path = text_str(&path) };
+    const struct rest_request request = { .api_url = leader_url(cluster),
+                                          .method = "DELETE",
+                                          .path = text_str(&path) };
     runner->call = rest_send(runner->spec.rest, &request, on_removed, runner);
 }
 
-static const char *find_scaled_in_under(const struct fleet *runner,
+static const char *find_scaled_in_under(const struct rollout_runner *runner,
                                         const struct cluster_view *cluster, const char *prefix)
 {
     const struct etcd_entry *entry = NULL;
-    while ((entry = store_next(runner->store, prefix, entry ? entry->name : "")) != NULL)
+    while ((entry = dcs_next(runner->dcs, prefix, entry ? entry->name : "")) != NULL)
         if (is_scaled_in(runner, cluster, entry->name + strlen(prefix)))
             return entry->name + strlen(prefix);
     return NULL;
 }
 
-static void record_scaled_in_pods(struct fleet *runner)
+static void record_scaled_in_pods(struct rollout_runner *runner)
 {
     const struct pods *pods = runner->spec.pods;
     for (size_t i = 0; i < pods->n; i++)
@@ -326,7 +330,8 @@ static void record_scaled_in_pods(struct fleet *runner)
 /* Returns the next member to remove, or NULL. After its member key has expired, a member is found
  * by its data ID key. One that reused its predecessor's claims has no such key, and is known only
  * because its pod was seen. */
-static const char *next_scaled_in(const struct fleet *runner, const struct cluster_view *cluster)
+static const char *next_scaled_in(const struct rollout_runner *runner,
+                                  const struct cluster_view *cluster)
 {
     const char *member = find_scaled_in_under(runner, cluster, KEY_MEMBERS);
     if (member == NULL)
@@ -337,7 +342,7 @@ static const char *next_scaled_in(const struct fleet *runner, const struct clust
     return member;
 }
 
-static bool remove_scaled_in(struct fleet *runner, const struct cluster_view *cluster)
+static bool remove_scaled_in(struct rollout_runner *runner, const struct cluster_view *cluster)
 {
     if (has_pod(runner, runner->removed))
         runner->removed[0] = '\0';
@@ -353,7 +358,7 @@ static bool remove_scaled_in(struct fleet *runner, const struct cluster_view *cl
 /* ---- entry points ---------------------------------------------------------------------------- */
 
 /* Only an outdated pod is ever deleted for having no vote. */
-static void poll_voters(struct fleet *runner)
+static void poll_voters(struct rollout_runner *runner)
 {
     const struct pods *pods = runner->spec.pods;
     bool outdated = false;
@@ -364,36 +369,37 @@ static void poll_voters(struct fleet *runner)
         voters_poll(runner->voters, loop_now(runner->spec.loop));
 }
 
-void fleet_step(struct fleet *runner, const struct cluster_view *cluster,
-                const struct tls_gate *tls)
+void rollout_runner_step(struct rollout_runner *runner, const struct cluster_view *cluster,
+                         const struct tls_gate *tls)
 {
     const struct options *options = runner->spec.options;
-    if (options->manages_roll)
+    if (options->manages_rollout)
         poll_voters(runner);
     if (runner->call != NULL || source_armed(runner->pause) ||
-        (options->manages_roll && tls->refusal == NULL && recover_stuck_cluster(runner, cluster)))
+        (options->manages_rollout && tls->refusal == NULL &&
+         recover_stuck_cluster(runner, cluster)))
         return;
     if (!cluster->known)
         return;
-    if (options->manages_roll)
+    if (options->manages_rollout)
         member_alarms_poll(runner->alarms, cluster, loop_now(runner->spec.loop));
     bool has_leader = leader_url(cluster)[0] != '\0';
     if (leave_cordoned_node(runner, cluster))
         return;
     if (has_leader && options->manages_scale && remove_scaled_in(runner, cluster))
         return;
-    if (options->manages_roll)
+    if (options->manages_rollout)
         (void)step_rollout(runner, cluster, tls);
 }
 
 static void on_poll_timer(void *arg)
 {
-    fleet_look_begin(arg);
+    rollout_poll_begin(arg);
 }
 
-struct fleet *fleet_new(const struct fleet_spec *spec)
+struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec)
 {
-    struct fleet *runner = mem_struct(struct fleet);
+    struct rollout_runner *runner = mem_struct(struct rollout_runner);
     runner->spec = *spec;
     runner->alarms = member_alarms_new(spec->rest);
     runner->timer = loop_timer(spec->loop, on_poll_timer, runner);
@@ -402,26 +408,26 @@ struct fleet *fleet_new(const struct fleet_spec *spec)
     return runner;
 }
 
-void fleet_set_store(struct fleet *runner, const struct store *dcs)
+void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs)
 {
     runner->write = etcd_call_free(runner->write);
-    runner->store = dcs;
+    runner->dcs = dcs;
     voters_free(runner->voters);
-    runner->voters = dcs != NULL ? voters_new(store_etcd(dcs)) : NULL;
+    runner->voters = dcs != NULL ? voters_new(dcs_etcd(dcs)) : NULL;
 }
 
-void fleet_set_active(struct fleet *runner, bool active)
+void rollout_runner_set_active(struct rollout_runner *runner, bool active)
 {
     runner->active = active;
 }
 
-struct fleet *fleet_free(struct fleet *runner)
+struct rollout_runner *rollout_runner_free(struct rollout_runner *runner)
 {
     if (runner == NULL)
         return NULL;
     member_alarms_free(runner->alarms);
     voters_free(runner->voters);
-    http_call_free(runner->look);
+    http_call_free(runner->poll_call);
     http_call_free(runner->call);
     etcd_call_free(runner->write);
     source_free(runner->timer);

@@ -4,17 +4,17 @@
  * nodes. */
 #include "controller/core/tls_gate.h"
 #include "controller/core/view.h"
+#include "controller/dcs/dcs.h"
 #include "controller/kube/events.h"
 #include "controller/options.h"
 #include "controller/rest.h"
 #include "controller/roles.h"
-#include "controller/dcs/dcs.h"
 #include "controller/values.h"
 
-struct fleet;
+struct rollout_runner;
 
 /* Everything is borrowed. */
-struct fleet_spec {
+struct rollout_runner_spec {
     struct loop *loop;
     struct kube *kube;
     const char *ns;
@@ -28,13 +28,13 @@ struct fleet_spec {
     void *arg;
 };
 
-struct fleet *fleet_new(const struct fleet_spec *spec);
-struct fleet *fleet_free(struct fleet *runner);
+struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec);
+struct rollout_runner *rollout_runner_free(struct rollout_runner *runner);
 /* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
  * through the previous one. */
-void fleet_set_store(struct fleet *runner, const struct store *dcs);
+void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs);
 /* Sets whether this controller holds the Lease. Objects are polled only while it does. */
-void fleet_set_active(struct fleet *runner, bool active);
+void rollout_runner_set_active(struct rollout_runner *runner, bool active);
 /* Called by the active controller in each cycle. */
-void fleet_step(struct fleet *runner, const struct cluster_view *cluster,
-                const struct tls_gate *tls);
+void rollout_runner_step(struct rollout_runner *runner, const struct cluster_view *cluster,
+                         const struct tls_gate *tls);

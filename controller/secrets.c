@@ -86,7 +86,7 @@ static void check_existing(struct secrets *secrets)
     (void)text_copy(secrets->problem, sizeof(secrets->problem), text_str(&problem));
     secrets->problem_at = now;
     if (problem.len > 0)
-        secrets_say_invalid(secrets, KIND_EXISTING, text_str(&problem));
+        secrets_report_invalid(secrets, KIND_EXISTING, text_str(&problem));
 }
 
 static json_t *credentials_secret_updates(struct secrets *secrets, const json_t *data)
@@ -95,16 +95,16 @@ static json_t *credentials_secret_updates(struct secrets *secrets, const json_t 
     if (existing_is_own(secrets) || awaits_existing(secrets, data))
         return NULL;
     json_t *updates =
-        credentials_news(&(struct credentials_input){ .own = data,
-                                                      .before = secrets->data[KIND_CREDENTIALS],
-                                                      .existing = secrets->data[KIND_EXISTING],
-                                                      .keep = !secrets->can_rotate });
+        credentials_updates(&(struct credentials_input){ .own = data,
+                                                         .before = secrets->data[KIND_CREDENTIALS],
+                                                         .existing = secrets->data[KIND_EXISTING],
+                                                         .keep = !secrets->can_rotate });
     credentials_check_values(data, &problem);
     if (problem.len > 0 && json_object_size(updates) > 0) {
         text_add(
             &problem,
             ". The previous or a generated password was put there; set a valid one, or remove the key to get a new one");
-        secrets_say_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
+        secrets_report_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
     }
     return updates;
 }
@@ -117,13 +117,13 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
     bool keep = !secrets->can_rotate && value(data, "password") != NULL;
     auto_free char *password =
         keep ? NULL : credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
-    return login_secret_news(data, &(struct login_defaults){ .release = options->release,
-                                                             .ns = secrets->spec.ns,
-                                                             .port = options->postgres_port,
-                                                             .pooler = options->pooler,
-                                                             .user = options->app_user,
-                                                             .dbname = options->app_database,
-                                                             .password = password });
+    return login_secret_updates(data, &(struct login_defaults){ .release = options->release,
+                                                                .ns = secrets->spec.ns,
+                                                                .port = options->postgres_port,
+                                                                .pooler = options->pooler,
+                                                                .user = options->app_user,
+                                                                .dbname = options->app_database,
+                                                                .password = password });
 }
 
 /* `before` and `now` are two states of <release>-credentials. */
@@ -144,7 +144,7 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
         secrets->spec.options->release, text_str(&changed));
     log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "PasswordChanged" }, "secrets: %s",
              text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "PasswordChanged", false, text_str(&line));
+    secrets->spec.write_event(secrets->spec.arg, "PasswordChanged", false, text_str(&line));
 }
 
 /* ---- processing each Secret in turn ---------------------------------------------------------- */
@@ -163,7 +163,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
         updates = app_secret_updates(secrets, data);
         break;
     case KIND_CA:
-        updates = secrets_missing_ca(secrets, data);
+        updates = secrets_ca_updates(secrets, data);
         break;
     case KIND_POOLER:
         if (value(data, "password") == NULL)
@@ -173,7 +173,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
     case KIND_SERVER:
     case KIND_CLIENT:
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
-            updates = secrets_missing_leaf(secrets, data);
+            updates = secrets_leaf_updates(secrets, data);
         break;
     case KIND_EXISTING: /* never written */
     case KIND_MAX:
@@ -246,9 +246,9 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     if (err != NULL) {
         auto_text struct text name = text_new(LIMIT_PATH);
         secrets_name_of(secrets, kind, &name);
-        if (strcmp(secrets->complaint, err->text) != 0)
+        if (strcmp(secrets->last_error, err->text) != 0)
             log_warn("secrets: %s: %s; will retry", text_str(&name), err->text);
-        (void)text_copy(secrets->complaint, sizeof(secrets->complaint), err->text);
+        (void)text_copy(secrets->last_error, sizeof(secrets->last_error), err->text);
         secrets->missing = true;
     } else {
         record_secret(secrets, kind, data);
@@ -297,7 +297,7 @@ static void process_next_secret(struct secrets *secrets)
         secrets->kind++;
     if (secrets->kind == KIND_MAX) {
         if (!secrets->missing)
-            secrets->complaint[0] = '\0';
+            secrets->last_error[0] = '\0';
         source_arm_in(secrets->timer, secrets->missing || secrets->changed ? RETRY_MS : IDLE_MS);
         return;
     }
@@ -348,7 +348,7 @@ static void watch_passwords(struct secrets *secrets)
     }
 }
 
-void secrets_see_pods(struct secrets *secrets)
+void secrets_observe_pods(struct secrets *secrets)
 {
     bool could = secrets->can_rotate;
     secrets->upgrading = !pods_can_rotate(secrets) ||

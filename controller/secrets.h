@@ -21,7 +21,7 @@ struct secrets_own {
     const char *rest_password;
 };
 /* Called to write an Event for the administrator. `text` is borrowed. */
-typedef void secrets_say_fn(void *arg, const char *reason, bool warning, const char *text);
+typedef void secrets_event_fn(void *arg, const char *reason, bool warning, const char *text);
 /* Called when a value in `own` has changed. */
 typedef void secrets_fn(void *arg, const struct secrets_own *own);
 
@@ -32,14 +32,14 @@ struct secrets_spec {
     const struct options *options;
     const struct pods *pods;
     secrets_fn *fn;
-    secrets_say_fn *say;
+    secrets_event_fn *write_event;
     void *arg;
 };
 
 struct secrets *secrets_new(const struct secrets_spec *spec);
 struct secrets *secrets_free(struct secrets *secrets);
 /* Call it in each cycle in which the pods are known. */
-void secrets_see_pods(struct secrets *secrets);
+void secrets_observe_pods(struct secrets *secrets);
 /* Sets the creation time of the oldest pod that uses a certificate; 0 if unknown. */
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall created);
 /* Sets whether this controller may write. Becoming active starts a round of checks at once. */

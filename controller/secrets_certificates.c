@@ -39,17 +39,17 @@ static struct authority authority_of(const json_t *data, const char *name)
 }
 
 /* Reports each rotation step once per controller process. */
-static void report_ca_step(struct secrets *secrets, enum authority_move move, const char *text)
+static void report_ca_step(struct secrets *secrets, enum authority_action move, const char *text)
 {
-    if (secrets->ca_said == move)
+    if (secrets->ca_step_reported == move)
         return;
-    secrets->ca_said = move;
+    secrets->ca_step_reported = move;
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_addf(&line, "%s-ca: %s", secrets->spec.options->release, text);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
              text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", move != AUTHORITY_PROMOTE,
-                      text_str(&line));
+    secrets->spec.write_event(secrets->spec.arg, "CertificateAuthority", move != AUTHORITY_PROMOTE,
+                              text_str(&line));
 }
 
 /* Returns the updates that make the next CA the signing CA. */
@@ -65,7 +65,7 @@ static json_t *ca_rotation_updates(struct secrets *secrets, const json_t *data)
     auto_text struct text name = text_new(LIMIT_PATH);
     generated_ca_name(secrets, &name);
     const struct authority authority = authority_of(data, text_str(&name));
-    enum authority_move move = authority_move(&authority, clock_wall(), secrets->oldest_pod);
+    enum authority_action move = authority_action(&authority, clock_wall(), secrets->oldest_pod);
     switch (move) {
     case AUTHORITY_KEEP:
         break;
@@ -83,7 +83,7 @@ static json_t *ca_rotation_updates(struct secrets *secrets, const json_t *data)
             secrets, move,
             "a sixth of the CA's lifetime is left, but etcd in pods older than the next CA does not trust it yet. Delete those pods one at a time, the primary last");
         break;
-    case AUTHORITY_ENDS:
+    case AUTHORITY_EXPIRING:
         report_ca_step(
             secrets, move,
             "a sixth of the CA's lifetime is left, and the controller did not create it; renew it before it expires");
@@ -92,7 +92,7 @@ static json_t *ca_rotation_updates(struct secrets *secrets, const json_t *data)
     return json_object();
 }
 
-json_t *secrets_missing_ca(struct secrets *secrets, const json_t *data)
+json_t *secrets_ca_updates(struct secrets *secrets, const json_t *data)
 {
     if (value(data, "tls.crt") == NULL || value(data, "tls.key") == NULL)
         return make_ca(secrets, "tls.crt", "tls.key");
@@ -185,7 +185,7 @@ static bool members_may_use_other_ca(const struct secrets *secrets, const json_t
     text_addf(&host, "%s-0.%s.%s.svc.%s", options->release, options->release, secrets->spec.ns,
               options->cluster_domain);
     const char *const hosts[] = { text_str(&host), NULL };
-    const struct certificate_needs needs = { .server = true, .hosts = hosts };
+    const struct certificate_requirements needs = { .server = true, .hosts = hosts };
     struct err err;
     return certificate_check(&pem, &needs, &err) == ERR_OK;
 }
@@ -199,9 +199,9 @@ static bool is_orphaned(struct secrets *secrets, const json_t *data, const char 
         return false;
     if (!secrets->spec.options->keeps_foreign && !members_may_use_other_ca(secrets, data, ca))
         return false;
-    if (secrets->orphans_said)
+    if (secrets->orphans_reported)
         return true;
-    secrets->orphans_said = true;
+    secrets->orphans_reported = true;
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_addf(
         &line,
@@ -211,11 +211,11 @@ static bool is_orphaned(struct secrets *secrets, const json_t *data, const char 
         release, release, release);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
              text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "CertificateAuthority", true, text_str(&line));
+    secrets->spec.write_event(secrets->spec.arg, "CertificateAuthority", true, text_str(&line));
     return true;
 }
 
-json_t *secrets_missing_leaf(struct secrets *secrets, const json_t *data)
+json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
 {
     bool pooler = secrets->kind == KIND_POOLER_TLS;
     bool server = secrets->kind == KIND_SERVER || pooler;
@@ -237,7 +237,7 @@ json_t *secrets_missing_leaf(struct secrets *secrets, const json_t *data)
                                    .server_only = pooler };
     const char *cert = value(data, "tls.crt");
     bool due = cert == NULL || value(data, "tls.key") == NULL ||
-               pki_leaf_is_due(cert, ca, &leaf, clock_wall());
+               pki_leaf_needs_renewal(cert, ca, &leaf, clock_wall());
     json_t *updates = due ? make_leaf(ca, ca_key, &leaf) : json_object();
     const struct authority authority = authority_of(secrets->data[KIND_CA], "");
     auto_text struct text bundle = text_new(LIMIT_FILE);
@@ -254,13 +254,13 @@ void secrets_check_pooler_certificate(struct secrets *secrets, const json_t *dat
     const char *members = value(secrets->data[KIND_SERVER], "tls.crt");
     struct pki_facts own, theirs;
     if (cert == NULL || !pki_read_facts(cert, &own))
-        secrets_say_invalid(
+        secrets_report_invalid(
             secrets, KIND_POOLER_TLS,
             "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
             "a certificate with the extended key usage serverAuth alone");
     else if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
              strcmp(own.issuer, theirs.issuer) == 0)
-        secrets_say_invalid(
+        secrets_report_invalid(
             secrets, KIND_POOLER_TLS,
             "etcd would accept this certificate from a pooler; reissue it with the extended "
             "key usage serverAuth alone");

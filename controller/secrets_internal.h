@@ -29,11 +29,11 @@ struct secrets {
     bool missing;           /* a Secret was missing or unreadable in this round */
     json_t *data[KIND_MAX]; /* as last read */
     bool read[KIND_MAX];
-    bool orphans_said;
-    char complaint[ERR_TEXT_MAX];
+    bool orphans_reported;
+    char last_error[ERR_TEXT_MAX];
     bool throttled; /* the timer is waiting out a Retry-After */
     struct wall oldest_pod;
-    enum authority_move ca_said;
+    enum authority_action ca_step_reported;
     struct kube_secret_watch *watches[KIND_APP + 1];
     struct kube_refresh *refresh;
     bool changed;    /* a watched Secret has changed since this round began */
@@ -54,11 +54,11 @@ static inline const char *value(const json_t *data, const char *key)
 const char *secrets_type_of(enum kind kind);
 const char *secrets_suffix_of(enum kind kind);
 void secrets_name_of(const struct secrets *secrets, enum kind kind, struct text *to);
-void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *problem);
+void secrets_report_invalid(struct secrets *secrets, enum kind kind, const char *problem);
 
 /* Defined in secrets_certificates.c. The first two return the keys to write into the current
  * Secret. */
-json_t *secrets_missing_ca(struct secrets *secrets, const json_t *data);
-json_t *secrets_missing_leaf(struct secrets *secrets, const json_t *data);
+json_t *secrets_ca_updates(struct secrets *secrets, const json_t *data);
+json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data);
 bool secrets_is_foreign(const struct secrets *secrets, const json_t *data);
 void secrets_check_pooler_certificate(struct secrets *secrets, const json_t *data);

@@ -35,7 +35,7 @@ void secrets_name_of(const struct secrets *secrets, enum kind kind, struct text 
         text_addf(to, "%s-%s", secrets->spec.options->release, kinds[kind].suffix);
 }
 
-void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *problem)
+void secrets_report_invalid(struct secrets *secrets, enum kind kind, const char *problem)
 {
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_add(&line, kind == KIND_EXISTING ? "existingSecret " : "Secret ");
@@ -43,5 +43,5 @@ void secrets_say_invalid(struct secrets *secrets, enum kind kind, const char *pr
     text_addf(&line, ": %s", problem);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "SecretInvalid" }, "secrets: %s",
              text_str(&line));
-    secrets->spec.say(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
+    secrets->spec.write_event(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
 }

@@ -26,7 +26,7 @@ enum {
 
 struct values {
     struct values_spec spec;
-    const struct store *dcs;
+    const struct dcs *dcs;
     struct kube_watch *watch;
     json_t *sent; /* all values patched since pgvigil/values was last current; NULL: none */
     json_t *now;  /* the settings in the ConfigMap; NULL if it is absent or was never valid */
@@ -98,7 +98,7 @@ static json_t *parameters_of(const json_t *settings)
     return json_object_get(json_object_get(settings, "postgresql"), "parameters");
 }
 
-json_t *values_note(const json_t *before, const json_t *now, const json_t *config)
+json_t *values_applied_record(const json_t *before, const json_t *now, const json_t *config)
 {
     json_t *recorded = json_deep_copy(now);
     json_t *parameters = parameters_of(recorded);
@@ -113,7 +113,7 @@ json_t *values_note(const json_t *before, const json_t *now, const json_t *confi
     return recorded;
 }
 
-bool values_asked_for(const json_t *recorded, const json_t *reason)
+bool values_cause_restart(const json_t *recorded, const json_t *reason)
 {
     const char *name, *waiting;
     json_t *value, *more;
@@ -199,21 +199,21 @@ static void apply_config_map(struct values *values, const json_t *object)
     values->spec.changed(values->spec.arg);
 }
 
-static void on_config_map(void *arg, enum kube_news change, const json_t *object)
+static void on_config_map(void *arg, enum kube_change change, const json_t *object)
 {
     struct values *values = arg;
     switch (change) {
-    case KUBE_NEWS_LIST:
+    case KUBE_CHANGE_LIST_BEGIN:
         values->map_seen = false;
         break;
-    case KUBE_NEWS_PUT:
+    case KUBE_CHANGE_PUT:
         values->map_seen = true;
         apply_config_map(values, object);
         break;
-    case KUBE_NEWS_GONE:
+    case KUBE_CHANGE_DELETED:
         forget_config_map(values);
         break;
-    case KUBE_NEWS_LISTED:
+    case KUBE_CHANGE_LIST_END:
         values->listed = true;
         if (!values->map_seen)
             forget_config_map(values);
@@ -288,9 +288,9 @@ static void on_recorded(void *arg, const struct etcd_write_result *result)
 }
 
 /* Parses an etcd key as JSON. Returns a new reference, or NULL if it is absent or invalid. */
-static json_t *read_key(const struct store *dcs, const char *name)
+static json_t *read_key(const struct dcs *dcs, const char *name)
 {
-    const struct etcd_entry *entry = store_get(dcs, name);
+    const struct etcd_entry *entry = dcs_get(dcs, name);
     json_t *json = NULL;
     if (entry != NULL)
         (void)json_parse(entry->value, entry->len, name, &json, NULL);
@@ -324,12 +324,12 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     values_keep_promotion(patch, stored, config);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
-    const struct rest_order request = { .api_url = target->api_url,
-                                        .method = "PATCH",
-                                        .path = REST_CONFIG,
-                                        .body = patch,
-                                        .timeout_ms = PATCH_MS };
-    auto_json json_t *recorded = values_note(before, values->now, config);
+    const struct rest_request request = { .api_url = target->api_url,
+                                          .method = "PATCH",
+                                          .path = REST_CONFIG,
+                                          .body = patch,
+                                          .timeout_ms = PATCH_MS };
+    auto_json json_t *recorded = values_applied_record(before, values->now, config);
     if (changed) {
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
@@ -342,7 +342,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     if (json_equal(stored, recorded))
         json_decref(take(values->sent));
     else
-        values->write = store_put(values->dcs, KEY_VALUES, recorded, on_recorded, values);
+        values->write = dcs_put(values->dcs, KEY_VALUES, recorded, on_recorded, values);
 }
 
 /* ---- restarts -------------------------------------------------------------------------------- */
@@ -355,8 +355,8 @@ bool values_current(const struct values *values, const char *revision, struct mo
            values->since.ms != 0 && mono_diff(now, values->since) >= PROPAGATION_MS;
 }
 
-void values_due(const struct values *values, const struct cluster_view *cluster,
-                struct names *ret_names)
+void values_pending_restarts(const struct values *values, const struct cluster_view *cluster,
+                             struct names *ret_names)
 {
     auto_json json_t *recorded = read_key(values->dcs, KEY_VALUES);
     *ret_names = (struct names){ 0 };
@@ -367,7 +367,7 @@ void values_due(const struct values *values, const struct cluster_view *cluster,
         auto_text struct text key = text_new(LIMIT_PATH);
         text_addf(&key, KEY_MEMBERS "%s", member->name);
         auto_json json_t *member_json = read_key(values->dcs, text_str(&key));
-        if (values_asked_for(recorded, json_object_get(member_json, "pending_restart_reason")))
+        if (values_cause_restart(recorded, json_object_get(member_json, "pending_restart_reason")))
             names_add(ret_names, member->name);
     }
 }
@@ -381,7 +381,7 @@ struct values *values_new(const struct values_spec *spec)
     return values;
 }
 
-void values_set_store(struct values *values, const struct store *dcs)
+void values_set_dcs(struct values *values, const struct dcs *dcs)
 {
     values->write = etcd_call_free(values->write);
     values->dcs = dcs;

@@ -7,9 +7,9 @@
 #include "base/instant.h"
 #include "controller/core/tls_gate.h"
 #include "controller/core/view.h"
+#include "controller/dcs/dcs.h"
 #include "controller/kube/events.h"
 #include "controller/rest.h"
-#include "controller/dcs/dcs.h"
 
 struct values;
 
@@ -29,7 +29,7 @@ struct values *values_new(const struct values_spec *spec);
 struct values *values_free(struct values *values);
 /* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
  * through the previous one. */
-void values_set_store(struct values *values, const struct store *dcs);
+void values_set_dcs(struct values *values, const struct dcs *dcs);
 /* Patches /config or updates pgvigil/values, if needed. The active controller calls this in each
  * cycle. */
 void values_step(struct values *values, const struct cluster_view *cluster);
@@ -43,8 +43,8 @@ struct wall values_modified(const struct values *values);
 bool values_current(const struct values *values, const char *revision, struct mono now);
 /* Returns the members with a pending restart for a parameter that the values set or removed.
  * Restarts for changes made only with `edit-config` are left to the administrator. */
-void values_due(const struct values *values, const struct cluster_view *cluster,
-                struct names *ret_names);
+void values_pending_restarts(const struct values *values, const struct cluster_view *cluster,
+                             struct names *ret_names);
 
 /* Returns the JSON merge patch from `before` to `now`: all of `now`, plus null for each key at any
  * depth that only `before` has. New reference. */
@@ -58,6 +58,6 @@ void values_keep_promotion(json_t *patch, const json_t *applied, const json_t *c
 
 /* Returns the value for pgvigil/values once `now` is in `config`: `now`, plus null for each
  * PostgreSQL parameter that the values removed and that has not been set again. New reference. */
-json_t *values_note(const json_t *before, const json_t *now, const json_t *config);
+json_t *values_applied_record(const json_t *before, const json_t *now, const json_t *config);
 /* Returns true if `reason`, a member's pending_restart_reason, names a parameter in `recorded`. */
-bool values_asked_for(const json_t *recorded, const json_t *reason);
+bool values_cause_restart(const json_t *recorded, const json_t *reason);

@@ -67,7 +67,7 @@ static void stop_loop(void *arg)
     loop_stop(arg);
 }
 
-void ctl_pause(struct ctl *ctl, int64_t ms)
+void ctl_sleep(struct ctl *ctl, int64_t ms)
 {
     auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
     source_arm_in(timer, ms);

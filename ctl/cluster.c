@@ -17,7 +17,7 @@
 
 enum { READ_TIMEOUT_MS = 10000, REQUEST_TIMEOUT_MS = 10000 };
 
-const char *ctl_text(const json_t *object, const char *key)
+const char *ctl_json_string(const json_t *object, const char *key)
 {
     const char *text = json_string_value(json_object_get(object, key));
     return text != NULL ? text : "";
@@ -98,12 +98,13 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
 static bool is_fencing_suspension_pending(const struct keys *keys)
 {
     const struct lease_holder *holder = &keys->holder;
-    const char *role = ctl_text(json_object_get(keys->members, keys->leader), "role");
+    const char *role = ctl_json_string(json_object_get(keys->members, keys->leader), "role");
     bool foreign = keys->leader[0] != '\0' && holder->name[0] != '\0' &&
                    strcmp(keys->leader, holder->name) != 0;
     bool standby = strcmp(role, "standby_leader") == 0 ||
                    json_object_size(json_object_get(keys->cluster->config, "standby_cluster")) > 0;
-    return holder->exists && !holder->released && !holder->lifted && !foreign && !standby;
+    return holder->exists && !holder->released && !holder->fencing_suspended && !foreign &&
+           !standby;
 }
 
 static void build_cluster_from_keys(struct keys *keys)
@@ -131,7 +132,7 @@ static void build_cluster_from_keys(struct keys *keys)
     cluster->cluster = json_object();
     json_object_set_new(cluster->cluster, "members", members);
     cluster->pause = settings_read_pause(cluster->config) == SETTINGS_PAUSE_ON;
-    cluster->unmarked = is_fencing_suspension_pending(keys);
+    cluster->fencing_suspension_pending = is_fencing_suspension_pending(keys);
     cluster_add_schedule(cluster->cluster, keys->failover);
     json_object_set_new(cluster->cluster, "witness", witnesses);
 }
@@ -142,8 +143,8 @@ static enum err_code load_from_etcd(struct ctl *ctl, struct ctl_cluster *cluster
         .ctl = ctl, .cluster = cluster, .members = json_object(), .witnesses = json_object()
     };
     struct etcd_range range = { .key = ctl->prefix, .prefix = true };
-    struct etcd_how how = { .timeout_ms = READ_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, how, on_keys, &keys);
+    struct etcd_options options = { .timeout_ms = READ_TIMEOUT_MS, .endpoint = ETCD_ANY };
+    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_keys, &keys);
     loop_run(ctl->loop);
     etcd_call_free(call);
     if (keys.code == ERR_OK)
@@ -189,7 +190,7 @@ static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster
     cluster->config_denied = get_json(ctl, REST_CONFIG, &cluster->config, NULL) == ERR_REFUSED;
     (void)get_json(ctl, REST_HISTORY, &cluster->history, NULL);
     if (get_json(ctl, REST_PATRONI, &status, NULL) == ERR_OK) {
-        const char *id = ctl_text(status, "database_system_identifier");
+        const char *id = ctl_json_string(status, "database_system_identifier");
         cluster->initialized = id[0] != '\0';
         text_copy(cluster->initialize, sizeof(cluster->initialize), id);
     }
@@ -197,13 +198,13 @@ static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster
     cluster->all_paused = cluster->pause;
     cluster->none_paused = !cluster->pause;
     if (ctl->scope == NULL)
-        ctl->scope = mem_strdup(ctl_text(cluster->cluster, "scope"));
+        ctl->scope = mem_strdup(ctl_json_string(cluster->cluster, "scope"));
     return ERR_OK;
 }
 
 bool ctl_member_leads(const json_t *member)
 {
-    const char *role = ctl_text(member, "role");
+    const char *role = ctl_json_string(member, "role");
     return strcmp(role, "leader") == 0 || strcmp(role, "standby_leader") == 0;
 }
 
@@ -221,7 +222,7 @@ enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster,
     json_t *member;
     json_array_foreach (json_object_get(cluster.cluster, "members"), i, member) {
         if (ctl_member_leads(member))
-            cluster.leader = ctl_text(member, "name");
+            cluster.leader = ctl_json_string(member, "name");
     }
     *ret_cluster = cluster;
     return ERR_OK;
@@ -240,7 +241,7 @@ json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        if (strcmp(ctl_text(member, "name"), name) == 0)
+        if (strcmp(ctl_json_string(member, "name"), name) == 0)
             return member;
     }
     return NULL;
@@ -249,7 +250,7 @@ json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
 static bool request_member(struct ctl *ctl, const json_t *member, const char *method,
                            const char *path, const char *body, struct text *reply)
 {
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), path);
+    auto_free char *url = ctl_url(ctl_json_string(member, "api_url"), path);
     struct ctl_answer answer = ctl_rest(ctl, method, url, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && answer.status == 200;
     text_clear(reply);

@@ -71,13 +71,13 @@ static void print_summary(json_t *report)
         printf("Recoverable: %s to %s\n", ctl_utc(number_at(report, "recoverable_from"), from),
                ctl_utc(number_at(report, "recoverable_until"), until));
     if (json_object_get(report, "running") != NULL)
-        printf("Running: %s, %d%%\n", ctl_text(json_object_get(report, "running"), "type"),
+        printf("Running: %s, %d%%\n", ctl_json_string(json_object_get(report, "running"), "type"),
                (int)number_at(report, "running.percent"));
     else if (json_object_get(report, "next") != NULL)
-        printf("Next: %s at %s\n", ctl_text(json_object_get(report, "next"), "type"),
+        printf("Next: %s at %s\n", ctl_json_string(json_object_get(report, "next"), "type"),
                ctl_utc(number_at(report, "next.time"), from));
     if (verification != NULL)
-        printf("Verification: %s %s at %s, in %lld s\n", ctl_text(verification, "backup"),
+        printf("Verification: %s %s at %s, in %lld s\n", ctl_json_string(verification, "backup"),
                json_is_true(json_object_get(verification, "ok")) ? "passed" : "FAILED",
                ctl_utc(number_at(verification, "time"), from),
                (long long)number_at(verification, "duration_seconds"));
@@ -96,10 +96,10 @@ static void print_list(json_t *report, enum ctl_format format)
     json_array_foreach (json_object_get(report, "backups"), i, backup)
         json_array_append_new(
             table.rows,
-            json_pack("[s,s,s,I,s,o,o]", ctl_text(backup, "label"), ctl_text(backup, "type"),
-                      ctl_utc(number_at(backup, "stop"), stop),
+            json_pack("[s,s,s,I,s,o,o]", ctl_json_string(backup, "label"),
+                      ctl_json_string(backup, "type"), ctl_utc(number_at(backup, "stop"), stop),
                       (json_int_t)(number_at(backup, "stop") - number_at(backup, "start")),
-                      ctl_text(backup, "lsn"), size_cell(number_at(backup, "size"), format),
+                      ctl_json_string(backup, "lsn"), size_cell(number_at(backup, "size"), format),
                       size_cell(number_at(backup, "repository_size"), format)));
     ctl_table_print(&table, format, false);
     json_decref(table.rows);
@@ -114,12 +114,13 @@ static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, st
     size_t i;
     err_set(why, ERR_NOT_FOUND, "no member is running");
     if (cluster->leader != NULL &&
-        call_backup_api(ctl, ctl_text(ctl_cluster_member(cluster, cluster->leader), "api_url"),
+        call_backup_api(ctl,
+                        ctl_json_string(ctl_cluster_member(cluster, cluster->leader), "api_url"),
                         NULL, &report, why) != 0)
         return report;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member)
-        if (!text_equal(ctl_text(member, "name"), cluster->leader) &&
-            call_backup_api(ctl, ctl_text(member, "api_url"), NULL, &report, why) == 200)
+        if (!text_equal(ctl_json_string(member, "name"), cluster->leader) &&
+            call_backup_api(ctl, ctl_json_string(member, "api_url"), NULL, &report, why) == 200)
             break;
     return report;
 }
@@ -135,7 +136,7 @@ static int list_backups(struct ctl *ctl)
     ctl_cluster_done(&cluster);
     if (report == NULL)
         return ctl_fail("%s", err.text);
-    const char *failure = ctl_text(json_object_get(report, "failure"), "message");
+    const char *failure = ctl_json_string(json_object_get(report, "failure"), "message");
     if (json_object_get(report, "repository_read") == NULL)
         return ctl_fail("%s",
                         failure[0] != '\0' ? failure : "the repository has not been read yet");
@@ -156,7 +157,7 @@ struct backup_progress {
     char id[LIMIT_NAME]; /* request ID; "" while no primary has the request */
     char member[LIMIT_NAME], api_url[LIMIT_URL];
     char shown[LIMIT_REASON];
-    struct mono heard_at;
+    struct mono answered_at;
     struct err why;
 };
 
@@ -178,7 +179,7 @@ static bool find_leader(struct backup_progress *progress)
     if (found) {
         (void)text_copy(progress->member, sizeof(progress->member), cluster.leader);
         (void)text_copy(progress->api_url, sizeof(progress->api_url),
-                        ctl_text(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
+                        ctl_json_string(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
     } else {
         err_set(&progress->why, ERR_NOT_FOUND, "the cluster has no leader");
     }
@@ -198,16 +199,17 @@ static int submit_request(struct backup_progress *progress)
     int status =
         call_backup_api(progress->ctl, progress->api_url, text_str(&body), &reply, &progress->why);
     if (status == 409) {
-        progress->heard_at = clock_mono();
+        progress->answered_at = clock_mono();
         print_if_changed(progress, "Waiting for another requested backup");
     }
     if (status == 0 || status == 409 || status == 503)
         return ONGOING;
     if (status != 202)
         return ctl_fail("%s: %s", progress->member, progress->why.text);
-    (void)text_copy(progress->id, sizeof(progress->id), ctl_text(reply, "id"));
+    (void)text_copy(progress->id, sizeof(progress->id), ctl_json_string(reply, "id"));
     json_object_set(progress->body, "since", json_object_get(reply, "since"));
-    printf("Requested a backup of type %s from %s\n", ctl_text(reply, "type"), progress->member);
+    printf("Requested a backup of type %s from %s\n", ctl_json_string(reply, "type"),
+           progress->member);
     (void)fflush(stdout);
     return ONGOING;
 }
@@ -219,19 +221,19 @@ static int poll_request(struct backup_progress *progress)
     int status = call_backup_api(progress->ctl, progress->api_url, NULL, &report, &progress->why);
     json_t *request = json_object_get(report, "request");
     json_t *running = json_object_get(report, "running");
-    if (strcmp(ctl_text(request, "id"), progress->id) == 0) {
+    if (strcmp(ctl_json_string(request, "id"), progress->id) == 0) {
         if (json_object_get(request, "label") == NULL)
-            return ctl_fail("%s", ctl_text(request, "error"));
-        printf("Success: backup %s\n", ctl_text(request, "label"));
+            return ctl_fail("%s", ctl_json_string(request, "error"));
+        printf("Success: backup %s\n", ctl_json_string(request, "label"));
         return CTL_OK;
     }
-    if (status != 200 || strcmp(ctl_text(report, "queued"), progress->id) != 0) {
+    if (status != 200 || strcmp(ctl_json_string(report, "queued"), progress->id) != 0) {
         print_if_changed(progress, "The request was interrupted; repeating it on the primary");
         progress->id[0] = '\0';
         return ONGOING;
     }
-    progress->heard_at = clock_mono();
-    text_addf(&line, "Running: %s, %d%%", ctl_text(running, "type"),
+    progress->answered_at = clock_mono();
+    text_addf(&line, "Running: %s, %d%%", ctl_json_string(running, "type"),
               (int)number_at(running, "percent") / PERCENT_STEP * PERCENT_STEP);
     if (running != NULL)
         print_if_changed(progress, text_str(&line));
@@ -243,23 +245,23 @@ static int take_backup(struct ctl *ctl)
     const char *timeout = ctl->args.timeout;
     auto_json json_t *body =
         json_pack("{s:s}", "type", ctl->args.type != NULL ? ctl->args.type : "incr");
-    struct backup_progress progress = { .ctl = ctl, .body = body, .heard_at = clock_mono() };
+    struct backup_progress progress = { .ctl = ctl, .body = body, .answered_at = clock_mono() };
     struct mono deadline =
         timeout != NULL ? mono_add(clock_mono(), strtol(timeout, NULL, 10) * 1000) : MONO_NEVER;
     for (;;) {
         int status = progress.id[0] == '\0' ? submit_request(&progress) : poll_request(&progress);
         if (status != ONGOING)
             return status;
-        if (mono_diff(clock_mono(), progress.heard_at) > NO_PRIMARY_MS)
+        if (mono_diff(clock_mono(), progress.answered_at) > NO_PRIMARY_MS)
             return ctl_fail("no primary has accepted the request: %s", progress.why.text);
         if (!mono_before(clock_mono(), deadline))
             return ctl_fail("the backup did not finish within --timeout; a running one "
                             "continues, see \"pgvigilctl backup list\"");
-        ctl_pause(ctl, progress.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
+        ctl_sleep(ctl, progress.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
     }
 }
 
-int ctl_verb_backup(struct ctl *ctl)
+int ctl_cmd_backup(struct ctl *ctl)
 {
     struct ctl_args *args = &ctl->args;
     bool lists = args->n_names > 0 && (strcmp(args->names[0], "list") == 0 ||

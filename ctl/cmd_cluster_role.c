@@ -25,27 +25,27 @@ static const json_t *leader_of(const struct ctl_cluster *cluster)
 
 static bool is_up(const json_t *member)
 {
-    const char *state = ctl_text(member, "state");
+    const char *state = ctl_json_string(member, "state");
     return strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
            strcmp(state, "in archive recovery") == 0;
 }
 
 static bool has_role(const struct ctl_cluster *cluster, const struct change *change)
 {
-    return strcmp(ctl_text(leader_of(cluster), "role"), change->role) == 0;
+    return strcmp(ctl_json_string(leader_of(cluster), "role"), change->role) == 0;
 }
 
 /* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
 static void report_wait(const json_t *status, struct text *message)
 {
     const json_t *ours = json_object_get(status, "pgvigil"), *alarm;
-    const char *why = ctl_text(ours, "reason");
+    const char *why = ctl_json_string(ours, "reason");
     size_t at;
     if (strstr(why, "the promotion waits") == NULL)
         why = "";
     json_array_foreach (json_object_get(ours, "alarms"), at, alarm)
-        if (strcmp(ctl_text(alarm, "code"), "promotion-blocked") == 0)
-            why = ctl_text(alarm, "message");
+        if (strcmp(ctl_json_string(alarm, "code"), "promotion-blocked") == 0)
+            why = ctl_json_string(alarm, "message");
     if (why[0] == '\0' || strcmp(why, text_str(message)) == 0)
         return;
     text_clear(message);
@@ -59,7 +59,7 @@ static void report_wait(const json_t *status, struct text *message)
 static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
                              struct text *message)
 {
-    const char *api_url = ctl_text(leader_of(cluster), "api_url");
+    const char *api_url = ctl_json_string(leader_of(cluster), "api_url");
     auto_json json_t *status = NULL;
     if (api_url[0] == '\0')
         return false;
@@ -72,14 +72,14 @@ static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
     (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
     ctl_answer_done(&answer);
     report_wait(status, message);
-    return status != NULL && strcmp(ctl_text(status, "role"), "primary") != 0;
+    return status != NULL && strcmp(ctl_json_string(status, "role"), "primary") != 0;
 }
 
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
     auto_text struct text message = text_new(LIMIT_LOG_LINE);
-    for (; mono_before(clock_mono(), until); ctl_pause(ctl, POLL_MS)) {
+    for (; mono_before(clock_mono(), until); ctl_sleep(ctl, POLL_MS)) {
         struct ctl_cluster cluster;
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
             continue;
@@ -156,7 +156,7 @@ static int change_role(struct ctl *ctl, const struct change *change)
 }
 
 /* An option that is not given is sent as null, which removes an earlier value. */
-int ctl_verb_demote_cluster(struct ctl *ctl)
+int ctl_cmd_demote_cluster(struct ctl *ctl)
 {
     const struct ctl_args *args = &ctl->args;
     int64_t port = args->port != NULL ? parse_positive(args->port, UINT16_MAX) : 0;
@@ -173,7 +173,7 @@ int ctl_verb_demote_cluster(struct ctl *ctl)
     return change_role(ctl, &(struct change){ "demote", "demotion", "standby_leader", section });
 }
 
-int ctl_verb_promote_cluster(struct ctl *ctl)
+int ctl_cmd_promote_cluster(struct ctl *ctl)
 {
     return change_role(ctl, &(struct change){ "promote", "promotion", "leader", json_null() });
 }

@@ -36,7 +36,7 @@ static int fail_unreadable(void)
                     "the data directory");
 }
 
-int ctl_verb_show_config(struct ctl *ctl)
+int ctl_cmd_show_config(struct ctl *ctl)
 {
     struct err err;
     struct ctl_cluster cluster;
@@ -152,7 +152,7 @@ static enum err_code read_tree(const char *path, bool whole, json_t **ret_tree, 
     enum err_code code = read_file(path, &text, err);
     if (code != ERR_OK)
         return code;
-    return whole ? ctl_parse_all(path, &text, ret_tree, err)
+    return whole ? ctl_parse_full_settings(path, &text, ret_tree, err)
                  : ctl_parse_yaml(path, &text, ret_tree, err);
 }
 
@@ -211,7 +211,7 @@ static enum err_code build_new_settings(const struct ctl_args *args, const json_
         tree = NULL;
         code = edit_text(&text, err);
         if (code == ERR_OK)
-            code = ctl_parse_all("config", &text, &tree, err);
+            code = ctl_parse_full_settings("config", &text, &tree, err);
     }
     if (code == ERR_OK && !json_is_object(tree))
         code = err_set(err, ERR_INVALID, "settings must be a mapping");
@@ -253,8 +253,8 @@ static enum err_code write_config_to_etcd(struct ctl *ctl, const struct ctl_clus
                             .value = text_str(&value),
                             .value_len = value.len };
     etcd_txn_put(txn, ETCD_THEN, &put);
-    struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    struct etcd_call *call = etcd_txn_send(ctl->etcd, txn, how, on_swapped, &swap);
+    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
+    struct etcd_call *call = etcd_txn_send(ctl->etcd, txn, options, on_swapped, &swap);
     loop_run(ctl->loop);
     etcd_call_free(call);
     etcd_txn_free(txn);
@@ -336,7 +336,7 @@ static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const
     return CTL_OK;
 }
 
-int ctl_verb_edit_config(struct ctl *ctl)
+int ctl_cmd_edit_config(struct ctl *ctl)
 {
     struct err err;
     struct ctl_cluster cluster;

@@ -22,7 +22,7 @@ void ctl_history_write(struct text *to, const json_t *history, enum ctl_format f
     json_decref(table.rows);
 }
 
-int ctl_verb_history(struct ctl *ctl)
+int ctl_cmd_history(struct ctl *ctl)
 {
     struct err err;
     struct ctl_cluster cluster;

@@ -34,7 +34,7 @@ static bool patch_config(struct ctl *ctl, const struct ctl_cluster *cluster, boo
 static int wait_until_applied(struct ctl *ctl, bool pause)
 {
     struct mono until = mono_add(clock_mono(), NOTICE_WAIT_MS);
-    bool unmarked = false;
+    bool suspension_pending = false;
     printf("'%s' request sent, waiting until it is recognized by all nodes\n",
            pause ? "pause" : "resume");
     while (mono_before(clock_mono(), until)) {
@@ -42,19 +42,19 @@ static int wait_until_applied(struct ctl *ctl, bool pause)
         if (ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK) {
             bool noticed = pause ? cluster.all_paused : cluster.none_paused;
             bool has_leader = cluster.leader != NULL;
-            unmarked = pause && noticed && cluster.unmarked;
+            suspension_pending = pause && noticed && cluster.fencing_suspension_pending;
             ctl_cluster_done(&cluster);
-            if (unmarked && !has_leader)
+            if (suspension_pending && !has_leader)
                 fprintf(stderr, "Warning: the last leader has not confirmed the pause; %s\n",
                         manual_start_warning);
-            if (noticed && !(unmarked && has_leader))
+            if (noticed && !(suspension_pending && has_leader))
                 return CTL_OK;
         }
         auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
         source_arm_in(timer, 500);
         loop_run(ctl->loop);
     }
-    if (unmarked)
+    if (suspension_pending)
         return ctl_fail("the cluster is paused, but the leader has not suspended fencing; %s. Run "
                         "pgvigilctl doctor",
                         manual_start_warning);
@@ -80,12 +80,12 @@ static int set_pause(struct ctl *ctl, bool pause)
     return status;
 }
 
-int ctl_verb_pause(struct ctl *ctl)
+int ctl_cmd_pause(struct ctl *ctl)
 {
     return set_pause(ctl, true);
 }
 
-int ctl_verb_resume(struct ctl *ctl)
+int ctl_cmd_resume(struct ctl *ctl)
 {
     return set_pause(ctl, false);
 }

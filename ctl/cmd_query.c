@@ -85,7 +85,7 @@ static PGconn *connect_to(const json_t *member, const struct query *query)
     char port[16];
     (void)snprintf(port, sizeof(port), "%d", ctl_member_port(member));
     const char *const pairs[][2] = {
-        { "host", ctl_text(member, "host") },
+        { "host", ctl_json_string(member, "host") },
         { "port", port },
         { "dbname", query->database },
         { "user", login->username },
@@ -202,7 +202,7 @@ static int run_round(struct ctl *ctl, void *arg)
     struct ctl_cluster cluster;
     if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
-    const json_t *member = ctl_pick_one(&ctl->args, &cluster);
+    const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     PGconn *conn = member != NULL ? connect_to(member, query) : NULL;
     int status = member != NULL ? execute(ctl, conn, query->sql) : report_no_member(ctl);
     PQfinish(conn);
@@ -210,11 +210,11 @@ static int run_round(struct ctl *ctl, void *arg)
     return status;
 }
 
-int ctl_verb_query(struct ctl *ctl)
+int ctl_cmd_query(struct ctl *ctl)
 {
     static const char bom[] = "\xef\xbb\xbf";
     const struct ctl_args *args = &ctl->args;
-    if (!ctl_check_one(args))
+    if (!ctl_check_member_options(args))
         return CTL_FAILED;
     if (args->file != NULL && args->command != NULL)
         return ctl_fail("--file and --command are mutually exclusive options");

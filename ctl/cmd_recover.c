@@ -23,7 +23,7 @@ static size_t count_reachable_with_etcd_data(const struct recover_survey *survey
 {
     size_t n = 0;
     for (size_t i = 0; i < survey->n; i++)
-        n += survey->words[i].rest && survey->words[i].data ? 1 : 0;
+        n += survey->members[i].rest && survey->members[i].data ? 1 : 0;
     return n;
 }
 
@@ -41,8 +41,8 @@ static void explain_commit_safety(const struct recover_survey *survey)
     }
     int voters = 0;
     for (size_t i = 0; i < survey->n; i++) {
-        const struct recover_word *peer = &survey->words[i];
-        if (!peer->rest || !peer->pgdata || !sync_names(sync, peer->name))
+        const struct recover_member *peer = &survey->members[i];
+        if (!peer->rest || !peer->pgdata || !sync_lists_member(sync, peer->name))
             continue;
         if (sync->quorum == 0 || !names_has(&sync->standbys, peer->name)) {
             printf(
@@ -65,7 +65,7 @@ static void explain_commit_safety(const struct recover_survey *survey)
          " member that has them is started first.");
 }
 
-static void explain_loss(const struct recover_survey *survey, const struct recover_word *best)
+static void explain_loss(const struct recover_survey *survey, const struct recover_member *best)
 {
     printf("\netcd has lost quorum. %s will start a new etcd cluster%s; the other members will\n"
            "join as learners. etcd updates that %s has not received will be lost.\n",
@@ -75,7 +75,7 @@ static void explain_loss(const struct recover_survey *survey, const struct recov
          "form a second quorum and cause split brain. Stop or erase them first.\n");
 }
 
-static bool confirm(struct ctl *ctl, const struct recover_word *chosen, bool joins)
+static bool confirm(struct ctl *ctl, const struct recover_member *chosen, bool joins)
 {
     if (ctl->args.force)
         return true;
@@ -89,7 +89,7 @@ static bool confirm(struct ctl *ctl, const struct recover_word *chosen, bool joi
     return false;
 }
 
-static bool request_recovery(struct ctl *ctl, const struct recover_word *chosen, bool joins)
+static bool request_recovery(struct ctl *ctl, const struct recover_member *chosen, bool joins)
 {
     auto_free char *url = ctl_url(chosen->api_url, REST_ETCD_RECOVER);
     auto_text struct text body = text_new(LIMIT_LOG_LINE);
@@ -108,8 +108,8 @@ static bool request_recovery(struct ctl *ctl, const struct recover_word *chosen,
 }
 
 /* Polls the member once and prints its status if that has changed. `former` is passed to
- * recover_votes(). */
-static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover_word *former,
+ * recover_is_voter(). */
+static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover_member *former,
                           struct text *last)
 {
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, 3000);
@@ -117,18 +117,18 @@ static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover
     bool votes = false;
     if (answer.code == ERR_OK &&
         json_parse(answer.body, strlen(answer.body), url, &body, NULL) == ERR_OK) {
-        votes = recover_votes(body, former);
-        const char *says = ctl_text(body, "says");
-        if (strcmp(says, text_str(last)) != 0)
-            printf("  %s\n", says);
+        votes = recover_is_voter(body, former);
+        const char *status_message = ctl_json_string(body, "says");
+        if (strcmp(status_message, text_str(last)) != 0)
+            printf("  %s\n", status_message);
         text_clear(last);
-        text_add(last, says);
+        text_add(last, status_message);
     }
     ctl_answer_done(&answer);
     return votes;
 }
 
-static int wait_for_quorum(struct ctl *ctl, const struct recover_word *chosen, bool joins)
+static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen, bool joins)
 {
     auto_free char *url = ctl_url(chosen->api_url, REST_ETCD);
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
@@ -151,12 +151,12 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_word *chosen, b
 
 /* Used when a quorum exists. Returns the member that must discard its etcd data and join that
  * quorum, or NULL as choose_member() does. */
-static const struct recover_word *choose_member_to_rejoin(const struct recover_survey *survey,
-                                                          const struct recover_word *named,
-                                                          int *ret_status)
+static const struct recover_member *choose_member_to_rejoin(const struct recover_survey *survey,
+                                                            const struct recover_member *named,
+                                                            int *ret_status)
 {
-    const struct recover_word *leading = recover_has_quorum(survey);
-    const struct recover_word *second = recover_second_quorum(survey);
+    const struct recover_member *leading = recover_has_quorum(survey);
+    const struct recover_member *second = recover_second_quorum(survey);
     if (second != NULL && named == NULL) {
         ctl_fail(
             "There are TWO quorums: %s and %s report different etcd leaders. Use --member to select the member that discards its etcd data and joins the other quorum",
@@ -176,12 +176,12 @@ static const struct recover_word *choose_member_to_rejoin(const struct recover_s
 
 /* Returns the member to send the request to. Returns NULL if no recovery is needed or possible;
  * `ret_status` is then the exit status. */
-static const struct recover_word *choose_member(struct ctl *ctl,
-                                                const struct recover_survey *survey,
-                                                int *ret_status)
+static const struct recover_member *choose_member(struct ctl *ctl,
+                                                  const struct recover_survey *survey,
+                                                  int *ret_status)
 {
     const char *requested_name = ctl->args.member;
-    const struct recover_word *named =
+    const struct recover_member *named =
         requested_name != NULL ? recover_find(survey, requested_name) : NULL;
     *ret_status = CTL_FAILED;
     if (requested_name != NULL && (named == NULL || !named->rest)) {
@@ -192,7 +192,7 @@ static const struct recover_word *choose_member(struct ctl *ctl,
     }
     if (recover_has_quorum(survey) != NULL)
         return choose_member_to_rejoin(survey, named, ret_status);
-    const struct recover_word *best = recover_best(survey);
+    const struct recover_member *best = recover_best_member(survey);
     if (best == NULL) {
         ctl_fail("no reachable member has etcd or PostgreSQL data; start the members first");
         return NULL;
@@ -209,7 +209,7 @@ static const struct recover_word *choose_member(struct ctl *ctl,
     return named != NULL ? named : best;
 }
 
-int ctl_verb_recover_quorum(struct ctl *ctl)
+int ctl_cmd_recover_quorum(struct ctl *ctl)
 {
     struct recover_survey survey;
     int status;
@@ -218,7 +218,7 @@ int ctl_verb_recover_quorum(struct ctl *ctl)
                         "(pgvigil.etcd)");
     recover_survey(ctl, &survey);
     recover_print(&survey);
-    const struct recover_word *chosen = choose_member(ctl, &survey, &status);
+    const struct recover_member *chosen = choose_member(ctl, &survey, &status);
     if (chosen == NULL)
         return status;
     bool joins = recover_has_quorum(&survey) != NULL;

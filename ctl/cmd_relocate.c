@@ -25,10 +25,10 @@ static bool add_member(struct relocate *relocate, json_t *members, const char *a
     json_object_set_new(facts, "api_url", json_string(api_url));
     json_array_append_new(members, facts);
     if (relocate_flag(facts, "was_primary"))
-        (void)text_copy(relocate->former_primary, LIMIT_NAME, ctl_text(facts, "name"));
-    if (ctl_text(facts, "refused")[0] == '\0')
+        (void)text_copy(relocate->former_primary, LIMIT_NAME, ctl_json_string(facts, "name"));
+    if (ctl_json_string(facts, "refused")[0] == '\0')
         return true;
-    ctl_fail("%s: %s", ctl_text(facts, "name"), ctl_text(facts, "refused"));
+    ctl_fail("%s: %s", ctl_json_string(facts, "name"), ctl_json_string(facts, "refused"));
     return false;
 }
 
@@ -66,27 +66,28 @@ static bool any_member_has_flag(const json_t *members, const char *flag)
 /* Prints an error and returns true if a member of this cluster runs at the former address. A reply
  * with the rule "address-changed" is ignored, because it may come from the relocated member
  * itself. */
-static bool original_runs(struct ctl *ctl, const json_t *facts)
+static bool original_cluster_is_running(struct ctl *ctl, const json_t *facts)
 {
-    const char *api_url = ctl_text(facts, "api_url"), *former = ctl_text(facts, "former");
+    const char *api_url = ctl_json_string(facts, "api_url"),
+               *former = ctl_json_string(facts, "former");
     auto_text struct text url = text_new(2 * LIMIT_URL);
     text_addf(&url, "%.*s://%s", (int)strcspn(api_url, ":"), api_url, former);
     auto_json json_t *status =
         former[0] != '\0' ? relocate_get(ctl, text_str(&url), REST_PATRONI) : NULL;
     const json_t *identity = json_object_get(status, "patroni");
-    if (!text_equal(ctl_text(identity, "scope"), ctl->scope) ||
-        text_equal(ctl_text(json_object_get(status, "pgvigil"), "rule"), "address-changed"))
+    if (!text_equal(ctl_json_string(identity, "scope"), ctl->scope) ||
+        text_equal(ctl_json_string(json_object_get(status, "pgvigil"), "rule"), "address-changed"))
         return false;
-    if (!text_equal(ctl_text(identity, "name"), ctl_text(facts, "name"))) {
+    if (!text_equal(ctl_json_string(identity, "name"), ctl_json_string(facts, "name"))) {
         ctl_fail("These volumes were last used at %s, where %s runs. To add %s to that cluster, "
                  "start it with empty volumes",
-                 former, ctl_text(identity, "name"), ctl_text(facts, "name"));
+                 former, ctl_json_string(identity, "name"), ctl_json_string(facts, "name"));
         return true;
     }
     ctl_fail(
         "%s still runs at %s, so it has not moved. Stop it there permanently, or run \"pgvigilctl "
         "relocate copy\"",
-        ctl_text(facts, "name"), former);
+        ctl_json_string(facts, "name"), former);
     return true;
 }
 
@@ -98,9 +99,10 @@ static bool confirm(const struct relocate *relocate, const json_t *members)
     json_array_foreach (members, i, facts) {
         if (!relocate_flag(facts, "held"))
             continue;
-        if (!copy && original_runs(relocate->ctl, facts))
+        if (!copy && original_cluster_is_running(relocate->ctl, facts))
             return false;
-        printf("%s is now at %s.\n", ctl_text(facts, "name"), ctl_text(facts, "api_url"));
+        printf("%s is now at %s.\n", ctl_json_string(facts, "name"),
+               ctl_json_string(facts, "api_url"));
     }
     puts(
         copy
@@ -122,7 +124,8 @@ static bool request_relocation(struct relocate *relocate, const json_t *members)
     json_array_foreach (members, i, facts) {
         auto_text struct text why = text_new(LIMIT_LOG_LINE);
         if (relocate_flag(facts, "held") &&
-            !relocate_post(relocate->ctl, ctl_text(facts, "api_url"), REST_RELOCATE, body, &why)) {
+            !relocate_post(relocate->ctl, ctl_json_string(facts, "api_url"), REST_RELOCATE, body,
+                           &why)) {
             ctl_fail("%s", text_str(&why));
             return false;
         }
@@ -136,9 +139,10 @@ static enum relocate_step await_members_step(struct relocate *relocate, void *ar
     json_t *before;
     json_array_foreach ((json_t *)arg, i, before) {
         auto_text struct text ignored = text_new(LIMIT_LOG_LINE);
-        auto_json json_t *facts = relocate_check(relocate, ctl_text(before, "api_url"), &ignored);
+        auto_json json_t *facts =
+            relocate_check(relocate, ctl_json_string(before, "api_url"), &ignored);
         if (!json_is_false(json_object_get(facts, "held"))) {
-            text_addf(why, "waiting for %s to start", ctl_text(before, "name"));
+            text_addf(why, "waiting for %s to start", ctl_json_string(before, "name"));
             return RELOCATE_WAITS;
         }
     }
@@ -201,7 +205,7 @@ static int run_relocation(struct relocate *relocate)
     return CTL_OK;
 }
 
-int ctl_verb_relocate(struct ctl *ctl)
+int ctl_cmd_relocate(struct ctl *ctl)
 {
     const struct ctl_args *args = &ctl->args;
     /* If the cluster is named "copy", that argument was already consumed as the cluster name. */

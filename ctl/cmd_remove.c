@@ -21,11 +21,11 @@ struct removing {
 
 /* ---- confirmations --------------------------------------------------------------------------- */
 
-static bool prompt_and_match(const char *question, const char *expected, const char *complaint)
+static bool prompt_and_match(const char *question, const char *expected, const char *mismatch_error)
 {
-    auto_free char *answer = ctl_demand(question);
+    auto_free char *answer = ctl_ask_required(question);
     if (!text_equal(answer, expected))
-        ctl_fail("%s", answer != NULL ? complaint : "Aborted; nothing was removed");
+        ctl_fail("%s", answer != NULL ? mismatch_error : "Aborted; nothing was removed");
     return text_equal(answer, expected);
 }
 
@@ -68,8 +68,8 @@ static bool read_keys(struct removing *removing)
 {
     struct ctl *ctl = removing->ctl;
     const struct etcd_range range = { .key = ctl->prefix, .prefix = true };
-    struct etcd_call *call =
-        etcd_range(ctl->etcd, &range, (struct etcd_how){ ETCD_MS, ETCD_ANY }, on_keys, removing);
+    struct etcd_call *call = etcd_range(
+        ctl->etcd, &range, (struct etcd_options){ ETCD_MS, ETCD_ANY }, on_keys, removing);
     loop_run(ctl->loop);
     etcd_call_free(call);
     if (removing->err.code != ERR_OK)
@@ -93,8 +93,8 @@ static int delete_keys(struct removing *removing)
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare_unchanged(txn, ctl->prefix, removing->revision);
     etcd_txn_delete(txn, ETCD_THEN, &(struct etcd_delete){ .key = ctl->prefix, .prefix = true });
-    struct etcd_call *call =
-        etcd_txn_send(ctl->etcd, txn, (struct etcd_how){ ETCD_MS, ETCD_ANY }, on_deleted, removing);
+    struct etcd_call *call = etcd_txn_send(
+        ctl->etcd, txn, (struct etcd_options){ ETCD_MS, ETCD_ANY }, on_deleted, removing);
     loop_run(ctl->loop);
     etcd_call_free(call);
     etcd_txn_free(txn);
@@ -117,13 +117,13 @@ static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
     const char *name;
     json_t *api_url;
     json_object_foreach (api_urls, name, api_url) {
-        auto_free char *url = ctl_url(ctl_text(api_urls, name), REST_PATRONI);
+        auto_free char *url = ctl_url(ctl_json_string(api_urls, name), REST_PATRONI);
         struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ASK_MS);
         auto_json json_t *status = NULL;
         (void)json_parse(answer.body, strlen(answer.body), url, &status, NULL);
         ctl_answer_done(&answer);
         /* The address may belong to another cluster by now. */
-        if (text_equal(ctl_text(json_object_get(status, "patroni"), "scope"), ctl->scope))
+        if (text_equal(ctl_json_string(json_object_get(status, "patroni"), "scope"), ctl->scope))
             return name;
     }
     return NULL;
@@ -165,7 +165,7 @@ static int await_stopped(struct removing *removing)
         if (!read_keys(removing))
             return CTL_FAILED;
         enum removal_verdict verdict =
-            removal_judge(found, mono_diff(asked, removing->quiet_since), &ctl->args);
+            removal_decide(found, mono_diff(asked, removing->quiet_since), &ctl->args);
         if (verdict == REMOVAL_SAFE)
             return CTL_OK;
         if (verdict == REMOVAL_UNFENCED)
@@ -176,7 +176,7 @@ static int await_stopped(struct removing *removing)
         if (first)
             fprintf(stderr, "Waiting up to %lld s for the members' leases to expire\n",
                     (long long)((found->ttl_ms + EXPIRY_SLACK_MS) / 1000));
-        ctl_pause(ctl, POLL_MS);
+        ctl_sleep(ctl, POLL_MS);
     }
 }
 
@@ -196,7 +196,7 @@ static void print_outcome(const struct ctl *ctl, const struct removal *found)
             found->n_keys, ctl->prefix, leader[0] != '\0' ? " " : "", leader);
 }
 
-int ctl_verb_remove(struct ctl *ctl)
+int ctl_cmd_remove(struct ctl *ctl)
 {
     struct removing removing = { .ctl = ctl };
     struct ctl_cluster cluster;

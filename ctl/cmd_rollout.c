@@ -37,8 +37,8 @@ static void read_rollout(struct rollout *rollout)
     json_decref(rollout->value);
     rollout->value = NULL;
     const struct etcd_range range = { .key = text_str(&key) };
-    const struct etcd_how how = { .timeout_ms = ASK_MS, .endpoint = ETCD_ANY };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, how, on_key, rollout);
+    const struct etcd_options options = { .timeout_ms = ASK_MS, .endpoint = ETCD_ANY };
+    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_key, rollout);
     loop_run(ctl->loop);
     etcd_call_free(call);
 }
@@ -48,7 +48,7 @@ static void read_rollout(struct rollout *rollout)
 static bool is_done(const struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
-    const char *revision = ctl_text(rollout->value, "revision");
+    const char *revision = ctl_json_string(rollout->value, "revision");
     return json_is_true(json_object_get(rollout->value, "done")) &&
            (args->n_names == 0 || strcmp(args->names[0], revision) == 0);
 }
@@ -62,8 +62,8 @@ static void print_progress(const struct rollout *rollout, char *last_line, size_
     else if (rollout->value == NULL)
         text_add(&line, "the controller has not reported a rollout yet");
     else
-        text_addf(&line, "revision %s: %s", ctl_text(rollout->value, "revision"),
-                  ctl_text(rollout->value, "text"));
+        text_addf(&line, "revision %s: %s", ctl_json_string(rollout->value, "revision"),
+                  ctl_json_string(rollout->value, "text"));
     if (strcmp(last_line, text_str(&line)) != 0)
         puts(text_str(&line));
     (void)fflush(stdout);
@@ -89,11 +89,11 @@ static int follow_rollout(struct rollout *rollout)
             return CTL_FAILED;
         if (!mono_before(clock_mono(), end))
             return ctl_fail("the rollout did not complete within %s s", args->timeout);
-        ctl_pause(rollout->ctl, POLL_MS);
+        ctl_sleep(rollout->ctl, POLL_MS);
     }
 }
 
-int ctl_verb_rollout(struct ctl *ctl)
+int ctl_cmd_rollout(struct ctl *ctl)
 {
     if (ctl->etcd == NULL)
         return ctl_fail(

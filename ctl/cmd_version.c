@@ -10,8 +10,8 @@ enum { VERSION_TIMEOUT_MS = 5000 };
 
 static bool print_member(struct ctl *ctl, const json_t *member)
 {
-    const char *name = ctl_text(member, "name");
-    auto_free char *url = ctl_url(ctl_text(member, "api_url"), REST_PATRONI);
+    const char *name = ctl_json_string(member, "name");
+    auto_free char *url = ctl_url(ctl_json_string(member, "api_url"), REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, VERSION_TIMEOUT_MS);
     auto_json json_t *body = NULL;
     bool good = answer.code == ERR_OK &&
@@ -22,14 +22,14 @@ static bool print_member(struct ctl *ctl, const json_t *member)
         return false;
     }
     int64_t server = json_integer_value(json_object_get(body, "server_version"));
-    printf("%s: Patroni %s", name, ctl_text(json_object_get(body, "patroni"), "version"));
+    printf("%s: Patroni %s", name, ctl_json_string(json_object_get(body, "patroni"), "version"));
     if (server > 0)
         printf(" PostgreSQL %d.%d", (int)(server / 10000), (int)(server % 10000));
     puts("");
     return true;
 }
 
-int ctl_verb_version(struct ctl *ctl)
+int ctl_cmd_version(struct ctl *ctl)
 {
     struct err err;
     struct ctl_cluster cluster;

@@ -27,7 +27,7 @@ struct ctl_pair {
 
 /* The parsed command line. The strings point into argv. */
 struct ctl_args {
-    const char *verb;
+    const char *subcommand;
     const char *names[LIMIT_MEMBERS]; /* positional arguments, without the cluster name */
     size_t n_names;
     const char *dead[LIMIT_MEMBERS]; /* from --dead: members whose PostgreSQL is known to be down */
@@ -75,7 +75,7 @@ struct ctl_answer {
 struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url, const char *body,
                            int64_t timeout_ms);
 void ctl_answer_done(struct ctl_answer *answer);
-void ctl_pause(struct ctl *ctl, int64_t ms);
+void ctl_sleep(struct ctl *ctl, int64_t ms);
 /* Replaces the path of a member's URL, for example "/patroni" with "/restart". The caller frees the
  * result. */
 char *ctl_url(const char *api_url, const char *path);
@@ -95,7 +95,7 @@ struct ctl_cluster {
     bool none_paused;
     /* L8: the last leader has not yet flagged fencing as suspended in the holder record. Always
      * false without etcd. */
-    bool unmarked;
+    bool fencing_suspension_pending;
 };
 enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster, struct err *err);
 void ctl_cluster_done(struct ctl_cluster *cluster);
@@ -104,8 +104,8 @@ void ctl_cluster_done(struct ctl_cluster *cluster);
 bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
                   const char *path, const char *body, struct text *reply);
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name); /* borrowed */
-bool ctl_member_leads(const json_t *member);                 /* as primary or standby leader */
-const char *ctl_text(const json_t *object, const char *key); /* "" when absent */
+bool ctl_member_leads(const json_t *member); /* as primary or standby leader */
+const char *ctl_json_string(const json_t *object, const char *key); /* "" when absent */
 /* Prints the table of `list`. */
 void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster);
 
@@ -115,7 +115,7 @@ bool ctl_confirm(const char *question);
  * the result. */
 char *ctl_ask(const char *question, const char *fallback);
 /* Asks until the answer is not empty; NULL at the end of input. The caller frees it. */
-char *ctl_demand(const char *question);
+char *ctl_ask_required(const char *question);
 /* Runs `round` once or, with -w, until it returns CTL_USAGE or the output is closed. If `clear` is
  * set, a terminal is cleared before each round. */
 typedef int ctl_round_fn(struct ctl *ctl, void *arg);
@@ -146,7 +146,8 @@ enum err_code ctl_parse_yaml(const char *name, const struct text *yaml, json_t *
                              struct err *err);
 /* Parses a complete set of settings. Empty input is ERR_INVALID, because it more likely comes from
  * a broken pipe than from an intent to delete every setting. */
-enum err_code ctl_parse_all(const char *name, struct text *yaml, json_t **ret, struct err *err);
+enum err_code ctl_parse_full_settings(const char *name, struct text *yaml, json_t **ret,
+                                      struct err *err);
 /* Returns the body of a PATCH /config that turns `before` into `after` (new reference). */
 json_t *ctl_merge_patch(const json_t *before, const json_t *after);
 
@@ -154,46 +155,46 @@ json_t *ctl_merge_patch(const json_t *before, const json_t *after);
  * `names` is true if the subcommand takes other positional arguments. If it is false and any
  * remain, prints an error and returns false. With only -d the cluster name is unknown, so any one
  * name is accepted. */
-bool ctl_take_cluster_name(struct ctl *ctl, bool names);
+bool ctl_consume_cluster_name(struct ctl *ctl, bool names);
 /* Selects the members for a subcommand by name, or else by role, and prompts where patronictl does.
  * Returns false after printing an error. `ret_members` receives a new array of entries of
  * /cluster. */
 bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t **ret_members);
 /* dsn and query: the member that -m or -r selects, by default the leader. Borrowed; NULL: none. */
-const json_t *ctl_pick_one(const struct ctl_args *args, const struct ctl_cluster *cluster);
+const json_t *ctl_pick_one_member(const struct ctl_args *args, const struct ctl_cluster *cluster);
 /* Validates -m and -r. Returns false after printing an error. */
-bool ctl_check_one(const struct ctl_args *args);
+bool ctl_check_member_options(const struct ctl_args *args);
 /* Filters `members` for a restart: `pending` keeps those with a pending restart, and `any` then
  * keeps just one of them. */
-void ctl_narrow_members(json_t *members, bool pending, bool any);
+void ctl_filter_restart_members(json_t *members, bool pending, bool any);
 /* Moves the leader to the end, so that a setting that prevents startup affects a standby first. */
-void ctl_leader_last(json_t *members);
+void ctl_move_leader_last(json_t *members);
 
-typedef int ctl_verb_fn(struct ctl *ctl);
-ctl_verb_fn ctl_verb_list;
-ctl_verb_fn ctl_verb_dsn;
-ctl_verb_fn ctl_verb_query;
-ctl_verb_fn ctl_verb_remove;
-ctl_verb_fn ctl_verb_doctor;
-ctl_verb_fn ctl_verb_backup;
-ctl_verb_fn ctl_verb_switchover;
-ctl_verb_fn ctl_verb_failover;
-ctl_verb_fn ctl_verb_restart;
-ctl_verb_fn ctl_verb_reload;
-ctl_verb_fn ctl_verb_reinit;
-ctl_verb_fn ctl_verb_flush;
-ctl_verb_fn ctl_verb_pause;
-ctl_verb_fn ctl_verb_resume;
-ctl_verb_fn ctl_verb_demote_cluster;
-ctl_verb_fn ctl_verb_promote_cluster;
-ctl_verb_fn ctl_verb_history;
-ctl_verb_fn ctl_verb_show_config;
-ctl_verb_fn ctl_verb_edit_config;
-ctl_verb_fn ctl_verb_recover_quorum;
-ctl_verb_fn ctl_verb_accept;
-ctl_verb_fn ctl_verb_relocate;
-ctl_verb_fn ctl_verb_rollout;
-ctl_verb_fn ctl_verb_version;
+typedef int ctl_cmd_fn(struct ctl *ctl);
+ctl_cmd_fn ctl_cmd_list;
+ctl_cmd_fn ctl_cmd_dsn;
+ctl_cmd_fn ctl_cmd_query;
+ctl_cmd_fn ctl_cmd_remove;
+ctl_cmd_fn ctl_cmd_doctor;
+ctl_cmd_fn ctl_cmd_backup;
+ctl_cmd_fn ctl_cmd_switchover;
+ctl_cmd_fn ctl_cmd_failover;
+ctl_cmd_fn ctl_cmd_restart;
+ctl_cmd_fn ctl_cmd_reload;
+ctl_cmd_fn ctl_cmd_reinit;
+ctl_cmd_fn ctl_cmd_flush;
+ctl_cmd_fn ctl_cmd_pause;
+ctl_cmd_fn ctl_cmd_resume;
+ctl_cmd_fn ctl_cmd_demote_cluster;
+ctl_cmd_fn ctl_cmd_promote_cluster;
+ctl_cmd_fn ctl_cmd_history;
+ctl_cmd_fn ctl_cmd_show_config;
+ctl_cmd_fn ctl_cmd_edit_config;
+ctl_cmd_fn ctl_cmd_recover_quorum;
+ctl_cmd_fn ctl_cmd_accept;
+ctl_cmd_fn ctl_cmd_relocate;
+ctl_cmd_fn ctl_cmd_rollout;
+ctl_cmd_fn ctl_cmd_version;
 
 /* Prints "Error: …" as patronictl does, and returns CTL_FAILED. */
 int ctl_fail(const char *format, ...) __attribute__((format(printf, 1, 2)));

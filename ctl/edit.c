@@ -74,12 +74,14 @@ enum err_code ctl_parse_yaml(const char *name, const struct text *yaml, json_t *
                              struct err *err)
 {
     auto_text struct text warnings = text_new(LIMIT_FILE);
-    enum err_code code = yaml_parse_written(text_str(yaml), yaml->len, name, ret, &warnings, err);
+    enum err_code code =
+        yaml_parse_hand_edited(text_str(yaml), yaml->len, name, ret, &warnings, err);
     fputs(text_str(&warnings), stderr);
     return code;
 }
 
-enum err_code ctl_parse_all(const char *name, struct text *yaml, json_t **ret, struct err *err)
+enum err_code ctl_parse_full_settings(const char *name, struct text *yaml, json_t **ret,
+                                      struct err *err)
 {
     const char *bytes = text_str(yaml);
     if (bytes[strspn(bytes, " \t\r\n")] == '\0')

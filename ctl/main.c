@@ -10,59 +10,59 @@
 
 static const struct {
     const char *name;
-    ctl_verb_fn *run;
+    ctl_cmd_fn *run;
     const char *arguments;
     const char *help;
     bool names; /* takes positional arguments, such as member names */
 } subcommands[] = {
-    { "list", ctl_verb_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
+    { "list", ctl_cmd_list, "[-e] [-t] [-f FORMAT] [-W | -w SECONDS]",
       "Show members, roles, replication lag and alarms" },
-    { "topology", ctl_verb_list, "[-W | -w SECONDS]", "Show the members as a replication tree" },
-    { "dsn", ctl_verb_dsn, "[-r ROLE | -m MEMBER]",
+    { "topology", ctl_cmd_list, "[-W | -w SECONDS]", "Show the members as a replication tree" },
+    { "dsn", ctl_cmd_dsn, "[-r ROLE | -m MEMBER]",
       "Print the host and port of a member, by default the leader" },
-    { "query", ctl_verb_query,
+    { "query", ctl_cmd_query,
       "-c SQL | -f FILE [-r ROLE | -m MEMBER] [-d DATABASE]\n"
       "                  [-U USER] [--password] [--format FORMAT] [--delimiter TEXT] [-W | -w SECONDS]",
       "Run SQL on a member; give the connection options before \"query\"" },
-    { "doctor", ctl_verb_doctor, "[-f FORMAT] [--timeout S]",
+    { "doctor", ctl_cmd_doctor, "[-f FORMAT] [--timeout S]",
       "Check the cluster and print each problem with its remedy" },
-    { "history", ctl_verb_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
-    { "switchover", ctl_verb_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
+    { "history", ctl_cmd_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
+    { "switchover", ctl_cmd_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
       "Switch the primary role to a standby" },
-    { "failover", ctl_verb_failover, "--candidate NAME",
+    { "failover", ctl_cmd_failover, "--candidate NAME",
       "Promote a standby, even if the cluster has no leader" },
-    { "restart", ctl_verb_restart,
+    { "restart", ctl_cmd_restart,
       "[MEMBER…] [-r ROLE] [--any] [--pending] [--scheduled TIME] [--pg-version V] [--timeout S]",
       "Restart PostgreSQL", true },
-    { "reload", ctl_verb_reload, "[MEMBER…] [-r ROLE]", "Reload configuration files", true },
-    { "reinit", ctl_verb_reinit, "MEMBER… [--from-leader] [--wait]",
+    { "reload", ctl_cmd_reload, "[MEMBER…] [-r ROLE]", "Reload configuration files", true },
+    { "reinit", ctl_cmd_reinit, "MEMBER… [--from-leader] [--wait]",
       "Delete a standby's data and clone it again", true },
-    { "flush", ctl_verb_flush, "[MEMBER…] [-r ROLE] restart|switchover",
+    { "flush", ctl_cmd_flush, "[MEMBER…] [-r ROLE] restart|switchover",
       "Cancel a scheduled restart or switchover", true },
-    { "backup", ctl_verb_backup, "[--type full|diff|incr] [--timeout S] | list [-f FORMAT]",
+    { "backup", ctl_cmd_backup, "[--type full|diff|incr] [--timeout S] | list [-f FORMAT]",
       "Take a backup and wait for it, or list the backups", true },
-    { "pause", ctl_verb_pause, "[--wait]", "Disable automatic failover (maintenance mode)" },
-    { "resume", ctl_verb_resume, "[--wait]", "Enable automatic failover again" },
-    { "demote-cluster", ctl_verb_demote_cluster,
+    { "pause", ctl_cmd_pause, "[--wait]", "Disable automatic failover (maintenance mode)" },
+    { "resume", ctl_cmd_resume, "[--wait]", "Enable automatic failover again" },
+    { "demote-cluster", ctl_cmd_demote_cluster,
       "[--host HOST] [--port PORT] [--restore-command COMMAND] [--primary-slot-name SLOT] [--timeout S]",
       "Stop the primary cleanly and make this a standby cluster" },
-    { "promote-cluster", ctl_verb_promote_cluster, "[--accept-loss] [--timeout S]",
+    { "promote-cluster", ctl_cmd_promote_cluster, "[--accept-loss] [--timeout S]",
       "Promote the leader of a standby cluster once it has all available WAL" },
-    { "show-config", ctl_verb_show_config, "", "Show the dynamic configuration" },
-    { "edit-config", ctl_verb_edit_config,
+    { "show-config", ctl_cmd_show_config, "", "Show the dynamic configuration" },
+    { "edit-config", ctl_cmd_edit_config,
       "[-s KEY=VALUE]… [-p PARAMETER=VALUE]… [--apply FILE] [--replace FILE] [-q]",
       "Change the dynamic configuration" },
-    { "recover-quorum", ctl_verb_recover_quorum, "[--member NAME]",
+    { "recover-quorum", ctl_cmd_recover_quorum, "[--member NAME]",
       "Rebuild etcd after permanent loss of quorum (may lose commits; asks first)" },
-    { "accept", ctl_verb_accept, "MEMBER [--dead OTHER]…",
+    { "accept", ctl_cmd_accept, "MEMBER [--dead OTHER]…",
       "Allow promotion after etcd was restored or replaced", true },
-    { "relocate", ctl_verb_relocate, "copy|moved [--dead MEMBER]… [--timeout S]",
+    { "relocate", ctl_cmd_relocate, "copy|moved [--dead MEMBER]… [--timeout S]",
       "Start members whose volumes were copied or moved to other addresses", true },
-    { "rollout", ctl_verb_rollout, "[REVISION] [--wait] [--timeout S]",
+    { "rollout", ctl_cmd_rollout, "[REVISION] [--wait] [--timeout S]",
       "Show the progress of a Kubernetes rollout; exits with 1 until it is complete", true },
-    { "remove", ctl_verb_remove, "CLUSTER [-f FORMAT] [--dead MEMBER]",
+    { "remove", ctl_cmd_remove, "CLUSTER [-f FORMAT] [--dead MEMBER]",
       "Delete a stopped cluster's keys from etcd (asks first)" },
-    { "version", ctl_verb_version, "[MEMBER…]", "Show the versions of pgvigilctl and the members",
+    { "version", ctl_cmd_version, "[MEMBER…]", "Show the versions of pgvigilctl and the members",
       true },
 };
 
@@ -325,11 +325,11 @@ static int resolve_alias(const struct ctl_args *args, int option, char **argv, c
         return OPT_SET;
     if (option == 'm')
         return OPT_MEMBER;
-    if (text_equal(args->verb, "query") && (option == 'c' || option == 'd' || option == 'f'))
+    if (text_equal(args->subcommand, "query") && (option == 'c' || option == 'd' || option == 'f'))
         return option == 'c' ? OPT_COMMAND : option == 'd' ? OPT_DBNAME : OPT_FILE;
     if (option != 'e')
         return option;
-    if (text_equal(args->verb, "list"))
+    if (text_equal(args->subcommand, "list"))
         return 'x';
     *value = argv[optind++];
     return *value != NULL ? 'E' : '?';
@@ -341,8 +341,8 @@ static int add_positional(struct ctl_args *args, const char *argument)
         ctl_fail("too many arguments: at most %d names", LIMIT_MEMBERS);
         return CTL_USAGE + 1;
     }
-    if (args->verb == NULL)
-        args->verb = argument;
+    if (args->subcommand == NULL)
+        args->subcommand = argument;
     else
         args->names[args->n_names++] = argument;
     return 0;
@@ -374,7 +374,7 @@ static int parse_command_line(struct ctl_args *args, bool given[N_OPTIONS], int 
     }
     while (end == 0 && optind < argc) /* after "--" */
         end = add_positional(args, argv[optind++]);
-    if (text_equal(args->verb, "query") && !given[option_index('f')])
+    if (text_equal(args->subcommand, "query") && !given[option_index('f')])
         args->format = CTL_TSV;
     return end;
 }
@@ -382,9 +382,9 @@ static int parse_command_line(struct ctl_args *args, bool given[N_OPTIONS], int 
 static bool check_usage(const struct ctl_args *args, const bool given[N_OPTIONS])
 {
     for (size_t i = 0; i < N_OPTIONS; i++)
-        if (given[i] && !ctl_takes_option(args->verb, long_options[i].name)) {
-            ctl_fail("%s does not support --%s; see pgvigilctl %s --help", args->verb,
-                     long_options[i].name, args->verb);
+        if (given[i] && !ctl_takes_option(args->subcommand, long_options[i].name)) {
+            ctl_fail("%s does not support --%s; see pgvigilctl %s --help", args->subcommand,
+                     long_options[i].name, args->subcommand);
             return false;
         }
     const char *error = ctl_usage_error(args);
@@ -393,14 +393,14 @@ static bool check_usage(const struct ctl_args *args, const bool given[N_OPTIONS]
     return error == NULL;
 }
 
-static int run_subcommand(struct ctl *ctl, ctl_verb_fn *subcommand, bool names)
+static int run_subcommand(struct ctl *ctl, ctl_cmd_fn *subcommand, bool names)
 {
     struct err err;
     int status = CTL_FAILED;
     if (ctl_open(ctl, &err) != ERR_OK)
         ctl_fail("%s", err.text);
     else
-        status = ctl_take_cluster_name(ctl, names) ? subcommand(ctl) : CTL_USAGE;
+        status = ctl_consume_cluster_name(ctl, names) ? subcommand(ctl) : CTL_USAGE;
     ctl_close(ctl);
     return status;
 }
@@ -415,14 +415,14 @@ int main(int argc, char **argv)
     if (end != 0)
         return end - 1;
     log_open("pgvigilctl", LOG_LEVEL_ERROR, false);
-    if (ctl.args.verb == NULL) {
+    if (ctl.args.subcommand == NULL) {
         print_help(NULL);
         return ctl.args.help ? CTL_OK : CTL_USAGE;
     }
     json_setup();
     http_setup();
     for (size_t i = 0; i < N_SUBCOMMANDS; i++) {
-        if (strcmp(subcommands[i].name, ctl.args.verb) != 0)
+        if (strcmp(subcommands[i].name, ctl.args.subcommand) != 0)
             continue;
         if (ctl.args.help)
             return print_help(subcommands[i].name);
@@ -430,6 +430,6 @@ int main(int argc, char **argv)
                    ? run_subcommand(&ctl, subcommands[i].run, subcommands[i].names)
                    : CTL_USAGE;
     }
-    fprintf(stderr, "Error: unknown subcommand: %s (see --help)\n", ctl.args.verb);
+    fprintf(stderr, "Error: unknown subcommand: %s (see --help)\n", ctl.args.subcommand);
     return CTL_USAGE;
 }

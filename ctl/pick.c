@@ -11,10 +11,11 @@
  * in the configuration file. */
 static bool accepts_any_cluster(const struct ctl *ctl, const char *subcommand)
 {
-    return text_equal(ctl->args.verb, subcommand) && ctl->etcd != NULL && ctl->args.scope == NULL;
+    return text_equal(ctl->args.subcommand, subcommand) && ctl->etcd != NULL &&
+           ctl->args.scope == NULL;
 }
 
-bool ctl_take_cluster_name(struct ctl *ctl, bool names)
+bool ctl_consume_cluster_name(struct ctl *ctl, bool names)
 {
     struct ctl_args *args = &ctl->args;
     if (accepts_any_cluster(ctl, "list") || accepts_any_cluster(ctl, "topology"))
@@ -32,13 +33,13 @@ bool ctl_take_cluster_name(struct ctl *ctl, bool names)
     if (names || args->n_names == 0)
         return true;
     ctl_fail("unexpected argument %s: the cluster is %s, and %s does not take member names",
-             args->names[0], ctl->scope != NULL ? ctl->scope : "selected by -d", args->verb);
+             args->names[0], ctl->scope != NULL ? ctl->scope : "selected by -d", args->subcommand);
     return false;
 }
 
 static bool role_fits(const char *role, const json_t *member)
 {
-    const char *member_role = ctl_text(member, "role");
+    const char *member_role = ctl_json_string(member, "role");
     if (role == NULL || strcmp(role, "any") == 0)
         return true;
     if (strcmp(role, "leader") == 0)
@@ -82,7 +83,7 @@ static bool prompt_for_member(struct ctl *ctl, const struct ctl_cluster *cluster
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        text_addf(&names, "%s%s", i > 0 ? ", " : "", ctl_text(member, "name"));
+        text_addf(&names, "%s%s", i > 0 ? ", " : "", ctl_json_string(member, "name"));
     }
     ctl_cluster_print(ctl, cluster);
     text_clear(&names);
@@ -105,7 +106,7 @@ bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
                  args->role);
     for (size_t i = 0; good && i < args->n_names; i++)
         good = add_named_member(ctl, cluster, args->names[i], list);
-    if (good && args->n_names == 0 && strcmp(args->verb, "reinit") == 0 && !args->force)
+    if (good && args->n_names == 0 && strcmp(args->subcommand, "reinit") == 0 && !args->force)
         good = prompt_for_member(ctl, cluster, list);
     else if (good && args->n_names == 0) {
         size_t i;
@@ -126,7 +127,7 @@ bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
     return good;
 }
 
-void ctl_narrow_members(json_t *members, bool pending, bool any)
+void ctl_filter_restart_members(json_t *members, bool pending, bool any)
 {
     for (size_t i = json_array_size(members); pending && i-- > 0;)
         if (!json_is_true(json_object_get(json_array_get(members, i), "pending_restart")))
@@ -135,7 +136,7 @@ void ctl_narrow_members(json_t *members, bool pending, bool any)
         json_array_remove(members, json_array_size(members) - 1);
 }
 
-void ctl_leader_last(json_t *members)
+void ctl_move_leader_last(json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++)
         if (role_fits("leader", json_array_get(members, i))) {
@@ -145,7 +146,7 @@ void ctl_leader_last(json_t *members)
         }
 }
 
-bool ctl_check_one(const struct ctl_args *args)
+bool ctl_check_member_options(const struct ctl_args *args)
 {
     if (args->member != NULL && args->role != NULL)
         ctl_fail("--role and --member are mutually exclusive options");
@@ -157,17 +158,17 @@ bool ctl_check_one(const struct ctl_args *args)
     return false;
 }
 
-const json_t *ctl_pick_one(const struct ctl_args *args, const struct ctl_cluster *cluster)
+const json_t *ctl_pick_one_member(const struct ctl_args *args, const struct ctl_cluster *cluster)
 {
     const json_t *first = NULL;
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        const char *state = ctl_text(member, "state");
+        const char *state = ctl_json_string(member, "state");
         bool fits = args->member != NULL
-                        ? strcmp(ctl_text(member, "name"), args->member) == 0
+                        ? strcmp(ctl_json_string(member, "name"), args->member) == 0
                         : role_fits(args->role != NULL ? args->role : "leader", member);
-        if (!fits || ctl_text(member, "host")[0] == '\0')
+        if (!fits || ctl_json_string(member, "host")[0] == '\0')
             continue;
         if (strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
             strcmp(state, "in archive recovery") == 0)

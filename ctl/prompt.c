@@ -33,7 +33,7 @@ char *ctl_ask(const char *question, const char *fallback)
     return mem_strdup(line[0] != '\0' ? line : fallback);
 }
 
-char *ctl_demand(const char *question)
+char *ctl_ask_required(const char *question)
 {
     char line[LIMIT_PATH] = "";
     while (line[0] == '\0') {

@@ -4,7 +4,7 @@
 #include "ctl/ctl.h"
 
 /* The state of one configured member, as reported by its sidecar and its etcd. */
-struct recover_word {
+struct recover_member {
     const char *name;
     const char *api_url;
     const char *client_url;
@@ -12,7 +12,7 @@ struct recover_word {
     bool data;   /* has etcd data */
     bool pgdata; /* has a PostgreSQL data directory */
     bool witness;
-    char says[LIMIT_REASON];
+    char status_message[LIMIT_REASON];
     bool etcd;       /* its etcd answers */
     uint64_t member; /* its etcd member ID */
     bool learner;
@@ -27,7 +27,7 @@ struct recover_word {
 
 struct recover_survey {
     size_t n;
-    struct recover_word words[LIMIT_MEMBERS];
+    struct recover_member members[LIMIT_MEMBERS];
     struct sync_state sync; /* /sync, read from the survivor with the newest etcd data */
     bool sync_known;
 };
@@ -36,15 +36,15 @@ struct recover_survey {
 void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey);
 void recover_print(const struct recover_survey *survey);
 /* Returns the first member that sees a raft leader, or NULL if there is no quorum. */
-const struct recover_word *recover_has_quorum(const struct recover_survey *survey);
+const struct recover_member *recover_has_quorum(const struct recover_survey *survey);
 /* Returns a member that sees a different raft leader, which means that there are two quorums, or
  * NULL. */
-const struct recover_word *recover_second_quorum(const struct recover_survey *survey);
+const struct recover_member *recover_second_quorum(const struct recover_survey *survey);
 /* Returns the member that should bootstrap the new etcd cluster: the one with the newest etcd data,
  * then the newest PostgreSQL data. Returns NULL if no reachable member has data. Does no I/O. */
-const struct recover_word *recover_best(const struct recover_survey *survey);
-const struct recover_word *recover_find(const struct recover_survey *survey, const char *name);
+const struct recover_member *recover_best_member(const struct recover_survey *survey);
+const struct recover_member *recover_find(const struct recover_survey *survey, const char *name);
 /* Returns true if a reply of GET /pgvigil/etcd shows a voter. Unless `former` is NULL, the voter
  * must also have a different member ID than `former`, which shows that it has left its previous
  * etcd cluster. */
-bool recover_votes(const json_t *formation, const struct recover_word *former);
+bool recover_is_voter(const json_t *peer_status, const struct recover_member *former);

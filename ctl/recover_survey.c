@@ -41,19 +41,20 @@ static int64_t highest_lsn(const json_t *xlog)
     return most;
 }
 
-static void ask_sidecar(struct ctl *ctl, struct recover_word *peer)
+static void ask_sidecar(struct ctl *ctl, struct recover_member *peer)
 {
-    auto_json json_t *formation = get_json(ctl, peer->api_url, REST_ETCD);
-    peer->rest = formation != NULL;
+    auto_json json_t *peer_status = get_json(ctl, peer->api_url, REST_ETCD);
+    peer->rest = peer_status != NULL;
     if (!peer->rest)
         return;
-    peer->data = json_is_true(json_object_get(formation, "data"));
-    peer->pgdata = json_is_true(json_object_get(formation, "pgdata"));
-    peer->witness = json_is_true(json_object_get(formation, "witness"));
-    text_copy(peer->says, sizeof(peer->says), ctl_text(formation, "says"));
+    peer->data = json_is_true(json_object_get(peer_status, "data"));
+    peer->pgdata = json_is_true(json_object_get(peer_status, "pgdata"));
+    peer->witness = json_is_true(json_object_get(peer_status, "witness"));
+    text_copy(peer->status_message, sizeof(peer->status_message),
+              ctl_json_string(peer_status, "says"));
     auto_json json_t *status = get_json(ctl, peer->api_url, REST_PATRONI);
-    text_copy(peer->state, sizeof(peer->state), ctl_text(status, "state"));
-    text_copy(peer->role, sizeof(peer->role), ctl_text(status, "role"));
+    text_copy(peer->state, sizeof(peer->state), ctl_json_string(status, "state"));
+    text_copy(peer->role, sizeof(peer->role), ctl_json_string(status, "role"));
     peer->timeline = json_integer_value(json_object_get(status, "timeline"));
     peer->position = highest_lsn(json_object_get(status, "xlog"));
 }
@@ -62,7 +63,7 @@ static void ask_sidecar(struct ctl *ctl, struct recover_word *peer)
 
 struct etcd_query {
     struct ctl *ctl;
-    struct recover_word *peer;
+    struct recover_member *peer;
     struct sync_state *sync;
     bool answered;
 };
@@ -70,7 +71,7 @@ struct etcd_query {
 static void on_status(void *arg, const struct etcd_status_result *result)
 {
     struct etcd_query *etcd_query = arg;
-    struct recover_word *peer = etcd_query->peer;
+    struct recover_member *peer = etcd_query->peer;
     peer->etcd = result->outcome.code == ERR_OK;
     if (peer->etcd) {
         peer->member = result->outcome.header.member_id;
@@ -82,14 +83,14 @@ static void on_status(void *arg, const struct etcd_status_result *result)
     loop_stop(etcd_query->ctl->loop);
 }
 
-static void ask_etcd(struct ctl *ctl, struct recover_word *peer)
+static void ask_etcd(struct ctl *ctl, struct recover_member *peer)
 {
     struct etcd_query etcd_query = { .ctl = ctl, .peer = peer };
     int endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url);
     if (endpoint == ETCD_ANY)
         return;
-    struct etcd_how how = { .timeout_ms = ASK_TIMEOUT_MS, .endpoint = endpoint };
-    struct etcd_call *call = etcd_status(ctl->etcd, how, on_status, &etcd_query);
+    struct etcd_options options = { .timeout_ms = ASK_TIMEOUT_MS, .endpoint = endpoint };
+    struct etcd_call *call = etcd_status(ctl->etcd, options, on_status, &etcd_query);
     loop_run(ctl->loop);
     etcd_call_free(call);
 }
@@ -105,15 +106,16 @@ static void on_sync(void *arg, const struct etcd_range_result *result)
 }
 
 /* The read is serializable, so a member without a quorum serves it from its local data. */
-static bool read_sync(struct ctl *ctl, const struct recover_word *peer, struct sync_state *ret_sync)
+static bool read_sync(struct ctl *ctl, const struct recover_member *peer,
+                      struct sync_state *ret_sync)
 {
     struct etcd_query etcd_query = { .ctl = ctl, .sync = ret_sync };
     auto_text struct text key = text_new(LIMIT_PATH);
     text_addf(&key, "%s" KEY_SYNC, ctl->prefix);
     struct etcd_range range = { .key = text_str(&key), .serializable = true };
-    struct etcd_how how = { .timeout_ms = ASK_TIMEOUT_MS,
-                            .endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url) };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, how, on_sync, &etcd_query);
+    struct etcd_options options = { .timeout_ms = ASK_TIMEOUT_MS,
+                                    .endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url) };
+    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_sync, &etcd_query);
     loop_run(ctl->loop);
     etcd_call_free(call);
     return etcd_query.answered;
@@ -126,7 +128,7 @@ void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey)
     const struct config_managed_etcd *managed = &ctl->config->managed;
     struct recover_survey survey = { .n = managed->n };
     for (size_t i = 0; i < managed->n; i++) {
-        struct recover_word *peer = &survey.words[i];
+        struct recover_member *peer = &survey.members[i];
         peer->name = managed->members[i].name;
         peer->api_url = managed->members[i].api_url;
         peer->client_url = managed->members[i].client_url;
@@ -135,25 +137,25 @@ void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey)
         ask_sidecar(ctl, peer);
         ask_etcd(ctl, peer);
     }
-    const struct recover_word *best = recover_best(&survey);
+    const struct recover_member *best = recover_best_member(&survey);
     if (best != NULL && best->etcd)
         survey.sync_known = read_sync(ctl, best, &survey.sync);
     *ret_survey = survey;
 }
 
-const struct recover_word *recover_has_quorum(const struct recover_survey *survey)
+const struct recover_member *recover_has_quorum(const struct recover_survey *survey)
 {
     for (size_t i = 0; i < survey->n; i++)
-        if (survey->words[i].etcd && survey->words[i].leader != 0)
-            return &survey->words[i];
+        if (survey->members[i].etcd && survey->members[i].leader != 0)
+            return &survey->members[i];
     return NULL;
 }
 
-const struct recover_word *recover_second_quorum(const struct recover_survey *survey)
+const struct recover_member *recover_second_quorum(const struct recover_survey *survey)
 {
-    const struct recover_word *first = recover_has_quorum(survey);
+    const struct recover_member *first = recover_has_quorum(survey);
     for (size_t i = 0; first != NULL && i < survey->n; i++) {
-        const struct recover_word *peer = &survey->words[i];
+        const struct recover_member *peer = &survey->members[i];
         if (peer->etcd && peer->leader != 0 && peer->leader != first->leader)
             return peer;
     }
@@ -162,7 +164,7 @@ const struct recover_word *recover_second_quorum(const struct recover_survey *su
 
 /* Returns true if `a` is better suited than `b` to bootstrap etcd. The criteria, in order: has etcd
  * data, higher raft index, has PostgreSQL data, higher timeline, higher WAL position. */
-static bool is_better(const struct recover_word *a, const struct recover_word *b)
+static bool is_better(const struct recover_member *a, const struct recover_member *b)
 {
     if (a->data != b->data)
         return a->data;
@@ -175,11 +177,11 @@ static bool is_better(const struct recover_word *a, const struct recover_word *b
     return a->position > b->position;
 }
 
-const struct recover_word *recover_best(const struct recover_survey *survey)
+const struct recover_member *recover_best_member(const struct recover_survey *survey)
 {
-    const struct recover_word *best = NULL;
+    const struct recover_member *best = NULL;
     for (size_t i = 0; i < survey->n; i++) {
-        const struct recover_word *peer = &survey->words[i];
+        const struct recover_member *peer = &survey->members[i];
         if (!peer->rest || (!peer->data && !peer->pgdata))
             continue;
         if (best == NULL || is_better(peer, best))
@@ -188,22 +190,23 @@ const struct recover_word *recover_best(const struct recover_survey *survey)
     return best;
 }
 
-const struct recover_word *recover_find(const struct recover_survey *survey, const char *name)
+const struct recover_member *recover_find(const struct recover_survey *survey, const char *name)
 {
     for (size_t i = 0; i < survey->n; i++)
-        if (strcmp(survey->words[i].name, name) == 0)
-            return &survey->words[i];
+        if (strcmp(survey->members[i].name, name) == 0)
+            return &survey->members[i];
     return NULL;
 }
 
-bool recover_votes(const json_t *formation, const struct recover_word *former)
+bool recover_is_voter(const json_t *peer_status, const struct recover_member *former)
 {
-    uint64_t member = strtoull(ctl_text(formation, "member"), NULL, 16); /* 0: not known yet */
-    return json_is_true(json_object_get(formation, "voter")) &&
+    uint64_t member =
+        strtoull(ctl_json_string(peer_status, "member"), NULL, 16); /* 0: not known yet */
+    return json_is_true(json_object_get(peer_status, "voter")) &&
            (former == NULL || (member != 0 && member != former->member));
 }
 
-static json_t *build_table_row(const struct recover_word *peer)
+static json_t *build_table_row(const struct recover_member *peer)
 {
     char lsn[LSN_TEXT_MAX] = "";
     if (peer->position != 0)
@@ -231,10 +234,10 @@ void recover_print(const struct recover_survey *survey)
                                .right = { [4] = true, [6] = true, [7] = true },
                                .rows = json_array() };
     for (size_t i = 0; i < survey->n; i++)
-        json_array_append_new(table.rows, build_table_row(&survey->words[i]));
+        json_array_append_new(table.rows, build_table_row(&survey->members[i]));
     ctl_table_print(&table, CTL_PRETTY, false);
     json_decref(table.rows);
     for (size_t i = 0; i < survey->n; i++)
-        if (survey->words[i].says[0] != '\0')
-            printf(" %s reports: %s\n", survey->words[i].name, survey->words[i].says);
+        if (survey->members[i].status_message[0] != '\0')
+            printf(" %s reports: %s\n", survey->members[i].name, survey->members[i].status_message);
 }

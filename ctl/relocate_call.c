@@ -77,6 +77,6 @@ bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg
         (void)fflush(stdout);
         text_clear(&relocate->waiting_for);
         text_add(&relocate->waiting_for, text_str(&why));
-        ctl_pause(relocate->ctl, POLL_MS);
+        ctl_sleep(relocate->ctl, POLL_MS);
     }
 }

@@ -36,11 +36,11 @@ static json_t *survey_members(const struct relocate *relocate, struct text *why)
     size_t i;
     json_t *entry;
     json_array_foreach (entries, i, entry) {
-        json_t *facts = relocate_check(relocate, ctl_text(entry, "api_url"), why);
+        json_t *facts = relocate_check(relocate, ctl_json_string(entry, "api_url"), why);
         if (facts == NULL)
             return NULL;
         json_object_set(facts, "api_url", json_object_get(entry, "api_url"));
-        json_object_set_new(members, ctl_text(entry, "name"), facts);
+        json_object_set_new(members, ctl_json_string(entry, "name"), facts);
     }
     return take(members);
 }
@@ -88,7 +88,8 @@ static bool is_better(const struct relocate *relocate, const json_t *a, const js
         order = compare_by(a, b, "wal_end");
     if (order == 0)
         order = relocate_flag(b, "nofailover") - relocate_flag(a, "nofailover");
-    return order != 0 ? order > 0 : strcmp(ctl_text(a, "name"), relocate->former_primary) == 0;
+    return order != 0 ? order > 0
+                      : strcmp(ctl_json_string(a, "name"), relocate->former_primary) == 0;
 }
 
 /* Returns the member with the most WAL, or NULL with the reason in `why` if that is not known
@@ -121,7 +122,7 @@ static bool accept_member(struct ctl *ctl, const json_t *facts, struct text *why
     for (size_t i = 0; i < ctl->args.n_dead; i++)
         json_array_append_new(dead, json_string(ctl->args.dead[i]));
     auto_json json_t *body = json_pack("{s:o}", "dead", dead);
-    return relocate_post(ctl, ctl_text(facts, "api_url"), REST_ACCEPT, body, why);
+    return relocate_post(ctl, ctl_json_string(facts, "api_url"), REST_ACCEPT, body, why);
 }
 
 static enum relocate_step accept_newest(struct relocate *relocate, json_t *members,
@@ -141,7 +142,7 @@ static enum relocate_step accept_newest(struct relocate *relocate, json_t *membe
         return RELOCATE_FAILED;
     }
     const json_t *best = find_newest_member(relocate, members, why);
-    const char *name = ctl_text(best, "name");
+    const char *name = ctl_json_string(best, "name");
     if (relocate_flag(best, "nofailover")) {
         text_addf(why,
                   "%s has the newest data but is tagged nofailover. Remove the tag and repeat the "
@@ -180,12 +181,12 @@ static enum relocate_step choose_leader_step(struct relocate *relocate, void *ar
     if (leader == NULL && chosen == NULL)
         return accept_newest(relocate, members, *registered_by, why);
     if (leader == NULL) {
-        text_addf(why, "waiting for %s to become the leader", ctl_text(chosen, "name"));
+        text_addf(why, "waiting for %s to become the leader", ctl_json_string(chosen, "name"));
         return RELOCATE_WAITS;
     }
     enum relocate_step result = accept_others(relocate, members, why);
     if (result == RELOCATE_DONE)
-        printf("Success: %s is the leader.\n", ctl_text(leader, "name"));
+        printf("Success: %s is the leader.\n", ctl_json_string(leader, "name"));
     return result;
 }
 

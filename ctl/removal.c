@@ -23,7 +23,8 @@ static void read_value(struct removal *removal, const char *name, json_t *value)
     if (strcmp(name, KEY_CONFIG) == 0 || strcmp(name, KEY_RENEWED) == 0)
         removal->ttl_ms = ttl_ms_of(value) > removal->ttl_ms ? ttl_ms_of(value) : removal->ttl_ms;
     if (strcmp(name, KEY_SYNC) == 0)
-        text_copy(removal->last_leader, sizeof(removal->last_leader), ctl_text(value, "leader"));
+        text_copy(removal->last_leader, sizeof(removal->last_leader),
+                  ctl_json_string(value, "leader"));
     if (strcmp(name, KEY_FAILSAFE) == 0) {
         removal->failsafe = json_object_size(value) > 0;
         json_object_update_missing(removal->api_urls, value);
@@ -73,8 +74,8 @@ static bool is_declared_dead(const struct removal *removal, const struct ctl_arg
     return false;
 }
 
-enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_ms,
-                                   const struct ctl_args *args)
+enum removal_verdict removal_decide(const struct removal *removal, int64_t quiet_ms,
+                                    const struct ctl_args *args)
 {
     const struct lease_holder *holder = &removal->holder;
     if (removal->leased[0] != '\0')
@@ -82,7 +83,7 @@ enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_
     /* In pause, a primary may have been started by hand, or by Patroni, since the release. */
     if (holder->released && !removal->pause)
         return REMOVAL_SAFE;
-    bool unfenced = removal->pause || removal->failsafe || holder->lifted;
+    bool unfenced = removal->pause || removal->failsafe || holder->fencing_suspended;
     if (unfenced && !is_declared_dead(removal, args))
         return REMOVAL_UNFENCED;
     /* L7: etcd can expire a lease while its holder still considers it valid. */

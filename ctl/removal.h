@@ -30,5 +30,5 @@ enum removal_verdict {
 struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip);
 void removal_done(struct removal *removal);
 /* `quiet_ms` is how long renewed_at has been observed unchanged. */
-enum removal_verdict removal_judge(const struct removal *removal, int64_t quiet_ms,
-                                   const struct ctl_args *args);
+enum removal_verdict removal_decide(const struct removal *removal, int64_t quiet_ms,
+                                    const struct ctl_args *args);

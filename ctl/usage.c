@@ -67,14 +67,14 @@ static const char *removal_error(const struct ctl_args *args)
 
 const char *ctl_usage_error(const struct ctl_args *args)
 {
-    if (strcmp(args->verb, "remove") == 0)
+    if (strcmp(args->subcommand, "remove") == 0)
         return removal_error(args);
     if (args->wait && args->scheduled != NULL && strcmp(args->scheduled, "now") != 0)
         return "--wait cannot be combined with --scheduled";
-    if ((strcmp(args->verb, "rollout") == 0 || strcmp(args->verb, "relocate") == 0) &&
+    if ((strcmp(args->subcommand, "rollout") == 0 || strcmp(args->subcommand, "relocate") == 0) &&
         args->timeout != NULL && !is_seconds(args->timeout))
         return "--timeout: expected a number of seconds";
-    if ((strcmp(args->verb, "doctor") == 0 || strcmp(args->verb, "backup") == 0) &&
+    if ((strcmp(args->subcommand, "doctor") == 0 || strcmp(args->subcommand, "backup") == 0) &&
         args->timeout != NULL &&
         (!is_seconds(args->timeout) || strtol(args->timeout, NULL, 10) == 0))
         return "--timeout: expected a positive number of seconds";

@@ -18,7 +18,7 @@ enum { SWEEP_FIRST_MS = 2, SWEEP_LAST_MS = 50, HOLDER_MAX = 100 };
 
 void child_init(struct child *child)
 {
-    *child = (struct child){ .verdict_fd = -1, .lock_fd = -1, .directory_fd = -1 };
+    *child = (struct child){ .exec_result_fd = -1, .lock_fd = -1, .directory_fd = -1 };
 }
 
 /* Records the holder in the lock file for administrators; in a pod, the host name is the pod name.
@@ -30,7 +30,7 @@ static void lock_write_holder(int fd)
     (void)gethostname(host, sizeof(host) - 1);
     int len = snprintf(holder_text, sizeof(holder_text), "process %d of %s\n", (int)getpid(), host);
     if (ftruncate(fd, 0) != 0 || pwrite(fd, holder_text, (size_t)len, 0) != len)
-        os_say("could not record the holder in the lock file: %s", strerror(errno));
+        os_log("could not record the holder in the lock file: %s", strerror(errno));
 }
 
 /* Reads the holder's description from the lock file, up to the first unprintable character. */
@@ -106,7 +106,7 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
                                  .stderr_only = true,
                                  .die_with_parent = true,
                                  .own_session = true };
-    pid_t pid = spawn_start(&spawn, &child->verdict_fd);
+    pid_t pid = spawn_start(&spawn, &child->exec_result_fd);
     if (pid < 0) {
         (void)snprintf(text, size, "cannot fork: %s", strerror(errno));
         return PROTO_SYSTEM;
@@ -123,7 +123,7 @@ static void child_kill_pass(struct child *child, struct mono now)
     /* Kill the child first, so that the postmaster starts no more backends. */
     if (child->pid > 0) {
         (void)kill(child->pid, SIGKILL);
-        proc_kill_head_start(child->pid);
+        proc_kill_children_fast(child->pid);
     }
     (void)proc_kill_descendants();
     child->sweep_at = mono_add(now, child->sweep_wait_ms);
@@ -149,7 +149,7 @@ void child_sweep(struct child *child, struct mono now)
         child_kill_pass(child, now);
     if (!child->exiting && exiting_all_descendants()) {
         child->exiting = true;
-        os_say("all remaining child processes are exiting");
+        os_log("all remaining child processes are exiting");
     }
 }
 

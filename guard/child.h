@@ -15,7 +15,7 @@ struct child {
     int exit_status;         /* wait status of the last child that exited */
     uint64_t children;       /* number of children started so far */
     bool killed_by_deadline; /* the last child was killed at the fencing deadline */
-    int verdict_fd;          /* reports the exec result of an unanswered start request, or -1 */
+    int exec_result_fd;      /* reports the exec result of an unanswered start request, or -1 */
     uint32_t start_id;       /* id of that start request */
     int lock_fd;             /* the locked lock file (G3), or -1 */
     int directory_fd;        /* the locked --lock-dir directory, or -1 */

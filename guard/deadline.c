@@ -13,9 +13,9 @@ const char *deadline_verdict_text(enum deadline_verdict verdict)
 
 bool deadline_check(struct deadline *deadline, struct mono now)
 {
-    if (!deadline->has || mono_before(now, deadline->at))
+    if (!deadline->is_set || mono_before(now, deadline->at))
         return deadline->passed;
-    deadline->has = false;
+    deadline->is_set = false;
     if (deadline->child)
         deadline->passed = true;
     else
@@ -32,7 +32,7 @@ static bool child_has_cookie(const struct deadline *deadline)
 static bool is_foreign_cookie(const struct deadline *deadline, struct guard_cookie cookie)
 {
     return child_has_cookie(deadline) && !guard_cookie_equal(cookie, deadline->cookie) &&
-           !deadline->named && !deadline->lifted;
+           !deadline->cookie_presented && !deadline->fencing_suspended;
 }
 
 enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now, struct mono at,
@@ -48,31 +48,31 @@ enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now,
     bool bound = child_has_cookie(deadline);
     /* The deadline never moves back, even with a new cookie: the current one was set for this
      * child. */
-    deadline->at = deadline->has && (same || bound) ? mono_max(deadline->at, at) : at;
-    deadline->has = true;
-    deadline->lifted = false;
-    deadline->named = true;
+    deadline->at = deadline->is_set && (same || bound) ? mono_max(deadline->at, at) : at;
+    deadline->is_set = true;
+    deadline->fencing_suspended = false;
+    deadline->cookie_presented = true;
     deadline->cookie = cookie;
     return DEADLINE_OK;
 }
 
-enum deadline_verdict deadline_lift(struct deadline *deadline, struct mono now,
-                                    struct guard_cookie cookie)
+enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono now,
+                                       struct guard_cookie cookie)
 {
     if (deadline_check(deadline, now))
         return DEADLINE_PASSED;
     bool named = !guard_cookie_none(cookie);
     if (named && is_foreign_cookie(deadline, cookie))
         return DEADLINE_FOREIGN;
-    deadline->has = false;
+    deadline->is_set = false;
     if (!deadline->child) {
         deadline->cookie = (struct guard_cookie){ 0 };
         return DEADLINE_OK;
     }
-    deadline->lifted = true;
+    deadline->fencing_suspended = true;
     if (named) {
         deadline->cookie = cookie;
-        deadline->named = true;
+        deadline->cookie_presented = true;
     }
     return DEADLINE_OK;
 }
@@ -89,10 +89,10 @@ enum deadline_verdict deadline_start(struct deadline *deadline, struct mono now,
     }
     if (guard_cookie_none(cookie))
         return DEADLINE_NO_COOKIE;
-    if (!deadline->has || !guard_cookie_equal(cookie, deadline->cookie))
+    if (!deadline->is_set || !guard_cookie_equal(cookie, deadline->cookie))
         return DEADLINE_NOT_LIVE;
     deadline->child = true;
-    deadline->named = true;
+    deadline->cookie_presented = true;
     return DEADLINE_OK;
 }
 
@@ -103,10 +103,10 @@ void deadline_child_gone(struct deadline *deadline)
 
 void deadline_new_sidecar(struct deadline *deadline)
 {
-    deadline->named = false;
+    deadline->cookie_presented = false;
 }
 
-struct mono deadline_next(const struct deadline *deadline)
+struct mono deadline_next_wakeup(const struct deadline *deadline)
 {
-    return deadline->has ? deadline->at : MONO_NEVER;
+    return deadline->is_set ? deadline->at : MONO_NEVER;
 }

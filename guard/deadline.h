@@ -14,11 +14,11 @@
 #include "guard/cookie.h"
 
 struct deadline {
-    bool child;  /* the child or one of its descendants may be running */
-    bool has;    /* a deadline is set, and `at` is valid */
-    bool lifted; /* the child runs without a deadline until a new one is set (L8) */
-    bool passed; /* expired with a child running; its tree must be killed */
-    bool named;  /* the connected sidecar has presented `cookie` (L7) */
+    bool child;             /* the child or one of its descendants may be running */
+    bool is_set;            /* a deadline is set, and `at` is valid */
+    bool fencing_suspended; /* the child runs without a deadline until a new one is set (L8) */
+    bool passed;            /* expired with a child running; its tree must be killed */
+    bool cookie_presented;  /* the connected sidecar has presented `cookie` (L7) */
     struct mono at;
     struct guard_cookie cookie;
 };
@@ -50,8 +50,8 @@ enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now,
 /* Suspends the deadline (L8), or just clears it if there is no child. `cookie` replaces the child's
  * cookie on the same conditions as in deadline_offer, because the leader key may have been
  * reacquired. An all-zero cookie leaves the current one in place. */
-enum deadline_verdict deadline_lift(struct deadline *deadline, struct mono now,
-                                    struct guard_cookie cookie);
+enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono now,
+                                       struct guard_cookie cookie);
 
 /* Call before starting a child; DEADLINE_OK records it as running. A primary, and any child that is
  * started with a cookie, needs an unexpired deadline for that cookie. For a standby without a
@@ -67,4 +67,4 @@ void deadline_child_gone(struct deadline *deadline);
 void deadline_new_sidecar(struct deadline *deadline);
 
 /* Returns when deadline_check is next due, or MONO_NEVER if no deadline is set. */
-struct mono deadline_next(const struct deadline *deadline);
+struct mono deadline_next_wakeup(const struct deadline *deadline);

@@ -67,7 +67,8 @@ bool exiting_all_descendants(void)
 {
     char before[LIST_MAX];
     char after[LIST_MAX];
-    if (!proc_is_ours() || !read_children(getpid(), before, sizeof(before)) || before[0] == 0)
+    if (!proc_in_own_pid_namespace() || !read_children(getpid(), before, sizeof(before)) ||
+        before[0] == 0)
         return false;
     char *at = before;
     for (long pid = strtol(at, &at, 10); pid > 0; pid = strtol(at, &at, 10))

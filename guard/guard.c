@@ -37,15 +37,15 @@ struct proto_status guard_status_now(const struct guard *guard)
 {
     const struct deadline *deadline = &guard->deadline;
     const struct child *child = &guard->child;
-    unsigned flags = (deadline->has ? PROTO_HAS_DEADLINE : 0U) |
-                     (deadline->lifted ? PROTO_LIFTED : 0U) |
+    unsigned flags = (deadline->is_set ? PROTO_HAS_DEADLINE : 0U) |
+                     (deadline->fencing_suspended ? PROTO_FENCING_SUSPENDED : 0U) |
                      (child->killed_by_deadline ? PROTO_KILLED_BY_DEADLINE : 0U) |
                      (child->exiting ? PROTO_EXITING : 0U) |
                      (guard->stop.requested ? PROTO_STOP_REQUESTED : 0U) |
                      (child->lock_fd >= 0 ? PROTO_LOCK_HELD : 0U) |
                      (guard->watchdog.armed ? PROTO_WATCHDOG_ARMED : 0U) |
                      (guard->options->no_deadline ? PROTO_NO_DEADLINE : 0U);
-    return (struct proto_status){ .deadline_ms = deadline->has ? deadline->at.ms : 0,
+    return (struct proto_status){ .deadline_ms = deadline->is_set ? deadline->at.ms : 0,
                                   .lease_id = deadline->cookie.lease_id,
                                   .create_revision = deadline->cookie.create_revision,
                                   .stop_by_ms = guard->stop.requested ? guard->stop.fast_at.ms : 0,
@@ -60,7 +60,7 @@ static struct stop_facts guard_stop_facts(const struct guard *guard, struct mono
 {
     return (struct stop_facts){ .now = now,
                                 .connected = guard->server.sidecar_fd >= 0,
-                                .since = guard->server.since,
+                                .disconnected_at = guard->server.disconnected_at,
                                 .child = guard->child.state != PROTO_CHILD_NONE,
                                 .etcd = guard->options->no_deadline };
 }
@@ -70,7 +70,8 @@ static struct stop_facts guard_stop_facts(const struct guard *guard, struct mono
 static void guard_allow_log_flush(struct guard *guard, int status, struct mono now)
 {
     const struct deadline *deadline = &guard->deadline;
-    bool standby = guard->relay.running && !deadline->has && !deadline->lifted && !deadline->passed;
+    bool standby = guard->relay.running && !deadline->is_set && !deadline->fencing_suspended &&
+                   !deadline->passed;
     if (standby && WIFEXITED(status) && WEXITSTATUS(status) == 1)
         guard->child.sweep_at = mono_add(now, LOG_FLUSH_MS);
 }
@@ -86,7 +87,7 @@ static void guard_reap(struct guard *guard, struct mono now)
             guard->tool.tree_gone = true;
             if (child_all_gone(&guard->child)) {
                 deadline_child_gone(&guard->deadline);
-                os_say("all child processes have exited");
+                os_log("all child processes have exited");
             }
             return;
         }
@@ -101,7 +102,7 @@ static void guard_reap(struct guard *guard, struct mono now)
             continue;
         guard_allow_log_flush(guard, status, now);
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
-        os_say("child %d %s %d; killing any remaining descendants", (int)info.si_pid,
+        os_log("child %d %s %d; killing any remaining descendants", (int)info.si_pid,
                WIFSIGNALED(status) ? "was terminated by signal" : "exited with status",
                WIFSIGNALED(status) ? WTERMSIG(status) : WEXITSTATUS(status));
     }
@@ -133,14 +134,14 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
             return;
         guard->fast_stop_sent = true;
         (void)guard_signal_child(guard, SIGINT);
-        os_say("no longer waiting for a handover; requesting fast shutdown of child %d",
+        os_log("no longer waiting for a handover; requesting fast shutdown of child %d",
                guard->child.pid);
         return;
     case STOP_KILL:
         if (guard->child.state != PROTO_CHILD_RUNNING)
             return;
         child_kill(&guard->child, now);
-        os_say("shutdown grace period expired; killing all child processes");
+        os_log("shutdown grace period expired; killing all child processes");
         return;
     case STOP_EXIT:
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
@@ -155,37 +156,37 @@ void guard_enforce(struct guard *guard)
     if (deadline_check(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {
         child_kill(&guard->child, now);
         guard->child.killed_by_deadline = true;
-        os_say("fencing deadline of lease %llx has passed; killing all child processes",
+        os_log("fencing deadline of lease %llx has passed; killing all child processes",
                (unsigned long long)guard->deadline.cookie.lease_id);
     }
     guard_reap(guard, now);
-    if (guard->child.state == PROTO_CHILD_RUNNING && !mono_before(now, guard->end_by)) {
+    if (guard->child.state == PROTO_CHILD_RUNNING && !mono_before(now, guard->etcd_kill_at)) {
         child_kill(&guard->child, now);
-        os_say("etcd did not exit within %d ms; killing all child processes", ETCD_END_MS);
+        os_log("etcd did not exit within %d ms; killing all child processes", ETCD_STOP_TIMEOUT_MS);
     }
     child_sweep(&guard->child, now);
     tool_check(&guard->tool, now);
     guard_kill_tool_descendants(guard, now);
     guard_enforce_stop(guard, now);
-    watchdog_follow(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
+    watchdog_update(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
 }
 
 static struct mono guard_next_wakeup(const struct guard *guard)
 {
     struct mono now = os_now();
     const struct stop_facts facts = guard_stop_facts(guard, now);
-    struct mono next = deadline_next(&guard->deadline);
-    next = mono_min(next, stop_next(&guard->stop, &facts));
-    next = mono_min(next, tool_next(&guard->tool));
-    next = mono_min(next, watchdog_next(&guard->watchdog));
+    struct mono next = deadline_next_wakeup(&guard->deadline);
+    next = mono_min(next, stop_next_wakeup(&guard->stop, &facts));
+    next = mono_min(next, tool_next_wakeup(&guard->tool));
+    next = mono_min(next, watchdog_next_wakeup(&guard->watchdog));
     if (guard->child.state == PROTO_CHILD_DYING)
         next = mono_min(next, guard->child.sweep_at);
     if (guard->child.state == PROTO_CHILD_RUNNING)
-        next = mono_min(next, guard->end_by);
+        next = mono_min(next, guard->etcd_kill_at);
     if (guard->tool.active && guard->tool.pid == 0 && !guard->tool.tree_gone)
         next = mono_min(next, mono_add(now, 5));
-    if (guard->server.newcomer_fd >= 0)
-        next = mono_min(next, guard->server.newcomer_by);
+    if (guard->server.handshake_fd >= 0)
+        next = mono_min(next, guard->server.handshake_deadline);
     return next;
 }
 
@@ -209,15 +210,16 @@ static void guard_wait(struct guard *guard, struct pollfd wakes[WAKE_MAX])
     bool answer = server->sidecar_fd < 0 || server->reply_len == 0;
     bool chunk = server->sidecar_fd < 0 || server->chunk_len == 0;
     short sidecar = (short)((server_may_receive(server) ? POLLIN : 0) |
-                            (server_wants_room(server) ? POLLOUT : 0));
+                            (server_wants_write(server) ? POLLOUT : 0));
     wakes[WAKE_SIGNAL] = (struct pollfd){ .fd = guard->signal_fd, .events = POLLIN };
     wakes[WAKE_TIMER] = (struct pollfd){ .fd = guard->timer_fd, .events = POLLIN };
     wakes[WAKE_LISTENER] = (struct pollfd){ .fd = server->listen_fd, .events = POLLIN };
-    wakes[WAKE_HANDSHAKE] = (struct pollfd){ .fd = server->newcomer_fd, .events = POLLIN };
+    wakes[WAKE_HANDSHAKE] = (struct pollfd){ .fd = server->handshake_fd, .events = POLLIN };
     wakes[WAKE_SIDECAR] = (struct pollfd){ .fd = server->sidecar_fd, .events = sidecar };
     wakes[WAKE_CHILD] =
-        (struct pollfd){ .fd = answer ? guard->child.verdict_fd : -1, .events = POLLIN };
-    wakes[WAKE_TOOL] = (struct pollfd){ .fd = answer ? tool->verdict_fd : -1, .events = POLLIN };
+        (struct pollfd){ .fd = answer ? guard->child.exec_result_fd : -1, .events = POLLIN };
+    wakes[WAKE_TOOL] =
+        (struct pollfd){ .fd = answer ? tool->exec_result_fd : -1, .events = POLLIN };
     wakes[WAKE_OUTPUT] = (struct pollfd){ .fd = chunk ? tool->output_fd : -1, .events = POLLIN };
     wakes[WAKE_LOG] = (struct pollfd){ .fd = log_relay_fd(&guard->relay), .events = POLLIN };
     guard_set_timer(guard);
@@ -246,14 +248,14 @@ static void guard_reply_to_start(struct guard *guard, int *verdict_fd, uint32_t 
     char text[PROTO_TEXT_MAX] = "";
     if (*verdict_fd < 0 || (guard->server.sidecar_fd >= 0 && guard->server.reply_len > 0))
         return;
-    enum spawn_verdict verdict = spawn_verdict(*verdict_fd, &why);
+    enum spawn_exec_result verdict = spawn_exec_result(*verdict_fd, &why);
     if (verdict == SPAWN_PENDING)
         return;
     close(*verdict_fd);
     *verdict_fd = -1;
     if (verdict == SPAWN_FAILED) {
         (void)snprintf(text, sizeof(text), "cannot execute the %s: %s", what, strerror(why));
-        os_say("%s", text);
+        os_log("%s", text);
     }
     if (guard->server.sidecar_fd >= 0 && id != 0)
         server_reply(&guard->server, id, verdict == SPAWN_RUNS ? PROTO_OK : PROTO_SYSTEM, text);
@@ -271,7 +273,7 @@ static void guard_relay_tool_output(struct guard *guard)
     bool has_caller = guard_tool_has_caller(guard);
     if (!guard->tool.active || (has_caller && server->chunk_len > 0))
         return;
-    size_t len = tool_read(&guard->tool, server_chunk_room(server), PROTO_CHUNK_MAX);
+    size_t len = tool_read(&guard->tool, server_chunk_buffer(server), PROTO_CHUNK_MAX);
     if (has_caller && len > 0)
         server_put_chunk(server, guard->tool.id, len);
 }
@@ -282,7 +284,7 @@ static void guard_report_tool_exit(struct guard *guard)
     struct server *server = &guard->server;
     struct tool *tool = &guard->tool;
     bool has_caller = guard_tool_has_caller(guard);
-    if (!tool_finished(tool) || (has_caller && (server->chunk_len > 0 || server->exit_waits)))
+    if (!tool_finished(tool) || (has_caller && (server->chunk_len > 0 || server->exit_queued)))
         return;
     const struct proto_exit end = { .wait_status = tool->wait_status, .end = (int32_t)tool->end };
     if (has_caller)
@@ -295,7 +297,7 @@ static void guard_report_tool_exit(struct guard *guard)
 static void guard_sidecar_changed(struct guard *guard)
 {
     deadline_new_sidecar(&guard->deadline);
-    guard->watchdog.named = false;
+    guard->watchdog.configured = false;
     guard->child.start_id = 0;
     guard->tool.id = 0;
     tool_kill(&guard->tool, PROTO_END_CANCELLED, os_now());
@@ -352,10 +354,10 @@ static void guard_run_iteration(struct guard *guard)
     if (wakes[WAKE_LISTENER].revents != 0)
         server_accept(server, os_now());
     const struct proto_status status = guard_status_now(guard);
-    if (server_greet(server, &status, os_now()))
+    if (server_handshake(server, &status, os_now()))
         guard_sidecar_changed(guard);
-    guard_reply_to_start(guard, &guard->child.verdict_fd, guard->child.start_id, "child");
-    guard_reply_to_start(guard, &guard->tool.verdict_fd, guard->tool.id, "tool");
+    guard_reply_to_start(guard, &guard->child.exec_result_fd, guard->child.start_id, "child");
+    guard_reply_to_start(guard, &guard->tool.exec_result_fd, guard->tool.id, "tool");
     guard_handle_requests(guard);
     guard_relay_tool_output(guard);
     guard_enforce(guard);
@@ -374,25 +376,25 @@ static bool guard_open_event_fds(struct guard *guard)
 int guard_main(struct guard *guard, const struct guard_options *options)
 {
     guard->options = options;
-    guard->end_by = MONO_NEVER;
+    guard->etcd_kill_at = MONO_NEVER;
     child_init(&guard->child);
     tool_init(&guard->tool);
-    os_shield();
+    os_protect_process();
     if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_event_fds(guard)) {
-        os_say("could not set up process supervision: %s; exiting", strerror(errno));
+        os_log("could not set up process supervision: %s; exiting", strerror(errno));
         return 1;
     }
     if (!server_open(&guard->server, options->socket_path, os_now())) {
-        os_say("could not listen on %s: %s; exiting", options->socket_path, strerror(errno));
+        os_log("could not listen on %s: %s; exiting", options->socket_path, strerror(errno));
         return 1;
     }
     if (!options->no_deadline)
         log_relay_start(&guard->relay);
-    os_say("listening on %s; waiting for the sidecar", options->socket_path);
+    os_log("listening on %s; waiting for the sidecar", options->socket_path);
     while (!guard->done)
         guard_run_iteration(guard);
     server_close(&guard->server);
     log_relay_drain(&guard->relay);
-    os_say("shutdown complete");
+    os_log("shutdown complete");
     return 0;
 }

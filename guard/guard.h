@@ -32,8 +32,8 @@ struct guard {
     struct watchdog watchdog;
     int signal_fd;
     int timer_fd;
-    bool fast_stop_sent; /* the current child was sent SIGINT (G2) */
-    struct mono end_by;  /* when to kill an etcd that was told to stop, or MONO_NEVER */
+    bool fast_stop_sent;      /* the current child was sent SIGINT (G2) */
+    struct mono etcd_kill_at; /* when to kill an etcd that was told to stop, or MONO_NEVER */
     bool done;
 };
 
@@ -50,7 +50,7 @@ void guard_request(struct guard *guard, struct frame *request);
 
 struct proto_status guard_status_now(const struct guard *guard);
 
-enum { ETCD_END_MS = 5000 };
+enum { ETCD_STOP_TIMEOUT_MS = 5000 };
 
 /* Signals the running child; returns false and sets errno on failure. An etcd that is cut off from
  * its peers can take a minute to exit, so it is killed 5 s after any SIGTERM or SIGINT. That loses

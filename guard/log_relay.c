@@ -103,7 +103,7 @@ static void *relay_thread(void *arg)
     while (read(relay->jobs[0], &job, sizeof(job)) == (ssize_t)sizeof(job)) {
         run_job(&job, &result);
         if (write(relay->results[1], &result, sizeof(result)) < 0)
-            os_say("could not report why PostgreSQL exited: %s", strerror(errno));
+            os_log("could not report why PostgreSQL exited: %s", strerror(errno));
     }
     return NULL;
 }
@@ -118,7 +118,7 @@ void log_relay_start(struct log_relay *relay)
     if (relay->running)
         (void)pthread_detach(thread);
     else
-        os_say("could not start the log thread; startup errors will appear in the server log only");
+        os_log("could not start the log thread; startup errors will appear in the server log only");
 }
 
 int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv)

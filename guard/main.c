@@ -144,7 +144,9 @@ int main(int argc, char **argv)
     }
     if (options.observe != NULL)
         return observe_main(options.observe);
-    say_open(options.supervise ? "supervise" : options.guard.no_deadline ? "etcd guard" : "guard");
+    os_log_open(options.supervise           ? "supervise"
+                : options.guard.no_deadline ? "etcd guard"
+                                            : "guard");
     if (options.supervise) {
         export_grace(options.guard.grace_ms);
         const struct supervise_options supervise = { .argv = options.command,

@@ -25,7 +25,7 @@ static void print_status(const struct proto_status *status)
     static const struct {
         unsigned flag;
         const char *text;
-    } facts[] = { { PROTO_LIFTED, "the fencing deadline is suspended" },
+    } facts[] = { { PROTO_FENCING_SUSPENDED, "the fencing deadline is suspended" },
                   { PROTO_KILLED_BY_DEADLINE, "the last child was killed by its deadline" },
                   { PROTO_EXITING, "all remaining processes are exiting" },
                   { PROTO_STOP_REQUESTED, "a stop was requested" },
@@ -58,7 +58,7 @@ int observe_main(const char *path)
         send(fd, buffer, size, MSG_NOSIGNAL) == (ssize_t)size)
         got = recv(fd, buffer, sizeof(buffer), 0);
     if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer) ||
-        answer.header.type != PROTO_STATUS || !frame_take(&answer, &status, sizeof(status))) {
+        answer.header.type != PROTO_STATUS || !frame_read(&answer, &status, sizeof(status))) {
         (void)fprintf(stderr, "pgvigil-guard: %s: %s\n", path,
                       got < 0 ? strerror(errno) : "invalid response");
         return 1;

@@ -70,13 +70,13 @@ static void os_disable_oom_kill(void)
         os.oom_score_adj[0] = 0;
 }
 
-void os_unshield_child(void)
+void os_restore_oom_score(void)
 {
     if (os.oom_score_adj[0] != 0)
         (void)os_write_text("/proc/self/oom_score_adj", os.oom_score_adj);
 }
 
-void os_shield(void)
+void os_protect_process(void)
 {
     os_disable_oom_kill();
     (void)mlockall(MCL_CURRENT);
@@ -90,7 +90,7 @@ void os_shield(void)
         (void)setpriority(PRIO_PROCESS, 0, -20);
 }
 
-void say_open(const char *program)
+void os_log_open(const char *program)
 {
     os.program = program;
     struct stat at;
@@ -119,7 +119,7 @@ static void write_log_line(const char *line, size_t len)
     (void)written;
 }
 
-void os_say(const char *format, ...)
+void os_log(const char *format, ...)
 {
     int saved = errno;
     struct timespec now;

@@ -13,9 +13,9 @@ struct mono os_now(void);
 
 /* Tries to obtain real-time priority (not inherited by children), locked memory and exemption from
  * the OOM killer. Failures are ignored. Call before starting the first child. */
-void os_shield(void);
+void os_protect_process(void);
 /* Call in a forked child to restore the guard's original oom_score_adj. */
-void os_unshield_child(void);
+void os_restore_oom_score(void);
 
 /* Blocks SIGCHLD, SIGHUP and all stop signals, and returns a signalfd for them, or -1 with errno
  * set. PID 1 receives only the signals that it handles (G2). */
@@ -23,5 +23,5 @@ int os_signal_fd(void);
 
 /* Logs lines to standard error, prefixed with `program`. Never blocks: a line that does not fit is
  * dropped, because a full pipe must not delay fencing. */
-void say_open(const char *program);
-void os_say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void os_log_open(const char *program);
+void os_log(const char *format, ...) __attribute__((format(printf, 1, 2)));

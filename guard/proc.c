@@ -114,7 +114,7 @@ static void proc_kill_listed_children(int parent)
     close(fd);
 }
 
-bool proc_is_ours(void)
+bool proc_in_own_pid_namespace(void)
 {
     char link[32];
     ssize_t len = readlink("/proc/self", link, sizeof(link) - 1);
@@ -124,9 +124,9 @@ bool proc_is_ours(void)
     return (int)strtol(link, NULL, 10) == (int)getpid();
 }
 
-void proc_kill_head_start(int child)
+void proc_kill_children_fast(int child)
 {
-    if (!proc_is_ours())
+    if (!proc_in_own_pid_namespace())
         return;
     proc_kill_listed_children(child);
     /* Also kill the orphans that have been reparented to the guard in the meantime. */
@@ -136,7 +136,7 @@ void proc_kill_head_start(int child)
 int proc_kill_descendants(void)
 {
     int self = (int)getpid();
-    int killed = proc_is_ours() ? proc_each(proc_kill_if_descendant, &self) : -1;
+    int killed = proc_in_own_pid_namespace() ? proc_each(proc_kill_if_descendant, &self) : -1;
     if (killed < 0 && self == 1)
         (void)kill(-1, SIGKILL);
     return killed;
@@ -144,7 +144,7 @@ int proc_kill_descendants(void)
 
 void proc_kill_tree(int root)
 {
-    if (proc_is_ours())
+    if (proc_in_own_pid_namespace())
         (void)proc_each(proc_kill_if_descendant, &root);
     (void)kill(-root, SIGKILL);
     (void)kill(root, SIGKILL);
@@ -164,5 +164,5 @@ static bool proc_signal_child(int pid, const void *arg)
 int proc_signal_children(int signum)
 {
     struct proc_signal request = { .parent = (int)getpid(), .signum = signum };
-    return proc_is_ours() ? proc_each(proc_signal_child, &request) : -1;
+    return proc_in_own_pid_namespace() ? proc_each(proc_signal_child, &request) : -1;
 }

@@ -5,11 +5,11 @@
 #include <stdbool.h>
 
 /* Returns false if /proc belongs to another PID namespace, whose PIDs are not valid for kill(). */
-bool proc_is_ours(void);
+bool proc_in_own_pid_namespace(void);
 
 /* Sends SIGKILL to the direct children of `child` and of this process, using the kernel's lists of
  * children. This reaches a hundred backends in the time that a scan of /proc needs for a few. */
-void proc_kill_head_start(int child);
+void proc_kill_children_fast(int child);
 
 /* Sends SIGKILL to every descendant of this process and returns their number. Returns -1 if /proc
  * is unusable; PID 1 then falls back to kill(-1). */

@@ -31,7 +31,7 @@ static void answer_set_verdict(struct answer *answer, enum deadline_verdict verd
 static void update_and_feed_watchdog(struct guard *guard)
 {
     bool was_armed = guard->watchdog.armed;
-    watchdog_follow(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
+    watchdog_update(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
     if (was_armed)
         watchdog_feed(&guard->watchdog, &guard->deadline, os_now());
 }
@@ -39,7 +39,7 @@ static void update_and_feed_watchdog(struct guard *guard)
 static void request_watchdog(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_watchdog settings;
-    if (!frame_take(request, &settings, sizeof(settings)) ||
+    if (!frame_read(request, &settings, sizeof(settings)) ||
         settings.mode > PROTO_WATCHDOG_REQUIRED || settings.device[PROTO_DEVICE_MAX - 1] != 0 ||
         (settings.mode != PROTO_WATCHDOG_OFF &&
          (settings.timeout_s < 1 || settings.slack_ms < 0))) {
@@ -47,9 +47,9 @@ static void request_watchdog(struct guard *guard, struct frame *request, struct 
         return;
     }
     watchdog_configure(&guard->watchdog, &settings);
-    guard->watchdog.named = true;
+    guard->watchdog.configured = true;
     update_and_feed_watchdog(guard);
-    const char *error = watchdog_trouble(&guard->watchdog, os_now());
+    const char *error = watchdog_failure_reason(&guard->watchdog, os_now());
     if (error != NULL)
         answer_set(answer, PROTO_SYSTEM, error);
 }
@@ -59,8 +59,8 @@ static void request_watchdog(struct guard *guard, struct frame *request, struct 
 static bool arm_for_start(struct guard *guard, struct answer *answer)
 {
     struct watchdog *watchdog = &guard->watchdog;
-    watchdog_follow(watchdog, &guard->deadline, true, os_now());
-    if (watchdog->armed || !guard->deadline.has ||
+    watchdog_update(watchdog, &guard->deadline, true, os_now());
+    if (watchdog->armed || !guard->deadline.is_set ||
         watchdog->settings.mode != PROTO_WATCHDOG_REQUIRED)
         return true;
     deadline_child_gone(&guard->deadline);
@@ -71,7 +71,7 @@ static bool arm_for_start(struct guard *guard, struct answer *answer)
 static void request_deadline(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_deadline offer;
-    if (!frame_take(request, &offer, sizeof(offer))) {
+    if (!frame_read(request, &offer, sizeof(offer))) {
         answer_set(answer, PROTO_INVALID, "truncated deadline request");
         return;
     }
@@ -84,20 +84,20 @@ static void request_deadline(struct guard *guard, struct frame *request, struct 
         answer, deadline_offer(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
     /* Turn the watchdog off if this sidecar has not configured it, because it would never ping
      * it. */
-    if (!guard->watchdog.named)
+    if (!guard->watchdog.configured)
         guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;
     update_and_feed_watchdog(guard);
 }
 
 static void request_suspend(struct guard *guard, struct frame *request, struct answer *answer)
 {
-    struct proto_lift body = { 0 };
-    (void)frame_take(request, &body, sizeof(body)); /* older sidecars send no cookie */
+    struct proto_suspend body = { 0 };
+    (void)frame_read(request, &body, sizeof(body)); /* older sidecars send no cookie */
     struct guard_cookie cookie = { body.lease_id, body.create_revision };
-    bool was_suspended = guard->deadline.lifted;
-    answer_set_verdict(answer, deadline_lift(&guard->deadline, os_now(), cookie));
-    if (answer->code == PROTO_OK && guard->deadline.lifted && !was_suspended)
-        os_say("the cluster is paused; suspending the fencing deadline");
+    bool was_suspended = guard->deadline.fencing_suspended;
+    answer_set_verdict(answer, deadline_suspend(&guard->deadline, os_now(), cookie));
+    if (answer->code == PROTO_OK && guard->deadline.fencing_suspended && !was_suspended)
+        os_log("the cluster is paused; suspending the fencing deadline");
 }
 
 /* Arguments, environment and working directory. The strings point into the frame. */
@@ -120,7 +120,7 @@ static bool parse_program(struct frame *request, uint32_t argc, uint32_t envc,
                    parsed ? "the program is not an absolute path"
                           : "too many arguments or truncated request");
     else if (!env_merge(program->env, environ, &program->merged))
-        os_say("the environment is too large; %s inherits only part of it", program->argv[0]);
+        os_log("the environment is too large; %s inherits only part of it", program->argv[0]);
     return answer->code == PROTO_OK;
 }
 
@@ -148,7 +148,7 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
 {
     struct proto_start start;
     struct request_program command;
-    if (!frame_take(request, &start, sizeof(start))) {
+    if (!frame_read(request, &start, sizeof(start))) {
         answer_set(answer, PROTO_INVALID, "truncated start request");
         return;
     }
@@ -171,7 +171,7 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
         return;
     const struct child_program program = { command.argv, command.merged.item, command.cwd };
     guard->fast_stop_sent = false;
-    guard->end_by = MONO_NEVER;
+    guard->etcd_kill_at = MONO_NEVER;
     guard->stop.handed_over = false;
     guard->child.start_id = request->header.id;
     int log_fd = log_relay_open(&guard->relay, guard->child.children + 1, command.argv);
@@ -182,14 +182,14 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
     if (!answer->deferred)
         deadline_child_gone(&guard->deadline);
     else
-        os_say("started %s%s, process %d", command.argv[0],
+        os_log("started %s%s, process %d", command.argv[0],
                start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
 }
 
 static void request_signal(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_signal body;
-    if (!frame_take(request, &body, sizeof(body)) || body.signum < 1 || body.signum >= NSIG)
+    if (!frame_read(request, &body, sizeof(body)) || body.signum < 1 || body.signum >= NSIG)
         answer_set(answer, PROTO_INVALID, "invalid signal");
     else if (guard->child.state != PROTO_CHILD_RUNNING)
         answer_set(answer, PROTO_REFUSED, "no child process is running");
@@ -204,7 +204,7 @@ static void request_kill(struct guard *guard, struct frame *request, struct answ
     if (guard->child.state != PROTO_CHILD_RUNNING)
         return;
     child_kill(&guard->child, os_now());
-    os_say("killing all child processes at the sidecar's request");
+    os_log("killing all child processes at the sidecar's request");
 }
 
 static void request_handed_over(struct guard *guard, struct frame *request, struct answer *answer)
@@ -225,7 +225,7 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
 {
     struct proto_run run;
     struct request_program command;
-    if (!frame_take(request, &run, sizeof(run))) {
+    if (!frame_read(request, &run, sizeof(run))) {
         answer_set(answer, PROTO_INVALID, "truncated run request");
         return;
     }
@@ -266,7 +266,7 @@ void guard_request(struct guard *guard, struct frame *request)
 {
     static request_fn *const handlers[PROTO_TYPE_MAX] = {
         [PROTO_DEADLINE] = request_deadline,
-        [PROTO_LIFT] = request_suspend,
+        [PROTO_SUSPEND] = request_suspend,
         [PROTO_START] = request_start,
         [PROTO_SIGNAL] = request_signal,
         [PROTO_KILL] = request_kill,
@@ -285,7 +285,7 @@ void guard_request(struct guard *guard, struct frame *request)
     else
         answer_set(&answer, PROTO_INVALID, "unknown request type");
     if (answer.code != PROTO_OK && answer.text[0] != 0 && type != PROTO_WATCHDOG)
-        os_say("refused request %u: %s", type, answer.text);
+        os_log("refused request %u: %s", type, answer.text);
     if (!answer.deferred)
         server_reply(&guard->server, request->header.id, answer.code, answer.text);
 }

@@ -16,8 +16,8 @@ bool server_open(struct server *server, const char *path, struct mono now)
     server->path = path;
     server->listen_fd = -1;
     server->sidecar_fd = -1;
-    server->newcomer_fd = -1;
-    server->since = now;
+    server->handshake_fd = -1;
+    server->disconnected_at = now;
     server->started_ms = now.ms;
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     size_t len = strlen(path);
@@ -53,16 +53,16 @@ static void server_close_fd(int *fd)
 void server_close(struct server *server)
 {
     server_close_fd(&server->sidecar_fd);
-    server_close_fd(&server->newcomer_fd);
+    server_close_fd(&server->handshake_fd);
     server_close_fd(&server->listen_fd);
     (void)unlink(server->path);
 }
 
 static void server_disconnect_sidecar(struct server *server, const char *why, struct mono now)
 {
-    os_say("closed the sidecar connection: %s", why);
+    os_log("closed the sidecar connection: %s", why);
     server_close_fd(&server->sidecar_fd);
-    server->since = now;
+    server->disconnected_at = now;
 }
 
 void server_accept(struct server *server, struct mono now)
@@ -73,14 +73,14 @@ void server_accept(struct server *server, struct mono now)
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     if (getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) != 0 || peer.uid != getuid()) {
-        os_say("refused a connection from user %u", (unsigned)peer.uid);
+        os_log("refused a connection from user %u", (unsigned)peer.uid);
         close(fd);
         return;
     }
     /* The newest connection wins, so that a silent peer cannot keep others out. */
-    server_close_fd(&server->newcomer_fd);
-    server->newcomer_fd = fd;
-    server->newcomer_by = mono_add(now, SERVER_HANDSHAKE_MS);
+    server_close_fd(&server->handshake_fd);
+    server->handshake_fd = fd;
+    server->handshake_deadline = mono_add(now, SERVER_HANDSHAKE_MS);
 }
 
 /* Sends a frame at once or not at all. */
@@ -108,7 +108,7 @@ static void server_fence(struct server *server)
             break;
     (void)server_send_now(server->sidecar_fd, frame, len);
     server_close_fd(&server->sidecar_fd);
-    os_say("another sidecar has connected; the previous sidecar is fenced");
+    os_log("another sidecar has connected; the previous sidecar is fenced");
 }
 
 static void server_refuse(struct server *server, enum proto_code code, const char *why)
@@ -118,9 +118,9 @@ static void server_refuse(struct server *server, enum proto_code code, const cha
     const struct proto_reply reply = { .code = (int32_t)code };
     frame_put(&out, &reply, sizeof(reply));
     frame_put_string(&out, why);
-    (void)server_send_now(server->newcomer_fd, frame, frame_end(&out));
-    server_close_fd(&server->newcomer_fd);
-    os_say("refused a connection: %s", why);
+    (void)server_send_now(server->handshake_fd, frame, frame_end(&out));
+    server_close_fd(&server->handshake_fd);
+    os_log("refused a connection: %s", why);
 }
 
 /* Returns false after refusing a connection for another data directory or scope. */
@@ -148,14 +148,14 @@ static bool server_admit_sidecar(struct server *server, uint16_t version,
     const struct proto_welcome welcome = { .started_ms = server->started_ms };
     size_t len =
         server_build_frame(frame, sizeof(frame), version, PROTO_WELCOME, &welcome, sizeof(welcome));
-    if (!server_send_now(server->newcomer_fd, frame, len)) {
-        server_close_fd(&server->newcomer_fd);
+    if (!server_send_now(server->handshake_fd, frame, len)) {
+        server_close_fd(&server->handshake_fd);
         return false;
     }
     if (server->sidecar_fd >= 0)
         server_fence(server);
-    server->sidecar_fd = server->newcomer_fd;
-    server->newcomer_fd = -1;
+    server->sidecar_fd = server->handshake_fd;
+    server->handshake_fd = -1;
     server->sidecar_identified = identity != NULL;
     if (identity != NULL) {
         server->bound = true;
@@ -167,37 +167,37 @@ static bool server_admit_sidecar(struct server *server, uint16_t version,
     server->failure_sent = 0;
     server->reply_len = 0;
     server->chunk_len = 0;
-    server->exit_waits = false;
+    server->exit_queued = false;
     return true;
 }
 
-bool server_greet(struct server *server, const struct proto_status *status, struct mono now)
+bool server_handshake(struct server *server, const struct proto_status *status, struct mono now)
 {
-    if (server->newcomer_fd < 0)
+    if (server->handshake_fd < 0)
         return false;
     char buffer[SERVER_SMALL_FRAME];
-    ssize_t got = recv(server->newcomer_fd, buffer, sizeof(buffer), MSG_DONTWAIT | MSG_TRUNC);
+    ssize_t got = recv(server->handshake_fd, buffer, sizeof(buffer), MSG_DONTWAIT | MSG_TRUNC);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
-        if (!mono_before(now, server->newcomer_by))
+        if (!mono_before(now, server->handshake_deadline))
             server_refuse(server, PROTO_REFUSED, "handshake timed out");
         return false;
     }
     struct frame hello;
     if (got <= 0) {
-        server_close_fd(&server->newcomer_fd);
+        server_close_fd(&server->handshake_fd);
         return false;
     }
     if (got > (ssize_t)sizeof(buffer) || !frame_parse(buffer, (size_t)got, &hello)) {
         server_refuse(server, PROTO_REFUSED, "invalid protocol message");
         return false;
     }
-    uint16_t version = proto_agree(PROTO_VERSION, hello.header.version);
+    uint16_t version = proto_negotiate_version(PROTO_VERSION, hello.header.version);
     if (version == 0) {
         server_refuse(server, PROTO_REFUSED, "unsupported protocol version");
         return false;
     }
     struct proto_identity identity;
-    bool identified = frame_take(&hello, &identity, sizeof(identity));
+    bool identified = frame_read(&hello, &identity, sizeof(identity));
     if (identified && !server_check_identity(server, &identity))
         return false;
     if (hello.header.type == PROTO_HELLO)
@@ -205,8 +205,8 @@ bool server_greet(struct server *server, const struct proto_status *status, stru
     if (hello.header.type == PROTO_OBSERVE) {
         size_t len = server_build_frame(buffer, sizeof(buffer), version, PROTO_STATUS, status,
                                         sizeof(*status));
-        (void)server_send_now(server->newcomer_fd, buffer, len);
-        server_close_fd(&server->newcomer_fd);
+        (void)server_send_now(server->handshake_fd, buffer, len);
+        server_close_fd(&server->handshake_fd);
         return false;
     }
     server_refuse(server, PROTO_REFUSED, "the first message was not a handshake");
@@ -256,7 +256,7 @@ void server_reply(struct server *server, uint32_t id, enum proto_code code, cons
     server->reply_len = frame_end(&out);
 }
 
-char *server_chunk_room(struct server *server)
+char *server_chunk_buffer(struct server *server)
 {
     return server->chunk + sizeof(struct proto_header);
 }
@@ -275,7 +275,7 @@ void server_put_exit(struct server *server, uint32_t id, const struct proto_exit
         frame_begin(server->exit, sizeof(server->exit), server->version, PROTO_EXIT, id);
     frame_put(&out, end, sizeof(*end));
     (void)frame_end(&out);
-    server->exit_waits = true;
+    server->exit_queued = true;
 }
 
 /* Returns false if the socket buffer is full or the connection is lost. */
@@ -316,9 +316,9 @@ void server_flush(struct server *server, const struct proto_status *status, stru
         server->reply_len = 0;
     if (server->chunk_len > 0 && server_send(server, server->chunk, server->chunk_len, now))
         server->chunk_len = 0;
-    bool last = server->exit_waits && server->chunk_len == 0;
+    bool last = server->exit_queued && server->chunk_len == 0;
     if (last && server_send(server, server->exit, sizeof(server->exit), now))
-        server->exit_waits = false;
+        server->exit_queued = false;
 }
 
 void server_send_failure(struct server *server, const struct proto_failure *failure,
@@ -333,7 +333,7 @@ void server_send_failure(struct server *server, const struct proto_failure *fail
         server->failure_sent = failure->child;
 }
 
-bool server_wants_room(const struct server *server)
+bool server_wants_write(const struct server *server)
 {
     return server->sidecar_fd >= 0 && server->full;
 }

@@ -12,11 +12,12 @@
 struct server {
     const char *path;
     int listen_fd;
-    int sidecar_fd;  /* -1 if no sidecar is connected */
-    int newcomer_fd; /* accepted connection that awaits its handshake, or -1 */
-    struct mono newcomer_by;
-    struct mono since; /* when the last sidecar disconnected; valid while none is connected */
-    uint16_t version;  /* protocol version negotiated with the sidecar */
+    int sidecar_fd;   /* -1 if no sidecar is connected */
+    int handshake_fd; /* accepted connection that awaits its handshake, or -1 */
+    struct mono handshake_deadline;
+    /* when the last sidecar disconnected; valid while none is connected */
+    struct mono disconnected_at;
+    uint16_t version; /* protocol version negotiated with the sidecar */
     int64_t started_ms;
     bool bound; /* `identity` was set by a sidecar and is fixed for the guard's lifetime */
     bool sidecar_identified;
@@ -26,7 +27,7 @@ struct server {
     struct proto_status status; /* the last status sent */
     size_t reply_len;           /* 0 if no reply is queued */
     size_t chunk_len;
-    bool exit_waits;
+    bool exit_queued;
     uint64_t failure_sent; /* the child whose failure this sidecar has received */
     char reply[sizeof(struct proto_header) + sizeof(struct proto_reply) + PROTO_TEXT_MAX];
     char chunk[sizeof(struct proto_header) + PROTO_CHUNK_MAX];
@@ -40,11 +41,11 @@ bool server_open(struct server *server, const char *path, struct mono now);
 /* Closes all connections and removes the socket file. */
 void server_close(struct server *server);
 
-/* Accepts a connection. server_greet reads its first frame. */
+/* Accepts a connection. server_handshake reads its first frame. */
 void server_accept(struct server *server, struct mono now);
 /* Handles the first frame of a new connection, or its timeout. Returns true if the peer is now the
  * sidecar; any previous sidecar has been fenced. An observer is sent `status` and disconnected. */
-bool server_greet(struct server *server, const struct proto_status *status, struct mono now);
+bool server_handshake(struct server *server, const struct proto_status *status, struct mono now);
 
 /* Reads the next request into server->request. Returns false if none is available or the sidecar
  * has disconnected (sidecar_fd is then -1). */
@@ -52,10 +53,10 @@ bool server_receive(struct server *server, struct mono now, struct frame *ret_re
 bool server_may_receive(const struct server *server);
 
 /* Each of these queues a frame in the single buffer for its kind, which must be free. The bytes of
- * a chunk must already have been written to server_chunk_room(). */
+ * a chunk must already have been written to server_chunk_buffer(). */
 void server_reply(struct server *server, uint32_t id, enum proto_code code, const char *text);
 void server_put_chunk(struct server *server, uint32_t id, size_t len);
-char *server_chunk_room(struct server *server);
+char *server_chunk_buffer(struct server *server);
 void server_put_exit(struct server *server, uint32_t id, const struct proto_exit *end);
 
 /* Sends the queued frames. A changed status is sent first, so that the sidecar sees the effect of a
@@ -65,4 +66,4 @@ void server_flush(struct server *server, const struct proto_status *status, stru
 void server_send_failure(struct server *server, const struct proto_failure *failure,
                          struct mono now);
 /* Returns true if a frame is waiting for the socket to become writable. */
-bool server_wants_room(const struct server *server);
+bool server_wants_write(const struct server *server);

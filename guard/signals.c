@@ -10,7 +10,7 @@ void guard_stop_requested(struct guard *guard, const char *why)
         return;
     struct mono now = os_now();
     stop_request(&guard->stop, now, guard->options->grace_ms);
-    os_say("shutdown requested by %s; waiting up to %lld ms for the handover", why,
+    os_log("shutdown requested by %s; waiting up to %lld ms for the handover", why,
            (long long)mono_diff(guard->stop.fast_at, now));
 }
 
@@ -19,6 +19,7 @@ bool guard_signal_child(struct guard *guard, int signum)
     if (kill(guard->child.pid, signum) != 0)
         return false;
     if (guard->options->no_deadline && (signum == SIGTERM || signum == SIGINT))
-        guard->end_by = mono_min(guard->end_by, mono_add(os_now(), ETCD_END_MS));
+        guard->etcd_kill_at =
+            mono_min(guard->etcd_kill_at, mono_add(os_now(), ETCD_STOP_TIMEOUT_MS));
     return true;
 }

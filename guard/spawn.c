@@ -37,7 +37,7 @@ static _Noreturn void spawn_child(const struct spawn *spawn, pid_t parent, int r
     spawn_reset_signals();
     if (spawn->own_session)
         (void)setsid();
-    os_unshield_child();
+    os_restore_oom_score();
     bool ok = spawn_redirect_stdio(spawn) && (spawn->cwd == NULL || chdir(spawn->cwd) == 0);
     if (ok && spawn->die_with_parent) {
         ok = prctl(PR_SET_PDEATHSIG, (unsigned long)SIGKILL) == 0;
@@ -73,7 +73,7 @@ pid_t spawn_start(const struct spawn *spawn, int *ret_result_fd)
     return pid;
 }
 
-enum spawn_verdict spawn_verdict(int result_fd, int *ret_errno)
+enum spawn_exec_result spawn_exec_result(int result_fd, int *ret_errno)
 {
     int why = 0;
     ssize_t got = read(result_fd, &why, sizeof(why));

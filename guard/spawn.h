@@ -15,11 +15,11 @@ struct spawn {
     bool own_session;
 };
 
-/* Returns the pid, or -1 with errno set. `ret_result_fd` is the pipe to pass to spawn_verdict; the
- * caller closes it. */
+/* Returns the pid, or -1 with errno set. `ret_result_fd` is the pipe to pass to spawn_exec_result;
+ * the caller closes it. */
 pid_t spawn_start(const struct spawn *spawn, int *ret_result_fd);
 
-enum spawn_verdict { SPAWN_PENDING, SPAWN_RUNS, SPAWN_FAILED };
+enum spawn_exec_result { SPAWN_PENDING, SPAWN_RUNS, SPAWN_FAILED };
 /* Returns whether exec succeeded. With SPAWN_FAILED, `ret_errno` is the cause and the process is
  * exiting. */
-enum spawn_verdict spawn_verdict(int result_fd, int *ret_errno);
+enum spawn_exec_result spawn_exec_result(int result_fd, int *ret_errno);

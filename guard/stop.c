@@ -20,7 +20,7 @@ static struct mono stop_sidecar_timeout_at(const struct stop_facts *facts)
 {
     if (facts->connected)
         return MONO_NEVER;
-    return mono_add(facts->since, facts->etcd ? 0 : STOP_ALONE_MS);
+    return mono_add(facts->disconnected_at, facts->etcd ? 0 : STOP_NO_SIDECAR_MS);
 }
 
 enum stop_step stop_step(const struct stop *stop, const struct stop_facts *facts)
@@ -36,7 +36,7 @@ enum stop_step stop_step(const struct stop *stop, const struct stop_facts *facts
     return proceed ? STOP_FAST : STOP_WAIT;
 }
 
-struct mono stop_next(const struct stop *stop, const struct stop_facts *facts)
+struct mono stop_next_wakeup(const struct stop *stop, const struct stop_facts *facts)
 {
     if (!stop->requested)
         return MONO_NEVER;

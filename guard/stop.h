@@ -9,7 +9,7 @@
 
 #include "base/instant.h"
 
-enum { STOP_ALONE_MS = 2000, STOP_RESERVE_MS = 10000, STOP_KILL_MS = 1000 };
+enum { STOP_NO_SIDECAR_MS = 2000, STOP_RESERVE_MS = 10000, STOP_KILL_MS = 1000 };
 
 struct stop {
     bool requested;
@@ -20,10 +20,11 @@ struct stop {
 
 struct stop_facts {
     struct mono now;
-    bool connected;    /* a sidecar is connected */
-    struct mono since; /* when the last sidecar disconnected; valid while none is connected */
-    bool child;        /* the child or one of its descendants may be running */
-    bool etcd;         /* the child is etcd (--no-deadline) */
+    bool connected; /* a sidecar is connected */
+    /* when the last sidecar disconnected; valid while none is connected */
+    struct mono disconnected_at;
+    bool child; /* the child or one of its descendants may be running */
+    bool etcd;  /* the child is etcd (--no-deadline) */
 };
 
 enum stop_step { STOP_WAIT, STOP_FAST, STOP_KILL, STOP_EXIT };
@@ -37,4 +38,4 @@ enum stop_step stop_step(const struct stop *stop, const struct stop_facts *facts
 
 /* Returns the next time at which the result of stop_step can change without an event, or
  * MONO_NEVER. */
-struct mono stop_next(const struct stop *stop, const struct stop_facts *facts);
+struct mono stop_next_wakeup(const struct stop *stop, const struct stop_facts *facts);

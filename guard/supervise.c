@@ -73,7 +73,7 @@ static void supervise_start(struct supervisor *supervisor, struct mono now)
     supervisor->start_at = MONO_NEVER;
     pid_t pid = spawn_start(&spawn, &exec_result_fd);
     if (pid < 0) {
-        os_say("could not fork: %s; retrying in %d ms", strerror(errno), RESTART_SLOW_MS);
+        os_log("could not fork: %s; retrying in %d ms", strerror(errno), RESTART_SLOW_MS);
         supervisor->start_at = mono_add(now, RESTART_SLOW_MS);
         return;
     }
@@ -81,8 +81,8 @@ static void supervise_start(struct supervisor *supervisor, struct mono now)
     struct pollfd ready = { .fd = exec_result_fd, .events = POLLIN };
     int why = 0;
     (void)poll(&ready, 1, -1);
-    if (spawn_verdict(exec_result_fd, &why) == SPAWN_FAILED)
-        os_say("could not execute %s: %s; will retry", argv[0], strerror(why));
+    if (spawn_exec_result(exec_result_fd, &why) == SPAWN_FAILED)
+        os_log("could not execute %s: %s; will retry", argv[0], strerror(why));
     close(exec_result_fd);
     supervisor->sidecar = (int)pid;
     supervisor->no_children = false;
@@ -114,13 +114,13 @@ static void supervise_sidecar_exited(struct supervisor *supervisor, int status, 
     supervisor->sidecar = 0;
     supervisor->exit_status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
     if (supervisor->stopping || (WIFEXITED(status) && WEXITSTATUS(status) == 0)) {
-        os_say("sidecar process %d exited with status %d; shutting down", pid,
+        os_log("sidecar process %d exited with status %d; shutting down", pid,
                supervisor->exit_status);
         supervise_stop(supervisor, now);
         return;
     }
     supervisor->start_at = supervise_next_start(supervisor, now);
-    os_say("sidecar process %d exited with status %d; restarting in %lld ms", pid,
+    os_log("sidecar process %d exited with status %d; restarting in %lld ms", pid,
            supervisor->exit_status, (long long)mono_diff(supervisor->start_at, now));
 }
 
@@ -145,7 +145,7 @@ static void supervise_forward_signal(struct supervisor *supervisor, int signum, 
             (void)kill(supervisor->sidecar, SIGHUP);
         return;
     }
-    os_say("received signal %d; stopping the sidecar", signum);
+    os_log("received signal %d; stopping the sidecar", signum);
     supervise_stop(supervisor, now);
     if (supervisor->sidecar != 0)
         (void)kill(supervisor->sidecar, SIGTERM);
@@ -173,7 +173,7 @@ static struct mono supervise_run_timers(struct supervisor *supervisor, struct mo
     if (mono_before(now, supervisor->kill_at))
         return supervisor->kill_at;
     if (proc_kill_descendants() > 0)
-        os_say("shutdown grace period expired; killed the remaining processes");
+        os_log("shutdown grace period expired; killed the remaining processes");
     return mono_add(now, KILL_RETRY_MS);
 }
 
@@ -187,11 +187,11 @@ int supervise_main(const struct supervise_options *options)
 {
     struct supervisor supervisor = { .options = options, .kill_at = MONO_NEVER };
     if (!supervise_prepare(&supervisor)) {
-        os_say("could not set up process supervision: %s; exiting", strerror(errno));
+        os_log("could not set up process supervision: %s; exiting", strerror(errno));
         return EXIT_FAILED;
     }
     if (!supervise_find_program(&supervisor, options->argv[0])) {
-        os_say("could not find %s in PATH; exiting", options->argv[0]);
+        os_log("could not find %s in PATH; exiting", options->argv[0]);
         return EXIT_FAILED;
     }
     supervisor.start_at = os_now();
@@ -209,6 +209,6 @@ int supervise_main(const struct supervise_options *options)
         supervise_handle_signals(&supervisor);
         supervise_reap(&supervisor, os_now());
     }
-    os_say("all processes have exited; shutdown complete");
+    os_log("all processes have exited; shutdown complete");
     return supervisor.exit_status;
 }

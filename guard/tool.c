@@ -15,7 +15,7 @@ enum { TOOL_RETRY_MS = 50, TOOL_DRAIN_MS = 1000 };
 
 void tool_init(struct tool *tool)
 {
-    *tool = (struct tool){ .verdict_fd = -1, .output_fd = -1 };
+    *tool = (struct tool){ .exec_result_fd = -1, .output_fd = -1 };
 }
 
 enum proto_code tool_start(struct tool *tool, const struct child_program *program,
@@ -35,7 +35,7 @@ enum proto_code tool_start(struct tool *tool, const struct child_program *progra
                                  .die_with_parent = true,
                                  .own_session = true };
     tool_init(tool);
-    pid_t pid = spawn_start(&spawn, &tool->verdict_fd);
+    pid_t pid = spawn_start(&spawn, &tool->exec_result_fd);
     int why = errno;
     close(ends[1]);
     if (pid < 0) {
@@ -87,7 +87,7 @@ static void tool_check_drain(struct tool *tool, struct mono now)
 
 void tool_check(struct tool *tool, struct mono now)
 {
-    if (mono_before(now, tool_next(tool)))
+    if (mono_before(now, tool_next_wakeup(tool)))
         return;
     if (tool->pid == 0)
         tool_check_drain(tool, now);
@@ -125,18 +125,18 @@ size_t tool_read(struct tool *tool, char *to, size_t size)
 bool tool_finished(const struct tool *tool)
 {
     return tool->active && tool->pid == 0 && tool->tree_gone && tool->output_fd < 0 &&
-           tool->verdict_fd < 0;
+           tool->exec_result_fd < 0;
 }
 
 void tool_done(struct tool *tool)
 {
     tool_close_output(tool);
-    if (tool->verdict_fd >= 0)
-        close(tool->verdict_fd);
+    if (tool->exec_result_fd >= 0)
+        close(tool->exec_result_fd);
     tool_init(tool);
 }
 
-struct mono tool_next(const struct tool *tool)
+struct mono tool_next_wakeup(const struct tool *tool)
 {
     if (!tool->active)
         return MONO_NEVER;

@@ -14,7 +14,7 @@ struct tool {
     bool active; /* true from the start until the exit has been reported */
     int pid;     /* 0 once reaped */
     uint32_t id; /* id of the run request; 0 once its sidecar has disconnected */
-    int verdict_fd;
+    int exec_result_fd;
     int output_fd; /* -1 once all output has been read */
     struct mono deadline;
     struct mono retry_at; /* when to repeat SIGKILL if the tool has not exited */
@@ -43,4 +43,4 @@ size_t tool_read(struct tool *tool, char *to, size_t size);
 /* Returns true once the tool has exited and all its output has been read. */
 bool tool_finished(const struct tool *tool);
 void tool_done(struct tool *tool);
-struct mono tool_next(const struct tool *tool);
+struct mono tool_next_wakeup(const struct tool *tool);

@@ -17,7 +17,7 @@ void watchdog_configure(struct watchdog *watchdog, const struct proto_watchdog *
 {
     if (strcmp(watchdog->settings.device, settings->device) != 0 ||
         watchdog->settings.testing != settings->testing) {
-        watchdog->moved = watchdog->device.open;
+        watchdog->device_changed = watchdog->device.open;
         watchdog->failed_at = (struct mono){ 0 };
     }
     watchdog->settings = *settings;
@@ -28,10 +28,10 @@ static void disarm(struct watchdog *watchdog)
     bool was_armed = watchdog->armed;
     watchdog->armed = false;
     if (!watchdog_device_close(&watchdog->device))
-        os_say(
+        os_log(
             "the watchdog cannot be stopped (nowayout); the machine resets when the guard exits");
     else if (was_armed)
-        os_say("disarmed the watchdog");
+        os_log("disarmed the watchdog");
 }
 
 static void record_arm_failure(struct watchdog *watchdog, struct mono now, const char *why)
@@ -39,7 +39,7 @@ static void record_arm_failure(struct watchdog *watchdog, struct mono now, const
     char text[PROTO_TEXT_MAX];
     (void)snprintf(text, sizeof(text), "cannot arm %.128s: %.100s", watchdog->settings.device, why);
     if (watchdog->failed_at.ms == 0 || strcmp(text, watchdog->failure) != 0)
-        os_say("%s", text);
+        os_log("%s", text);
     memcpy(watchdog->failure, text, sizeof(text));
     watchdog->failed_at = now;
     if (watchdog->device.open && watchdog->armed)
@@ -50,7 +50,8 @@ static void record_arm_failure(struct watchdog *watchdog, struct mono now, const
 static int64_t seconds_left(const struct watchdog *watchdog, const struct deadline *deadline,
                             struct mono now)
 {
-    return deadline->has ? (mono_diff(deadline->at, now) + watchdog->settings.slack_ms) / 1000 : 0;
+    return deadline->is_set ? (mono_diff(deadline->at, now) + watchdog->settings.slack_ms) / 1000
+                            : 0;
 }
 
 /* If little of the lease remains when the device is armed, it starts with a shorter timeout, which
@@ -105,33 +106,33 @@ static void arm(struct watchdog *watchdog, const struct deadline *deadline, stru
     if (!watchdog->armed)
         return;
     watchdog->failed_at = (struct mono){ 0 };
-    os_say("armed the watchdog with a timeout of %d s", watchdog->timeout_s);
+    os_log("armed the watchdog with a timeout of %d s", watchdog->timeout_s);
 }
 
-void watchdog_follow(struct watchdog *watchdog, const struct deadline *deadline, bool runs,
+void watchdog_update(struct watchdog *watchdog, const struct deadline *deadline, bool runs,
                      struct mono now)
 {
     bool needed = watchdog->settings.mode != PROTO_WATCHDOG_OFF && runs &&
-                  (deadline->has || deadline->passed);
-    if (watchdog->armed && (!needed || watchdog->moved))
+                  (deadline->is_set || deadline->passed);
+    if (watchdog->armed && (!needed || watchdog->device_changed))
         disarm(watchdog);
-    watchdog->moved = false;
+    watchdog->device_changed = false;
     if (needed && !watchdog->armed)
         arm(watchdog, deadline, now);
-    if (!mono_before(now, watchdog_next(watchdog))) {
+    if (!mono_before(now, watchdog_next_wakeup(watchdog))) {
         (void)watchdog_device_ping(&watchdog->device);
         watchdog->pinged_at = now;
     }
 }
 
-struct mono watchdog_next(const struct watchdog *watchdog)
+struct mono watchdog_next_wakeup(const struct watchdog *watchdog)
 {
     if (watchdog->armed || !watchdog->device.open)
         return MONO_NEVER;
     return mono_add(watchdog->pinged_at, watchdog->timeout_s > 1 ? watchdog->timeout_s * 250 : 250);
 }
 
-const char *watchdog_trouble(struct watchdog *watchdog, struct mono now)
+const char *watchdog_failure_reason(struct watchdog *watchdog, struct mono now)
 {
     const struct proto_watchdog *settings = &watchdog->settings;
     if (settings->mode == PROTO_WATCHDOG_OFF || watchdog->armed)

@@ -69,8 +69,8 @@ static void follow_primary(struct agent *agent)
     struct follow *follow = &agent->follow;
     enum intent before = follow->intent;
     enum target_change change =
-        follow_update(follow, members_sightings(agent->members), MEMBERS_MAX, loop_now(agent->loop),
-                      agent->config->hold_timeout_s * 1000);
+        follow_update(follow, members_last_reports(agent->members), MEMBERS_MAX,
+                      loop_now(agent->loop), agent->config->hold_timeout_s * 1000);
     bouncer_update(agent->bouncer, change);
     if (change != TARGET_SAME)
         log_info("primary: %s at %s port %d", follow->target.member, follow->target.host,

@@ -121,7 +121,7 @@ static void finish_task(struct bouncer *bouncer, bool succeeded, const char *err
 static void close_consoles(struct bouncer *bouncer)
 {
     if (bouncer->status.responding)
-        drive_forget(&bouncer->drive);
+        drive_connection_lost(&bouncer->drive);
     bouncer->commands = console_free(bouncer->commands);
     bouncer->pauses = console_free(bouncer->pauses);
     bouncer->drive.evict |= bouncer->n_evictions > 0;
@@ -153,7 +153,7 @@ static void on_pause_event(void *arg, enum console_event event, const char *erro
         close_consoles(bouncer);
     else if (event != CONSOLE_CONNECTED)
         drive_paused(&bouncer->drive, event == CONSOLE_DONE);
-    bouncer->drive.pause_is_out = false;
+    bouncer->drive.pause_in_flight = false;
     advance(bouncer);
 }
 
@@ -204,10 +204,10 @@ static void send_reload(struct bouncer *bouncer)
 static void send_resume(struct bouncer *bouncer)
 {
     send_task(bouncer, TASK_RESUME, "RESUME");
-    if (!bouncer->drive.pause_is_out)
+    if (!bouncer->drive.pause_in_flight)
         return;
     /* Reconnect, because the reply to the cancelled PAUSE would arrive only with the next PAUSE. */
-    bouncer->drive.pause_is_out = false;
+    bouncer->drive.pause_in_flight = false;
     console_free(bouncer->pauses);
     bouncer->pauses = connect_console(bouncer, on_pause_event);
 }
@@ -217,7 +217,7 @@ static void idle_until(struct bouncer *bouncer, struct mono at)
     source_arm_at(bouncer->timer, at);
     if (bouncer->drive.intent != INTENT_SERVE || mono_before(now_of(bouncer), bouncer->totals_at))
         return;
-    bouncer->totals_at = mono_add(now_of(bouncer), DRIVE_CALM_MS);
+    bouncer->totals_at = mono_add(now_of(bouncer), DRIVE_IDLE_POLL_MS);
     send_task(bouncer, TASK_TOTALS, "SHOW TOTALS");
 }
 
@@ -225,17 +225,17 @@ static void idle_until(struct bouncer *bouncer, struct mono at)
  * free for another command. */
 static bool send_next(struct bouncer *bouncer)
 {
-    struct mono again_at;
-    switch (drive_next(&bouncer->drive, now_of(bouncer), &again_at)) {
+    struct mono next_call_at;
+    switch (drive_next(&bouncer->drive, now_of(bouncer), &next_call_at)) {
     case COMMAND_NONE:
-        idle_until(bouncer, again_at);
+        idle_until(bouncer, next_call_at);
         break;
     case COMMAND_COUNT:
         bouncer->counting = (struct pool_counts){ 0 };
         send_task(bouncer, TASK_POOLS, "SHOW POOLS");
         break;
     case COMMAND_PAUSE:
-        bouncer->drive.pause_is_out = true;
+        bouncer->drive.pause_in_flight = true;
         console_send(bouncer->pauses, "PAUSE");
         return false;
     case COMMAND_EVICT:
@@ -254,7 +254,7 @@ static bool send_next(struct bouncer *bouncer)
 static void send_pending_commands(struct bouncer *bouncer)
 {
     if (!console_idle(bouncer->commands) ||
-        !(console_idle(bouncer->pauses) || bouncer->drive.pause_is_out))
+        !(console_idle(bouncer->pauses) || bouncer->drive.pause_in_flight))
         return;
     if (bouncer->n_evictions > 0) {
         char text[LIMIT_NAME];
@@ -299,7 +299,7 @@ static bool adopt_pgbouncer(struct bouncer *bouncer)
     if (bouncer->child == NULL)
         return false;
     log_info("pgbouncer: adopted the running process %d", pooler_child_pid(bouncer->child));
-    drive_forget(&bouncer->drive);
+    drive_connection_lost(&bouncer->drive);
     return true;
 }
 
@@ -339,7 +339,7 @@ static void advance(void *arg)
     } else {
         if (!source_armed(bouncer->kill_timer))
             source_arm_in(bouncer->kill_timer, UNRESPONSIVE_MS);
-        bouncer->drive.pause_is_out = false;
+        bouncer->drive.pause_in_flight = false;
         bouncer->commands = connect_console(bouncer, on_command_event);
         bouncer->pauses = connect_console(bouncer, on_pause_event);
     }

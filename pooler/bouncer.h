@@ -7,7 +7,7 @@
 
 struct bouncer;
 
-/* Sums over all pools, at most DRIVE_CALM_MS old. */
+/* Sums over all pools, at most DRIVE_IDLE_POLL_MS old. */
 struct pool_counts {
     int64_t clients_active, clients_waiting;
     int64_t servers_active, servers_idle, servers_login;

@@ -248,7 +248,7 @@ enum err_code pooler_config_load(const char *path, struct pooler_config **ret_co
     auto_json json_t *tree = NULL;
     enum err_code code = file_read(path, &inputs, err);
     if (code == ERR_OK)
-        code = yaml_parse_written(text_str(&inputs), inputs.len, path, &tree, NULL, err);
+        code = yaml_parse_hand_edited(text_str(&inputs), inputs.len, path, &tree, NULL, err);
     if (code != ERR_OK)
         return code;
     struct pooler_config *config = mem_struct(struct pooler_config);

@@ -22,7 +22,7 @@ enum {
 
 struct link {
     struct members *members; /* NULL: the slot is free */
-    struct sighting *sighting;
+    struct member_report *sighting;
     char url[LIMIT_URL]; /* the poll URL, ending in REST_POOLER */
     char host[LIMIT_URL];
     bool configured;
@@ -46,7 +46,7 @@ struct members {
     bool leaving;
     char bracketed[LIMIT_NAME + 2];
     struct link links[MEMBERS_MAX];
-    struct sighting sightings[MEMBERS_MAX];
+    struct member_report sightings[MEMBERS_MAX];
 };
 
 static void on_response(void *arg, const struct http_result *result);
@@ -81,7 +81,7 @@ static void send_poll(void *arg)
     const struct http_request request = {
         .url = text_str(&url),
         .headers = headers,
-        .timeout_ms = members->leaving ? LEAVE_MS : POOLER_FRESH_MS,
+        .timeout_ms = members->leaving ? LEAVE_MS : POOLER_VALID_MS,
         .connect_timeout_ms = CONNECT_MS,
         .tls = members->tls,
     };
@@ -328,7 +328,7 @@ enum err_code members_configure(struct members *members, struct err *err)
     return ERR_OK;
 }
 
-const struct sighting *members_sightings(const struct members *members)
+const struct member_report *members_last_reports(const struct members *members)
 {
     return members->sightings;
 }

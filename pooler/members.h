@@ -32,7 +32,7 @@ void members_free(struct members *members);
 enum err_code members_configure(struct members *members, struct err *err);
 
 /* Returns a borrowed array of MEMBERS_MAX entries. */
-const struct sighting *members_sightings(const struct members *members);
+const struct member_report *members_last_reports(const struct members *members);
 struct members_status members_status(const struct members *members);
 /* True if the member accepted the last poll, so that it waits for this pooler before a planned
  * stop. */

@@ -151,7 +151,7 @@ uint64_t catalog_segment_size(const struct catalog *catalog)
     return usual;
 }
 
-bool catalog_leads_to(const struct backup *backup, const struct timeline *timeline)
+bool backup_leads_to_timeline(const struct backup *backup, const struct timeline *timeline)
 {
     /* The backup's timeline predates the history entries that were kept. PostgreSQL checks the
      * whole history file before it replays anything. */
@@ -163,11 +163,11 @@ bool catalog_leads_to(const struct backup *backup, const struct timeline *timeli
     return backup->tli == timeline->tli;
 }
 
-void catalog_follow(struct catalog *catalog, const struct timeline *timeline)
+void catalog_filter_by_timeline(struct catalog *catalog, const struct timeline *timeline)
 {
     size_t kept = 0;
     for (size_t i = 0; i < catalog->n; i++)
-        if (catalog_leads_to(&catalog->backups[i], timeline))
+        if (backup_leads_to_timeline(&catalog->backups[i], timeline))
             catalog->backups[kept++] = catalog->backups[i];
     catalog->n = kept;
 }
@@ -214,7 +214,7 @@ enum err_code catalog_choose(const struct catalog *catalog, const struct target 
                    target_noun(target), target->text);
 }
 
-size_t catalog_earlier(const struct catalog *catalog, size_t missed)
+size_t catalog_next_earlier_backup(const struct catalog *catalog, size_t missed)
 {
     size_t step = catalog->n - missed;
     return missed > step ? missed - step : 0;
@@ -226,7 +226,7 @@ static void add_time(struct text *to, struct wall at)
     text_addf(to, "%.19sZ", clock_iso(at, buffer));
 }
 
-void catalog_window(const struct catalog *catalog, const char *end, struct text *to)
+void catalog_describe_window(const struct catalog *catalog, const char *end, struct text *to)
 {
     char lsn[LSN_TEXT_MAX];
     text_add(to, "The recoverable window is from ");

@@ -39,9 +39,9 @@ void catalog_done(struct catalog *catalog);
 /* Infers the WAL segment size from the backups' end LSNs and WAL file names. */
 uint64_t catalog_segment_size(const struct catalog *catalog);
 
-bool catalog_leads_to(const struct backup *backup, const struct timeline *timeline);
+bool backup_leads_to_timeline(const struct backup *backup, const struct timeline *timeline);
 /* Drops the backups from which recovery cannot reach `timeline`. */
-void catalog_follow(struct catalog *catalog, const struct timeline *timeline);
+void catalog_filter_by_timeline(struct catalog *catalog, const struct timeline *timeline);
 
 /* Chooses the backup to start from; for a restore point, the first one to try. The catalog must not
  * be empty. Returns ERR_INVALID if no backup fits the target, and the caller then appends the
@@ -52,10 +52,10 @@ enum err_code catalog_choose(const struct catalog *catalog, const struct target 
 /* Returns the index of the next backup to try after backup `missed` did not reach a restore point.
  * The repository does not record which backup precedes one, so the search goes back in doubling
  * steps. `missed` must not be 0. */
-size_t catalog_earlier(const struct catalog *catalog, size_t missed);
+size_t catalog_next_earlier_backup(const struct catalog *catalog, size_t missed);
 
 /* Describes the recoverable window. `end` is the end that recovery reached, or NULL. */
-void catalog_window(const struct catalog *catalog, const char *end, struct text *to);
+void catalog_describe_window(const struct catalog *catalog, const char *end, struct text *to);
 
 /* Extract the parts of a WAL file name, or return 0 for an invalid name. Positions can be compared
  * regardless of the segment size. */

@@ -24,13 +24,13 @@ void command_add(struct command_line *command, const char *format, ...)
     va_start(args, format);
     text_vaddf(&word, format, args);
     va_end(args);
-    command->word[command->n++] = text_take(&word);
+    command->args[command->n++] = text_take(&word);
 }
 
 void command_done(struct command_line *command)
 {
     for (size_t i = 0; i < command->n; i++)
-        free(command->word[i]);
+        free(command->args[i]);
     *command = (struct command_line){ .n = 0 };
 }
 
@@ -93,7 +93,7 @@ static _Noreturn void exec_child(const struct child *child, pid_t parent)
         dup2(child->input, STDIN_FILENO) >= 0 &&
         dup2(spec->output != NULL ? child->output : child->errors[1], STDOUT_FILENO) >= 0 &&
         dup2(child->errors[1], STDERR_FILENO) >= 0)
-        execvp(spec->command->word[0], spec->command->word);
+        execvp(spec->command->args[0], spec->command->args);
     _exit(NOT_EXECUTED);
 }
 
@@ -126,7 +126,7 @@ enum err_code restore_child_start(const struct child_spec *spec, struct child **
         *ret_child = child;
         return ERR_OK;
     }
-    enum err_code code = err_errno(err, errno, "could not start %s", spec->command->word[0]);
+    enum err_code code = err_errno(err, errno, "could not start %s", spec->command->args[0]);
     restore_child_free(child);
     return code;
 }
@@ -157,7 +157,7 @@ static void reap(struct child *child)
 {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
-        for (struct child *one = child; one != NULL; one = one->spec->beside)
+        for (struct child *one = child; one != NULL; one = one->spec->background_child)
             if (pid == one->pid) {
                 one->pid = 0;
                 one->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
@@ -166,15 +166,15 @@ static void reap(struct child *child)
 
 static void poll_child(struct child *child)
 {
-    struct child *beside = child->spec->beside;
+    struct child *background = child->spec->background_child;
     struct signalfd_siginfo info;
     struct pollfd ready[] = { { child->errors[0], POLLIN },
                               { child->signals, POLLIN },
-                              { beside != NULL ? beside->errors[0] : -1, POLLIN } };
+                              { background != NULL ? background->errors[0] : -1, POLLIN } };
     (void)poll(ready, 3, -1);
     (void)read_lines(child);
-    if (beside != NULL)
-        (void)read_lines(beside);
+    if (background != NULL)
+        (void)read_lines(background);
     if (read(child->signals, &info, sizeof(info)) != sizeof(info))
         return;
     if (info.ssi_signo == SIGCHLD) {
@@ -201,7 +201,7 @@ enum err_code restore_child_await(struct child *child, const bool *until, int *r
                                   struct err *err)
 {
     const struct child_spec *spec = child->spec;
-    const char *program = spec->command->word[0];
+    const char *program = spec->command->args[0];
     while (child->pid != 0 && (until == NULL || !*until || child->cancelled))
         poll_child(child);
     if (child->pid != 0) {

@@ -8,7 +8,7 @@
 
 struct command_line {
     size_t n;
-    char *word[LIMIT_ARGV + 1];
+    char *args[LIMIT_ARGV + 1];
 };
 
 void command_add(struct command_line *command, const char *format, ...)
@@ -27,8 +27,9 @@ struct child_spec {
     struct text *output;                /* receives standard output; if NULL, `line` receives it */
     restore_child_line_fn *line;        /* called for each line of standard error */
     void *arg;
-    int stop_signal;      /* signal that stops the child at once; 0 for SIGTERM */
-    struct child *beside; /* a running child whose output must be read meanwhile; may be NULL */
+    int stop_signal; /* signal that stops the child at once; 0 for SIGTERM */
+    /* a running child whose output must be read meanwhile; may be NULL */
+    struct child *background_child;
 };
 
 /* From now on SIGTERM and SIGINT stop the running child and make restore_child_run() return

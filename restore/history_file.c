@@ -20,7 +20,7 @@ static const char *last_entry(const char *text, struct timeline_entry *ret_entry
     return last;
 }
 
-bool history_file_straighten(const char *text, struct text *to)
+bool history_file_fix_parent(const char *text, struct text *to)
 {
     struct timeline_entry end, entry;
     const char *last = last_entry(text, &end), *parent = NULL;

@@ -7,4 +7,4 @@
 /* PostgreSQL names the timeline that recovery was to follow as the new one's parent, even if it
  * reached its target before that timeline began. If so, this writes the history that a recovery
  * along the target's own timeline would have written, and returns true. */
-bool history_file_straighten(const char *text, struct text *to);
+bool history_file_fix_parent(const char *text, struct text *to);

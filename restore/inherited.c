@@ -16,7 +16,7 @@ static enum err_code write_filtered(const char *data, const char *name, const ch
     auto_text struct text dropped = text_new(LIMIT_LOG_LINE);
     inherited_filter(conf, &kept, &dropped);
     if (dropped.len > 0)
-        say("removed the source's settings from %s: %s", name, text_str(&dropped));
+        progress_print("removed the source's settings from %s: %s", name, text_str(&dropped));
     return file_replace(path_join(path, data, name), text_str(&kept), kept.len, 0600, err);
 }
 
@@ -31,7 +31,7 @@ static enum err_code make_base(const char *data, struct err *err)
         code = file_read(path_join(path, data, "postgresql.conf"), &base, err);
     if (code != ERR_OK && code != ERR_NOT_FOUND)
         return code;
-    bool generated = text_starts_with(text_str(&base), CONF_MARK);
+    bool generated = text_starts_with(text_str(&base), CONF_FILE_HEADER);
     return write_filtered(data, "postgresql.base.conf", generated ? "" : text_str(&base), err);
 }
 
@@ -60,7 +60,7 @@ enum err_code inherited_remove(const char *data, struct text *ret_auto_conf, str
     return code;
 }
 
-enum err_code inherited_return(const char *data, const char *auto_conf, struct err *err)
+enum err_code inherited_restore_auto_conf(const char *data, const char *auto_conf, struct err *err)
 {
     return write_filtered(data, "postgresql.auto.conf", auto_conf, err);
 }

@@ -133,7 +133,7 @@ static bool is_foreign(const struct branch *branch, struct suspicion suspicion,
                        const struct catalog *catalog)
 {
     const struct backup *latest = &catalog->backups[catalog->n - 1];
-    return suspicion.rival != NULL && !catalog_leads_to(latest, &branch->history) &&
+    return suspicion.rival != NULL && !backup_leads_to_timeline(latest, &branch->history) &&
            latest->began.ms >= suspicion.branch->created.ms;
 }
 
@@ -167,7 +167,7 @@ enum err_code lineage_choose(const struct lineage *lineage, const struct catalog
         if (suspicions[i].branch != NULL)
             return report_ambiguous_timeline(branch, suspicions[i], err);
         /* File times prove nothing if the repository itself was copied. */
-        if (!catalog_leads_to(latest, &branch->history))
+        if (!backup_leads_to_timeline(latest, &branch->history))
             return err_set(
                 err, ERR_CONFLICT,
                 "the latest backup, on timeline %u, does not lead to timeline %u. One of "

@@ -29,7 +29,7 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return puts("pgvigil-restore " PGVIGIL_VERSION) < 0;
     if (options_parse(argc - 1, (const char *const *)argv + 1, &options, &err) != ERR_OK) {
-        say("error: %s", err.text);
+        progress_print("error: %s", err.text);
         return 2;
     }
     json_setup();
@@ -38,6 +38,6 @@ int main(int argc, char **argv)
     enum err_code code = options.command == COMMAND_VERIFY ? command_verify(&options, &err)
                                                            : command_restore(&options, &err);
     if (code != ERR_OK)
-        say("error: %s", err.text);
+        progress_print("error: %s", err.text);
     return code != ERR_OK;
 }

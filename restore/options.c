@@ -36,7 +36,7 @@ enum { RESTORE = 1 << COMMAND_RESTORE, VERIFY = 1 << COMMAND_VERIFY, BOTH = REST
 
 struct raw_options {
     struct options options;
-    struct target_words target;
+    struct target_args target;
 };
 
 #define AT(member) offsetof(struct raw_options, member)

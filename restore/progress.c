@@ -9,7 +9,7 @@
 
 enum { PROGRESS_MS = 5000 };
 
-void say(const char *format, ...)
+void progress_print(const char *format, ...)
 {
     char line[LIMIT_LOG_LINE];
     va_list args;
@@ -21,7 +21,7 @@ void say(const char *format, ...)
     (void)fflush(stdout);
 }
 
-bool say_is_due(struct mono *last)
+bool progress_is_due(struct mono *last)
 {
     struct mono now = clock_mono();
     if (mono_diff(now, *last) < PROGRESS_MS)

@@ -5,7 +5,7 @@
 
 #include "base/instant.h"
 
-void say(const char *format, ...) __attribute__((format(printf, 1, 2)));
+void progress_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Rate limit for progress lines: returns true at most once every few seconds, and updates
  * `last`. */
-bool say_is_due(struct mono *last);
+bool progress_is_due(struct mono *last);

@@ -16,7 +16,7 @@ enum err_code recovery_add_window(const struct recovery *recovery, const char *e
 {
     auto_text struct text text = text_new(ERR_TEXT_MAX);
     text_addf(&text, "%s. ", err->text);
-    catalog_window(&recovery->catalog, end, &text);
+    catalog_describe_window(&recovery->catalog, end, &text);
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }
 
@@ -37,7 +37,8 @@ static enum err_code choose_timeline(struct recovery *recovery, const struct lin
         return ERR_OK;
     enum err_code code = lineage_choose(lineage, catalog, &recovery->timeline, err);
     if (code == ERR_OK && recovery->timeline < newest)
-        say("ignoring timeline %u, which a restored copy has archived: the latest backup was taken "
+        progress_print(
+            "ignoring timeline %u, which a restored copy has archived: the latest backup was taken "
             "later, on timeline %u",
             newest, catalog->backups[catalog->n - 1].tli);
     return code;
@@ -62,7 +63,7 @@ static enum err_code follow_timeline(struct recovery *recovery, const struct lin
         memcpy(catalog->last_segment, branch->last_segment, sizeof(catalog->last_segment));
         catalog->last_archived = branch->last_archived;
     }
-    catalog_follow(catalog, &timeline);
+    catalog_filter_by_timeline(catalog, &timeline);
     if (catalog->n == 0)
         return err_set(err, ERR_INVALID,
                        "no backup leads to timeline %u. The newest archived timeline is %u and the "
@@ -142,15 +143,16 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
     bool same_timeline =
         options->target.kind == TARGET_CONSISTENT || backup->tli == recovery->timeline;
     recovery->server.timeline = same_timeline ? 0 : recovery->timeline;
-    say("restoring backup %s", backup->label);
+    progress_print("restoring backup %s", backup->label);
     enum err_code code =
         repository_restore(&options->source, backup->label, &recovery->destination, err);
-    recovery->destination.again = true;
+    recovery->destination.is_retry = true;
     if (code == ERR_OK)
         code = inherited_remove(recovery->destination.data, &recovery->auto_conf, err);
     if (code != ERR_OK)
         return code;
-    say("replaying WAL on timeline %u", same_timeline ? backup->tli : recovery->timeline);
+    progress_print("replaying WAL on timeline %u",
+                   same_timeline ? backup->tli : recovery->timeline);
     return server_run(&recovery->server, err);
 }
 

@@ -22,6 +22,6 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
 enum err_code recovery_run(struct recovery *recovery, struct err *err);
 void recovery_done(struct recovery *recovery);
 
-/* Appends the recoverable window to the error. `end` as in catalog_window(). */
+/* Appends the recoverable window to the error. `end` as in catalog_describe_window(). */
 enum err_code recovery_add_window(const struct recovery *recovery, const char *end,
                                   struct err *err);

@@ -36,11 +36,11 @@ static void print_percent(struct output_state *output_state, const char *line)
 {
     const char *end = strstr(line, "%)");
     const char *begin = end;
-    if (end == NULL || !say_is_due(&output_state->last_progress_at))
+    if (end == NULL || !progress_is_due(&output_state->last_progress_at))
         return;
     while (begin > line && begin[-1] != ' ')
         begin--;
-    say("restoring files (%.*s%%)", (int)strcspn(begin, ".%"), begin);
+    progress_print("restoring files (%.*s%%)", (int)strcspn(begin, ".%"), begin);
 }
 
 /* pgBackRest quotes a configuration line that it cannot parse, which may hold a credential. */
@@ -64,7 +64,7 @@ static int on_line(void *arg, const char *printed)
         (void)text_copy(output_state->error, sizeof(output_state->error),
                         error + strlen("ERROR: "));
     else if (strstr(line, "WARN: ") != NULL)
-        say("pgbackrest: %s", strstr(line, "WARN: "));
+        progress_print("pgbackrest: %s", strstr(line, "WARN: "));
     else
         (void)text_copy(output_state->last, sizeof(output_state->last), line);
     return 0;
@@ -173,7 +173,7 @@ enum err_code repository_restore(const struct repository *repository, const char
     add_destination(destination, &command);
     command_add(&command, "--set=%s", label);
     command_add(&command, "--type=immediate");
-    command_add(&command, "--%sdelta", destination->again ? "" : "no-");
+    command_add(&command, "--%sdelta", destination->is_retry ? "" : "no-");
     command_add(&command, "--no-link-all");
     if (destination->wal != NULL)
         command_add(&command, "--link-map=pg_wal=%s", destination->wal);
@@ -198,7 +198,7 @@ void repository_restore_command(const struct repository *repository,
     command_add(&command, "--log-level-console=warn");
     for (size_t i = 0; i < command.n; i++) {
         text_add(to, "'");
-        for (const char *at = command.word[i]; *at != '\0'; at++)
+        for (const char *at = command.args[i]; *at != '\0'; at++)
             if (*at == '\'' || *at == '%')
                 text_add(to, *at == '%' ? "%%" : "'\\''");
             else

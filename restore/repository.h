@@ -25,7 +25,7 @@ struct destination {
     const char *wal;         /* NULL: in `data` */
     const char *tablespaces; /* NULL keeps the source's locations */
     const char *work;        /* a private directory for locks and prefetched WAL */
-    bool again;              /* `data` holds an earlier attempt of this run */
+    bool is_retry;           /* `data` holds an earlier attempt of this run */
 };
 
 enum err_code repository_restore(const struct repository *repository, const char *label,

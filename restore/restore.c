@@ -9,8 +9,8 @@
 #include "restore/commands.h"
 #include "restore/history_file.h"
 #include "restore/inherited.h"
-#include "restore/recovery.h"
 #include "restore/progress.h"
+#include "restore/recovery.h"
 #include "sidecar/postgres/datadir/files.h"
 
 /* ---- preliminary checks ---------------------------------------------------------------------- */
@@ -80,9 +80,9 @@ static enum err_code set_password(const struct server *server, struct err *err)
     command_add(&command, "--set=ON_ERROR_STOP=1");
     command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
     command_add(&command, "--dbname=postgres");
-    const struct child_spec spec = {
-        &command, text_str(&sql), NULL, keep_first_line, &first_line, .beside = server->postmaster
-    };
+    const struct child_spec spec = { &command,    text_str(&sql),
+                                     NULL,        keep_first_line,
+                                     &first_line, .background_child = server->postmaster };
     code = restore_child_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM,
@@ -158,11 +158,11 @@ static enum err_code recover_to_target(struct recovery *recovery, struct err *er
     while (code == ERR_SYSTEM && missed_target(&server->log) && target->kind == TARGET_NAME &&
            target->backup == NULL && recovery->chosen > 0) {
         const struct backup *tried = &recovery->catalog.backups[recovery->chosen];
-        say("restore point \"%s\" does not follow backup %s; trying an earlier one", target->text,
-            tried->label);
+        progress_print("restore point \"%s\" does not follow backup %s; trying an earlier one",
+                       target->text, tried->label);
         server->give_up_after = segment_position(tried->last_segment) + 1;
         server->log = (struct server_log){ .ready = false };
-        recovery->chosen = catalog_earlier(&recovery->catalog, recovery->chosen);
+        recovery->chosen = catalog_next_earlier_backup(&recovery->catalog, recovery->chosen);
         code = recovery_run(recovery, err);
     }
     if (code != ERR_SYSTEM || !missed_target(&server->log))
@@ -183,7 +183,7 @@ static enum err_code fix_history_file(const char *data, uint32_t tli, struct err
     auto_text struct text corrected = text_new(TIMELINE_FILE_MAX);
     (void)snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
     enum err_code code = file_read(path_join(path, data, name), &written, err);
-    if (code != ERR_OK || !history_file_straighten(text_str(&written), &corrected))
+    if (code != ERR_OK || !history_file_fix_parent(text_str(&written), &corrected))
         return code;
     return file_replace(path, text_str(&corrected), corrected.len, 0600, err);
 }
@@ -196,16 +196,16 @@ static enum err_code finalize_data_dir(const struct recovery *recovery, struct e
     const struct server_log *log = &recovery->server.log;
     auto_text struct text manifest = text_new(LIMIT_PATH);
     text_addf(&manifest, "backup.history/%.4s/%s.manifest.gz\n", label, label);
-    enum err_code code = inherited_return(data, text_str(&recovery->auto_conf), err);
+    enum err_code code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
     if (code == ERR_OK)
         code = fix_history_file(data, log->new_timeline, err);
     if (code == ERR_OK)
         code = file_replace(path_join(path, data, RESTORED_FILE), text_str(&manifest), manifest.len,
                             0600, err);
     if (code == ERR_OK)
-        say("restored backup %s and its WAL up to LSN %s%s%s", label, log->end,
-            log->committed[0] != '\0' ? "; the last transaction committed at " : "",
-            log->committed);
+        progress_print("restored backup %s and its WAL up to LSN %s%s%s", label, log->end,
+                       log->committed[0] != '\0' ? "; the last transaction committed at " : "",
+                       log->committed);
     return code;
 }
 

@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "cluster/backup.h"
 #include "restore/child.h"
-#include "restore/repository.h"
 #include "restore/progress.h"
+#include "restore/repository.h"
 #include "json/json.h"
 
 enum { WAIT_MS = 3600000, ATTEMPTS = 3 };
@@ -80,7 +80,8 @@ enum err_code result_store(const struct repository *repository, const char *resu
             !mono_before(clock_mono(), deadline))
             return code;
         if (round == 0 && busy)
-            say("waiting for the backup that is running, which would discard the result");
+            progress_print(
+                "waiting for the backup that is running, which would discard the result");
         if ((code = pause_briefly(err)) != ERR_OK)
             return code;
     }

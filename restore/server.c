@@ -17,7 +17,7 @@ enum { SPARE_PREPARED = 100 }; /* the source may have raised its limit after the
 static int show_line(void *arg, const char *line)
 {
     (void)arg;
-    say("%s", line);
+    progress_print("%s", line);
     return 0;
 }
 
@@ -139,7 +139,8 @@ static enum err_code write_file(const char *directory, const char *name, const c
                                 struct err *err)
 {
     char path[LIMIT_PATH];
-    return file_replace_soon(path_join(path, directory, name), content, strlen(content), 0600, err);
+    return file_replace_unsynced(path_join(path, directory, name), content, strlen(content), 0600,
+                                 err);
 }
 
 /* The socket's directory is private, so connections through it are trusted. */
@@ -180,9 +181,9 @@ static int on_line(void *arg, const char *line)
     if (server->log.ready || run->gave_up)
         return 0; /* clients report their own errors */
     if (server_log_read(&server->log, line))
-        say("%s", line);
-    else if (server->log.segment[0] != '\0' && say_is_due(&run->last_progress_at))
-        say("replaying WAL file %s", server->log.segment);
+        progress_print("%s", line);
+    else if (server->log.segment[0] != '\0' && progress_is_due(&run->last_progress_at))
+        progress_print("replaying WAL file %s", server->log.segment);
     if (server->give_up_after == 0 ||
         segment_position(server->log.segment) <= server->give_up_after)
         return 0;

@@ -14,14 +14,14 @@ static enum err_code parse_time(const char *text, struct target *target, struct 
         return err_set(err, ERR_INVALID,
                        "the target time \"%s\" has no time zone; add one, such as Z or +02:00",
                        text);
-    if (verdict != ISO_OK || iso_normal(text, target->text) != ISO_OK)
+    if (verdict != ISO_OK || iso_normalize(text, target->text) != ISO_OK)
         return err_set(err, ERR_INVALID,
                        "invalid target time \"%.64s\"; write it as 2026-01-31 14:30:00+00", text);
     target->kind = TARGET_TIME;
     return ERR_OK;
 }
 
-static enum err_code parse_point(const struct target_words *args, struct target *target,
+static enum err_code parse_point(const struct target_args *args, struct target *target,
                                  struct err *err)
 {
     if (args->time != NULL)
@@ -58,7 +58,7 @@ static enum err_code parse_timeline(const char *text, struct target *target, str
     return ERR_OK;
 }
 
-enum err_code target_parse(const struct target_words *args, struct target *ret_target,
+enum err_code target_parse(const struct target_args *args, struct target *ret_target,
                            struct err *err)
 {
     struct target target = { .kind = TARGET_LATEST,

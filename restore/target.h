@@ -17,7 +17,7 @@ enum target_kind {
 };
 
 /* The target options as the user wrote them; NULL if absent. */
-struct target_words {
+struct target_args {
     const char *latest, *time, *lsn, *name, *exclusive, *timeline, *backup;
 };
 
@@ -32,7 +32,7 @@ struct target {
 };
 
 /* Errors: ERR_INVALID. */
-enum err_code target_parse(const struct target_words *args, struct target *ret_target,
+enum err_code target_parse(const struct target_args *args, struct target *ret_target,
                            struct err *err);
 
 /* "time", "LSN" or "restore point"; "" for the other kinds. */

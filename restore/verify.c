@@ -8,15 +8,15 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "restore/commands.h"
+#include "restore/progress.h"
 #include "restore/recovery.h"
 #include "restore/result.h"
-#include "restore/progress.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 enum { SHOWN_LINES = 100 };
 
-struct findings {
+struct scan_result {
     size_t lines;
     struct text first;
 };
@@ -24,27 +24,28 @@ struct findings {
 /* A finding is a line that names the relation, followed by indented ones. */
 static int on_finding(void *arg, const char *line)
 {
-    struct findings *findings = arg;
+    struct scan_result *findings = arg;
     if (strstr(line, "warning: ") != NULL) {
-        say("%s", line);
+        progress_print("%s", line);
         return 0;
     }
     if (findings->lines < 2)
         text_addf(&findings->first, "%s%s", findings->lines > 0 ? " " : "",
                   line + strspn(line, " "));
     if (findings->lines++ < SHOWN_LINES)
-        say("%s", line);
+        progress_print("%s", line);
     return 0;
 }
 
 static enum err_code run_amcheck(const struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    struct findings findings = { .first = text_new(LIMIT_REASON) };
-    const struct child_spec spec = { &command,   NULL,      NULL,
-                                     on_finding, &findings, .beside = server->postmaster };
+    struct scan_result findings = { .first = text_new(LIMIT_REASON) };
+    const struct child_spec spec = {
+        &command, NULL, NULL, on_finding, &findings, .background_child = server->postmaster
+    };
     int status = 0;
-    say("running pg_amcheck");
+    progress_print("running pg_amcheck");
     server_client(server, "pg_amcheck", &command);
     command_add(&command, "--all");
     command_add(&command, "--install-missing");
@@ -111,11 +112,11 @@ static enum err_code verify(const struct options *options, const char *directory
     int64_t duration_s = (mono_diff(clock_mono(), began) + 999) / 1000;
     text_make_printable(err->text);
     if (code == ERR_OK) {
-        say("backup %s passed verification in %lld s", label, (long long)duration_s);
+        progress_print("backup %s passed verification in %lld s", label, (long long)duration_s);
         code = publish_result(&options->source, label, NULL, duration_s, err);
     } else {
         if (publish_result(&options->source, label, err->text, duration_s, &other) != ERR_OK)
-            say("%s", other.text);
+            progress_print("%s", other.text);
         (void)err_wrap(err, "backup %s failed verification", label);
     }
     recovery_done(&recovery);

@@ -115,15 +115,15 @@ static void on_guard_event(void *arg)
     struct sidecar *sidecar = arg;
     if (sidecar->postgres != NULL)
         postgres_guard_changed(sidecar->postgres);
-    sidecar_urgent(sidecar);
+    sidecar_schedule_urgent_cycle(sidecar);
 }
 
 static enum err_code build_guard(struct sidecar *sidecar, struct err *err)
 {
     const struct supervisor_spec spec = { .loop = sidecar->loop,
                                           .program = sidecar->options.guard_path,
-                                          .heard = on_guard_event,
-                                          .stale = sidecar_stale,
+                                          .status_changed = on_guard_event,
+                                          .request_cycle = sidecar_schedule_cycle,
                                           .arg = sidecar };
     enum err_code code = supervisor_new(&spec, sidecar->config, &sidecar->supervisor, err);
     if (code == ERR_OK)
@@ -186,7 +186,7 @@ static void build_dcs(struct sidecar *sidecar)
         .prefix = config->prefix,
         .self = config->name,
         .ttl_ms = ttl_ms,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
     sidecar->keeper = lease_keeper_new(&(struct lease_keeper_spec){
@@ -197,7 +197,7 @@ static void build_dcs(struct sidecar *sidecar)
         .cpu_limited = live_settings_policy(sidecar->settings, config).cpu_limited,
         .deadline = witness ? NULL : send_deadline_to_guard,
         .confirmed = witness ? NULL : confirmed_value,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
     sidecar->publish = publish_new(&(struct publish_spec){
@@ -216,7 +216,7 @@ static void build_postgres(struct sidecar *sidecar)
         .http = sidecar->http,
         .config = sidecar->config,
         .settings = live_settings_get(sidecar->settings),
-        .stale = sidecar_urgent,
+        .stale = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
     sidecar->pooler_role = pooler_role_new(sidecar->postgres);
@@ -227,7 +227,7 @@ static void build_postgres(struct sidecar *sidecar)
         backups_new(sidecar->loop, sidecar->postgres, sidecar->publish, &sidecar->view);
     sidecar->announcer =
         announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish, sidecar->backups);
-    sidecar->steps_store = steps_store_new(&(struct steps_store_spec){
+    sidecar->steps_dcs = steps_dcs_new(&(struct steps_dcs_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
         .cluster = sidecar->cluster,
@@ -240,7 +240,7 @@ static void build_postgres(struct sidecar *sidecar)
     sidecar->steps_postgres = steps_postgres_new(sidecar->postgres);
     sidecar->runner = runner_new(&(struct runner_spec){
         .machine = &sidecar->machine,
-        .store = sidecar->steps_store,
+        .dcs = sidecar->steps_dcs,
         .postgres = sidecar->steps_postgres,
         .scripts = &sidecar->scripts,
         .send = sidecar_send,
@@ -252,7 +252,7 @@ static void build_postgres(struct sidecar *sidecar)
         .tls = sidecar->peer_tls,
         .username = sidecar->config->ctl.username,
         .password = sidecar->config->ctl.password,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
 }
@@ -264,13 +264,14 @@ static void build_hooks(struct sidecar *sidecar)
         .scripts = &sidecar->scripts,
         .machine = &sidecar->machine,
         .guard = sidecar->guard,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
     announcer_set_settings(sidecar->announcer, live_settings_alarm(sidecar->settings));
     announcer_set_scripts(sidecar->announcer, &sidecar->scripts);
-    sidecar->watchdog = watchdog_link_new(sidecar->loop, sidecar->guard, sidecar_urgent, sidecar);
-    announcer_set_watchdog(sidecar->announcer, watchdog_link_trouble(sidecar->watchdog));
+    sidecar->watchdog =
+        watchdog_link_new(sidecar->loop, sidecar->guard, sidecar_schedule_urgent_cycle, sidecar);
+    announcer_set_watchdog(sidecar->announcer, watchdog_link_error(sidecar->watchdog));
 }
 
 static void build_failsafe(struct sidecar *sidecar)
@@ -299,7 +300,7 @@ static void build_etcd_member(struct sidecar *sidecar)
         .peer_tls = sidecar->peer_tls,
         .guard_path = sidecar->options.guard_path,
         .ttl_ms = live_settings_get(sidecar->settings)->ttl_s * 1000,
-        .changed = sidecar_stale,
+        .changed = sidecar_schedule_cycle,
         .arg = sidecar,
     });
 }
@@ -311,7 +312,7 @@ static void build_etcd_health(struct sidecar *sidecar)
     sidecar->etcd_health = etcd_health_new(&(struct etcd_health_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
-        .changed = sidecar_stale,
+        .changed = sidecar_schedule_cycle,
         .arg = sidecar,
     });
 }
@@ -352,7 +353,7 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
     sidecar->config = config;
     struct mono now = clock_mono();
     machine_init(&sidecar->machine, &sidecar->view, now, clock_wall().ms - now.ms);
-    sidecar->pace = loop_timer(loop, sidecar_cycle, sidecar);
+    sidecar->cycle_timer = loop_timer(loop, sidecar_cycle, sidecar);
     sidecar->urgent = loop_defer(loop, sidecar_cycle, sidecar);
     enum err_code code = build(sidecar, err);
     if (code != ERR_OK) {
@@ -361,9 +362,9 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
     }
     sidecar_tls_start(sidecar);
     sidecar_watch_certificates(sidecar);
-    sidecar_take_passwords(sidecar, config);
+    sidecar_apply_passwords(sidecar, config);
     sidecar_watch_passwords(sidecar, config);
-    sidecar_urgent(sidecar);
+    sidecar_schedule_urgent_cycle(sidecar);
     *ret_sidecar = sidecar;
     return ERR_OK;
 }
@@ -384,12 +385,12 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     callbacks_free(sidecar->callbacks);
     remote_key_free(sidecar->remote_key);
     stale_records_free(sidecar->stale_records);
-    source_free(sidecar->pace);
+    source_free(sidecar->cycle_timer);
     source_free(sidecar->urgent);
     etcd_member_free(sidecar->etcd_member);
     runner_free(sidecar->runner);
     steps_postgres_free(sidecar->steps_postgres);
-    steps_store_free(sidecar->steps_store);
+    steps_dcs_free(sidecar->steps_dcs);
     peers_free(sidecar->peers);
     failsafe_round_free(sidecar->failsafe);
     pooler_role_free(sidecar->pooler_role);

@@ -90,7 +90,7 @@ static enum err_code prepare_startup(struct config *config, struct err *err)
         return code;
     const struct api_settings rest = api_settings_of(config, &at);
     struct loop *loop = loop_new();
-    code = hold_until_placed(loop, config, &rest, err);
+    code = hold_until_address_confirmed(loop, config, &rest, err);
     loop_free(loop);
     return code;
 }

@@ -23,13 +23,13 @@ static void keep_rest_passwords(const struct config *former, struct config *conf
         mem_strdup(same ? former->ctl.previous_password : former->ctl.password);
 }
 
-void sidecar_take_passwords(struct sidecar *sidecar, struct config *config)
+void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config)
 {
     const struct config_ctl *ctl = &config->ctl;
     if (config != sidecar->config)
         keep_rest_passwords(sidecar->config, config, loop_now(sidecar->loop));
     if (sidecar->postgres != NULL) {
-        passwords_take_config(sidecar->postgres, config);
+        passwords_update_config(sidecar->postgres, config);
         failsafe_round_set_login(sidecar->failsafe, ctl->username, ctl->password,
                                  ctl->previous_password);
     }

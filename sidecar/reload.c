@@ -36,13 +36,13 @@ static void use_config(struct sidecar *sidecar, struct config *config)
         sidecar->tags = tags;
     else
         log_error("reload: %s; keeping the previous tags", err.text);
-    sidecar_take_passwords(sidecar, config);
+    sidecar_apply_passwords(sidecar, config);
     sidecar_watch_passwords(sidecar, config);
     sidecar_tls_reload(sidecar, config);
     sidecar->config = config;
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
-    control_store_set_config(sidecar->control_store, config, sidecar->peer_tls);
+    control_dcs_set_config(sidecar->control_dcs, config, sidecar->peer_tls);
     if (sidecar_rest_reload(sidecar, &err) != ERR_OK)
         log_error("reload: %s; keeping the previous REST API settings", err.text);
     scripts_forget_failures(&sidecar->scripts);
@@ -69,7 +69,7 @@ void sidecar_reload(struct sidecar *sidecar)
         return;
     }
     state_dir_keep(sidecar->config, config);
-    const char *other = config_other_identity(sidecar->config, config);
+    const char *other = config_changed_identity_key(sidecar->config, config);
     if (other != NULL) {
         log_error("reload: %s cannot be changed while the sidecar is running; keeping the "
                   "previous configuration",
@@ -85,7 +85,7 @@ void sidecar_reload(struct sidecar *sidecar)
     if (!sidecar->options.witness)
         sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_RELOAD });
     log_info("reload: configuration reloaded");
-    sidecar_urgent(sidecar);
+    sidecar_schedule_urgent_cycle(sidecar);
 }
 
 /* ---- renewed certificates -------------------------------------------------------------------- */
@@ -114,7 +114,7 @@ void sidecar_watch_certificates(struct sidecar *sidecar)
             paths[n++] = files[i];
     const struct file_watch_spec spec = { .loop = sidecar->loop,
                                           .paths = paths,
-                                          .pace_ms = CERTIFICATES_MS,
+                                          .interval_ms = CERTIFICATES_MS,
                                           .changed = on_certificates,
                                           .arg = sidecar };
     if (n > 0)

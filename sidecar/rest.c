@@ -10,13 +10,13 @@
 static const struct api_state *known_state(void *arg)
 {
     const struct sidecar *sidecar = arg;
-    return snapshot_known(sidecar->snapshot);
+    return snapshot_cached(sidecar->snapshot);
 }
 
 static const struct api_state *newest_state(void *arg)
 {
     const struct sidecar *sidecar = arg;
-    return snapshot_newest(sidecar->snapshot);
+    return snapshot_refreshed(sidecar->snapshot);
 }
 
 /* --- control requests --- */
@@ -32,7 +32,8 @@ static void reload_everything(void *arg)
     sidecar_reload(arg);
 }
 
-static void answer_failsafe(void *arg, const struct api_order *request, struct api_pending *pending)
+static void answer_failsafe(void *arg, const struct api_control_request *request,
+                            struct api_pending *pending)
 {
     struct sidecar *sidecar = arg;
     /* Not the loop's cached time: the acknowledgement must not start before the request was
@@ -41,9 +42,9 @@ static void answer_failsafe(void *arg, const struct api_order *request, struct a
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
     if (sidecar->postgres != NULL &&
         text_equal(json_string_value(json_object_get(request->body, "name")),
-                   sidecar->view.store.leader))
-        slot_upkeep_see_failsafe(postgres_slot_upkeep(sidecar->postgres),
-                                 json_object_get(request->body, "slots"));
+                   sidecar->view.dcs.leader))
+        slot_upkeep_set_failsafe_slots(postgres_slot_upkeep(sidecar->postgres),
+                                       json_object_get(request->body, "slots"));
     control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, request, pending);
 }
 
@@ -68,7 +69,7 @@ static void describe_to_poolers(void *arg, struct member *ret_self, bool *ret_lo
 
 static void new_controls(struct sidecar *sidecar)
 {
-    sidecar->control_store = control_store_new(&(struct control_store_spec){
+    sidecar->control_dcs = control_dcs_new(&(struct control_dcs_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
         .cluster = sidecar->cluster,
@@ -77,23 +78,23 @@ static void new_controls(struct sidecar *sidecar)
         .config = sidecar->config,
         .state = newest_state,
         .state_arg = sidecar,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .drop_slot = drop_slot,
         .arg = sidecar,
     });
-    control_store_install(sidecar->control_store, &sidecar->control);
+    control_dcs_install(sidecar->control_dcs, &sidecar->control);
     if (sidecar->etcd_member != NULL)
         etcd_member_install(sidecar->etcd_member, &sidecar->control);
-    progress_install(&sidecar->machine, &sidecar->control);
+    relocation_progress_install(&sidecar->machine, &sidecar->control);
     if (sidecar->options.witness)
         return;
     sidecar->control_local = control_local_new(&(struct control_local_spec){
         .loop = sidecar->loop,
-        .orders = &sidecar->view.orders,
+        .requests = &sidecar->view.requests,
         .send = sidecar_send,
         .state = newest_state,
         .state_arg = sidecar,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .reload = reload_everything,
         .arg = sidecar,
     });
@@ -117,7 +118,7 @@ static void new_controls(struct sidecar *sidecar)
         .config = &sidecar->config,
         .state = known_state,
         .describe = describe_to_poolers,
-        .changed = sidecar_urgent,
+        .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     };
     sidecar->pooler_polls = pooler_polls_new(&poolers, &sidecar->control);
@@ -153,7 +154,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .loop = sidecar->loop,
         .settings = api_settings_of(sidecar->config, &at),
         .state = newest_state,
-        .known = known_state,
+        .cached_state = known_state,
         .state_arg = sidecar,
         .control = &sidecar->control,
     };
@@ -166,7 +167,7 @@ void sidecar_rest_free(struct sidecar *sidecar)
     pooler_polls_free(sidecar->pooler_polls);
     control_accept_free(sidecar->control_accept);
     control_local_free(sidecar->control_local);
-    control_store_free(sidecar->control_store);
+    control_dcs_free(sidecar->control_dcs);
     api_server_free(sidecar->server);
     snapshot_free(sidecar->snapshot);
 }

@@ -13,14 +13,14 @@
 #include "sidecar/report/member_key.h"
 #include "sidecar/sidecar_internal.h"
 
-void sidecar_stale(void *arg)
+void sidecar_schedule_cycle(void *arg)
 {
     struct sidecar *sidecar = arg;
-    struct mono due = mono_add(sidecar->cycled_at, CYCLE_PACE_MS);
-    source_arm_at(sidecar->pace, mono_max(due, loop_now(sidecar->loop)));
+    struct mono due = mono_add(sidecar->cycled_at, CYCLE_MIN_MS);
+    source_arm_at(sidecar->cycle_timer, mono_max(due, loop_now(sidecar->loop)));
 }
 
-void sidecar_urgent(void *arg)
+void sidecar_schedule_urgent_cycle(void *arg)
 {
     struct sidecar *sidecar = arg;
     source_trigger(sidecar->urgent);
@@ -29,13 +29,13 @@ void sidecar_urgent(void *arg)
 /* --- observe --- */
 
 /* E1: until the cluster exists, the configured members' sidecars report whether they have data. */
-static void fill_member_data_reports(const struct sidecar *sidecar, struct store_view *dcs)
+static void fill_member_data_reports(const struct sidecar *sidecar, struct dcs_view *dcs)
 {
     if (sidecar->etcd_member == NULL)
         return;
     const struct etcd_member_status *status = etcd_member_status(sidecar->etcd_member);
     (void)text_copy(dcs->with_data, LIMIT_NAME, status->with_data);
-    (void)text_copy(dcs->unsaid, LIMIT_NAME, status->unsaid);
+    (void)text_copy(dcs->unreported, LIMIT_NAME, status->unreported);
 }
 
 /* Returns true if the settings include a standby_cluster section that was removed from /config. */
@@ -44,8 +44,8 @@ static bool observe_settings(struct sidecar *sidecar)
     struct cluster_key key;
     const struct settings_sources sources = {
         .key = cluster_get(sidecar->cluster, KEY_CONFIG, &key) ? &key : NULL,
-        .kept = sidecar->postgres != NULL ? postgres_kept_config(sidecar->postgres) : NULL,
-        .store = &sidecar->view.store,
+        .kept = sidecar->postgres != NULL ? postgres_saved_dynamic_config(sidecar->postgres) : NULL,
+        .dcs = &sidecar->view.dcs,
         .dir = sidecar->view.pg.dir,
     };
     bool promoting =
@@ -63,7 +63,7 @@ static void observe_cluster(struct sidecar *sidecar)
     (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
     view->policy = live_settings_policy(sidecar->settings, sidecar->config);
     view->policy.promoting = promoting;
-    cluster_fill(sidecar->cluster, view->now, &view->store);
+    cluster_fill(sidecar->cluster, view->now, &view->dcs);
     sidecar_tls_update(sidecar);
 }
 
@@ -72,7 +72,7 @@ static void observe_slots(struct sidecar *sidecar)
     struct slot_upkeep *upkeep = postgres_slot_upkeep(sidecar->postgres);
     struct cluster_key key;
     if (cluster_get(sidecar->cluster, KEY_STATUS, &key))
-        slot_upkeep_see_status(upkeep, key.value, key.mod_revision);
+        slot_upkeep_set_status(upkeep, key.value, key.mod_revision);
     publish_set_slots(sidecar->publish, slot_upkeep_status(upkeep));
     failsafe_round_set_slots(sidecar->failsafe, slot_upkeep_status(upkeep));
     slot_upkeep_set_acknowledged(upkeep, failsafe_round_positions(sidecar->failsafe));
@@ -83,18 +83,18 @@ static void observe(struct sidecar *sidecar)
     struct view *view = &sidecar->view;
     observe_cluster(sidecar);
     view->tags = sidecar->tags;
-    fill_member_data_reports(sidecar, &view->store);
-    view->store.failsafe_committed = publish_failsafe_committed(sidecar->publish);
-    peers_fill(sidecar->peers, view->now, &view->store);
+    fill_member_data_reports(sidecar, &view->dcs);
+    view->dcs.failsafe_committed = publish_failsafe_committed(sidecar->publish);
+    peers_fill(sidecar->peers, view->now, &view->dcs);
     supervisor_observe(sidecar->supervisor, &view->guard);
     watchdog_link_observe(sidecar->watchdog, &sidecar->config->watchdog, view);
     view->guard.stop_requested |= sidecar->stopping;
     /* L8: this precedes reading the lease, which counts as held while fencing is suspended. */
-    lease_keeper_set_lift(sidecar->keeper, view->guard.lifted,
-                          view->guard.lifted && view->policy.pause);
+    lease_keeper_set_fencing_suspended(sidecar->keeper, view->guard.fencing_suspended,
+                                       view->guard.fencing_suspended && view->policy.pause);
     view->lease = *lease_keeper_lease(sidecar->keeper);
     observe_slots(sidecar);
-    postgres_fill(sidecar->postgres, view);
+    postgres_fill_view(sidecar->postgres, view);
     lease_keeper_set_standby(sidecar->keeper, remote_needs_no_deadline(view));
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
@@ -106,11 +106,11 @@ static void decide_on_view(struct sidecar *sidecar)
     const struct machine_event event = {
         MACHINE_OBSERVED,
         .observed = { .wall_offset_ms = clock_wall().ms - sidecar->view.now.ms,
-                      .store = cluster_identity(sidecar->cluster),
+                      .dcs = cluster_identity(sidecar->cluster),
                       .guard = supervisor_facts(sidecar->supervisor) },
     };
     sidecar_send(sidecar, &event);
-    lease_keeper_suspend(sidecar->keeper, sidecar->machine.guard.suspended);
+    lease_keeper_suspend_renewal(sidecar->keeper, sidecar->machine.guard.renewal_suspended);
     decision_log_add(sidecar->decisions, &sidecar->machine);
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
 }
@@ -156,21 +156,21 @@ void sidecar_send(void *arg, const struct machine_event *event)
     if (effects.reinit_canceled)
         log_warn("reinit: request canceled because this member is now the leader");
     if (effects.ended.step == OUTCOME_FAILED && effects.ended.kind == STEP_PAUSE_POOLERS)
-        pooler_polls_log_late(sidecar->pooler_polls);
+        pooler_polls_log_unpaused(sidecar->pooler_polls);
     if (effects.ended.step != OUTCOME_NONE)
         runner_end_step(sidecar->runner, &effects.ended);
     if (effects.ended.plan == OUTCOME_COMPLETED && effects.ended.action == ACT_RELOAD)
         callbacks_reloaded(sidecar->callbacks);
     if (effects.withdraw_nosync)
-        publish_ask_out(sidecar->publish, false);
+        publish_set_nosync(sidecar->publish, false);
     if (effects.plan_began)
         announcer_plan_began(sidecar->announcer);
     if (effects.start_step)
         runner_start_step(sidecar->runner, effects.plan_began);
-    if (effects.ask_peers_ms != 0)
-        peers_ask(sidecar->peers, &sidecar->view.store, effects.ask_peers_ms);
+    if (effects.poll_peers_ms != 0)
+        peers_ask(sidecar->peers, &sidecar->view.dcs, effects.poll_peers_ms);
     if (effects.cycle_now)
-        sidecar_urgent(sidecar);
+        sidecar_schedule_urgent_cycle(sidecar);
 }
 
 /* --- the cycle --- */
@@ -184,15 +184,15 @@ static void report_leader_to_etcd_member(const struct sidecar *sidecar)
         return;
     bool lease_is_recent = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
     bool idle = view_is_primary(view) && view->pg.state == PG_UP && !sidecar->machine.run.running;
-    etcd_member_leader_is(sidecar->etcd_member, view->store.leader_exists ? view->store.leader : "",
-                          lease_is_recent && idle);
+    etcd_member_set_leader(sidecar->etcd_member, view->dcs.leader_exists ? view->dcs.leader : "",
+                           lease_is_recent && idle);
 }
 
 static void arm_next_cycle(struct sidecar *sidecar)
 {
-    struct pace pace = machine_pace(&sidecar->machine);
-    postgres_set_busy(sidecar->postgres, pace.busy);
-    source_arm_loosely(sidecar->pace, pace.in_ms, pace.slack_ms);
+    struct cycle_timing timing = machine_next_cycle(&sidecar->machine);
+    postgres_set_busy(sidecar->postgres, timing.busy);
+    source_arm_with_slack(sidecar->cycle_timer, timing.in_ms, timing.slack_ms);
 }
 
 /* L7: exits if another sidecar has connected to the guard, which fences this one. */
@@ -237,22 +237,22 @@ static void run_witness_cycle(struct sidecar *sidecar)
 {
     observe_cluster(sidecar);
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
-    sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_WITNESSED });
+    sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_WITNESS_CYCLE });
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
     member_key_publish_witness(sidecar->publish, sidecar->config);
     snapshot_update(sidecar->snapshot);
     if (sidecar->stopping &&
         (sidecar->etcd_member == NULL || etcd_member_stop(sidecar->etcd_member)))
         loop_stop(sidecar->loop);
-    source_arm_loosely(sidecar->pace, sidecar->stopping ? CYCLE_BUSY_MS : CYCLE_CALM_MS,
-                       sidecar->stopping ? 0 : CYCLE_SLACK_MS);
+    source_arm_with_slack(sidecar->cycle_timer, sidecar->stopping ? CYCLE_BUSY_MS : CYCLE_IDLE_MS,
+                          sidecar->stopping ? 0 : CYCLE_SLACK_MS);
 }
 
 void sidecar_cycle(void *arg)
 {
     struct sidecar *sidecar = arg;
     struct mono began = loop_now(sidecar->loop);
-    source_disarm(sidecar->pace);
+    source_disarm(sidecar->cycle_timer);
     if (sidecar->options.witness)
         run_witness_cycle(sidecar);
     else if (exit_if_fenced(sidecar))
@@ -278,7 +278,7 @@ void sidecar_stop(struct sidecar *sidecar)
     /* The guard's grace period starts now (G2), and the guard exits after the handover. */
     if (!sidecar->options.witness)
         guard_stop(sidecar->guard, NULL, NULL);
-    sidecar_urgent(sidecar);
+    sidecar_schedule_urgent_cycle(sidecar);
 }
 
 int sidecar_exit_status(const struct sidecar *sidecar)

@@ -9,8 +9,8 @@
 #include "sidecar/act/runner.h"
 #include "sidecar/act/stale_records.h"
 #include "sidecar/api/control_accept.h"
-#include "sidecar/api/control_local.h"
 #include "sidecar/api/control_dcs.h"
+#include "sidecar/api/control_local.h"
 #include "sidecar/api/pooler_polls.h"
 #include "sidecar/api/server.h"
 #include "sidecar/config/file_watch.h"
@@ -46,8 +46,8 @@ struct sidecar {
 
     struct machine machine;
     struct view view;
-    struct source *pace;   /* timer for the next cycle */
-    struct source *urgent; /* runs a cycle in the next loop iteration */
+    struct source *cycle_timer; /* timer for the next cycle */
+    struct source *urgent;      /* runs a cycle in the next loop iteration */
     struct mono cycled_at;
     bool stopping; /* SIGTERM is stopping the whole node */
     int exit_status;
@@ -65,7 +65,7 @@ struct sidecar {
     struct view_ring *views;
     struct snapshot *snapshot;
     struct api_control control;
-    struct control_store *control_store;
+    struct control_dcs *control_dcs;
     struct api_server *server;
 
     /* NULL on a witness: */
@@ -73,7 +73,7 @@ struct sidecar {
     struct supervisor *supervisor;
     struct guard_client *guard; /* owned by the supervisor */
     struct postgres *postgres;
-    struct steps_store *steps_store;
+    struct steps_dcs *steps_dcs;
     struct steps_postgres *steps_postgres;
     struct runner *runner;
     struct scripts scripts;
@@ -97,7 +97,7 @@ void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 
 /* passwords.c: called at startup, and before a reloaded `config` comes into use. */
-void sidecar_take_passwords(struct sidecar *sidecar, struct config *config);
+void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config);
 
 /* tls.c */
 void sidecar_tls_start(struct sidecar *sidecar); /* called once the components are built */
@@ -111,7 +111,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err);
 void sidecar_rest_free(struct sidecar *sidecar);
 
 /* sidecar.c */
-void sidecar_stale(void *arg);  /* schedules a cycle, rate-limited by CYCLE_PACE_MS */
-void sidecar_urgent(void *arg); /* schedules a cycle for the next loop iteration */
+void sidecar_schedule_cycle(void *arg);        /* schedules a cycle, rate-limited by CYCLE_MIN_MS */
+void sidecar_schedule_urgent_cycle(void *arg); /* schedules a cycle for the next loop iteration */
 void sidecar_cycle(void *arg);
 machine_send_fn sidecar_send; /* steps the machine and carries out the effects */

@@ -38,7 +38,7 @@ static void add_other_members(const struct sidecar *sidecar, const char *prefix,
 
 static const char *absent_member(const struct sidecar *sidecar, const struct tls_view *view)
 {
-    const struct store_view *dcs = &sidecar->view.store;
+    const struct dcs_view *dcs = &sidecar->view.dcs;
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (!dcs->peers[i].has_key)
             return dcs->peers[i].member.name;
@@ -74,10 +74,10 @@ static bool user_overrides_ssl(const struct sidecar *sidecar)
 static void fill_tls_view(const struct sidecar *sidecar, struct tls_view *view)
 {
     const struct sidecar_tls *tls = sidecar->tls;
-    const struct store_view *dcs = &sidecar->view.store;
+    const struct dcs_view *dcs = &sidecar->view.dcs;
     const struct etcd_member_status *etcd =
         sidecar->etcd_member != NULL ? etcd_member_status(sidecar->etcd_member) : NULL;
-    const json_t *parameters = live_settings_get(sidecar->settings)->store_parameters;
+    const json_t *parameters = live_settings_get(sidecar->settings)->dcs_parameters;
     *view = (struct tls_view){
         .now = loop_now(sidecar->loop),
         .require = tls->require,
@@ -140,7 +140,7 @@ static void apply_tls_state(struct sidecar *sidecar)
                             (struct etcd_member_tls){
                                 .valid = tls->certificate.problem[0] == '\0',
                                 .may_switch = tls_may_switch(&tls->state, &tls->view),
-                                .settled = on,
+                                .established = on,
                             });
 }
 

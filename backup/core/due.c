@@ -53,7 +53,7 @@ static const char *stamp_of(const char *label)
     return last != NULL ? last + 1 : label;
 }
 
-enum backup_type due_unfinished(const char *name, const char *newest)
+enum backup_type due_unfinished_type(const char *name, const char *newest)
 {
     const char *stamp = stamp_of(name);
     if (strspn(stamp, "0123456789-") != STAMP_LEN || strlen(stamp) != STAMP_LEN + 1 ||

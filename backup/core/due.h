@@ -27,4 +27,4 @@ int64_t due_last_start(const struct due_input *input, enum backup_type type);
 int64_t due_retry_s(int64_t failures);
 /* If the repository directory `name` is a backup that began after the one labelled `newest`,
  * returns its type; otherwise BACKUP_NONE. */
-enum backup_type due_unfinished(const char *name, const char *newest);
+enum backup_type due_unfinished_type(const char *name, const char *newest);

@@ -65,20 +65,21 @@ static void check_standby(struct watched_pod *pod, const struct cluster_view *cl
 {
     bool leads = strcmp(cluster->leader, pod->name) == 0;
     if (leads || is_streaming(cluster, pod->name)) {
-        if (pod->lost_said)
+        if (pod->standby_lost_reported)
             set_text(add_change(list, "StandbyBack", false, pod->name), "%s is %s again", pod->name,
                      leads ? "the leader" : "streaming");
         pod->streamed = true;
-        pod->silent = (struct mono){ 0 };
-        pod->lost_said = false;
+        pod->not_streaming_since = (struct mono){ 0 };
+        pod->standby_lost_reported = false;
         return;
     }
     if (!pod->streamed || primary == NULL)
         return;
-    mono_keep_since(&pod->silent, true, now);
-    if (pod->lost_said || !mono_is_so_for(pod->silent, now, cluster->ttl_ms))
+    mono_track_since(&pod->not_streaming_since, true, now);
+    if (pod->standby_lost_reported ||
+        !mono_true_for(pod->not_streaming_since, now, cluster->ttl_ms))
         return;
-    pod->lost_said = true;
+    pod->standby_lost_reported = true;
     set_text(add_change(list, "StandbyLost", true, pod->name),
              "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
              (int)(cluster->ttl_ms / 1000), pod->name);
@@ -87,9 +88,9 @@ static void check_standby(struct watched_pod *pod, const struct cluster_view *cl
 /* A node is presumed lost if it stays unreachable or its pod is stuck terminating. */
 static bool is_node_lost(struct watched_pod *watch, const struct pod *pod, struct mono now)
 {
-    mono_keep_since(&watch->unheard, pod->unheard, now);
-    return (pod->deleting && pod->overstayed_ms >= LOST_MS) ||
-           mono_is_so_for(watch->unheard, now, LOST_MS);
+    mono_track_since(&watch->unreachable_since, pod->node_unreachable, now);
+    return (pod->deleting && pod->overdue_ms >= LOST_MS) ||
+           mono_true_for(watch->unreachable_since, now, LOST_MS);
 }
 
 /* Replaces a truncated message, because a truncated command could name another claim or node. */
@@ -103,12 +104,12 @@ static void drop_truncated_commands(struct change *change, const struct pod *pod
 static void check_node(struct watched_pod *watch, const struct pod *pod, struct mono now,
                        struct change_list *list)
 {
-    bool reported = watch->node_said;
-    watch->node_said = is_node_lost(watch, pod, now);
-    if (reported || !watch->node_said)
+    bool reported = watch->node_lost_reported;
+    watch->node_lost_reported = is_node_lost(watch, pod, now);
+    if (reported || !watch->node_lost_reported)
         return;
     struct change *change = add_change(list, "NodeLost", true, pod->name);
-    const char *what = pod->unheard ? "is unreachable" : "is stuck terminating";
+    const char *what = pod->node_unreachable ? "is unreachable" : "is stuck terminating";
     if (pod->claims[0] == '\0') {
         set_text(
             change,
@@ -145,7 +146,7 @@ static void forget_unseen(struct changes *changes)
     changes->n = kept;
 }
 
-struct change_list changes_look(struct changes *changes, const struct changes_view *view)
+struct change_list changes_detect(struct changes *changes, const struct changes_view *view)
 {
     struct change_list list = { 0 };
     const struct cluster_view *cluster = view->cluster;

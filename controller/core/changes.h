@@ -20,11 +20,11 @@ struct change_list {
 
 struct watched_pod {
     char name[LIMIT_KUBE_NAME];
-    bool streamed;      /* the pod has been seen streaming, or as the leader */
-    struct mono silent; /* when it stopped streaming; 0 if it streams or never has */
-    bool lost_said;
-    struct mono unheard; /* when its node became unreachable; 0 if it is reachable */
-    bool node_said;
+    bool streamed;                   /* the pod has been seen streaming, or as the leader */
+    struct mono not_streaming_since; /* when it stopped streaming; 0 if it streams or never has */
+    bool standby_lost_reported;
+    struct mono unreachable_since; /* when its node became unreachable; 0 if it is reachable */
+    bool node_lost_reported;
     bool seen; /* the pod is in the current pod list */
 };
 
@@ -44,4 +44,4 @@ struct changes {
 
 /* Returns the new StandbyLost, StandbyBack, WitnessReplaced and NodeLost events. Returns none while
  * the cluster state is unknown. */
-struct change_list changes_look(struct changes *changes, const struct changes_view *view);
+struct change_list changes_detect(struct changes *changes, const struct changes_view *view);

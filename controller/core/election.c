@@ -19,20 +19,20 @@ struct election_times election_times(int64_t ttl_ms)
 /* A controller on the primary's node waits one more Lease duration, so that the other one wins. */
 static bool may_acquire(const struct election_view *view)
 {
-    bool defers = view->beside_primary && view->successor != NULL;
+    bool defers = view->on_primary_node && view->successor != NULL;
     int64_t wait_ms = view->holder[0] == '\0' ? 0 : view->duration_ms;
     if (defers)
         wait_ms += view->duration_ms;
     return mono_diff(view->now, view->changed) >= wait_ms;
 }
 
-enum election_move election_move(const struct election_view *view)
+enum election_action election_action(const struct election_view *view)
 {
     if (view->holder == NULL)
-        return ELECTION_TAKE;
+        return ELECTION_ACQUIRE;
     if (strcmp(view->holder, view->self) != 0)
-        return may_acquire(view) ? ELECTION_TAKE : ELECTION_WAIT;
-    if (view->beside_primary && view->successor != NULL)
+        return may_acquire(view) ? ELECTION_ACQUIRE : ELECTION_WAIT;
+    if (view->on_primary_node && view->successor != NULL)
         return ELECTION_HAND_OVER;
     return ELECTION_RENEW;
 }

@@ -22,17 +22,17 @@ struct election_view {
     const char *holder; /* holderIdentity; "" if there is no holder, NULL if there is no Lease */
     int64_t duration_ms;
     struct mono changed;   /* when this version of the Lease was first seen */
-    bool beside_primary;   /* the primary runs on this node, so one node failure would take both */
+    bool on_primary_node;  /* the primary runs on this node, so one node failure would take both */
     const char *successor; /* a ready controller on another node; NULL: none */
 };
 
-enum election_move {
+enum election_action {
     ELECTION_WAIT,
-    ELECTION_TAKE, /* acquire the Lease, creating it if necessary */
+    ELECTION_ACQUIRE, /* acquire the Lease, creating it if necessary */
     ELECTION_RENEW,
     ELECTION_HAND_OVER, /* stop writing at once and make the successor the holder */
 };
-enum election_move election_move(const struct election_view *view);
+enum election_action election_action(const struct election_view *view);
 
 /* Returns the first ready controller, by name, that is neither `self` nor on the primary's node, or
  * NULL. */

@@ -2,18 +2,18 @@
 
 #include <stdio.h>
 
-bool quorum_includes(const struct roll_view *view, const struct pod *pod)
+bool quorum_includes(const struct rollout_view *view, const struct pod *pod)
 {
     return view->witness_exists && pod->component == COMPONENT_DATA &&
            pod_ordinal(view->set, pod->name) < 2;
 }
 
-bool quorum_lacks(const struct roll_view *view, const struct pod *pod)
+bool quorum_is_not_voting(const struct rollout_view *view, const struct pod *pod)
 {
     return view->voters.known && !names_has(&view->voters.voting, pod->name);
 }
 
-static bool is_seen_voting(const struct roll_view *view, const char *suffix)
+static bool is_seen_voting(const struct rollout_view *view, const char *suffix)
 {
     char name[LIMIT_KUBE_NAME];
     (void)snprintf(name, sizeof(name), "%s-%s", view->set, suffix);
@@ -23,10 +23,10 @@ static bool is_seen_voting(const struct roll_view *view, const char *suffix)
 /* A pod that has outlasted its grace period is presumably on a lost node, and is not waited for. */
 static bool is_terminating(const struct pod *pod)
 {
-    return pod->deleting && !pod->ended && pod->overstayed_ms == 0;
+    return pod->deleting && !pod->ended && pod->overdue_ms == 0;
 }
 
-static bool is_other_data_voter_terminating(const struct roll_view *view, const struct pod *pod)
+static bool is_other_data_voter_terminating(const struct rollout_view *view, const struct pod *pod)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *other = &view->pods->pod[i];
@@ -36,7 +36,7 @@ static bool is_other_data_voter_terminating(const struct roll_view *view, const 
     return false;
 }
 
-static bool is_witness_terminating(const struct roll_view *view)
+static bool is_witness_terminating(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
         if (view->pods->pod[i].component == COMPONENT_WITNESS &&
@@ -45,22 +45,22 @@ static bool is_witness_terminating(const struct roll_view *view)
     return false;
 }
 
-bool quorum_holds_without(const struct roll_view *view, const struct pod *pod)
+bool quorum_holds_without(const struct rollout_view *view, const struct pod *pod)
 {
     const char *other = pod_ordinal(view->set, pod->name) == 0 ? "1" : "0";
     return is_seen_voting(view, other) && is_seen_voting(view, "witness") &&
            !is_other_data_voter_terminating(view, pod);
 }
 
-bool quorum_can_spare(const struct roll_view *view, const struct pod *pod)
+bool quorum_can_spare(const struct rollout_view *view, const struct pod *pod)
 {
     if (!quorum_includes(view, pod))
         return true;
-    if (!pod->runs && quorum_lacks(view, pod))
+    if (!pod->has_running_container && quorum_is_not_voting(view, pod))
         return true;
     /* A terminating witness stays only for as long as its vote is needed. */
     if (quorum_holds_without(view, pod))
-        return !is_witness_terminating(view) || quorum_lacks(view, pod);
+        return !is_witness_terminating(view) || quorum_is_not_voting(view, pod);
     bool no_quorum = view->voters.known && view->voters.voting.n == 0 && !view->cluster->known;
     return no_quorum && !is_witness_terminating(view) &&
            !is_other_data_voter_terminating(view, pod);

@@ -19,13 +19,13 @@ struct data_pods {
     int unproven; /* up-to-date pods in which PostgreSQL has not been seen running */
 };
 
-static bool is_in_state(const struct roll_view *view, const char *name, enum member_state state)
+static bool is_in_state(const struct rollout_view *view, const char *name, enum member_state state)
 {
     const struct member *member = cluster_member(view->cluster, name);
     return view->cluster->known && member != NULL && member->state == state;
 }
 
-static struct data_pods count_data_pods(const struct roll_view *view)
+static struct data_pods count_data_pods(const struct rollout_view *view)
 {
     struct data_pods count = { 0 };
     for (size_t i = 0; i < view->pods->n; i++) {
@@ -42,13 +42,13 @@ static struct data_pods count_data_pods(const struct roll_view *view)
 }
 
 /* /config is also absent after etcd was rebuilt, but then a standby has been ready before. */
-static bool is_bootstrapping(const struct roll_view *view)
+static bool is_bootstrapping(const struct rollout_view *view)
 {
     return view->cluster->known && !view->cluster->configured &&
            count_data_pods(view).ever_ready <= 1;
 }
 
-bool recovery_is_stuck(const struct roll_view *view)
+bool recovery_is_stuck(const struct rollout_view *view)
 {
     if (view->cluster->paused)
         return false;
@@ -59,7 +59,7 @@ bool recovery_is_stuck(const struct roll_view *view)
 
 /* Returns true if replacing a running pod could harm a primary. One in failsafe mode is not ready,
  * and needs every member to keep responding. One in crash recovery would have to start over. */
-static bool may_disturb_primary(const struct roll_view *view)
+static bool may_disturb_primary(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     if (!cluster->known)
@@ -68,19 +68,19 @@ static bool may_disturb_primary(const struct roll_view *view)
            !names_has(&view->failed, cluster->leader);
 }
 
-static bool needs_replacement(const struct roll_view *view, const struct pod *pod)
+static bool needs_replacement(const struct rollout_view *view, const struct pod *pod)
 {
-    if (pod->component != COMPONENT_DATA || pod->deleting || pod->unheard)
+    if (pod->component != COMPONENT_DATA || pod->deleting || pod->node_unreachable)
         return false;
     /* Until /config exists, a member uses the settings that it read when it started. */
     if (is_bootstrapping(view))
-        return roll_is_outdated(view, pod) || pod->created_ms < view->settings_modified.ms;
-    if (!roll_is_outdated(view, pod))
+        return rollout_is_outdated(view, pod) || pod->created_ms < view->settings_modified.ms;
+    if (!rollout_is_outdated(view, pod))
         return false;
     if (!quorum_can_spare(view, pod) &&
-        !mono_is_so_for(view->stuck_since, view->now, RECOVERY_QUORUM_WAIT_MS))
+        !mono_true_for(view->stuck_since, view->now, RECOVERY_QUORUM_WAIT_MS))
         return false;
-    if (!pod->runs)
+    if (!pod->has_running_container)
         return true;
     if (may_disturb_primary(view))
         return false;
@@ -88,10 +88,10 @@ static bool needs_replacement(const struct roll_view *view, const struct pod *po
     return !pod->was_ready || (!pod->cordoned && count_data_pods(view).unproven == 0);
 }
 
-const struct pod *recovery_next_pod(const struct roll_view *view)
+const struct pod *recovery_next_pod(const struct rollout_view *view)
 {
     const struct pod *best = NULL;
-    if (!view->set_known || !mono_is_so_for(view->stuck_since, view->now, RECOVERY_WAIT_MS))
+    if (!view->set_known || !mono_true_for(view->stuck_since, view->now, RECOVERY_WAIT_MS))
         return NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];

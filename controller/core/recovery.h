@@ -15,8 +15,8 @@ const struct member *recovery_settings_target(const struct cluster_view *cluster
                                               unsigned failures);
 
 /* Returns true if there is no primary, or the bootstrap has not completed. */
-bool recovery_is_stuck(const struct roll_view *view);
+bool recovery_is_stuck(const struct rollout_view *view);
 
 /* The pod to replace once the cluster has been stuck for RECOVERY_WAIT_MS; NULL: none. A
  * replacement pod is up to date, so no pod is chosen twice for the same change. */
-const struct pod *recovery_next_pod(const struct roll_view *view);
+const struct pod *recovery_next_pod(const struct rollout_view *view);

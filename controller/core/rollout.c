@@ -5,23 +5,23 @@
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 
-bool roll_is_outdated(const struct roll_view *view, const struct pod *pod)
+bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod)
 {
     return pod->component == COMPONENT_DATA && !pod->deleting && !pod->ended &&
            strcmp(pod->revision, view->revision) != 0;
 }
 
-static bool is_leader(const struct roll_view *view, const struct pod *pod)
+static bool is_leader(const struct rollout_view *view, const struct pod *pod)
 {
     return strcmp(view->cluster->leader, pod->name) == 0;
 }
 
-static bool is_broken(const struct roll_view *view, const struct pod *pod)
+static bool is_broken(const struct rollout_view *view, const struct pod *pod)
 {
-    return roll_is_outdated(view, pod) && !pod->ready && !is_leader(view, pod);
+    return rollout_is_outdated(view, pod) && !pod->ready && !is_leader(view, pod);
 }
 
-bool roll_is_healthy(const struct roll_view *view)
+bool rollout_is_healthy(const struct rollout_view *view)
 {
     int data = 0, witnesses = 0, broken = 0, broken_voters = 0;
     for (size_t i = 0; i < view->pods->n; i++) {
@@ -39,7 +39,7 @@ bool roll_is_healthy(const struct roll_view *view)
            (witnesses > 0 || !view->witness_exists);
 }
 
-bool roll_is_barren(const struct roll_view *view)
+bool rollout_was_never_ready(const struct rollout_view *view)
 {
     bool any = false;
     for (size_t i = 0; i < view->pods->n; i++) {
@@ -53,21 +53,22 @@ bool roll_is_barren(const struct roll_view *view)
     return any && view->cluster->leader[0] == '\0' && !view->cluster->paused;
 }
 
-const struct pod *roll_begin_anew(const struct roll_view *view)
+const struct pod *rollout_next_pod_to_recreate(const struct rollout_view *view)
 {
     const struct pod *first = NULL;
-    if (!view->set_known || !mono_is_so_for(view->barren_since, view->now, ROLL_BARREN_MS))
+    if (!view->set_known ||
+        !mono_true_for(view->never_ready_since, view->now, ROLLOUT_NEVER_READY_MS))
         return NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (roll_is_outdated(view, pod) && (first == NULL || strcmp(pod->name, first->name) < 0))
+        if (rollout_is_outdated(view, pod) && (first == NULL || strcmp(pod->name, first->name) < 0))
             first = pod;
     }
     return first;
 }
 
 /* In synchronous mode, /sync must name synchronous_node_count standbys, or all eligible ones. */
-static bool sync_is_full(const struct roll_view *view)
+static bool sync_is_full(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     size_t n = cluster->sync.standbys.n;
@@ -79,7 +80,7 @@ static bool sync_is_full(const struct roll_view *view)
     return n > 0 && (n >= eligible || (int64_t)n >= cluster->sync_count);
 }
 
-static const struct pod *first_broken(const struct roll_view *view)
+static const struct pod *first_broken(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
         if (is_broken(view, &view->pods->pod[i]))
@@ -88,28 +89,28 @@ static const struct pod *first_broken(const struct roll_view *view)
 }
 
 /* Returns the next standby to delete: a broken one first, then the one with the highest name. */
-static const struct pod *next_standby(const struct roll_view *view)
+static const struct pod *next_standby(const struct rollout_view *view)
 {
     const struct pod *best = first_broken(view);
     if (best != NULL)
         return best;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (roll_is_outdated(view, pod) && !is_leader(view, pod) &&
+        if (rollout_is_outdated(view, pod) && !is_leader(view, pod) &&
             (best == NULL || strcmp(pod->name, best->name) > 0))
             best = pod;
     }
     return best;
 }
 
-const struct pod *roll_successor(const struct roll_view *view, bool avoid_cordoned)
+const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned)
 {
     const struct sync_state *sync = &view->cluster->sync;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         const struct member *member = cluster_member(view->cluster, pod->name);
         if (pod->component != COMPONENT_DATA || !pod->ready || pod->deleting ||
-            is_leader(view, pod) || roll_is_outdated(view, pod) || member == NULL ||
+            is_leader(view, pod) || rollout_is_outdated(view, pod) || member == NULL ||
             !member->streaming || member->tags.nofailover)
             continue;
         if (avoid_cordoned && pod->cordoned)
@@ -120,19 +121,19 @@ const struct pod *roll_successor(const struct roll_view *view, bool avoid_cordon
     return NULL;
 }
 
-static bool any_outdated(const struct roll_view *view)
+static bool any_outdated(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
-        if (roll_is_outdated(view, &view->pods->pod[i]))
+        if (rollout_is_outdated(view, &view->pods->pod[i]))
             return true;
     return false;
 }
 
-static bool is_witness_terminating(const struct roll_view *view)
+static bool is_witness_terminating(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (pod->component == COMPONENT_WITNESS && pod->deleting && pod->runs)
+        if (pod->component == COMPONENT_WITNESS && pod->deleting && pod->has_running_container)
             return true;
     }
     return false;
@@ -140,15 +141,15 @@ static bool is_witness_terminating(const struct roll_view *view)
 
 /* The witness learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar
  * is down. */
-static bool witness_waits_for(const struct roll_view *view, const struct pod *pod)
+static bool witness_waits_for(const struct rollout_view *view, const struct pod *pod)
 {
     bool sidecar_down = cluster_member(view->cluster, pod->name) == NULL &&
                         labels_primary(view->cluster, view->pods) != NULL;
     return quorum_includes(view, pod) && is_witness_terminating(view) &&
-           (quorum_lacks(view, pod) || sidecar_down) && quorum_holds_without(view, pod);
+           (quorum_is_not_voting(view, pod) || sidecar_down) && quorum_holds_without(view, pod);
 }
 
-bool roll_witness_stays(const struct roll_view *view)
+bool rollout_witness_is_waiting(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
         if (is_broken(view, &view->pods->pod[i]) && witness_waits_for(view, &view->pods->pod[i]))
@@ -157,12 +158,13 @@ bool roll_witness_stays(const struct roll_view *view)
 }
 
 /* Returns a broken pod whose deletion costs neither a needed etcd vote nor a running standby. */
-static const struct pod *first_broken_non_voter(const struct roll_view *view)
+static const struct pod *first_broken_non_voter(const struct rollout_view *view)
 {
-    bool witness_waits = mono_is_so_for(view->staying_since, view->now, ROLL_HEALTHY_MS);
+    bool witness_waits = mono_true_for(view->witness_waiting_since, view->now, ROLLOUT_HEALTHY_MS);
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        bool idle = !pod->runs && (!quorum_includes(view, pod) || quorum_lacks(view, pod));
+        bool idle = !pod->has_running_container &&
+                    (!quorum_includes(view, pod) || quorum_is_not_voting(view, pod));
         if (is_broken(view, pod) && (idle || (witness_waits && witness_waits_for(view, pod))))
             return pod;
     }
@@ -171,9 +173,9 @@ static const struct pod *first_broken_non_voter(const struct roll_view *view)
 
 /* The chart leaves the witness at its old revision if a data pod is not ready during an upgrade.
  * That same upgrade may be what repairs the data pod. */
-static bool is_witness_outdated(const struct roll_view *view)
+static bool is_witness_outdated(const struct rollout_view *view)
 {
-    return view->witness_exists && strcmp(view->stamp, view->witness_stamp) != 0;
+    return view->witness_exists && strcmp(view->chart_revision, view->witness_chart_revision) != 0;
 }
 
 static const char witness_outdated_reason[] =
@@ -182,29 +184,29 @@ static const char witness_outdated_reason[] =
 static const char pause_unknown[] =
     "pause in /config cannot be read; correct it with pgvigilctl edit-config";
 
-bool roll_has_broken(const struct roll_view *view)
+bool rollout_has_broken_pod(const struct rollout_view *view)
 {
     return first_broken(view) != NULL;
 }
 
-static struct roll_decision decide_wait(const char *reason)
+static struct rollout_decision decide_wait(const char *reason)
 {
-    return (struct roll_decision){ .move = ROLL_WAIT, .reason = reason };
+    return (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = reason };
 }
 
 /* Only members of the newest revision count: replacing an outdated one may be the fix. */
-static bool any_up_to_date_in(const struct roll_view *view, const struct names *members)
+static bool any_up_to_date_in(const struct rollout_view *view, const struct names *members)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (names_has(members, pod->name) && !roll_is_outdated(view, pod))
+        if (names_has(members, pod->name) && !rollout_is_outdated(view, pod))
             return true;
     }
     return false;
 }
 
 /* Returns why the rollout must not proceed to another working member, or NULL if it may. */
-static const char *member_failure(const struct roll_view *view)
+static const char *member_failure(const struct rollout_view *view)
 {
     if (any_up_to_date_in(view, &view->failed))
         return "a member reports start-failed, config-rejected or version-mismatch; see pgvigilctl list, then correct the values or roll back";
@@ -214,14 +216,14 @@ static const char *member_failure(const struct roll_view *view)
 }
 
 /* Returns why no pod may be replaced now, or NULL. */
-static const char *wait_reason(const struct roll_view *view)
+static const char *wait_reason(const struct rollout_view *view)
 {
     if (view->cluster->paused)
         return view->cluster->pause_unknown ? pause_unknown : "the cluster is paused";
     if (!view->witness_known)
         return "the witness Deployment has not been read yet";
     if (is_witness_outdated(view) &&
-        !mono_is_so_for(view->broken_since, view->now, ROLL_HEALTHY_MS))
+        !mono_true_for(view->broken_since, view->now, ROLLOUT_HEALTHY_MS))
         return witness_outdated_reason;
     if (view->witness_exists && !view->witness_complete)
         return "the witness is still being rolled out";
@@ -229,9 +231,9 @@ static const char *wait_reason(const struct roll_view *view)
         return "there is no primary";
     if (first_broken(view) == NULL && member_failure(view) != NULL)
         return member_failure(view);
-    if (!roll_is_healthy(view))
+    if (!rollout_is_healthy(view))
         return "not every pod is ready";
-    if (!mono_is_so_for(view->healthy_since, view->now, ROLL_HEALTHY_MS))
+    if (!mono_true_for(view->healthy_since, view->now, ROLLOUT_HEALTHY_MS))
         return "waiting until all pods have been ready for 10 s";
     /* Deleting a broken standby does not reduce redundancy. */
     return sync_is_full(view) || first_broken(view) != NULL ? NULL
@@ -241,12 +243,12 @@ static const char *wait_reason(const struct roll_view *view)
 /* ---- pending restarts ------------------------------------------------------------------------ */
 
 /* Returns the next member to restart, or NULL: standbys from the highest name, then the primary. */
-static const struct pod *next_restart(const struct roll_view *view)
+static const struct pod *next_restart(const struct rollout_view *view)
 {
     const struct pod *best = NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
-        if (pod->component != COMPONENT_DATA || !names_has(&view->due, pod->name))
+        if (pod->component != COMPONENT_DATA || !names_has(&view->pending_restarts, pod->name))
             continue;
         if (best == NULL || is_leader(view, best) ||
             (!is_leader(view, pod) && strcmp(pod->name, best->name) > 0))
@@ -255,7 +257,7 @@ static const struct pod *next_restart(const struct roll_view *view)
     return best;
 }
 
-static bool all_standbys_streaming(const struct roll_view *view)
+static bool all_standbys_streaming(const struct rollout_view *view)
 {
     int streaming = 0;
     for (size_t i = 0; i < view->cluster->n_members; i++)
@@ -264,17 +266,18 @@ static bool all_standbys_streaming(const struct roll_view *view)
     return streaming + 1 >= view->replicas;
 }
 
-static struct roll_decision decide_restart(const struct roll_view *view)
+static struct rollout_decision decide_restart(const struct rollout_view *view)
 {
     const struct pod *pod = next_restart(view);
     if (member_failure(view) != NULL)
         return decide_wait(member_failure(view));
-    if (pod == NULL && !roll_is_healthy(view))
+    if (pod == NULL && !rollout_is_healthy(view))
         return decide_wait("not every pod is ready");
     if (pod == NULL && is_witness_outdated(view))
         return decide_wait(witness_outdated_reason);
     if (pod == NULL)
-        return (struct roll_decision){ .move = ROLL_DONE, .reason = "all pods are up to date" };
+        return (struct rollout_decision){ .action = ROLLOUT_DONE,
+                                          .reason = "all pods are up to date" };
     if (view->cluster->paused)
         return decide_wait(view->cluster->pause_unknown
                                ? pause_unknown
@@ -284,13 +287,14 @@ static struct roll_decision decide_restart(const struct roll_view *view)
     if (!all_standbys_streaming(view) || !sync_is_full(view))
         return decide_wait("a restart is pending, but not every standby is streaming");
     if (strcmp(view->restarted, pod->name) == 0 &&
-        mono_diff(view->now, view->restarted_at) < ROLL_RESTART_AGAIN_MS)
+        mono_diff(view->now, view->restarted_at) < ROLLOUT_RESTART_AGAIN_MS)
         return decide_wait("a member is being restarted");
-    return (
-        struct roll_decision){ .move = ROLL_RESTART, .pod = pod, .reason = "a restart is pending" };
+    return (struct rollout_decision){ .action = ROLLOUT_RESTART,
+                                      .pod = pod,
+                                      .reason = "a restart is pending" };
 }
 
-struct roll_decision roll_decide(const struct roll_view *view)
+struct rollout_decision rollout_decide(const struct rollout_view *view)
 {
     if (!view->cluster->known || !view->set_known)
         return decide_wait("etcd or the StatefulSet has not been read yet");
@@ -300,10 +304,10 @@ struct roll_decision roll_decide(const struct roll_view *view)
                    : decide_wait("the chart's settings have not been applied yet");
     const struct pod *pod = first_broken_non_voter(view);
     if (pod != NULL && !view->cluster->paused)
-        return (struct roll_decision){ .move = ROLL_DELETE,
-                                       .pod = pod,
-                                       .reason =
-                                           "it is outdated and its etcd member is not voting" };
+        return (struct rollout_decision){ .action = ROLLOUT_DELETE,
+                                          .pod = pod,
+                                          .reason =
+                                              "it is outdated and its etcd member is not voting" };
     const char *why = wait_reason(view);
     if (why != NULL)
         return decide_wait(why);
@@ -311,12 +315,13 @@ struct roll_decision roll_decide(const struct roll_view *view)
     if (pod != NULL && pod->cordoned && !is_broken(view, pod))
         return decide_wait("the next standby's node is cordoned");
     if (pod != NULL)
-        return (
-            struct roll_decision){ .move = ROLL_DELETE, .pod = pod, .reason = "it is outdated" };
-    pod = roll_successor(view, false);
+        return (struct rollout_decision){ .action = ROLLOUT_DELETE,
+                                          .pod = pod,
+                                          .reason = "it is outdated" };
+    pod = rollout_switchover_target(view, false);
     if (pod == NULL)
         return decide_wait("no standby can take over");
-    return (struct roll_decision){ .move = ROLL_SWITCHOVER,
-                                   .pod = pod,
-                                   .reason = "the primary's pod is outdated" };
+    return (struct rollout_decision){ .action = ROLLOUT_SWITCHOVER,
+                                      .pod = pod,
+                                      .reason = "the primary's pod is outdated" };
 }

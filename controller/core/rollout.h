@@ -8,33 +8,35 @@
 #include "controller/core/view.h"
 
 enum {
-    ROLL_HEALTHY_MS = 10000,
-    ROLL_BARREN_MS = 30000,
-    ROLL_RESTART_AGAIN_MS = 60000, /* minimum interval between restarts of the same member */
+    ROLLOUT_HEALTHY_MS = 10000,
+    ROLLOUT_NEVER_READY_MS = 30000,
+    ROLLOUT_RESTART_AGAIN_MS = 60000, /* minimum interval between restarts of the same member */
 };
 
-struct roll_view {
+struct rollout_view {
     struct mono now;
     const struct cluster_view *cluster;
     const struct pods *pods;
     const char *set; /* the StatefulSet's name */
     bool set_known;  /* the StatefulSet was read, and its status reflects its latest generation */
     int replicas;    /* spec.replicas */
-    char revision[LIMIT_LABEL]; /* status.updateRevision */
-    char stamp[LIMIT_LABEL];    /* annotation pgvigil/revision */
-    bool witness_known;         /* the witness's Deployment was read, or is known to be absent */
-    bool witness_exists;        /* false with external etcd */
-    bool witness_complete;      /* the latest generation is rolled out and available */
-    char witness_stamp[LIMIT_LABEL];
+    char revision[LIMIT_LABEL];       /* status.updateRevision */
+    char chart_revision[LIMIT_LABEL]; /* annotation pgvigil/revision */
+    bool witness_known;    /* the witness's Deployment was read, or is known to be absent */
+    bool witness_exists;   /* false with external etcd */
+    bool witness_complete; /* the latest generation is rolled out and available */
+    char witness_chart_revision[LIMIT_LABEL];
     struct voters_view voters;
-    struct mono healthy_since; /* since when roll_is_healthy has been true, or 0 */
-    struct mono barren_since;  /* since when roll_is_barren has been true, or 0 */
-    struct mono broken_since;  /* since when roll_has_broken has been true, or 0 */
-    struct mono staying_since; /* since when roll_witness_stays has been true, or 0 */
+    struct mono healthy_since;     /* since when rollout_is_healthy has been true, or 0 */
+    struct mono never_ready_since; /* since when rollout_was_never_ready has been true, or 0 */
+    struct mono broken_since;      /* since when rollout_has_broken_pod has been true, or 0 */
+    /* since when rollout_witness_is_waiting has been true, or 0 */
+    struct mono witness_waiting_since;
     /* The chart's settings for this revision have been in /config long enough for the members to
      * report pending restarts. */
     bool settings_current;
-    struct names due; /* members with a pending restart for a parameter that the chart sets */
+    /* members with a pending restart for a parameter that the chart sets */
+    struct names pending_restarts;
     char restarted[LIMIT_NAME]; /* the member that was last asked to restart, or "" */
     struct mono restarted_at;
     /* Members whose PostgreSQL failed to start or runs on its fallback configuration. */
@@ -44,16 +46,16 @@ struct roll_view {
     struct wall settings_modified; /* when the settings ConfigMap was last modified; 0 if unknown */
 };
 
-enum roll_move {
-    ROLL_DONE, /* all pods are up to date and ready, and the settings are in effect */
-    ROLL_WAIT,
-    ROLL_DELETE,
-    ROLL_SWITCHOVER, /* switch over to `pod`, so that the primary's pod can be deleted */
-    ROLL_RESTART,    /* restart PostgreSQL in `pod` without deleting the pod */
+enum rollout_action {
+    ROLLOUT_DONE, /* all pods are up to date and ready, and the settings are in effect */
+    ROLLOUT_WAIT,
+    ROLLOUT_DELETE,
+    ROLLOUT_SWITCHOVER, /* switch over to `pod`, so that the primary's pod can be deleted */
+    ROLLOUT_RESTART,    /* restart PostgreSQL in `pod` without deleting the pod */
 };
 
-struct roll_decision {
-    enum roll_move move;
+struct rollout_decision {
+    enum rollout_action action;
     const struct pod *pod; /* set for DELETE, SWITCHOVER and RESTART */
     const char *reason;    /* static */
 };
@@ -61,33 +63,33 @@ struct roll_decision {
 /* Returns true if all data pods and the witness exist and are ready; readiness of an etcd member
  * implies that it votes. Outdated pods that are neither ready nor the leader are tolerated, because
  * replacing them may repair them, but at most one etcd voter may be such a pod. */
-bool roll_is_healthy(const struct roll_view *view);
+bool rollout_is_healthy(const struct rollout_view *view);
 /* Returns the next step. An outdated pod with no running container (unscheduled, or without its
  * image) is deleted even in an unhealthy cluster, because that removes no vote and no running
  * standby, and may unblock the rest. So is a broken pod that the terminating witness is waiting
  * for. In both cases etcd must confirm that no needed vote is lost (core/quorum.h). */
-struct roll_decision roll_decide(const struct roll_view *view);
+struct rollout_decision rollout_decide(const struct rollout_view *view);
 
 /* Returns true for a data pod of an old revision that is not terminating. */
-bool roll_is_outdated(const struct roll_view *view, const struct pod *pod);
+bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod);
 
 /* Returns true if any pod is broken, that is, outdated, not ready and not the leader. */
-bool roll_has_broken(const struct roll_view *view);
+bool rollout_has_broken_pod(const struct rollout_view *view);
 
 /* Returns true if the terminating witness is waiting for a broken data pod that reports no vote,
  * while the witness and the other data pod still vote. */
-bool roll_witness_stays(const struct roll_view *view);
+bool rollout_witness_is_waiting(const struct rollout_view *view);
 
 /* Returns true if no data pod has ever been ready, has a role label or is the leader. The
  * installation has then never worked. This also rules out a primary in failsafe mode, which has
  * been ready and keeps its label. */
-bool roll_is_barren(const struct roll_view *view);
-/* Returns the next outdated pod to recreate once roll_is_barren has been true for 30 s, or NULL.
- * etcd is not consulted, because it may never have started. The lowest name goes first, since the
- * first two pods are etcd voters. */
-const struct pod *roll_begin_anew(const struct roll_view *view);
+bool rollout_was_never_ready(const struct rollout_view *view);
+/* Returns the next outdated pod to recreate once rollout_was_never_ready has been true for 30 s, or
+ * NULL. etcd is not consulted, because it may never have started. The lowest name goes first, since
+ * the first two pods are etcd voters. */
+const struct pod *rollout_next_pod_to_recreate(const struct rollout_view *view);
 
 /* Returns the switchover target, or NULL: a ready standby of the newest revision, which in
  * synchronous mode must be named in /sync. With `avoid_cordoned`, pods on cordoned nodes are
  * skipped. */
-const struct pod *roll_successor(const struct roll_view *view, bool avoid_cordoned);
+const struct pod *rollout_switchover_target(const struct rollout_view *view, bool avoid_cordoned);

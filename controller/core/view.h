@@ -27,27 +27,28 @@ struct pod {
     char namespace[LIMIT_LABEL];
     char uid[LIMIT_UID];
     enum component component;
-    char node[LIMIT_KUBE_NAME];  /* "": not scheduled */
-    char address[LIMIT_ADDRESS]; /* status.podIP; "": none yet */
-    char second[LIMIT_ADDRESS];  /* address of the other IP family, or "" */
-    char label[LIMIT_LABEL];     /* the role label's value; "": none */
-    char revision[LIMIT_LABEL];  /* controller-revision-hash */
-    char claims[LIMIT_CLAIMS];   /* its own PersistentVolumeClaims, space-separated */
+    char node[LIMIT_KUBE_NAME];            /* "": not scheduled */
+    char address[LIMIT_ADDRESS];           /* status.podIP; "": none yet */
+    char secondary_address[LIMIT_ADDRESS]; /* address of the other IP family, or "" */
+    char label[LIMIT_LABEL];               /* the role label's value; "": none */
+    char revision[LIMIT_LABEL];            /* controller-revision-hash */
+    char claims[LIMIT_CLAIMS];             /* its own PersistentVolumeClaims, space-separated */
     char pending[LIMIT_PENDING]; /* the scheduler's message if it is unschedulable, else "" */
     bool password_files;         /* its sidecar follows changes of <release>-credentials */
     bool ready;
-    bool was_ready; /* it is ready, or has been */
-    bool runs;      /* a container is running; until then the pod has no etcd vote */
-    bool ended;     /* phase Succeeded or Failed: it will never run again */
-    bool deleting;  /* deletionTimestamp is set */
-    bool unheard;   /* its node is unreachable: Ready is false although ContainersReady is true */
-    bool cordoned;  /* its node is unschedulable; always false if nodes are not watched */
-    int64_t deadline_ms;   /* wall time of deletionTimestamp; 0 if it is not terminating */
-    int64_t overstayed_ms; /* time elapsed since deletionTimestamp; 0 if that has not passed */
-    int64_t created_ms;    /* wall time of creationTimestamp; 0 if unknown */
-    int64_t version;       /* resourceVersion as a number: newer is greater */
-    bool patching;         /* a label patch is in flight or in backoff */
-    bool maybe_primary;    /* an unanswered patch may still set the primary label */
+    bool was_ready;             /* it is ready, or has been */
+    bool has_running_container; /* a container is running; until then the pod has no etcd vote */
+    bool ended;                 /* phase Succeeded or Failed: it will never run again */
+    bool deleting;              /* deletionTimestamp is set */
+    /* its node is unreachable: Ready is false although ContainersReady is true */
+    bool node_unreachable;
+    bool cordoned;       /* its node is unschedulable; always false if nodes are not watched */
+    int64_t deadline_ms; /* wall time of deletionTimestamp; 0 if it is not terminating */
+    int64_t overdue_ms;  /* time elapsed since deletionTimestamp; 0 if that has not passed */
+    int64_t created_ms;  /* wall time of creationTimestamp; 0 if unknown */
+    int64_t version;     /* resourceVersion as a number: newer is greater */
+    bool patching;       /* a label patch is in flight or in backoff */
+    bool maybe_primary;  /* an unanswered patch may still set the primary label */
 };
 
 struct pods {

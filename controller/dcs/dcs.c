@@ -32,8 +32,8 @@ struct optime {
     lsn_t lsn;
 };
 
-struct store {
-    struct store_spec spec;
+struct dcs {
+    struct dcs_spec spec;
     struct etcd_feed *feeds[FEEDS];
     struct source *changed;
     struct cluster_view view; /* the fields that depend only on the keys, not on time */
@@ -43,22 +43,24 @@ struct store {
 
 /* ---- choosing a feed ------------------------------------------------------------------------- */
 
-static struct etcd_feed *newest_feed(const struct store *dcs)
+static struct etcd_feed *newest_feed(const struct dcs *dcs)
 {
     struct etcd_feed *best = NULL;
     for (int i = 0; i < FEEDS; i++) {
         const struct etcd_feed_state *state = etcd_feed_state(dcs->feeds[i]);
-        if (state->loaded && (best == NULL || state->told > etcd_feed_state(best)->told))
+        if (state->loaded &&
+            (best == NULL || state->complete_revision > etcd_feed_state(best)->complete_revision))
             best = dcs->feeds[i];
     }
     return best;
 }
 
-static bool is_current(const struct store *dcs, struct mono now)
+static bool is_current(const struct dcs *dcs, struct mono now)
 {
     for (int i = 0; i < FEEDS; i++) {
         const struct etcd_feed_state *state = etcd_feed_state(dcs->feeds[i]);
-        if (state->loaded && state->heard_once && mono_diff(now, state->heard) <= CURRENT_MS)
+        if (state->loaded && state->has_linearizable &&
+            mono_diff(now, state->linearizable_at) <= CURRENT_MS)
             return true;
     }
     return false;
@@ -68,9 +70,9 @@ static bool is_current(const struct store *dcs, struct mono now)
 
 static void warn_unparsable(struct etcd_entry *entry, const struct err *err)
 {
-    if (!entry->complained)
+    if (!entry->error_logged)
         log_warn("etcd: could not parse key %s: %s; treating it as absent", entry->name, err->text);
-    entry->complained = true;
+    entry->error_logged = true;
 }
 
 static void read_members(struct etcd_table *table, struct cluster_view *view)
@@ -137,7 +139,7 @@ static void read_sync(struct etcd_table *table, struct cluster_view *view)
         warn_unparsable(entry, &err);
 }
 
-static void record_optime(struct store *dcs, struct etcd_table *table)
+static void record_optime(struct dcs *dcs, struct etcd_table *table)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     auto_status struct status status = { .optime = LSN_NONE };
@@ -153,7 +155,7 @@ static void record_optime(struct store *dcs, struct etcd_table *table)
 
 static void on_change(void *arg)
 {
-    struct store *dcs = arg;
+    struct dcs *dcs = arg;
     struct etcd_feed *feed = newest_feed(dcs);
     if (feed == NULL)
         return;
@@ -171,7 +173,7 @@ static void on_change(void *arg)
 }
 
 /* Returns the leader's WAL position as of half a ttl ago, or LSN_NONE if no sample is that old. */
-static lsn_t old_optime(const struct store *dcs, struct mono now)
+static lsn_t old_optime(const struct dcs *dcs, struct mono now)
 {
     struct optime found = { 0 };
     for (size_t i = 0; i < OPTIMES; i++) {
@@ -183,7 +185,7 @@ static lsn_t old_optime(const struct store *dcs, struct mono now)
     return found.lsn;
 }
 
-void store_fill(struct store *dcs, struct mono now, struct cluster_view *ret_view)
+void dcs_fill(struct dcs *dcs, struct mono now, struct cluster_view *ret_view)
 {
     *ret_view = dcs->view;
     ret_view->known = is_current(dcs, now);
@@ -192,20 +194,20 @@ void store_fill(struct store *dcs, struct mono now, struct cluster_view *ret_vie
 
 /* ---- single keys ----------------------------------------------------------------------------- */
 
-const struct etcd_entry *store_get(const struct store *dcs, const char *name)
+const struct etcd_entry *dcs_get(const struct dcs *dcs, const char *name)
 {
     struct etcd_feed *feed = newest_feed(dcs);
     return feed != NULL ? etcd_table_find(etcd_feed_table(feed), name) : NULL;
 }
 
-const struct etcd_entry *store_next(const struct store *dcs, const char *prefix, const char *after)
+const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, const char *after)
 {
     struct etcd_feed *feed = newest_feed(dcs);
     return feed != NULL ? etcd_table_next(etcd_feed_table(feed), prefix, after) : NULL;
 }
 
-struct etcd_call *store_put(const struct store *dcs, const char *name, const json_t *value,
-                            etcd_write_fn *done, void *arg)
+struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t *value,
+                          etcd_write_fn *done, void *arg)
 {
     auto_text struct text key = text_new(LIMIT_PATH);
     auto_text struct text text = text_new(LIMIT_API_BODY);
@@ -214,15 +216,15 @@ struct etcd_call *store_put(const struct store *dcs, const char *name, const jso
     const struct etcd_put put = { .key = text_str(&key),
                                   .value = text_str(&text),
                                   .value_len = text.len };
-    const struct etcd_how how = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
-    return etcd_put(dcs->spec.etcd, &put, how, done, arg);
+    const struct etcd_options options = { .timeout_ms = WRITE_MS, .endpoint = ETCD_ANY };
+    return etcd_put(dcs->spec.etcd, &put, options, done, arg);
 }
 
 /* ---- setup and teardown ---------------------------------------------------------------------- */
 
-struct store *store_new(const struct store_spec *spec)
+struct dcs *dcs_new(const struct dcs_spec *spec)
 {
-    struct store *dcs = mem_struct(struct store);
+    struct dcs *dcs = mem_struct(struct dcs);
     dcs->spec = *spec;
     dcs->view.ttl_ms = 10000;
     dcs->changed = loop_defer(spec->loop, spec->changed, spec->arg);
@@ -231,23 +233,23 @@ struct store *store_new(const struct store_spec *spec)
         .etcd = spec->etcd,
         .prefix = spec->prefix,
         .check_ms = CHECK_MS,
-        .answer_ms = ANSWER_MS,
+        .timeout_ms = ANSWER_MS,
         .changed = on_change,
         .arg = dcs,
     };
     for (int i = 0; i < FEEDS; i++)
         dcs->feeds[i] = etcd_feed_new(&feed);
-    etcd_feed_avoid(dcs->feeds[1], dcs->feeds[0]);
-    etcd_feed_avoid(dcs->feeds[0], dcs->feeds[1]);
+    etcd_feed_avoid_endpoint_of(dcs->feeds[1], dcs->feeds[0]);
+    etcd_feed_avoid_endpoint_of(dcs->feeds[0], dcs->feeds[1]);
     return dcs;
 }
 
-struct etcd *store_etcd(const struct store *dcs)
+struct etcd *dcs_etcd(const struct dcs *dcs)
 {
     return dcs->spec.etcd;
 }
 
-struct store *store_free(struct store *dcs)
+struct dcs *dcs_free(struct dcs *dcs)
 {
     if (dcs == NULL)
         return NULL;

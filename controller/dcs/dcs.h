@@ -8,9 +8,9 @@
 #include "controller/core/view.h"
 #include "etcd/kv.h"
 
-struct store;
+struct dcs;
 
-struct store_spec {
+struct dcs_spec {
     struct loop *loop;
     struct etcd *etcd;
     const char *prefix; /* "/service/db/"; borrowed */
@@ -18,21 +18,21 @@ struct store_spec {
     void *arg;
 };
 
-struct store *store_new(const struct store_spec *spec);
-struct store *store_free(struct store *dcs);
-struct etcd *store_etcd(const struct store *dcs);
+struct dcs *dcs_new(const struct dcs_spec *spec);
+struct dcs *dcs_free(struct dcs *dcs);
+struct etcd *dcs_etcd(const struct dcs *dcs);
 
 /* Fills in the whole view. `known` is false before the first complete read, and whenever no
  * linearizable response has arrived for a second. */
-void store_fill(struct store *dcs, struct mono now, struct cluster_view *ret_view);
+void dcs_fill(struct dcs *dcs, struct mono now, struct cluster_view *ret_view);
 
-/* store_get returns a key's entry, or NULL. store_next iterates in order over the keys below
+/* dcs_get returns a key's entry, or NULL. dcs_next iterates in order over the keys below
  * `prefix`, starting after `after` ("" to begin), and returns NULL at the end. Entries are valid
  * until control returns to the event loop. */
 struct etcd_entry;
-const struct etcd_entry *store_get(const struct store *dcs, const char *name);
-const struct etcd_entry *store_next(const struct store *dcs, const char *prefix, const char *after);
+const struct etcd_entry *dcs_get(const struct dcs *dcs, const char *name);
+const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, const char *after);
 
 /* Writes a key unconditionally. The caller must free the call before the etcd client is freed. */
-struct etcd_call *store_put(const struct store *dcs, const char *name, const json_t *value,
-                            etcd_write_fn *done, void *arg);
+struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t *value,
+                          etcd_write_fn *done, void *arg);

@@ -7,7 +7,7 @@
 #include "base/url.h"
 #include "etcd/members.h"
 
-enum { POLL_MS = 1000, ANSWER_MS = 2000, VALID_MS = 9000 /* less than ROLL_HEALTHY_MS */ };
+enum { POLL_MS = 1000, ANSWER_MS = 2000, VALID_MS = 9000 /* less than ROLLOUT_HEALTHY_MS */ };
 
 struct reading {
     char member[LIMIT_NAME]; /* "": the endpoint is unused */
@@ -37,9 +37,9 @@ void voters_poll(struct voters *voters, struct mono now)
         if (reading->member[0] == '\0' || reading->call != NULL ||
             mono_diff(now, reading->sent) < POLL_MS)
             continue;
-        const struct etcd_how how = { .timeout_ms = ANSWER_MS, .endpoint = i };
+        const struct etcd_options options = { .timeout_ms = ANSWER_MS, .endpoint = i };
         reading->sent = now;
-        reading->call = etcd_status(voters->etcd, how, on_status, reading);
+        reading->call = etcd_status(voters->etcd, options, on_status, reading);
     }
 }
 

@@ -22,7 +22,7 @@ static void free_secret(char *secret)
     free(secret);
 }
 
-struct kube_place *kube_place_free(struct kube_place *config)
+struct kube_config *kube_config_free(struct kube_config *config)
 {
     if (config == NULL)
         return NULL;
@@ -41,7 +41,7 @@ static bool same_string(const char *a, const char *b)
     return strcmp(a != NULL ? a : "", b != NULL ? b : "") == 0;
 }
 
-bool kube_place_equal(const struct kube_place *a, const struct kube_place *b)
+bool kube_config_equal(const struct kube_config *a, const struct kube_config *b)
 {
     return same_string(a->server, b->server) && same_string(a->ns, b->ns) &&
            same_string(a->token, b->token) && same_string(a->ca, b->ca) &&
@@ -65,7 +65,7 @@ static enum err_code read_text(const char *path, char **ret_text, struct err *er
 
 /* ---- in the cluster -------------------------------------------------------------------------- */
 
-static enum err_code load_service_account(struct kube_place *config, struct err *err)
+static enum err_code load_service_account(struct kube_config *config, struct err *err)
 {
     const char *host = getenv("KUBERNETES_SERVICE_HOST");
     const char *port = getenv("KUBERNETES_SERVICE_PORT");
@@ -122,7 +122,7 @@ static enum err_code decode_base64_field(struct json_reader from, const char *ke
     for (size_t i = 0; i < len; i++)
         if (strchr(" \r\n\t", data[i]) == NULL)
             compact[n++] = data[i];
-    if (codec_base64(compact, n, bytes, &len, NULL) != ERR_OK)
+    if (codec_decode_base64(compact, n, bytes, &len, NULL) != ERR_OK)
         return err_set(err, ERR_INVALID, "%s: %s: not base64", from.name, key);
     *ret_text = take(bytes);
     return ERR_OK;
@@ -150,7 +150,7 @@ static enum err_code read_pem(const struct kubeconfig *kubeconfig, struct json_r
 }
 
 static enum err_code read_cluster(const struct kubeconfig *kubeconfig, const char *name,
-                                  struct kube_place *config, struct err *err)
+                                  struct kube_config *config, struct err *err)
 {
     struct json_reader cluster;
     const char *server;
@@ -169,7 +169,7 @@ static enum err_code read_cluster(const struct kubeconfig *kubeconfig, const cha
 }
 
 static enum err_code read_user(const struct kubeconfig *kubeconfig, const char *name,
-                               struct kube_place *config, struct err *err)
+                               struct kube_config *config, struct err *err)
 {
     struct json_reader user;
     const char *token, *file;
@@ -196,7 +196,7 @@ static enum err_code read_user(const struct kubeconfig *kubeconfig, const char *
     return code;
 }
 
-static enum err_code read_context(const struct kubeconfig *kubeconfig, struct kube_place *config,
+static enum err_code read_context(const struct kubeconfig *kubeconfig, struct kube_config *config,
                                   struct err *err)
 {
     struct json_reader top = { .object = kubeconfig->tree, .name = kubeconfig->name };
@@ -218,25 +218,25 @@ static enum err_code read_context(const struct kubeconfig *kubeconfig, struct ku
     return code == ERR_OK ? read_user(kubeconfig, user, config, err) : code;
 }
 
-enum err_code kube_place_parse(const char *bytes, size_t len, const char *name,
-                               const char *directory, struct kube_place **ret_config,
-                               struct err *err)
+enum err_code kube_config_parse(const char *bytes, size_t len, const char *name,
+                                const char *directory, struct kube_config **ret_config,
+                                struct err *err)
 {
     auto_json json_t *tree = NULL;
     enum err_code code = yaml_parse(bytes, len, name, &tree, err);
     if (code != ERR_OK)
         return code;
     struct kubeconfig kubeconfig = { .tree = tree, .name = name, .directory = directory };
-    struct kube_place *config = mem_struct(struct kube_place);
+    struct kube_config *config = mem_struct(struct kube_config);
     code = read_context(&kubeconfig, config, err);
     if (code == ERR_OK)
         *ret_config = config;
     else
-        kube_place_free(config);
+        kube_config_free(config);
     return code;
 }
 
-static enum err_code load_kubeconfig(const char *list, struct kube_place **ret_config,
+static enum err_code load_kubeconfig(const char *list, struct kube_config **ret_config,
                                      struct err *err)
 {
     auto_free char *path = mem_strndup(list, strcspn(list, ":"));
@@ -248,20 +248,20 @@ static enum err_code load_kubeconfig(const char *list, struct kube_place **ret_c
     char *slash = strrchr(directory, '/');
     if (slash != NULL)
         *slash = '\0';
-    return kube_place_parse(text_str(&content), content.len, path, slash != NULL ? directory : ".",
-                            ret_config, err);
+    return kube_config_parse(text_str(&content), content.len, path, slash != NULL ? directory : ".",
+                             ret_config, err);
 }
 
-enum err_code kube_place_find(struct kube_place **ret_config, struct err *err)
+enum err_code kube_config_load(struct kube_config **ret_config, struct err *err)
 {
     const char *kubeconfig = getenv("KUBECONFIG");
     if (kubeconfig != NULL && kubeconfig[0] != '\0')
         return load_kubeconfig(kubeconfig, ret_config, err);
-    struct kube_place *config = mem_struct(struct kube_place);
+    struct kube_config *config = mem_struct(struct kube_config);
     enum err_code code = load_service_account(config, err);
     if (code == ERR_OK)
         *ret_config = config;
     else
-        kube_place_free(config);
+        kube_config_free(config);
     return code;
 }

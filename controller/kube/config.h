@@ -7,7 +7,7 @@
 
 #include "base/err.h"
 
-struct kube_place {
+struct kube_config {
     char *server; /* "https://10.96.0.1:443", without a trailing slash */
     char *ns;     /* default namespace; NULL if not specified */
     char *token;  /* NULL: none */
@@ -19,11 +19,11 @@ struct kube_place {
 
 /* Loads the first file in KUBECONFIG if that is set, else the service account. The caller frees the
  * result. Fails with the errors of file_read, or with ERR_INVALID, naming the file and key. */
-enum err_code kube_place_find(struct kube_place **ret_config, struct err *err);
+enum err_code kube_config_load(struct kube_config **ret_config, struct err *err);
 /* Parses a kubeconfig. Relative paths in it are resolved against `directory`. */
-enum err_code kube_place_parse(const char *bytes, size_t len, const char *name,
-                               const char *directory, struct kube_place **ret_config,
-                               struct err *err);
-bool kube_place_equal(const struct kube_place *a, const struct kube_place *b);
+enum err_code kube_config_parse(const char *bytes, size_t len, const char *name,
+                                const char *directory, struct kube_config **ret_config,
+                                struct err *err);
+bool kube_config_equal(const struct kube_config *a, const struct kube_config *b);
 /* Zeroes the token and key before freeing them. Accepts NULL and returns NULL. */
-struct kube_place *kube_place_free(struct kube_place *config);
+struct kube_config *kube_config_free(struct kube_config *config);

@@ -19,14 +19,14 @@ enum {
 /* A reload of the credentials in the thread pool. The loop source owns it while it runs. */
 struct reload {
     struct kube *kube;
-    struct kube_place *found;
+    struct kube_config *found;
     struct err err;
 };
 
 struct kube {
     struct loop *loop;
     struct http *http;
-    struct kube_place *config;
+    struct kube_config *config;
     struct http_tls *tls;
     char *ns;
     char *authorization; /* the Authorization header, or NULL */
@@ -37,12 +37,12 @@ struct kube {
 
 /* ---- credentials ----------------------------------------------------------------------------- */
 
-static void adopt_config(struct kube *kube, struct kube_place *config)
+static void adopt_config(struct kube *kube, struct kube_config *config)
 {
     const struct http_tls_pem pem = {
         .ca = config->ca, .cert = config->cert, .key = config->key, .insecure = config->insecure
     };
-    kube_place_free(kube->config);
+    kube_config_free(kube->config);
     http_tls_free(kube->tls);
     free(kube->authorization);
     kube->config = config;
@@ -58,13 +58,13 @@ static void adopt_config(struct kube *kube, struct kube_place *config)
 static void reload_credentials(void *arg)
 {
     struct reload *work = arg;
-    (void)kube_place_find(&work->found, &work->err);
+    (void)kube_config_load(&work->found, &work->err);
 }
 
 static void reload_free(void *arg)
 {
     struct reload *work = arg;
-    kube_place_free(work->found);
+    kube_config_free(work->found);
     free(work);
 }
 
@@ -81,7 +81,7 @@ static void reload_done(void *arg)
         kube->warned = true;
     } else {
         kube->warned = false;
-        if (!kube_place_equal(work->found, kube->config)) {
+        if (!kube_config_equal(work->found, kube->config)) {
             log_info("kubernetes: loaded a new token or new certificates");
             adopt_config(kube, take(work->found));
         }
@@ -102,8 +102,8 @@ static void on_timer(void *arg)
 enum err_code kube_new(struct loop *loop, struct http *http, struct kube **ret_kube,
                        struct err *err)
 {
-    struct kube_place *config;
-    enum err_code code = kube_place_find(&config, err);
+    struct kube_config *config;
+    enum err_code code = kube_config_load(&config, err);
     if (code != ERR_OK)
         return err_wrap(err, "kubernetes");
     struct kube *kube = mem_struct(struct kube);
@@ -123,7 +123,7 @@ struct kube *kube_free(struct kube *kube)
         return NULL;
     source_free(kube->work);
     source_free(kube->timer);
-    kube_place_free(kube->config);
+    kube_config_free(kube->config);
     http_tls_free(kube->tls);
     free(kube->authorization);
     free(kube->ns);
@@ -197,8 +197,8 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
                    message != NULL ? message : "no message");
 }
 
-enum err_code kube_answer(struct kube *kube, const struct http_result *result, const char *name,
-                          json_t **ret_json, struct err *err)
+enum err_code kube_parse_response(struct kube *kube, const struct http_result *result,
+                                  const char *name, json_t **ret_json, struct err *err)
 {
     enum err_code code = kube_outcome(kube, result, err);
     return code != ERR_OK ? code : json_parse(result->body, result->body_len, name, ret_json, err);

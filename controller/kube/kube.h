@@ -9,7 +9,7 @@
 
 struct kube;
 
-/* Fails with the errors of kube_place_find. `http` is borrowed and must outlive the client. */
+/* Fails with the errors of kube_config_load. `http` is borrowed and must outlive the client. */
 enum err_code kube_new(struct loop *loop, struct http *http, struct kube **ret_kube,
                        struct err *err);
 struct kube *kube_free(struct kube *kube);
@@ -33,8 +33,8 @@ struct http_call *kube_send(struct kube *kube, const struct kube_request *reques
 enum err_code kube_outcome(struct kube *kube, const struct http_result *result, struct err *err);
 /* Like kube_outcome, but also parses the body and returns a new reference. `name` labels the errors
  * of json_parse. */
-enum err_code kube_answer(struct kube *kube, const struct http_result *result, const char *name,
-                          json_t **ret_json, struct err *err);
+enum err_code kube_parse_response(struct kube *kube, const struct http_result *result,
+                                  const char *name, json_t **ret_json, struct err *err);
 
 /* The delay before a request is repeated: `usual_ms`, or the response's Retry-After if that is
  * longer. Retry-After is capped, so that one response cannot suspend routing for long. Each caller

@@ -107,7 +107,8 @@ static enum err_code read_pod(const struct patch *patch, const struct http_resul
                               struct pod *ret_pod, struct err *err)
 {
     auto_json json_t *object = NULL;
-    enum err_code code = kube_answer(patch->labeller->spec.kube, result, "pod", &object, err);
+    enum err_code code =
+        kube_parse_response(patch->labeller->spec.kube, result, "pod", &object, err);
     return code != ERR_OK ? code : pod_from_json(object, patch->labeller->spec.key, ret_pod, err);
 }
 
@@ -190,7 +191,7 @@ void labeller_send(struct labeller *labeller, struct pod *pod, const char *value
                                        "labels", labeller->spec.key, value);
     auto_text struct text path = text_new(LIMIT_PATH);
     pod_path(patch, &path);
-    int64_t timeout_ms = kube_lease_patience(labeller->spec.lease, PATCH_MS);
+    int64_t timeout_ms = kube_lease_write_timeout_ms(labeller->spec.lease, PATCH_MS);
     text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)timeout_ms);
     const struct kube_request request = {
         .method = "PATCH", .path = text_str(&path), .body = body, .timeout_ms = timeout_ms

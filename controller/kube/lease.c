@@ -20,7 +20,7 @@ struct kube_lease {
     char *name;
     char *self;
     struct election_times times;
-    bool beside_primary;
+    bool on_primary_node;
     char successor[LIMIT_KUBE_NAME];
 
     struct source *timer;        /* the next read or renewal */
@@ -155,7 +155,7 @@ static void on_written(void *arg, const struct http_result *result)
     struct err err;
     json_t *record = NULL;
     lease->call = http_call_free(lease->call);
-    enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
+    enum err_code code = kube_parse_response(lease->spec.kube, result, "lease", &record, &err);
     schedule_next_request(lease, result, lease->times.retry_ms);
     if (lease->resigned)
         source_trigger(lease->changed);
@@ -200,7 +200,7 @@ static void on_read(void *arg, const struct http_result *result)
     struct err err;
     json_t *record = NULL;
     lease->call = http_call_free(lease->call);
-    enum err_code code = kube_answer(lease->spec.kube, result, "lease", &record, &err);
+    enum err_code code = kube_parse_response(lease->spec.kube, result, "lease", &record, &err);
     bool holder_leaving = mono_before(clock_mono(), lease->fast_poll_until);
     schedule_next_request(lease, result, holder_leaving ? RELEASE_POLL_MS : lease->times.retry_ms);
     if (lease->resigned)
@@ -237,15 +237,15 @@ static void run_election(struct kube_lease *lease)
         .holder = lease->record != NULL ? lease->holder : NULL,
         .duration_ms = json_integer_value(seconds) * 1000,
         .changed = lease->seen,
-        .beside_primary = lease->beside_primary && !mono_before(now, lease->no_handover_until),
+        .on_primary_node = lease->on_primary_node && !mono_before(now, lease->no_handover_until),
         .successor = lease->successor[0] != '\0' ? lease->successor : NULL,
     };
-    switch (election_move(&view)) {
+    switch (election_action(&view)) {
     case ELECTION_WAIT:
         break;
-    case ELECTION_TAKE:
+    case ELECTION_ACQUIRE:
         if (lease->holder[0] != '\0') /* the holder let the Lease expire */
-            kube_lease_doubt_others(lease);
+            kube_lease_suspend_handover(lease);
         write_record(lease, lease->self);
         break;
     case ELECTION_RENEW:
@@ -327,7 +327,7 @@ bool kube_lease_held(const struct kube_lease *lease, struct mono now)
     return lease->held_until.ms != 0 && mono_before(now, lease->held_until);
 }
 
-int64_t kube_lease_patience(const struct kube_lease *lease, int64_t ms)
+int64_t kube_lease_write_timeout_ms(const struct kube_lease *lease, int64_t ms)
 {
     int64_t left_ms = mono_diff(lease->held_until, clock_mono());
     if (left_ms < 1)
@@ -345,12 +345,12 @@ void kube_lease_set_ttl(struct kube_lease *lease, int64_t ttl_ms)
     lease->times = election_times(ttl_ms);
 }
 
-void kube_lease_doubt_others(struct kube_lease *lease)
+void kube_lease_suspend_handover(struct kube_lease *lease)
 {
     lease->no_handover_until = mono_add(clock_mono(), NODE_IS_LOST_MS);
 }
 
-void kube_lease_set_holder_ends(struct kube_lease *lease, bool terminating)
+void kube_lease_set_holder_terminating(struct kube_lease *lease, bool terminating)
 {
     bool began = terminating && !lease->holder_terminating;
     lease->holder_terminating = terminating;
@@ -361,8 +361,8 @@ void kube_lease_set_holder_ends(struct kube_lease *lease, bool terminating)
         source_arm_in(lease->timer, 0);
 }
 
-void kube_lease_set_place(struct kube_lease *lease, bool beside_primary, const char *successor)
+void kube_lease_set_placement(struct kube_lease *lease, bool on_primary_node, const char *successor)
 {
-    lease->beside_primary = beside_primary;
+    lease->on_primary_node = on_primary_node;
     (void)text_copy(lease->successor, sizeof(lease->successor), successor ? successor : "");
 }

@@ -26,17 +26,18 @@ struct kube_lease *kube_lease_free(struct kube_lease *lease);
 bool kube_lease_held(const struct kube_lease *lease, struct mono now);
 /* Returns the timeout for a write that starts now: at most `ms`, and no longer than the Lease
  * remains valid, because a later write could overwrite the next holder's changes. */
-int64_t kube_lease_patience(const struct kube_lease *lease, int64_t ms);
+int64_t kube_lease_write_timeout_ms(const struct kube_lease *lease, int64_t ms);
 /* Returns the holder as last read, or "". Borrowed. */
 const char *kube_lease_holder(const struct kube_lease *lease);
 
 void kube_lease_set_ttl(struct kube_lease *lease, int64_t ttl_ms);
 /* Sets whether this controller shares the primary's node, and which controller could take over the
  * Lease. `successor` is copied and may be NULL. */
-void kube_lease_set_place(struct kube_lease *lease, bool beside_primary, const char *successor);
+void kube_lease_set_placement(struct kube_lease *lease, bool on_primary_node,
+                              const char *successor);
 /* Sets whether the holder's pod is terminating. The Lease is then polled rapidly, because it is
  * about to be released. */
-void kube_lease_set_holder_ends(struct kube_lease *lease, bool terminating);
+void kube_lease_set_holder_terminating(struct kube_lease *lease, bool terminating);
 /* Suspends Lease handovers for a minute. Call when a node may have been lost, because a controller
  * on it appears ready until Kubernetes notices. */
-void kube_lease_doubt_others(struct kube_lease *lease);
+void kube_lease_suspend_handover(struct kube_lease *lease);

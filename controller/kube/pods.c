@@ -63,7 +63,7 @@ static void read_conditions(const json_t *status, struct pod *pod)
             (void)text_copy(pod->pending, sizeof(pod->pending), text_at(condition, "message"));
         }
     }
-    pod->unheard = containers && !pod->ready && !has_reason;
+    pod->node_unreachable = containers && !pod->ready && !has_reason;
 }
 
 static bool any_container_running(const json_t *containers)
@@ -85,7 +85,7 @@ static void read_addresses(const json_t *status, struct pod *pod)
     json_array_foreach (json_object_get(status, "podIPs"), at, address) {
         const char *ip = text_at(address, "ip");
         if ((strchr(ip, ':') != NULL) != v6)
-            (void)text_copy(pod->second, sizeof(pod->second), ip);
+            (void)text_copy(pod->secondary_address, sizeof(pod->secondary_address), ip);
     }
 }
 
@@ -142,8 +142,9 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     read_claims(spec, &pod);
     read_addresses(status, &pod);
     read_conditions(status, &pod);
-    pod.runs = any_container_running(json_object_get(status, "containerStatuses")) ||
-               any_container_running(json_object_get(status, "initContainerStatuses"));
+    pod.has_running_container =
+        any_container_running(json_object_get(status, "containerStatuses")) ||
+        any_container_running(json_object_get(status, "initContainerStatuses"));
     pod.ended = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
     struct wall created, deadline;
     if (iso_parse(text_at(metadata, "creationTimestamp"), &created) == ISO_OK)

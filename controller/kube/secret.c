@@ -35,7 +35,7 @@ static json_t *decode_data(const json_t *object)
             continue;
         size_t len = strlen(encoded);
         auto_free char *text = mem_new(len / 4 * 3 + 4);
-        if (codec_base64(encoded, len, text, &len, NULL) != ERR_OK)
+        if (codec_decode_base64(encoded, len, text, &len, NULL) != ERR_OK)
             continue;
         json_t *string = strlen(text) == len ? json_string(text) : NULL;
         json_object_set_new(texts, key, string != NULL ? string : json_null());
@@ -55,7 +55,7 @@ static void on_written(void *arg, const struct http_result *result)
     auto_json json_t *object = NULL;
     secret->call = http_call_free(secret->call);
     secret->retry_after_ms = kube_retry_ms(result, 0);
-    enum err_code code = kube_answer(secret->spec.kube, result, "secret", &object, &err);
+    enum err_code code = kube_parse_response(secret->spec.kube, result, "secret", &object, &err);
     if (code == ERR_CONFLICT) { /* concurrent write; start over */
         read_secret(secret);
         return;
@@ -93,7 +93,7 @@ static void on_read(void *arg, const struct http_result *result)
     auto_json json_t *object = NULL;
     secret->call = http_call_free(secret->call);
     secret->retry_after_ms = kube_retry_ms(result, 0);
-    enum err_code code = kube_answer(secret->spec.kube, result, "secret", &object, &err);
+    enum err_code code = kube_parse_response(secret->spec.kube, result, "secret", &object, &err);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
         call_done(secret, NULL, &err);
         return;

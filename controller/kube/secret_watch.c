@@ -13,11 +13,11 @@ struct kube_secret_watch {
     void *arg;
 };
 
-static void on_watch_event(void *arg, enum kube_news change, const json_t *object)
+static void on_watch_event(void *arg, enum kube_change change, const json_t *object)
 {
     struct kube_secret_watch *watch = arg;
     (void)object;
-    if (change != KUBE_NEWS_LIST)
+    if (change != KUBE_CHANGE_LIST_BEGIN)
         watch->changed(watch->arg);
 }
 

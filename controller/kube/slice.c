@@ -122,7 +122,7 @@ static void send_request(struct slice *slice, const char *method, const json_t *
                          http_done_fn *done)
 {
     const struct slices_spec *spec = &slice->slices->spec;
-    int64_t timeout_ms = kube_lease_patience(spec->lease, WRITE_MS);
+    int64_t timeout_ms = kube_lease_write_timeout_ms(spec->lease, WRITE_MS);
     auto_text struct text path = text_new(LIMIT_PATH);
     text_addf(&path, "/apis/discovery.k8s.io/v1/namespaces/%s/endpointslices", spec->ns);
     if (strcmp(method, "POST") != 0)
@@ -201,8 +201,8 @@ void slices_set(struct slices *slices, const struct pod *primary)
         bool v6 = i == 1;
         const char *address = "";
         if (primary != NULL)
-            address =
-                (strchr(primary->address, ':') != NULL) == v6 ? primary->address : primary->second;
+            address = (strchr(primary->address, ':') != NULL) == v6 ? primary->address
+                                                                    : primary->secondary_address;
         (void)text_copy(wanted.address, sizeof(wanted.address), address);
         if (address[0] != '\0') {
             (void)text_copy(wanted.pod, sizeof(wanted.pod), primary->name);

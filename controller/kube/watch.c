@@ -96,10 +96,10 @@ static void on_event(struct kube_watch *watch, const struct kube_event *event)
 {
     switch (event->kind) {
     case KUBE_EVENT_PUT:
-        watch->spec.fn(watch->spec.arg, KUBE_NEWS_PUT, event->object);
+        watch->spec.fn(watch->spec.arg, KUBE_CHANGE_PUT, event->object);
         break;
     case KUBE_EVENT_DELETED:
-        watch->spec.fn(watch->spec.arg, KUBE_NEWS_GONE, event->object);
+        watch->spec.fn(watch->spec.arg, KUBE_CHANGE_DELETED, event->object);
         break;
     case KUBE_EVENT_BOOKMARK:
         break;
@@ -175,7 +175,7 @@ static enum err_code process_page(struct kube_watch *watch, const struct http_re
     auto_json json_t *list = NULL;
     const json_t *items;
     char version[KUBE_VERSION_MAX];
-    enum err_code code = kube_answer(watch->spec.kube, result, "list", &list, err);
+    enum err_code code = kube_parse_response(watch->spec.kube, result, "list", &list, err);
     struct json_reader reader = { .object = list, .name = "list" };
     if (code == ERR_OK)
         code = json_opt_array(reader, "items", &items, err);
@@ -184,11 +184,11 @@ static enum err_code process_page(struct kube_watch *watch, const struct http_re
     if (code != ERR_OK)
         return code;
     if (watch->cursor == NULL)
-        watch->spec.fn(watch->spec.arg, KUBE_NEWS_LIST, NULL);
+        watch->spec.fn(watch->spec.arg, KUBE_CHANGE_LIST_BEGIN, NULL);
     size_t at;
     const json_t *item;
     json_array_foreach (items, at, item)
-        watch->spec.fn(watch->spec.arg, KUBE_NEWS_PUT, item);
+        watch->spec.fn(watch->spec.arg, KUBE_CHANGE_PUT, item);
     const char *next =
         json_string_value(json_object_get(json_object_get(list, "metadata"), "continue"));
     free(watch->cursor);
@@ -218,7 +218,7 @@ static void on_page(void *arg, const struct http_result *result)
     if (last) {
         clear_failure(watch);
         watch->open = true;
-        watch->spec.fn(watch->spec.arg, KUBE_NEWS_LISTED, NULL);
+        watch->spec.fn(watch->spec.arg, KUBE_CHANGE_LIST_END, NULL);
     }
     start_request(watch);
 }

@@ -12,14 +12,14 @@
 
 struct kube_watch;
 
-enum kube_news {
-    KUBE_NEWS_LIST,   /* a new list begins; every object will be reported again */
-    KUBE_NEWS_PUT,    /* this object exists, with this content */
-    KUBE_NEWS_GONE,   /* this object was deleted */
-    KUBE_NEWS_LISTED, /* the list is complete; objects that were not in it do not exist */
+enum kube_change {
+    KUBE_CHANGE_LIST_BEGIN, /* a new list begins; every object will be reported again */
+    KUBE_CHANGE_PUT,        /* this object exists, with this content */
+    KUBE_CHANGE_DELETED,    /* this object was deleted */
+    KUBE_CHANGE_LIST_END,   /* the list is complete; objects that were not in it do not exist */
 };
 /* `object` is NULL for LIST and LISTED, else borrowed. The callback must not free the watch. */
-typedef void kube_watch_fn(void *arg, enum kube_news change, const json_t *object);
+typedef void kube_watch_fn(void *arg, enum kube_change change, const json_t *object);
 
 struct kube_watch_spec {
     struct loop *loop;

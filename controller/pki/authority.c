@@ -11,8 +11,8 @@ static bool has_next(const struct authority *authority)
     return authority->next != NULL && strcmp(authority->next, authority->cert) != 0;
 }
 
-enum authority_move authority_move(const struct authority *authority, struct wall now,
-                                   struct wall oldest_pod)
+enum authority_action authority_action(const struct authority *authority, struct wall now,
+                                       struct wall oldest_pod)
 {
     struct pki_facts facts, next;
     if (!pki_read_facts(authority->cert, &facts))
@@ -21,7 +21,7 @@ enum authority_move authority_move(const struct authority *authority, struct wal
     int64_t left_ms = facts.until.ms - now.ms;
     bool near_expiry = left_ms < life_ms / 6;
     if (strcmp(facts.common_name, authority->own_name) != 0)
-        return near_expiry ? AUTHORITY_ENDS : AUTHORITY_KEEP;
+        return near_expiry ? AUTHORITY_EXPIRING : AUTHORITY_KEEP;
     if (left_ms >= life_ms / 3)
         return AUTHORITY_KEEP;
     if (!has_next(authority) || !pki_read_facts(authority->next, &next))

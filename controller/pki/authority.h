@@ -19,18 +19,18 @@ struct authority {
     const char *own_name; /* common name of generated CAs; any other CA is user-provided */
 };
 
-enum authority_move {
+enum authority_action {
     AUTHORITY_KEEP,
     AUTHORITY_PREPARE,
     AUTHORITY_PROMOTE,
     AUTHORITY_WAIT, /* promotion is due, but a pod is older than the next CA */
     /* A user-provided CA, which is never renewed, has a sixth of its lifetime left. */
-    AUTHORITY_ENDS,
+    AUTHORITY_EXPIRING,
 };
 
 /* `oldest_pod` is the creation time of the oldest pod that uses a certificate, or 0 if unknown. */
-enum authority_move authority_move(const struct authority *authority, struct wall now,
-                                   struct wall oldest_pod);
+enum authority_action authority_action(const struct authority *authority, struct wall now,
+                                       struct wall oldest_pod);
 
 /* Appends the trust bundle, starting with the signing CA. */
 void authority_bundle(const struct authority *authority, struct wall now, struct text *to);

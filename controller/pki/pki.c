@@ -239,8 +239,8 @@ static bool has_names(X509 *cert, const char *names)
     return all;
 }
 
-bool pki_leaf_is_due(const char *cert_pem, const char *ca_pem, const struct pki_leaf *leaf,
-                     struct wall now)
+bool pki_leaf_needs_renewal(const char *cert_pem, const char *ca_pem, const struct pki_leaf *leaf,
+                            struct wall now)
 {
     auto_x509 *cert = read_cert(cert_pem);
     auto_x509 *issuer = read_cert(ca_pem);

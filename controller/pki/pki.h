@@ -40,5 +40,5 @@ bool pki_read_facts(const char *cert, struct pki_facts *ret_facts);
 
 /* Returns true if the certificate must be reissued: it cannot be parsed, was not signed by this CA,
  * lacks one of the names, or has at most a third of its lifetime left. */
-bool pki_leaf_is_due(const char *cert, const char *ca_cert, const struct pki_leaf *leaf,
-                     struct wall now);
+bool pki_leaf_needs_renewal(const char *cert, const char *ca_cert, const struct pki_leaf *leaf,
+                            struct wall now);

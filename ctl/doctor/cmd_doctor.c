@@ -7,7 +7,7 @@
 
 enum { DEFAULT_TIMEOUT_S = 3 };
 
-int ctl_verb_doctor(struct ctl *ctl)
+int ctl_cmd_doctor(struct ctl *ctl)
 {
     const char *timeout = ctl->args.timeout;
     int64_t timeout_s = timeout != NULL ? strtoll(timeout, NULL, 10) : DEFAULT_TIMEOUT_S;

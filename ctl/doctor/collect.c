@@ -66,8 +66,8 @@ static void on_member(void *arg, const struct http_result *result)
 {
     const struct request *request = arg;
     if (result->code == ERR_OK)
-        roster_take_reply(request->target, request->collector->ctl->scope, result->status,
-                          result->body != NULL ? result->body : "");
+        roster_record_reply(request->target, request->collector->ctl->scope, result->status,
+                            result->body != NULL ? result->body : "");
     else
         roster_set_error(request->target, result->error);
     request_done(request);
@@ -134,7 +134,7 @@ static void on_cluster(void *arg, const struct http_result *result)
     json_array_foreach (json_object_get(cluster, "members"), i, entry)
         roster_merge(request->target, entry);
     json_array_foreach (json_object_get(cluster, "witness"), i, entry)
-        roster_merge_key(request->target, ctl_text(entry, "name"), entry, true);
+        roster_merge_key(request->target, ctl_json_string(entry, "name"), entry, true);
     request_done(request);
 }
 
@@ -156,9 +156,9 @@ static void merge_rest_member(struct collector *collector, json_t *named, const 
     for (size_t i = 0; identity != NULL && i < json_array_size(listed); i++)
         roster_merge(collector->members, json_array_get(listed, i));
     if (identity != NULL && ctl->scope == NULL)
-        ctl->scope = mem_strdup(ctl_text(identity, "scope"));
+        ctl->scope = mem_strdup(ctl_json_string(identity, "scope"));
     auto_free char *url = ctl_url(ctl->args.rest, "");
-    const char *name = identity != NULL ? ctl_text(identity, "name") : url;
+    const char *name = identity != NULL ? ctl_json_string(identity, "name") : url;
     json_object_set_new(named, "name", json_string(name));
     json_object_set_new(named, "api_url", json_string(url));
     json_t *member = roster_find(collector->members, name);
@@ -227,9 +227,10 @@ static void read_keys(struct collector *collector, json_t *target, int endpoint)
     const struct etcd_range range = { .key = collector->ctl->prefix,
                                       .prefix = true,
                                       .serializable = endpoint != ETCD_ANY };
-    const struct etcd_how how = { .timeout_ms = collector->timeout_ms, .endpoint = endpoint };
+    const struct etcd_options options = { .timeout_ms = collector->timeout_ms,
+                                          .endpoint = endpoint };
     struct request *request = request_new(collector, target);
-    request->etcd = etcd_range(collector->ctl->etcd, &range, how, on_keys, request);
+    request->etcd = etcd_range(collector->ctl->etcd, &range, options, on_keys, request);
 }
 
 static void ask_endpoints(struct collector *collector, json_t *endpoints)
@@ -240,9 +241,9 @@ static void ask_endpoints(struct collector *collector, json_t *endpoints)
             continue;
         json_t *endpoint = json_pack("{s:s}", "url", url);
         json_array_append_new(endpoints, endpoint);
-        const struct etcd_how how = { .timeout_ms = collector->timeout_ms, .endpoint = i };
+        const struct etcd_options options = { .timeout_ms = collector->timeout_ms, .endpoint = i };
         struct request *request = request_new(collector, endpoint);
-        request->etcd = etcd_status(collector->ctl->etcd, how, on_endpoint, request);
+        request->etcd = etcd_status(collector->ctl->etcd, options, on_endpoint, request);
     }
 }
 
@@ -253,7 +254,7 @@ static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
         const json_t *endpoint = json_array_get(endpoints, i);
         if (json_is_true(json_object_get(endpoint, "has_leader")) &&
             !json_is_true(json_object_get(endpoint, "learner")))
-            etcd_endpoint_prefer(etcd, etcd_endpoint_find(etcd, ctl_text(endpoint, "url")));
+            etcd_endpoint_prefer(etcd, etcd_endpoint_find(etcd, ctl_json_string(endpoint, "url")));
     }
 }
 
@@ -311,7 +312,7 @@ json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms)
         if (json_object_get(member, "status") == NULL && json_object_get(member, "error") == NULL)
             roster_set_error(member, "it is not registered in etcd");
     }
-    roster_fold_aliases(members);
+    roster_merge_aliases(members);
     cluster_sort_members(members);
 
     doctor_collect_certificates(survey, ctl->config, timeout_ms);

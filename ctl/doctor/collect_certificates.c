@@ -26,7 +26,7 @@ struct probes {
 static json_t *add_entry(json_t *list, const char *kind, const char *member, const char *where)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(ctl_text(json_array_get(list, i), "where"), where) == 0)
+        if (strcmp(ctl_json_string(json_array_get(list, i), "where"), where) == 0)
             return NULL;
     json_t *entry = json_pack("{s:s,s:s*,s:s}", "kind", kind, "member", member, "where", where);
     json_array_append_new(list, entry);
@@ -83,9 +83,9 @@ static void probe_url(struct probes *probes, const char *kind, const char *membe
 
 static void probe_member(struct probes *probes, const json_t *member)
 {
-    const char *name = ctl_text(member, "name"), *host = ctl_text(member, "host");
-    probe_url(probes, "REST", name, ctl_text(member, "api_url"));
-    probe_url(probes, "etcd", name, ctl_text(member, "etcd_url"));
+    const char *name = ctl_json_string(member, "name"), *host = ctl_json_string(member, "host");
+    probe_url(probes, "REST", name, ctl_json_string(member, "api_url"));
+    probe_url(probes, "etcd", name, ctl_json_string(member, "etcd_url"));
     if (json_object_get(member, "status") == NULL ||
         json_is_true(json_object_get(member, "witness")))
         return;
@@ -128,7 +128,7 @@ void doctor_collect_certificates(json_t *survey, const struct config *config, in
     json_array_foreach (json_object_get(survey, "members"), i, item)
         probe_member(&probes, item);
     json_array_foreach (json_object_get(json_object_get(survey, "etcd"), "endpoints"), i, item)
-        probe_url(&probes, "etcd", NULL, ctl_text(item, "url"));
+        probe_url(&probes, "etcd", NULL, ctl_json_string(item, "url"));
     for (i = 0; i < probes.n; i++) {
         struct tls_result result = tls_probe_finish(probes.running[i].probe);
         set_result(probes.running[i].entry, &result);

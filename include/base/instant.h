@@ -34,7 +34,7 @@ static inline bool mono_before(struct mono a, struct mono b)
 }
 
 /* Tracks in `since` when a condition became true. `since` is 0 while the condition is false. */
-static inline void mono_keep_since(struct mono *since, bool condition, struct mono now)
+static inline void mono_track_since(struct mono *since, bool condition, struct mono now)
 {
     if (!condition)
         *since = (struct mono){ 0 };
@@ -42,8 +42,8 @@ static inline void mono_keep_since(struct mono *since, bool condition, struct mo
         *since = now;
 }
 
-/* Returns true if the condition tracked by mono_keep_since() has been true for at least `ms`. */
-static inline bool mono_is_so_for(struct mono since, struct mono now, int64_t ms)
+/* Returns true if the condition tracked by mono_track_since() has been true for at least `ms`. */
+static inline bool mono_true_for(struct mono since, struct mono now, int64_t ms)
 {
     return since.ms != 0 && mono_diff(now, since) >= ms;
 }

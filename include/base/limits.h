@@ -10,7 +10,7 @@ enum {
     LIMIT_ENDPOINTS = 8,          /* etcd endpoints */
     LIMIT_POOLERS = 32,           /* poolers registered with a member */
     LIMIT_TIMELINES = 128,        /* entries of a timeline history that we compare */
-    LIMIT_SSN = 2304,             /* bytes of synchronous_standby_names: all members, all quoted */
+    LIMIT_SYNC_NAMES = 2304,      /* bytes of synchronous_standby_names: all members, all quoted */
     LIMIT_REASON = 320,           /* bytes of a decision's reason */
     LIMIT_STEPS = 24,             /* steps of a plan */
     LIMIT_PARAMETERS = 2000,      /* entries of postgresql.parameters */

@@ -11,7 +11,7 @@ struct text {
     char *data; /* NULL while empty */
     size_t len; /* bytes without the terminator */
     size_t max; /* maximum length */
-    size_t room;
+    size_t capacity;
     bool overflow;
 };
 

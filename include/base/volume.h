@@ -9,4 +9,4 @@ struct volume {
 
 /* Blocks reserved for root count toward neither size nor free space, as in df's "Use%". May block
  * on the disk. */
-struct volume volume_of(const char *path);
+struct volume volume_measure(const char *path);

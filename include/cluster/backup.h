@@ -4,17 +4,17 @@
  * docs/design.md lists the files' keys. */
 #include <string.h>
 
-#define BACKUP_ORDERS_FILE "orders.json" /* written by the sidecar */
-#define BACKUP_STATUS_FILE "status.json" /* written by pgvigil-backup */
+#define BACKUP_INSTRUCTIONS_FILE "orders.json" /* written by the sidecar */
+#define BACKUP_STATUS_FILE "status.json"       /* written by pgvigil-backup */
 /* The key of a pgBackRest annotation. Its value is the result of a verification in JSON, or
  * "off". */
 #define BACKUP_VERIFY_ANNOTATION "pgvigil-verify"
 #define BACKUP_DISABLED "backups are not enabled; set backup.enabled (see docs/backup.md)"
 
 enum {
-    BACKUP_LISTED_MAX = 500,     /* the status lists the newest backups only */
-    BACKUP_STATUS_MAX = 1 << 18, /* bytes */
-    BACKUP_SILENT_S = 60,        /* an older status means that pgvigil-backup is not running */
+    BACKUP_LISTED_MAX = 500,      /* the status lists the newest backups only */
+    BACKUP_STATUS_MAX = 1 << 18,  /* bytes */
+    BACKUP_STATUS_MAX_AGE_S = 60, /* an older status means that pgvigil-backup is not running */
 };
 
 /* A backup of a later type in this list also satisfies a request for an earlier type. */

@@ -27,5 +27,5 @@ enum err_code lease_holder_from_json(const char *bytes, size_t len, int64_t mod_
 void lease_holder_write(struct text *to, const struct lease_holder *holder);
 
 /* Writes the renewal record, pgvigil/renewed: {"lease":7587880000000000000,"ttl":10}. See
- * lease_trace_s() for the meaning of "ttl". */
-void lease_trace_write(struct text *to, const struct lease *lease, struct mono now);
+ * lease_renewal_record_ttl_s() for the meaning of "ttl". */
+void lease_renewal_record_write(struct text *to, const struct lease *lease, struct mono now);

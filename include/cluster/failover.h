@@ -33,4 +33,4 @@ void failover_write(struct text *to, const struct failover *failover);
 enum iso_verdict { ISO_OK, ISO_NO_ZONE, ISO_BAD };
 enum iso_verdict iso_parse(const char *text, struct wall *ret_wall);
 /* Reformats a time, keeping its zone, as Python's isoformat() does. Patroni stores this format. */
-enum iso_verdict iso_normal(const char *text, char ret_text[CLOCK_ISO_MAX]);
+enum iso_verdict iso_normalize(const char *text, char ret_text[CLOCK_ISO_MAX]);

@@ -33,7 +33,7 @@ struct lease {
 
     /* L6: every member in /failsafe has acknowledged that it will not enter the leader race before
      * this time. 0 if there is no such acknowledgement. */
-    struct mono promised_until;
+    struct mono failsafe_until;
     /* The key was adopted and no renewal has been confirmed since, so held_until may depend on
      * failsafe acknowledgements that the previous sidecar process received. */
     bool inherited;
@@ -42,9 +42,9 @@ struct lease {
     bool keyless;
     /* L8: the guard has confirmed that the fencing deadline is suspended, so the lease is treated
      * as held indefinitely. */
-    bool lifted;
+    bool fencing_suspended;
     /* ID of the last lease under which this process tried to acquire the key; 0: none. */
-    int64_t tried;
+    int64_t acquire_attempt_id;
     struct lease_proof proof; /* from the last renewal made without the key */
 };
 
@@ -58,7 +58,8 @@ struct lease_renewal {
     uint64_t term_read;
     uint64_t member_id;      /* the etcd member that answered */
     int64_t keepalive_ttl_s; /* <= 0: the lease is gone */
-    int64_t traced_ms; /* L7: the ttl published in its renewal record; 0: no record was written */
+    /* L7: the ttl published in its renewal record; 0: no record was written */
+    int64_t renewal_record_ms;
     bool key_exists;
     int64_t key_lease;
     int64_t key_create_revision;
@@ -66,24 +67,25 @@ struct lease_renewal {
 };
 
 enum lease_verdict {
-    LEASE_COUNTS,     /* the renewal is confirmed */
-    LEASE_NO_ANSWER,  /* the sequence is incomplete; retry */
-    LEASE_TERM_MOVED, /* the raft term changed during the sequence; retry */
-    LEASE_LATE,       /* the previous renewal had expired when this one was sent */
-    LEASE_GONE,       /* the lease has expired in etcd */
-    LEASE_KEY_LOST,   /* the key is gone, or this process does not own it */
+    LEASE_CONFIRMED,    /* the renewal is confirmed */
+    LEASE_NO_ANSWER,    /* the sequence is incomplete; retry */
+    LEASE_TERM_CHANGED, /* the raft term changed during the sequence; retry */
+    LEASE_LATE,         /* the previous renewal had expired when this one was sent */
+    LEASE_GONE,         /* the lease has expired in etcd */
+    LEASE_KEY_LOST,     /* the key is gone, or this process does not own it */
     LEASE_VERDICT_MAX
 };
 
-/* Applies a renewal to the lease (L1). On LEASE_COUNTS, held_until moves forward, never back. On
+/* Applies a renewal to the lease (L1). On LEASE_CONFIRMED, held_until moves forward, never back. On
  * LEASE_KEY_LOST, owns_key is cleared, and no renewal is confirmed until the key is acquired or
  * adopted again; meanwhile the lease is held only as L6 and L8 allow. Other verdicts change
  * nothing. The caller must discard renewals that were in progress when it released, acquired or
  * adopted the key. */
-enum lease_verdict lease_apply(struct lease *lease, const struct lease_renewal *renewal);
-/* Like lease_apply, for a member that does not own the key: a confirmed renewal is only recorded in
- * `proof`. The renewal is rejected if the raft terms of its replies differ. */
-enum lease_verdict lease_prove(struct lease *lease, const struct lease_renewal *renewal);
+enum lease_verdict lease_apply_renewal(struct lease *lease, const struct lease_renewal *renewal);
+/* Like lease_apply_renewal, for a member that does not own the key: a confirmed renewal is only
+ * recorded in `proof`. The renewal is rejected if the raft terms of its replies differ. */
+enum lease_verdict lease_apply_renewal_without_key(struct lease *lease,
+                                                   const struct lease_renewal *renewal);
 const char *lease_verdict_name(enum lease_verdict verdict);
 
 /* The reply to the transaction that created the leader key under this lease. Together with the
@@ -91,23 +93,23 @@ const char *lease_verdict_name(enum lease_verdict verdict);
  * and at least half of the ttl remains. The lease is then held until that keepalive's send time +
  * ttl; otherwise another renewal is needed first. A reacquired key keeps the previous held_until
  * (L6, L8). */
-struct lease_taken {
+struct lease_acquisition {
     int64_t revision;
     struct mono now; /* when the reply arrived */
     uint64_t term;   /* raft term of the reply; 0: not known */
     uint64_t member_id;
 };
-void lease_take(struct lease *lease, const struct lease_taken *taken);
+void lease_record_acquisition(struct lease *lease, const struct lease_acquisition *taken);
 
 /* Returns true if the lease is held at `now`. */
-bool lease_holds(const struct lease *lease, struct mono now);
+bool lease_is_held(const struct lease *lease, struct mono now);
 /* L6: records a failsafe round that every member in /failsafe has acknowledged. The lease is then
  * held until `sent` + `ttl_ms`, where `sent` was taken before the first request and `ttl_ms` is the
  * value sent to the members. Returns false and changes nothing if the lease was no longer held at
  * `sent`, or if the fencing deadline is suspended. */
-bool lease_promised(struct lease *lease, struct mono sent, int64_t ttl_ms);
+bool lease_extend_by_failsafe(struct lease *lease, struct mono sent, int64_t ttl_ms);
 /* Returns true if held_until comes from a failsafe round rather than from a renewal. */
-bool lease_by_promise(const struct lease *lease);
+bool lease_held_by_failsafe(const struct lease *lease);
 /* Resets the lease when its ID has expired or must not be used again. Failsafe acknowledgements and
  * a suspension of the fencing deadline do not depend on the ID, and are kept. */
 void lease_forget_id(struct lease *lease);
@@ -123,7 +125,7 @@ int64_t lease_length_ms(const struct lease *lease);
 /* L7: returns the ttl to publish in the renewal record, in seconds. It is an upper bound on how
  * long the lease can be held from `now`: the lease's ttl, or the remainder of a longer one from
  * before ttl was lowered. */
-int64_t lease_trace_s(const struct lease *lease, struct mono now);
+int64_t lease_renewal_record_ttl_s(const struct lease *lease, struct mono now);
 
 /* L3: returns how long before the end of the lease the guard kills PostgreSQL. The margin is 2% of
  * the ttl, but at least 250 ms, or 1 s if the container has a CPU limit. */
@@ -131,9 +133,9 @@ int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited);
 /* L2: a graceful demotion begins when less than this remains: the margin + max(1 s, ttl/10). */
 int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited);
 
-/* The holder record (L7). lease_may_take() allows an absent leader key to be acquired if the record
- * is absent, is flagged as released, names this member's own lease, or names a lease that is known
- * to be gone. The caller checks for suspended fencing (L8) separately. */
+/* The holder record (L7). lease_may_acquire() allows an absent leader key to be acquired if the
+ * record is absent, is flagged as released, names this member's own lease, or names a lease that is
+ * known to be gone. The caller checks for suspended fencing (L8) separately. */
 struct lease_holder {
     bool exists;
     int64_t lease_id;
@@ -141,8 +143,8 @@ struct lease_holder {
     bool lease_gone; /* LeaseTimeToLive answered -1 */
     /* L8: the holder may be running without a fencing deadline, and has not yet recorded the end of
      * the pause. */
-    bool lifted;
+    bool fencing_suspended;
     char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
     int64_t mod_revision;  /* compared by the transaction that acquires the key */
 };
-bool lease_may_take(const struct lease_holder *holder, int64_t own_lease_id);
+bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id);

@@ -13,7 +13,7 @@
 enum {
     POOLER_POLL_MS = 3000, /* a long poll returns after this time even without a change */
     /* A pooler's registration and a member's report are valid for this long. */
-    POOLER_FRESH_MS = POOLER_POLL_MS + 2000,
+    POOLER_VALID_MS = POOLER_POLL_MS + 2000,
 };
 
 enum pooler_server {

@@ -29,7 +29,7 @@ json_t *roster_find(const json_t *roster, const char *name);
  * `error` and returns NULL. */
 json_t *roster_url(json_t *entry);
 /* Sets `status`, or `error` if the reply is not from that member of cluster `scope` (NULL: any). */
-void roster_take_reply(json_t *entry, const char *scope, int http_status, const char *body);
+void roster_record_reply(json_t *entry, const char *scope, int http_status, const char *body);
 void roster_set_error(json_t *entry, const char *error);
 /* Call after all replies. Merges entries whose reply shows that they are another listed member. */
-void roster_fold_aliases(json_t *roster);
+void roster_merge_aliases(json_t *roster);

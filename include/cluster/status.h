@@ -16,9 +16,9 @@ struct slot_position {
 /* The struct owns its lists, which have no size limit. A zeroed struct is empty. */
 struct status {
     lsn_t optime; /* the primary's flush position; LSN_NONE when not known */
-    size_t n_slots, slots_room;
+    size_t n_slots, slots_capacity;
     struct slot_position *slots; /* sorted by name */
-    size_t n_retain, retain_room;
+    size_t n_retain, retain_capacity;
     char (*retain)[LIMIT_NAME];
     bool slot_sync; /* "pgvigil_slot_sync": the logical slots are failover slots (PostgreSQL 17) */
 };

@@ -33,7 +33,7 @@ struct sync_state {
 /* Synchronous mode is in force whenever /sync names a leader, regardless of /config. */
 bool sync_in_force(const struct sync_state *sync);
 /* Returns true if /sync lists the member as leader or standby. */
-bool sync_names(const struct sync_state *sync, const char *member);
+bool sync_lists_member(const struct sync_state *sync, const char *member);
 
 /* An acknowledged commit is on at least `needed` of these standbys. */
 struct commit_rule {
@@ -45,25 +45,25 @@ struct commit_rule {
 struct commit_rule sync_rule(const struct sync_state *sync);
 /* Returns the rule that synchronous_standby_names enforces. Here and below, `any` is the k of "ANY
  * k (names)", or 0 for a plain list, which waits for all names. */
-struct commit_rule ssn_rule(const struct names *names, int any);
+struct commit_rule sync_names_rule(const struct names *names, int any);
 bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b);
 /* Returns true if every commit that satisfies `rule` also satisfies `other`. */
 bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rule *other);
 
 /* Formats the value of synchronous_standby_names as Patroni does. */
-void ssn_format(const struct names *names, int any, char ret_value[LIMIT_SSN]);
+void sync_names_format(const struct names *names, int any, char ret_value[LIMIT_SYNC_NAMES]);
 
-enum ssn_kind {
-    SSN_EMPTY,   /* commits do not wait */
-    SSN_NOBODY,  /* the placeholder, which no standby matches: commits block (S2) */
-    SSN_NAMES,   /* a list in pgvigil's format; the names are in ret_names */
-    SSN_FOREIGN, /* any value that pgvigil would not write */
+enum sync_names_kind {
+    SYNC_NAMES_EMPTY,       /* commits do not wait */
+    SYNC_NAMES_PLACEHOLDER, /* the placeholder, which no standby matches: commits block (S2) */
+    SYNC_NAMES_LIST,        /* a list in pgvigil's format; the names are in ret_names */
+    SYNC_NAMES_FOREIGN,     /* any value that pgvigil would not write */
 };
-#define SSN_NOBODY_NAME "pgvigil_nobody"
+#define SYNC_PLACEHOLDER_NAME "pgvigil_nobody"
 /* The placeholder in quorum mode, spelled as tools for Patroni expect. */
-#define SSN_QUORUM_NOBODY_NAME "__patroni_strict_sync_replica_placeholder__"
-#define SSN_QUORUM_NOBODY "ANY 1 (" SSN_QUORUM_NOBODY_NAME ")"
+#define SYNC_QUORUM_PLACEHOLDER_NAME "__patroni_strict_sync_replica_placeholder__"
+#define SYNC_QUORUM_PLACEHOLDER "ANY 1 (" SYNC_QUORUM_PLACEHOLDER_NAME ")"
 /* Returns true if the name has a special meaning in synchronous_standby_names. */
-bool ssn_is_reserved(const char *name);
-/* `ret_any` is always set, to 0 unless the kind is SSN_NAMES. */
-enum ssn_kind ssn_parse(const char *value, struct names *ret_names, int *ret_any);
+bool sync_names_is_reserved(const char *name);
+/* `ret_any` is always set, to 0 unless the kind is SYNC_NAMES_LIST. */
+enum sync_names_kind sync_names_parse(const char *value, struct names *ret_names, int *ret_any);

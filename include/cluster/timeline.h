@@ -39,7 +39,7 @@ bool timeline_parse_line(const char *line, struct timeline_entry *ret);
  * points: "1 0/60000A0", "2 0/5000330". Its WAL left timeline 1 at 0/5000330 and has nothing of
  * timeline 2. This function lowers each switch point to where the WAL really left that timeline.
  * timeline_parse() already calls it. */
-void timeline_settle(struct timeline_entry *entries, size_t n);
+void timeline_normalize(struct timeline_entry *entries, size_t n);
 
 /* Returns false if the entries do not reach back to a common ancestor. A negative result from the
  * functions below is then no evidence of divergence. */

@@ -11,8 +11,8 @@ void codec_add_key(struct text *to, const char *key, bool prefix);
 
 /* Decodes into `to`, which must hold len / 4 * 3 + 1 bytes, and NUL-terminates it. Errors:
  * ERR_PROTOCOL. */
-enum err_code codec_base64(const char *from, size_t len, char *to, size_t *ret_len,
-                           struct err *err);
+enum err_code codec_decode_base64(const char *from, size_t len, char *to, size_t *ret_len,
+                                  struct err *err);
 
 /* These read an integer given as a string or a number. An absent field is 0, as in protobuf.
  * Errors: ERR_PROTOCOL. */
@@ -25,6 +25,6 @@ enum err_code codec_header(struct json_reader reader, struct etcd_header *ret_he
                            struct err *err);
 
 /* Classifies a gRPC error by etcd's message or, if that is unknown, by the status code. */
-enum etcd_failure codec_failure(int64_t grpc_code, const char *message);
+enum etcd_failure codec_classify_failure(int64_t grpc_code, const char *message);
 /* Maps a failure to the general error code. */
 enum err_code codec_failure_code(enum etcd_failure failure);

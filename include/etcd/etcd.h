@@ -72,7 +72,7 @@ struct etcd_outcome {
 enum { ETCD_ANY = -1 };
 
 /* Options of one request. */
-struct etcd_how {
+struct etcd_options {
     int64_t timeout_ms; /* covers the login, all attempts and pauses; must be > 0 */
     int endpoint; /* ETCD_ANY, or the index of the only endpoint to try, without retries (L1) */
 };
@@ -122,11 +122,11 @@ struct etcd_call *etcd_call_release(struct etcd_call *call);
 
 /* Registers `fn` to be called when etcd's health or raft leader may have changed, so that callers
  * need not poll: after a failed request or watch, a response with a higher raft term, or
- * etcd_sign(). `fn` may be called from any context, so it may only trigger or arm a source. There
- * is one listener; NULL removes it. */
-void etcd_on_sign(struct etcd *etcd, loop_fn *fn, void *arg);
-/* Calls the listener of etcd_on_sign(), for example because a response is overdue. */
-void etcd_sign(struct etcd *etcd);
+ * etcd_health_hint(). `fn` may be called from any context, so it may only trigger or arm a source.
+ * There is one listener; NULL removes it. */
+void etcd_on_health_hint(struct etcd *etcd, loop_fn *fn, void *arg);
+/* Calls the listener of etcd_on_health_hint(), for example because a response is overdue. */
+void etcd_health_hint(struct etcd *etcd);
 
 /* Returns the number of requests sent to etcd so far, for tests and benchmarks. */
-uint64_t etcd_requests(const struct etcd *etcd);
+uint64_t etcd_request_count(const struct etcd *etcd);

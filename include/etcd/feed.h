@@ -18,35 +18,36 @@ struct etcd_feed_spec {
     const char *prefix; /* copied */
     int64_t check_ms;   /* interval between checks */
     /* Skip the check if the watch has received a message within check_ms. For callers that get
-     * linearizable responses elsewhere and report them with etcd_feed_heard(). */
-    bool only_silent;
-    int64_t answer_ms; /* timeout of a check, a read or the creation of a watch */
+     * linearizable responses elsewhere and report them with etcd_feed_record_response(). */
+    bool check_only_if_silent;
+    int64_t timeout_ms; /* timeout of a check, a read or the creation of a watch */
     /* Called synchronously when the table has changed, while tombstones still hold the revisions of
      * deleted keys. Must not free the feed. */
     loop_fn *changed;
     /* Called when the table was emptied because etcd was replaced or restored to an earlier
      * revision (S6). May be NULL. */
-    loop_fn *forgotten;
+    loop_fn *reset;
     void *arg;
 };
 
 /* Starts the first read at once. */
 struct etcd_feed *etcd_feed_new(const struct etcd_feed_spec *spec);
 struct etcd_feed *etcd_feed_free(struct etcd_feed *feed);
-void etcd_feed_set_pace(struct etcd_feed *feed, int64_t check_ms, int64_t answer_ms);
+void etcd_feed_set_timing(struct etcd_feed *feed, int64_t check_ms, int64_t answer_ms);
 
 /* The mirrored keys, and how current they are. */
 struct etcd_feed_state {
     struct etcd_table table;
-    bool loaded;      /* the table is complete, except for pending watch events */
-    bool behind;      /* the last check found a change that the watch had not delivered */
-    uint64_t id;      /* etcd cluster ID; 0: not known yet */
-    int64_t revision; /* highest revision seen */
-    int64_t told;     /* the table has all changes up to this revision */
+    bool loaded;               /* the table is complete, except for pending watch events */
+    bool behind;               /* the last check found a change that the watch had not delivered */
+    uint64_t id;               /* etcd cluster ID; 0: not known yet */
+    int64_t revision;          /* highest revision seen */
+    int64_t complete_revision; /* the table has all changes up to this revision */
     uint64_t term;
-    struct mono heard; /* send time of the last request that got a linearizable response */
-    bool heard_once;
-    struct mono word_at; /* time of the last response or watch message */
+    /* send time of the last request that got a linearizable response */
+    struct mono linearizable_at;
+    bool has_linearizable;
+    struct mono last_message_at; /* time of the last response or watch message */
     struct wall last_seen;
     int endpoint;
 };
@@ -57,17 +58,18 @@ struct etcd_table *etcd_feed_table(struct etcd_feed *feed);
 
 /* Keeps two feeds of one prefix on different endpoints, if there are several. `feed` skips the
  * endpoint of `other` whenever it changes endpoints. */
-void etcd_feed_avoid(struct etcd_feed *feed, const struct etcd_feed *other);
+void etcd_feed_avoid_endpoint_of(struct etcd_feed *feed, const struct etcd_feed *other);
 
 /* --- for callers that send their own requests --- */
 
 /* Records a key that a response returned or that the caller wrote. If create_revision is 0, the
  * known one is kept, or mod_revision is used for a new key. */
-void etcd_feed_saw(struct etcd_feed *feed, const struct etcd_kv *kv);
+void etcd_feed_record_key(struct etcd_feed *feed, const struct etcd_kv *kv);
 /* Records that the key does not exist at `revision`. */
-void etcd_feed_saw_none(struct etcd_feed *feed, const char *name, int64_t revision);
+void etcd_feed_record_absent(struct etcd_feed *feed, const char *name, int64_t revision);
 /* Records a linearizable response to a request sent at `sent`. An unknown revision or term is 0. */
-void etcd_feed_heard(struct etcd_feed *feed, struct mono sent, int64_t revision, uint64_t term);
+void etcd_feed_record_response(struct etcd_feed *feed, struct mono sent, int64_t revision,
+                               uint64_t term);
 /* Reads the prefix again after a lost reply or a failed comparison. Until then, `loaded` is
  * false. */
 void etcd_feed_resync(struct etcd_feed *feed);

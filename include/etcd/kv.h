@@ -31,7 +31,7 @@ struct etcd_range_result {
 typedef void etcd_range_fn(void *arg, const struct etcd_range_result *result);
 
 struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range,
-                             struct etcd_how options, etcd_range_fn *done, void *arg);
+                             struct etcd_options options, etcd_range_fn *done, void *arg);
 
 struct etcd_put {
     const char *key;
@@ -46,15 +46,15 @@ struct etcd_write_result {
 };
 typedef void etcd_write_fn(void *arg, const struct etcd_write_result *result);
 
-struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put, struct etcd_how options,
-                           etcd_write_fn *done, void *arg);
+struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put,
+                           struct etcd_options options, etcd_write_fn *done, void *arg);
 
 struct etcd_delete {
     const char *key;
     bool prefix;
 };
 struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
-                              struct etcd_how options, etcd_write_fn *done, void *arg);
+                              struct etcd_options options, etcd_write_fn *done, void *arg);
 
 /* --- transactions --- */
 
@@ -98,4 +98,4 @@ typedef void etcd_txn_fn(void *arg, const struct etcd_txn_result *result);
 
 /* The caller still owns `txn` and may send it again. */
 struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn,
-                                struct etcd_how options, etcd_txn_fn *done, void *arg);
+                                struct etcd_options options, etcd_txn_fn *done, void *arg);

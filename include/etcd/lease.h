@@ -15,14 +15,15 @@ struct etcd_lease_result {
 typedef void etcd_lease_fn(void *arg, const struct etcd_lease_result *result);
 
 /* etcd may grant a longer TTL than requested, because its minimum is 1.5 election timeouts. */
-struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_how options,
+struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_options options,
                                    etcd_lease_fn *done, void *arg);
 /* Sends one keepalive. The request completes with the first line of the gateway's stream. */
-struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_how options,
+struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_options options,
                                        etcd_lease_fn *done, void *arg);
 /* Revokes the lease, which deletes its keys. Fails with ERR_NOT_FOUND if it was already gone. */
-struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_how options,
+struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_options options,
                                     etcd_lease_fn *done, void *arg);
 /* Reads the remaining TTL without extending it. etcd forwards the request to the raft leader. */
-struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id, struct etcd_how options,
-                                          etcd_lease_fn *done, void *arg);
+struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id,
+                                          struct etcd_options options, etcd_lease_fn *done,
+                                          void *arg);

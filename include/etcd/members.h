@@ -20,15 +20,15 @@ struct etcd_members_result {
 typedef void etcd_members_fn(void *arg, const struct etcd_members_result *result);
 
 /* Without `linearizable`, the member returns its local view, even if it has no quorum. */
-struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable, struct etcd_how options,
-                                   etcd_members_fn *done, void *arg);
+struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable,
+                                   struct etcd_options options, etcd_members_fn *done, void *arg);
 /* Adds the member as a learner, which is how every member joins (E1). */
-struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url, struct etcd_how options,
-                                  etcd_members_fn *done, void *arg);
-struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_how options,
+struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url,
+                                  struct etcd_options options, etcd_members_fn *done, void *arg);
+struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                      etcd_members_fn *done, void *arg);
 /* Fails with ETCD_FAIL_LEARNER_NOT_READY until the learner has caught up. */
-struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_how options,
+struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                       etcd_members_fn *done, void *arg);
 struct etcd_member_change {
     uint64_t id;
@@ -36,7 +36,7 @@ struct etcd_member_change {
 };
 /* Use only for voters: after an update, etcd 3.5.16 no longer lists a learner as a learner. */
 struct etcd_call *etcd_member_update(struct etcd *etcd, struct etcd_member_change change,
-                                     struct etcd_how options, etcd_members_fn *done, void *arg);
+                                     struct etcd_options options, etcd_members_fn *done, void *arg);
 
 struct etcd_status_result {
     struct etcd_outcome outcome;
@@ -55,7 +55,7 @@ typedef void etcd_status_fn(void *arg, const struct etcd_status_result *result);
 
 /* Gets one member's status, so the options should name an endpoint. A member responds even without
  * quorum. */
-struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_how options, etcd_status_fn *done,
+struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_options options, etcd_status_fn *done,
                               void *arg);
 
 enum etcd_alarm_kind { ETCD_ALARM_NOSPACE, ETCD_ALARM_CORRUPT };
@@ -71,20 +71,20 @@ struct etcd_alarms_result {
 };
 typedef void etcd_alarms_fn(void *arg, const struct etcd_alarms_result *result);
 
-struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_how options, etcd_alarms_fn *done,
-                                  void *arg);
+struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_options options,
+                                  etcd_alarms_fn *done, void *arg);
 struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
-                                    struct etcd_how options, etcd_alarms_fn *done, void *arg);
+                                    struct etcd_options options, etcd_alarms_fn *done, void *arg);
 
 /* Callback for requests that return only success or failure. */
 typedef void etcd_plain_fn(void *arg, const struct etcd_outcome *outcome);
 
 /* Blocks the member until it finishes, so defragment one member at a time and never the raft leader
  * (E5). The options must name the endpoint. */
-struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_how options, etcd_plain_fn *done,
-                                  void *arg);
+struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_options options,
+                                  etcd_plain_fn *done, void *arg);
 /* Must be sent to the raft leader's endpoint. etcd responds when the transfer is complete. */
-struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct etcd_how options,
-                                   etcd_plain_fn *done, void *arg);
-struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_how options,
+struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id,
+                                   struct etcd_options options, etcd_plain_fn *done, void *arg);
+struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_options options,
                                etcd_plain_fn *done, void *arg);

@@ -16,13 +16,13 @@ struct etcd_entry {
     int64_t create_revision;
     int64_t mod_revision;
     int64_t lease;
-    bool complained; /* its value is invalid, and this has been logged */
-    bool confirmed;  /* it is present in the snapshot that is being loaded */
+    bool error_logged; /* its value is invalid, and this has been logged */
+    bool in_snapshot;  /* it is present in the snapshot that is being loaded */
 };
 
 struct etcd_table {
     size_t n;
-    size_t room;
+    size_t capacity;
     struct etcd_entry *entries;
 };
 
@@ -43,11 +43,11 @@ bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv);
 bool etcd_table_delete(struct etcd_table *table, const char *name, int64_t revision);
 bool etcd_table_full(const struct etcd_table *table);
 
-/* To load a snapshot of the whole prefix at `revision`, call etcd_table_begin, put each key, and
- * call etcd_table_end. That deletes the entries that are neither in the snapshot nor newer than it,
- * and returns true if there were any. */
-void etcd_table_begin(struct etcd_table *table);
-bool etcd_table_end(struct etcd_table *table, int64_t revision);
+/* To load a snapshot of the whole prefix at `revision`, call etcd_table_begin_snapshot, put each
+ * key, and call etcd_table_end_snapshot. That deletes the entries that are neither in the snapshot
+ * nor newer than it, and returns true if there were any. */
+void etcd_table_begin_snapshot(struct etcd_table *table);
+bool etcd_table_end_snapshot(struct etcd_table *table, int64_t revision);
 
 /* Removes tombstones up to `revision`. Call it once no older update can arrive. */
-void etcd_table_settle(struct etcd_table *table, int64_t revision);
+void etcd_table_purge_tombstones(struct etcd_table *table, int64_t revision);

@@ -1,20 +1,20 @@
 #pragma once
 /* Watches a key or a prefix, and delivers its events from a given revision, in order and without
- * gaps. The watch ends with ETCD_NEWS_RESYNC or ETCD_NEWS_LOST. The owner decides whether to start
- * another, and when to treat silence as a failure; by default etcd sends progress notifications
- * only every ten minutes. "Require leader" is set, so a member that loses its quorum ends the
- * watch. */
+ * gaps. The watch ends with ETCD_WATCH_COMPACTED or ETCD_WATCH_LOST. The owner decides whether to
+ * start another, and when to treat silence as a failure; by default etcd sends progress
+ * notifications only every ten minutes. "Require leader" is set, so a member that loses its quorum
+ * ends the watch. */
 #include "base/instant.h"
 #include "etcd/kv.h"
 
 struct etcd_watch;
 
-enum etcd_news_kind {
-    ETCD_NEWS_CREATED, /* etcd accepted the watch; all events from start_revision follow */
-    ETCD_NEWS_EVENTS,
-    ETCD_NEWS_PROGRESS, /* nothing happened up to header.revision */
-    ETCD_NEWS_RESYNC,   /* final: start_revision is compacted, so read all keys again */
-    ETCD_NEWS_LOST,     /* final: disconnected, refused or timed out; see code and reason */
+enum etcd_notification_kind {
+    ETCD_WATCH_CREATED, /* etcd accepted the watch; all events from start_revision follow */
+    ETCD_WATCH_EVENTS,
+    ETCD_WATCH_PROGRESS,  /* nothing happened up to header.revision */
+    ETCD_WATCH_COMPACTED, /* final: start_revision is compacted, so read all keys again */
+    ETCD_WATCH_LOST,      /* final: disconnected, refused or timed out; see code and reason */
 };
 
 struct etcd_event {
@@ -23,17 +23,17 @@ struct etcd_event {
     const struct etcd_kv *prev; /* previous value; NULL if not requested or none */
 };
 
-struct etcd_news {
-    enum etcd_news_kind kind;
+struct etcd_notification {
+    enum etcd_notification_kind kind;
     struct etcd_header header;
     const struct etcd_event *events;
     size_t n_events;
-    enum err_code code; /* set only for ETCD_NEWS_LOST */
+    enum err_code code; /* set only for ETCD_WATCH_LOST */
     enum etcd_failure failure;
-    const char *reason; /* "" except for ETCD_NEWS_LOST */
+    const char *reason; /* "" except for ETCD_WATCH_LOST */
 };
 /* The notification is valid only during the callback, which may free the watch. */
-typedef void etcd_watch_fn(void *arg, const struct etcd_news *notification);
+typedef void etcd_watch_fn(void *arg, const struct etcd_notification *notification);
 
 struct etcd_watch_spec {
     const char *key;
@@ -46,11 +46,11 @@ struct etcd_watch_spec {
     void *arg;
 };
 
-/* Always returns a handle. Errors are reported as ETCD_NEWS_LOST. */
+/* Always returns a handle. Errors are reported as ETCD_WATCH_LOST. */
 struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spec *spec);
 /* No callback runs afterwards. Accepts NULL and returns NULL. Call it before freeing the client. */
 struct etcd_watch *etcd_watch_free(struct etcd_watch *watch);
 
 /* Returns when the last message arrived, or when the watch was started if none has. */
-struct mono etcd_watch_heard(const struct etcd_watch *watch);
+struct mono etcd_watch_last_message_at(const struct etcd_watch *watch);
 int etcd_watch_endpoint(const struct etcd_watch *watch);

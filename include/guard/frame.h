@@ -32,7 +32,7 @@ static inline bool frame_parse(char *buffer, size_t len, struct frame *ret_frame
 }
 
 /* Copies the next `size` bytes of the body and advances the cursor. */
-static inline bool frame_take(struct frame *frame, void *to, size_t size)
+static inline bool frame_read(struct frame *frame, void *to, size_t size)
 {
     if (frame->left < size)
         return false;
@@ -124,7 +124,7 @@ static inline size_t frame_end(struct frame_out *out)
 }
 
 /* Returns the older of the two protocol versions, or 0 if they differ by more than one. */
-static inline uint16_t proto_agree(uint16_t own, uint16_t other)
+static inline uint16_t proto_negotiate_version(uint16_t own, uint16_t other)
 {
     uint16_t older = own < other ? own : other;
     uint16_t newer = own < other ? other : own;

@@ -33,7 +33,7 @@ enum proto_type {
     PROTO_STATUS,   /* guard: proto_status; sent on every change, ahead of the related reply */
     PROTO_REPLY,    /* guard: proto_reply, text */
     PROTO_DEADLINE, /* sidecar: proto_deadline */
-    PROTO_LIFT,     /* sidecar: optional proto_lift; suspends the deadline (L8) */
+    PROTO_SUSPEND,  /* sidecar: optional proto_suspend; suspends the deadline (L8) */
     PROTO_START,    /* sidecar: proto_start, argv, env, cwd */
     PROTO_SIGNAL,   /* sidecar: proto_signal */
     PROTO_KILL,     /* sidecar: kill the child and all its descendants */
@@ -65,7 +65,7 @@ enum proto_end { PROTO_END_EXITED, PROTO_END_DEADLINE, PROTO_END_CANCELLED };
 
 enum proto_flag {
     PROTO_HAS_DEADLINE = 1,
-    PROTO_LIFTED = 2,
+    PROTO_FENCING_SUSPENDED = 2,
     PROTO_KILLED_BY_DEADLINE = 4,
     PROTO_STOP_REQUESTED = 8,
     PROTO_LOCK_HELD = 16,
@@ -106,7 +106,7 @@ struct proto_deadline {
     int64_t create_revision;
 };
 
-struct proto_lift {
+struct proto_suspend {
     int64_t lease_id;
     int64_t create_revision;
 };

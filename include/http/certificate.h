@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "http/http.h"
 
-struct certificate_needs {
+struct certificate_requirements {
     bool server, client;      /* required extended key usages */
     const char *const *hosts; /* names or IP addresses, NULL-terminated; NULL: none */
 };
@@ -14,7 +14,7 @@ struct certificate_needs {
 /* Fails with ERR_INVALID and a reason if the certificate is not PEM, does not match its key, is not
  * issued by `pem->ca`, has expired, or lacks a required usage or host. */
 enum err_code certificate_check(const struct http_tls_pem *pem,
-                                const struct certificate_needs *needs, struct err *err);
+                                const struct certificate_requirements *needs, struct err *err);
 
 /* Writes as many hex digits as fit of a digest of the certificates in `pem`. The digest does not
  * depend on their order or formatting, and is "" if there are none. */

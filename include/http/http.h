@@ -114,7 +114,7 @@ struct http_request {
     const char *password;
     const char *previous_password; /* the request is sent again with it after a 401; NULL: none */
     http_line_fn *line;            /* NULL: the body is buffered, up to LIMIT_HTTP_BODY */
-    bool fresh;                    /* use a new connection and close it afterwards */
+    bool new_connection;           /* use a new connection and close it afterwards */
     bool tls_only;                 /* never fall back to plaintext */
 };
 

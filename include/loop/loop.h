@@ -36,14 +36,14 @@ void source_arm_at(struct source *timer, struct mono at);
 void source_arm_in(struct source *timer, int64_t ms);
 /* Fires after `ms`, or up to `slack_ms` later, so that a timer that is not urgent can share a
  * wake-up with other sources. */
-void source_arm_loosely(struct source *timer, int64_t ms, int64_t slack_ms);
+void source_arm_with_slack(struct source *timer, int64_t ms, int64_t slack_ms);
 void source_disarm(struct source *timer);
 bool source_armed(const struct source *timer);
 
 /* Watches a descriptor, which the caller still owns, for readiness. `interest` is a mask of
  * LOOP_READ and LOOP_WRITE, and may be 0. Free the source before closing the descriptor. */
 struct source *loop_fd(struct loop *loop, int fd, int interest, loop_fd_fn *fn, void *arg);
-void source_interest(struct source *fd_source, int interest);
+void source_set_interest(struct source *fd_source, int interest);
 
 struct source *loop_signal(struct loop *loop, int signum, loop_signal_fn *fn, void *arg);
 

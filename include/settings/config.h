@@ -81,9 +81,9 @@ struct config_managed_etcd {
     size_t n; /* 0 if external; the first member bootstraps etcd (E1) */
     struct config_member members[LIMIT_MEMBERS];
     char *data_dir;
-    char *mark_dir;          /* directory of mark.json; NULL until state_dir_claim has run */
-    char *bin;               /* default "etcd" */
-    int64_t stop_patience_s; /* longest shutdown delay while the quorum needs this member */
+    char *marker_dir;       /* directory of mark.json; NULL until state_dir_claim has run */
+    char *bin;              /* default "etcd" */
+    int64_t stop_timeout_s; /* longest shutdown delay while the quorum needs this member */
     char *cert, *key, *ca;
     json_t *tree; /* pgvigil.etcd.members as written */
 };
@@ -227,7 +227,7 @@ bool config_needs_restart(const struct config *former, const struct config *conf
 /* Returns the setting that makes `config` describe a different member, cluster or volume than
  * `former`, or NULL if there is none. A running sidecar cannot apply such a change, because its
  * member key, slot, name in /sync and PostgreSQL belong to the former identity. */
-const char *config_other_identity(const struct config *former, const struct config *config);
+const char *config_changed_identity_key(const struct config *former, const struct config *config);
 
 /* Splits "host:port", "[::1]:port", "a,b:port", or a bare host, which gets `default_port`. Brackets
  * are removed. Returns false for any other format. */

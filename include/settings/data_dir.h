@@ -13,4 +13,4 @@ bool path_has_writable_parent(const char *path);
 bool data_dir_is_fixed(const char *data_dir);
 /* Returns why the directory is unusable, as a phrase to print after its path, or NULL if it is
  * usable. */
-const char *data_dir_obstacle(const char *data_dir);
+const char *data_dir_problem(const char *data_dir);

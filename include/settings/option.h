@@ -23,9 +23,9 @@ enum option_type {
 };
 
 enum option_where {
-    OPTION_FILE = 1,  /* the local YAML file */
-    OPTION_ENV = 2,   /* PGVIGIL_<env>, PATRONI_<env> */
-    OPTION_STORE = 4, /* the /config key in etcd */
+    OPTION_FILE = 1, /* the local YAML file */
+    OPTION_ENV = 2,  /* PGVIGIL_<env>, PATRONI_<env> */
+    OPTION_DCS = 4,  /* the /config key in etcd */
 };
 
 enum option_apply {

@@ -65,4 +65,4 @@ bool parameters_needs_restart(const char *name);
 /* Formats a value as SHOW does, in the largest unit that needs no fraction. For shared_buffers,
  * both "262144kB" and "32768" become "256MB". Values of unknown parameters are unchanged. The
  * caller frees the result. */
-char *parameters_shown(const char *name, const char *value);
+char *parameters_format_value(const char *name, const char *value);

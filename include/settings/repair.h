@@ -14,9 +14,9 @@ struct settings_repair {
         /* Like `usable`, but entries without a last valid value stay invalid. NULL if no settings
          * are known. */
         *known;
-    json_t *problems; /* Maps each path to {error, outcome, value}. `error` may quote the value. */
-    bool guessed;     /* an invalid entry had no last valid value */
-    bool held;        /* `usable` has a pause only because the cluster's state is unknown */
+    json_t *problems;  /* Maps each path to {error, outcome, value}. `error` may quote the value. */
+    bool guessed;      /* an invalid entry had no last valid value */
+    bool forced_pause; /* `usable` has a pause only because the cluster's state is unknown */
     bool may_be_standby; /* standby_cluster is invalid and has no last valid value */
 };
 

@@ -51,12 +51,12 @@ struct settings {
     bool clone_on_divergence;     /* remove_data_directory_on_diverged_timelines */
     struct text_list pg_hba;      /* if empty, the file is not managed */
     struct text_list pg_ident;
-    json_t *recovery_conf;    /* object of texts, or NULL */
-    json_t *parameters;       /* merged object; settings/parameters.h builds the list */
-    json_t *store_parameters; /* from /config only; the source of command-line parameters */
-    json_t *postgresql;       /* the whole merged section */
-    bool remote_apply;        /* `parameters` has synchronous_commit = remote_apply */
-    bool wal_logical;         /* `store_parameters` has wal_level = logical */
+    json_t *recovery_conf;  /* object of texts, or NULL */
+    json_t *parameters;     /* merged object; settings/parameters.h builds the list */
+    json_t *dcs_parameters; /* from /config only; the source of command-line parameters */
+    json_t *postgresql;     /* the whole merged section */
+    bool remote_apply;      /* `parameters` has synchronous_commit = remote_apply */
+    bool wal_logical;       /* `dcs_parameters` has wal_level = logical */
 
     json_t *config; /* the /config value that these came from, set by the caller; or NULL */
 };

@@ -25,7 +25,7 @@ struct slot_spec {
 
 /* Owns its list. A zeroed struct is an empty list. */
 struct slot_specs {
-    size_t n, room;
+    size_t n, capacity;
     struct slot_spec *item; /* sorted by name */
     size_t excess;          /* entries beyond LIMIT_PERMANENT_SLOTS, which were left out */
     bool incomplete;        /* an entry was left out, so a missing name may still be declared */

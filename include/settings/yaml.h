@@ -16,8 +16,8 @@ enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t
 /* Like yaml_parse(), for a file that is edited by hand. A non-breaking space, typographic quote or
  * similar character is an error where YAML syntax was meant, and adds a line to `warnings` (may be
  * NULL) inside an unquoted value. */
-enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name, json_t **ret_tree,
-                                 struct text *warnings, struct err *err);
+enum err_code yaml_parse_hand_edited(const char *bytes, size_t len, const char *name,
+                                     json_t **ret_tree, struct text *warnings, struct err *err);
 
 /* Writes a block-style document that preserves key order, as `pgvigilctl show-config` prints it. */
 void yaml_write(struct text *to, const json_t *tree);

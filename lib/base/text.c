@@ -28,13 +28,13 @@ void text_clear(struct text *text)
 
 static void text_reserve(struct text *text, size_t len)
 {
-    if (len + 1 <= text->room)
+    if (len + 1 <= text->capacity)
         return;
-    size_t room = text->room < 64 ? 64 : text->room;
+    size_t room = text->capacity < 64 ? 64 : text->capacity;
     while (room < len + 1)
         room *= 2;
     text->data = mem_grow(text->data, room);
-    text->room = room;
+    text->capacity = room;
 }
 
 void text_add_bytes(struct text *text, const void *bytes, size_t len)

@@ -2,7 +2,7 @@
 
 #include <sys/statvfs.h>
 
-struct volume volume_of(const char *path)
+struct volume volume_measure(const char *path)
 {
     struct statvfs fs;
     if (statvfs(path, &fs) != 0)

@@ -112,7 +112,7 @@ enum err_code lease_holder_from_json(const char *bytes, size_t len, int64_t mod_
     if (code == ERR_OK)
         code = json_opt_bool(reader, "released", false, &holder.released, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "lifted", false, &holder.lifted, err);
+        code = json_opt_bool(reader, "lifted", false, &holder.fencing_suspended, err);
     if (code == ERR_OK)
         code = json_opt_string(reader, "name", "", &holder_name, err);
     if (code == ERR_OK) {
@@ -128,12 +128,13 @@ void lease_holder_write(struct text *to, const struct lease_holder *holder)
     json_object_set_new(object, "lease", json_integer(holder->lease_id));
     json_object_set_new(object, "released", json_boolean(holder->released));
     json_object_set_new(object, "name", json_string(holder->name));
-    if (holder->lifted)
+    if (holder->fencing_suspended)
         json_object_set_new(object, "lifted", json_true());
     json_write(to, object);
 }
 
-void lease_trace_write(struct text *to, const struct lease *lease, struct mono now)
+void lease_renewal_record_write(struct text *to, const struct lease *lease, struct mono now)
 {
-    text_addf(to, "{\"lease\":%" PRId64 ",\"ttl\":%d}", lease->id, (int)lease_trace_s(lease, now));
+    text_addf(to, "{\"lease\":%" PRId64 ",\"ttl\":%d}", lease->id,
+              (int)lease_renewal_record_ttl_s(lease, now));
 }

@@ -146,7 +146,7 @@ static void normalize_switch_points(struct history *history)
     struct timeline_entry entries[LIMIT_TIMELINES];
     for (size_t i = 0; i < history->n; i++)
         entries[i] = (struct timeline_entry){ history->entries[i].tli, history->entries[i].lsn };
-    timeline_settle(entries, history->n);
+    timeline_normalize(entries, history->n);
     for (size_t i = 0; i < history->n; i++)
         history->entries[i].lsn = entries[i].switch_at;
 }
@@ -232,7 +232,7 @@ size_t history_extend(json_t *rows, const char *text, const char *old, size_t ma
         if ((at > 0 && text[at - 1] != '\n') || !timeline_parse_line(text + at, &pair[0]) ||
             pair[0].tli >= integer_cell(rows, 0, 0))
             continue;
-        timeline_settle(pair, 2);
+        timeline_normalize(pair, 2);
         if (json_array_size(rows) < max)
             json_array_insert_new(rows, 0, build_older_row(pair[0], text + at, old_rows, &known));
         else

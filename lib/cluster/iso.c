@@ -174,7 +174,7 @@ enum iso_verdict iso_parse(const char *text, struct wall *ret_wall)
     return verdict;
 }
 
-enum iso_verdict iso_normal(const char *text, char ret_text[CLOCK_ISO_MAX])
+enum iso_verdict iso_normalize(const char *text, char ret_text[CLOCK_ISO_MAX])
 {
     struct timestamp timestamp;
     enum iso_verdict verdict = parse_timestamp(text, &timestamp);

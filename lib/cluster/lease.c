@@ -11,7 +11,7 @@ static bool key_is_ours(const struct lease *lease, const struct lease_renewal *r
 }
 
 /* A term of 0 means that the reply carried none. */
-static bool one_term(const struct lease_renewal *renewal)
+static bool is_within_one_term(const struct lease_renewal *renewal)
 {
     return renewal->term_before != 0 && renewal->term_before == renewal->term_keepalive &&
            renewal->term_before == renewal->term_read;
@@ -25,7 +25,9 @@ static int64_t confirmed_ttl_ms(const struct lease *lease, const struct lease_re
     int64_t ttl_ms = lease->ttl_ms;
     if (renewal->keepalive_ttl_s <= ttl_ms / 1000)
         ttl_ms = renewal->keepalive_ttl_s * 1000;
-    return renewal->traced_ms != 0 && renewal->traced_ms < ttl_ms ? renewal->traced_ms : ttl_ms;
+    return renewal->renewal_record_ms != 0 && renewal->renewal_record_ms < ttl_ms
+               ? renewal->renewal_record_ms
+               : ttl_ms;
 }
 
 /* etcd may expire a lease during an outage, or too early. While failsafe acknowledgements are valid
@@ -33,11 +35,11 @@ static int64_t confirmed_ttl_ms(const struct lease *lease, const struct lease_re
  * process may reacquire it. */
 static void handle_key_loss(struct lease *lease, const struct lease_renewal *renewal)
 {
-    bool failsafe_acked = lease->held_once && mono_before(renewal->sent, lease->promised_until);
+    bool failsafe_acked = lease->held_once && mono_before(renewal->sent, lease->failsafe_until);
     lease->owns_key = false;
-    lease->keyless = !renewal->key_exists && (failsafe_acked || lease->lifted);
+    lease->keyless = !renewal->key_exists && (failsafe_acked || lease->fencing_suspended);
     if (failsafe_acked)
-        lease->held_until = mono_min(lease->held_until, lease->promised_until);
+        lease->held_until = mono_min(lease->held_until, lease->failsafe_until);
 }
 
 /* Extends held_until, but never moves it back. */
@@ -59,7 +61,7 @@ static void hold_until(struct lease *lease, struct mono until, int64_t ttl_ms)
  * The read is linearizable, so the loss of the key is certain even if the terms differ. An expired
  * lease is reported only by the member that answered the keepalive, so the terms are checked
  * first. */
-enum lease_verdict lease_apply(struct lease *lease, const struct lease_renewal *renewal)
+enum lease_verdict lease_apply_renewal(struct lease *lease, const struct lease_renewal *renewal)
 {
     if (!renewal->complete)
         return LEASE_NO_ANSWER;
@@ -67,39 +69,41 @@ enum lease_verdict lease_apply(struct lease *lease, const struct lease_renewal *
         handle_key_loss(lease, renewal);
         return LEASE_KEY_LOST;
     }
-    if (!one_term(renewal))
-        return LEASE_TERM_MOVED;
+    if (!is_within_one_term(renewal))
+        return LEASE_TERM_CHANGED;
     if (renewal->keepalive_ttl_s <= 0)
         return LEASE_GONE;
-    if (!lease->lifted && lease->held_once && !mono_before(renewal->sent, lease->held_until))
+    if (!lease->fencing_suspended && lease->held_once &&
+        !mono_before(renewal->sent, lease->held_until))
         return LEASE_LATE;
 
     int64_t ttl_ms = confirmed_ttl_ms(lease, renewal);
     hold_until(lease, mono_add(renewal->sent, ttl_ms), ttl_ms);
     lease->inherited = false; /* this renewal is later than any request of the previous process */
-    return LEASE_COUNTS;
+    return LEASE_CONFIRMED;
 }
 
-enum lease_verdict lease_prove(struct lease *lease, const struct lease_renewal *renewal)
+enum lease_verdict lease_apply_renewal_without_key(struct lease *lease,
+                                                   const struct lease_renewal *renewal)
 {
     if (!renewal->complete)
         return LEASE_NO_ANSWER;
-    if (!one_term(renewal))
-        return LEASE_TERM_MOVED;
+    if (!is_within_one_term(renewal))
+        return LEASE_TERM_CHANGED;
     if (renewal->keepalive_ttl_s <= 0)
         return LEASE_GONE;
     lease->proof = (struct lease_proof){ .sent = renewal->sent,
                                          .ttl_ms = confirmed_ttl_ms(lease, renewal),
                                          .term = renewal->term_read,
                                          .member_id = renewal->member_id };
-    return LEASE_COUNTS;
+    return LEASE_CONFIRMED;
 }
 
-void lease_take(struct lease *lease, const struct lease_taken *taken)
+void lease_record_acquisition(struct lease *lease, const struct lease_acquisition *taken)
 {
     const struct lease_proof *proof = &lease->proof;
     struct mono until = mono_add(proof->sent, proof->ttl_ms);
-    bool held = lease->held_once && lease_holds(lease, taken->now);
+    bool held = lease->held_once && lease_is_held(lease, taken->now);
     bool proved = proof->ttl_ms > 0 && taken->term != 0 && taken->term == proof->term &&
                   taken->member_id == proof->member_id &&
                   mono_diff(until, taken->now) >= proof->ttl_ms / 2;
@@ -114,9 +118,9 @@ void lease_take(struct lease *lease, const struct lease_taken *taken)
 }
 
 static const char *const verdict_names[] = {
-    [LEASE_COUNTS] = "counts",
+    [LEASE_CONFIRMED] = "counts",
     [LEASE_NO_ANSWER] = "no response",
-    [LEASE_TERM_MOVED] = "etcd elected a raft leader during the renewal",
+    [LEASE_TERM_CHANGED] = "etcd elected a raft leader during the renewal",
     [LEASE_LATE] = "response arrived too late",
     [LEASE_GONE] = "lease expired or revoked",
     [LEASE_KEY_LOST] = "leader key lost",
@@ -129,9 +133,9 @@ const char *lease_verdict_name(enum lease_verdict verdict)
     return verdict_names[verdict];
 }
 
-bool lease_holds(const struct lease *lease, struct mono now)
+bool lease_is_held(const struct lease *lease, struct mono now)
 {
-    if (lease->lifted)
+    if (lease->fencing_suspended)
         return true;
     return (lease->owns_key || lease->keyless) && lease->held_once &&
            mono_before(now, lease->held_until);
@@ -139,29 +143,31 @@ bool lease_holds(const struct lease *lease, struct mono now)
 
 /* L6: the primary measures the ttl from sending the request, and the other members from receiving
  * it. An acknowledged round moves the guard's deadline to send time + ttl, as a renewal does. */
-bool lease_promised(struct lease *lease, struct mono sent, int64_t ttl_ms)
+bool lease_extend_by_failsafe(struct lease *lease, struct mono sent, int64_t ttl_ms)
 {
-    if (lease->lifted || !lease_holds(lease, sent))
+    if (lease->fencing_suspended || !lease_is_held(lease, sent))
         return false;
     struct mono until = mono_add(sent, ttl_ms);
-    lease->promised_until = mono_max(lease->promised_until, until);
+    lease->failsafe_until = mono_max(lease->failsafe_until, until);
     hold_until(lease, until, ttl_ms);
     return true;
 }
 
-bool lease_by_promise(const struct lease *lease)
+bool lease_held_by_failsafe(const struct lease *lease)
 {
-    return lease->promised_until.ms != 0 && lease->held_until.ms == lease->promised_until.ms;
+    return lease->failsafe_until.ms != 0 && lease->held_until.ms == lease->failsafe_until.ms;
 }
 
 void lease_forget_id(struct lease *lease)
 {
-    struct lease kept = { .ttl_ms = lease->ttl_ms, .lifted = lease->lifted, .tried = lease->tried };
-    if ((lease->owns_key || lease->keyless) && lease->held_once && lease->promised_until.ms != 0) {
+    struct lease kept = { .ttl_ms = lease->ttl_ms,
+                          .fencing_suspended = lease->fencing_suspended,
+                          .acquire_attempt_id = lease->acquire_attempt_id };
+    if ((lease->owns_key || lease->keyless) && lease->held_once && lease->failsafe_until.ms != 0) {
         kept.keyless = true;
         kept.held_once = true;
-        kept.promised_until = lease->promised_until;
-        kept.held_until = mono_min(lease->held_until, lease->promised_until);
+        kept.failsafe_until = lease->failsafe_until;
+        kept.held_until = mono_min(lease->held_until, lease->failsafe_until);
         kept.held_ms = lease->held_ms;
     }
     *lease = kept;
@@ -169,9 +175,9 @@ void lease_forget_id(struct lease *lease)
 
 int64_t lease_left_ms(const struct lease *lease, struct mono now)
 {
-    if (lease->lifted)
+    if (lease->fencing_suspended)
         return INT32_MAX;
-    return lease_holds(lease, now) ? mono_diff(lease->held_until, now) : 0;
+    return lease_is_held(lease, now) ? mono_diff(lease->held_until, now) : 0;
 }
 
 static int64_t max_ms(int64_t a, int64_t b)
@@ -185,7 +191,7 @@ int64_t lease_length_ms(const struct lease *lease)
     return shorter ? lease->held_ms : lease->ttl_ms;
 }
 
-int64_t lease_trace_s(const struct lease *lease, struct mono now)
+int64_t lease_renewal_record_ttl_s(const struct lease *lease, struct mono now)
 {
     int64_t left_ms = lease->held_once ? mono_diff(lease->held_until, now) : 0;
     return (left_ms > lease->ttl_ms ? left_ms + 999 : lease->ttl_ms) / 1000;
@@ -206,7 +212,7 @@ int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited)
 
 /* L7: a member that finds no leader key may acquire it only if the holder record is flagged as
  * released or the recorded lease is gone. The member's own lease need not be gone. */
-bool lease_may_take(const struct lease_holder *holder, int64_t own_lease_id)
+bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id)
 {
     return !holder->exists || holder->released || holder->lease_gone ||
            (own_lease_id != 0 && holder->lease_id == own_lease_id);

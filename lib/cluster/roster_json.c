@@ -114,7 +114,7 @@ static enum err_code check_identity(const json_t *entry, const char *scope, cons
     return ERR_OK;
 }
 
-void roster_take_reply(json_t *entry, const char *scope, int http_status, const char *body)
+void roster_record_reply(json_t *entry, const char *scope, int http_status, const char *body)
 {
     auto_json json_t *status = NULL;
     struct err err;
@@ -130,7 +130,7 @@ void roster_take_reply(json_t *entry, const char *scope, int http_status, const 
         json_object_set_new(entry, "witness", json_true());
 }
 
-void roster_fold_aliases(json_t *roster)
+void roster_merge_aliases(json_t *roster)
 {
     for (size_t i = json_array_size(roster); i-- > 0;) {
         json_t *entry = json_array_get(roster, i);

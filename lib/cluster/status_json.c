@@ -15,7 +15,7 @@ void status_slots_from_json(const json_t *slots, struct status *status)
         const json_t *lsn = json_object_iter_value(pair);
         struct slot_position slot = { .lsn = (lsn_t)json_integer_value(lsn) };
         if (is_count(lsn) && text_copy(slot.name, sizeof(slot.name), json_object_iter_key(pair)))
-            *list_append(status->slots, status->n_slots, status->slots_room) = slot;
+            *list_append(status->slots, status->n_slots, status->slots_capacity) = slot;
     }
     named_sort(status->slots, status->n_slots, sizeof(*status->slots));
 }

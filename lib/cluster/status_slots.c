@@ -17,7 +17,7 @@ void status_copy(struct status *to, const struct status *from)
     to->slot_sync = from->slot_sync;
     to->n_slots = to->n_retain = 0;
     for (size_t i = 0; i < from->n_slots; i++)
-        *list_append(to->slots, to->n_slots, to->slots_room) = from->slots[i];
+        *list_append(to->slots, to->n_slots, to->slots_capacity) = from->slots[i];
     for (size_t i = 0; i < from->n_retain; i++)
         status_add_retained(to, from->retain[i]);
 }
@@ -31,11 +31,11 @@ lsn_t status_slot_position(const struct status *status, const char *name)
 void status_add_slot(struct status *status, const char *name, lsn_t lsn)
 {
     if (lsn != LSN_NONE)
-        named_add(status->slots, status->n_slots, status->slots_room, name)->lsn = lsn;
+        named_add(status->slots, status->n_slots, status->slots_capacity, name)->lsn = lsn;
 }
 
 void status_add_retained(struct status *status, const char *name)
 {
-    (void)text_copy(*list_append(status->retain, status->n_retain, status->retain_room), LIMIT_NAME,
-                    name);
+    (void)text_copy(*list_append(status->retain, status->n_retain, status->retain_capacity),
+                    LIMIT_NAME, name);
 }

@@ -97,7 +97,7 @@ bool sync_in_force(const struct sync_state *sync)
     return sync->exists && sync->leader[0] != '\0';
 }
 
-bool sync_names(const struct sync_state *sync, const char *member)
+bool sync_lists_member(const struct sync_state *sync, const char *member)
 {
     return sync_in_force(sync) &&
            (same_name(sync->leader, member) || names_has(&sync->standbys, member));
@@ -109,7 +109,7 @@ struct commit_rule sync_rule(const struct sync_state *sync)
     return (struct commit_rule){ sync->standbys, needed > 0 ? needed : 0 };
 }
 
-struct commit_rule ssn_rule(const struct names *names, int any)
+struct commit_rule sync_names_rule(const struct names *names, int any)
 {
     return (struct commit_rule){ *names, any > 0 ? any : (int)names->n };
 }
@@ -153,7 +153,7 @@ static bool needs_quotes(const char *name)
 
 static size_t add_char(char *value, size_t used, char c)
 {
-    assert(used + 1 < LIMIT_SSN);
+    assert(used + 1 < LIMIT_SYNC_NAMES);
     value[used] = c;
     return used + 1;
 }
@@ -171,15 +171,15 @@ static size_t add_name(char *value, size_t used, const char *name)
     return quoted ? add_char(value, used, '"') : used;
 }
 
-void ssn_format(const struct names *names, int any, char ret_value[LIMIT_SSN])
+void sync_names_format(const struct names *names, int any, char ret_value[LIMIT_SYNC_NAMES])
 {
     size_t used = 0;
     bool several = names->n > 1 || any > 0;
 
     if (any > 0)
-        used = (size_t)snprintf(ret_value, LIMIT_SSN, "ANY %d (", any);
+        used = (size_t)snprintf(ret_value, LIMIT_SYNC_NAMES, "ANY %d (", any);
     else if (several) /* commits wait for every listed standby (S1) */
-        used = (size_t)snprintf(ret_value, LIMIT_SSN, "%zu (", names->n);
+        used = (size_t)snprintf(ret_value, LIMIT_SYNC_NAMES, "%zu (", names->n);
     for (size_t i = 0; i < names->n; i++) {
         if (i > 0)
             used = add_char(ret_value, used, ',');
@@ -222,42 +222,42 @@ static bool parse_standby_names(const char *text, struct names *names)
     return true;
 }
 
-bool ssn_is_reserved(const char *name)
+bool sync_names_is_reserved(const char *name)
 {
     /* "*" matches every standby, even if it is quoted. */
-    return same_name(name, "*") || same_name(name, SSN_NOBODY_NAME) ||
-           same_name(name, SSN_QUORUM_NOBODY_NAME);
+    return same_name(name, "*") || same_name(name, SYNC_PLACEHOLDER_NAME) ||
+           same_name(name, SYNC_QUORUM_PLACEHOLDER_NAME);
 }
 
-enum ssn_kind ssn_parse(const char *value, struct names *ret_names, int *ret_any)
+enum sync_names_kind sync_names_parse(const char *value, struct names *ret_names, int *ret_any)
 {
     static const char any_keyword[] = "ANY ";
     struct names names = { .n = 0 };
-    char reformatted[LIMIT_SSN];
+    char reformatted[LIMIT_SYNC_NAMES];
 
     *ret_any = 0;
     if (value[strspn(value, " \t\r\n")] == '\0')
-        return SSN_EMPTY;
-    if (strcmp(value, SSN_NOBODY_NAME) == 0 || strcmp(value, SSN_QUORUM_NOBODY) == 0)
-        return SSN_NOBODY;
+        return SYNC_NAMES_EMPTY;
+    if (strcmp(value, SYNC_PLACEHOLDER_NAME) == 0 || strcmp(value, SYNC_QUORUM_PLACEHOLDER) == 0)
+        return SYNC_NAMES_PLACEHOLDER;
 
     const char *list = strchr(value, '(');
     if (!parse_standby_names(list == NULL || value[0] == '"' ? value : list + 1, &names))
-        return SSN_FOREIGN;
+        return SYNC_NAMES_FOREIGN;
     long any = 0;
     if (strncmp(value, any_keyword, sizeof(any_keyword) - 1) == 0)
         any = strtol(value + sizeof(any_keyword) - 1, NULL, 10);
     if (any < 0 || any > (long)names.n)
-        return SSN_FOREIGN;
+        return SYNC_NAMES_FOREIGN;
     /* Accept only a value that pgvigil would write itself. With a smaller count or a repeated name,
      * commits would wait for fewer standbys than assumed (S1). */
-    ssn_format(&names, (int)any, reformatted);
+    sync_names_format(&names, (int)any, reformatted);
     if (strcmp(reformatted, value) != 0)
-        return SSN_FOREIGN;
+        return SYNC_NAMES_FOREIGN;
     for (size_t i = 0; i < names.n; i++)
-        if (ssn_is_reserved(names.name[i]))
-            return SSN_FOREIGN;
+        if (sync_names_is_reserved(names.name[i]))
+            return SYNC_NAMES_FOREIGN;
     *ret_names = names;
     *ret_any = (int)any;
-    return SSN_NAMES;
+    return SYNC_NAMES_LIST;
 }

@@ -52,7 +52,7 @@ static bool entry_is_in_order(const struct timeline *so_far, const struct timeli
 
 /* PostgreSQL searches a history from its end (tliOfPointInHistory), so a later entry overrides the
  * earlier ones from its switch point on. */
-void timeline_settle(struct timeline_entry *entries, size_t n)
+void timeline_normalize(struct timeline_entry *entries, size_t n)
 {
     for (size_t i = n; i-- > 1;)
         if (entries[i - 1].switch_at > entries[i].switch_at)
@@ -105,7 +105,7 @@ enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *re
         if (line != NULL)
             line++;
     }
-    timeline_settle(timeline.entries, timeline.n);
+    timeline_normalize(timeline.entries, timeline.n);
     *ret = timeline;
     return ERR_OK;
 }

@@ -31,22 +31,22 @@ enum { LOGIN_MS = 3000 };
 
 bool login_needed(const struct etcd *etcd)
 {
-    return etcd->user != NULL && etcd->token == NULL && !etcd->login_useless;
+    return etcd->user != NULL && etcd->token == NULL && !etcd->auth_disabled;
 }
 
-void login_forget(struct etcd *etcd)
+void login_discard_token(struct etcd *etcd)
 {
     if (etcd->token != NULL)
         explicit_bzero(etcd->token, strlen(etcd->token));
     free(etcd->token);
     etcd->token = NULL;
-    etcd->login_useless = false;
+    etcd->auth_disabled = false;
 }
 
 static struct etcd_call *next_call_awaiting_login(const struct etcd *etcd)
 {
     for (struct etcd_call *call = etcd->first; call != NULL; call = call->next)
-        if (call->state == CALL_WAITS_LOGIN)
+        if (call->state == CALL_AWAITING_LOGIN)
             return call;
     return NULL;
 }
@@ -64,7 +64,7 @@ static void on_login(struct etcd_call *login, const struct etcd_outcome *outcome
     if (outcome->code == ERR_OK && token != NULL)
         etcd->token = mem_strdup(token);
     else if (outcome->code != ERR_OK && strstr(outcome->error, "authentication is not enabled"))
-        etcd->login_useless = true;
+        etcd->auth_disabled = true;
     bool refused = outcome->code != ERR_UNREACHABLE && outcome->code != ERR_TIMEOUT;
     while (refused && (call = next_call_awaiting_login(etcd)) != NULL) {
         if (login_needed(etcd))
@@ -90,7 +90,7 @@ static void start_login(struct etcd *etcd)
                               .read = true, /* safe to repeat: a second token is harmless */
                               .login = true,
                               .reply = on_login };
-    etcd->login = call_start(etcd, &spec, (struct etcd_how){ LOGIN_MS, ETCD_ANY });
+    etcd->login = call_start(etcd, &spec, (struct etcd_options){ LOGIN_MS, ETCD_ANY });
 }
 
 /* Starts a login unless one is in progress. */
@@ -143,7 +143,7 @@ static void call_fail(struct etcd_call *call, enum etcd_failure failure, enum er
 {
     call->failure = failure;
     err_set(&call->error, code, "%s", error);
-    set_state_and_timer(call, CALL_FAILS, loop_now(call->etcd->loop));
+    set_state_and_timer(call, CALL_FAILING, loop_now(call->etcd->loop));
 }
 
 static int64_t remaining_ms(const struct etcd_call *call)
@@ -181,7 +181,7 @@ static void pause_before_next_round(struct etcd_call *call)
 {
     call->tried = 0;
     struct mono end = mono_add(loop_now(call->etcd->loop), PAUSE_MS);
-    set_state_and_timer(call, CALL_PAUSES, mono_min(end, call->deadline));
+    set_state_and_timer(call, CALL_RETRY_WAIT, mono_min(end, call->deadline));
 }
 
 /* Endpoints may be added at any time, so an unpinned call waits and retries if there are none. */
@@ -199,7 +199,7 @@ static void wait_for_endpoint(struct etcd_call *call)
 static void call_advance(struct etcd_call *call)
 {
     if (!call->login && login_needed(call->etcd)) {
-        set_state_and_timer(call, CALL_WAITS_LOGIN, call->deadline);
+        set_state_and_timer(call, CALL_AWAITING_LOGIN, call->deadline);
         ensure_login_started(call);
         return;
     }
@@ -238,7 +238,7 @@ static bool prepare_new_login(struct etcd_call *call, const struct etcd_outcome 
     if (!token || call->login || call->etcd->user == NULL || call->logins >= LOGINS_MAX)
         return false;
     call->logins++;
-    login_forget(call->etcd);
+    login_discard_token(call->etcd);
     return remaining_ms(call) >= MIN_ATTEMPT_MS;
 }
 
@@ -258,7 +258,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
 {
     outcome->endpoint = call->endpoint;
     if (outcome->code == ERR_OK) {
-        term_seen(call->etcd, outcome->header.raft_term);
+        note_response_term(call->etcd, outcome->header.raft_term);
         outcome->error = "";
         finish_call(call, outcome, json);
         return;
@@ -271,7 +271,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
         outcome->code == ERR_PROTOCOL)
         endpoint_failed(call->etcd, call->endpoint);
     else if (outcome->failure == ETCD_FAIL_NO_SPACE)
-        etcd_sign(call->etcd);
+        etcd_health_hint(call->etcd);
     if (prepare_new_login(call, outcome)) {
         call->tried = 0;
         call_advance(call);
@@ -369,18 +369,18 @@ static void on_timer(void *arg)
 {
     struct etcd_call *call = arg;
     switch (call->state) {
-    case CALL_WAITS_LOGIN:
+    case CALL_AWAITING_LOGIN:
         err_set(&call->error, ERR_UNREACHABLE, "authentication timed out");
         call->failure = ETCD_FAIL_NO_ANSWER;
         finish_with_error(call);
         break;
-    case CALL_PAUSES:
+    case CALL_RETRY_WAIT:
         if (remaining_ms(call) < MIN_ATTEMPT_MS)
             finish_with_error(call);
         else
             call_advance(call);
         break;
-    case CALL_FAILS:
+    case CALL_FAILING:
         finish_with_error(call);
         break;
     case CALL_SENT:
@@ -390,7 +390,7 @@ static void on_timer(void *arg)
 }
 
 struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec,
-                             struct etcd_how options)
+                             struct etcd_options options)
 {
     struct etcd_call *call = mem_struct(struct etcd_call);
     call->etcd = etcd;

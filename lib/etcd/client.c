@@ -25,7 +25,7 @@ static void clear_credentials(struct etcd *etcd)
         explicit_bzero(etcd->password, strlen(etcd->password));
     free(etcd->password);
     free(etcd->user);
-    login_forget(etcd);
+    login_discard_token(etcd);
 }
 
 struct etcd *etcd_free(struct etcd *etcd)
@@ -51,7 +51,7 @@ void etcd_set_login(struct etcd *etcd, const char *user, const char *password)
     etcd->password = new_password;
 }
 
-uint64_t etcd_requests(const struct etcd *etcd)
+uint64_t etcd_request_count(const struct etcd *etcd)
 {
     return etcd->requests;
 }

@@ -56,7 +56,8 @@ static size_t base64_group_digits(const char *group, bool last)
     return group[2] == '=' ? 2 : 3;
 }
 
-enum err_code codec_base64(const char *from, size_t len, char *to, size_t *ret_len, struct err *err)
+enum err_code codec_decode_base64(const char *from, size_t len, char *to, size_t *ret_len,
+                                  struct err *err)
 {
     if (len % 4 != 0)
         return err_set(err, ERR_PROTOCOL, "base64 of %zu characters", len);

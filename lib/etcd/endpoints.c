@@ -1,4 +1,5 @@
-/* Keeps the list of endpoints and the current one, and calls the listener of etcd_on_sign(). */
+/* Keeps the list of endpoints and the current one, and calls the listener of
+ * etcd_on_health_hint(). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -88,31 +89,31 @@ void etcd_endpoint_prefer(struct etcd *etcd, int endpoint)
         etcd->current = endpoint;
 }
 
-void etcd_on_sign(struct etcd *etcd, loop_fn *fn, void *arg)
+void etcd_on_health_hint(struct etcd *etcd, loop_fn *fn, void *arg)
 {
-    etcd->sign = fn;
-    etcd->sign_arg = arg;
+    etcd->health_listener = fn;
+    etcd->health_listener_arg = arg;
 }
 
-void etcd_sign(struct etcd *etcd)
+void etcd_health_hint(struct etcd *etcd)
 {
-    if (etcd->sign != NULL)
-        etcd->sign(etcd->sign_arg);
-    if (etcd->trouble != NULL)
-        etcd->trouble(etcd->srv);
+    if (etcd->health_listener != NULL)
+        etcd->health_listener(etcd->health_listener_arg);
+    if (etcd->srv_listener != NULL)
+        etcd->srv_listener(etcd->srv);
 }
 
-void term_seen(struct etcd *etcd, uint64_t term)
+void note_response_term(struct etcd *etcd, uint64_t term)
 {
     if (term <= etcd->term)
         return;
     etcd->term = term;
-    etcd_sign(etcd);
+    etcd_health_hint(etcd);
 }
 
 void endpoint_failed(struct etcd *etcd, int endpoint)
 {
-    etcd_sign(etcd);
+    etcd_health_hint(etcd);
     if (etcd->current == endpoint)
         etcd->current = etcd_endpoint_after(etcd, endpoint);
 }

@@ -17,10 +17,10 @@ typedef void reply_fn(struct etcd_call *call, const struct etcd_outcome *outcome
                       const json_t *reply);
 
 enum call_state {
-    CALL_WAITS_LOGIN, /* waiting for a token; the timer is set to the deadline */
-    CALL_SENT,        /* an HTTP request is in progress */
-    CALL_PAUSES,      /* all endpoints failed; the timer starts another round */
-    CALL_FAILS,       /* failed; the timer calls the owner's callback */
+    CALL_AWAITING_LOGIN, /* waiting for a token; the timer is set to the deadline */
+    CALL_SENT,           /* an HTTP request is in progress */
+    CALL_RETRY_WAIT,     /* all endpoints failed; the timer starts another round */
+    CALL_FAILING,        /* failed; the timer calls the owner's callback */
     CALL_DONE,
 };
 
@@ -74,16 +74,16 @@ struct etcd {
     char *user;
     char *password;
     char *token;        /* NULL: none */
-    bool login_useless; /* authentication is disabled in etcd */
+    bool auth_disabled; /* authentication is disabled in etcd */
     struct etcd_call *login;
     struct etcd_call *first; /* all calls */
     uint64_t requests;
     struct mono next_warning;
-    uint64_t term; /* highest raft term in any response */
-    loop_fn *sign; /* listener set by etcd_on_sign(); NULL: none */
-    void *sign_arg;
-    struct etcd_srv *srv; /* NULL: the endpoints are fixed */
-    loop_fn *trouble;     /* second listener, which makes `srv` repeat its look-up */
+    uint64_t term;            /* highest raft term in any response */
+    loop_fn *health_listener; /* listener set by etcd_on_health_hint(); NULL: none */
+    void *health_listener_arg;
+    struct etcd_srv *srv;  /* NULL: the endpoints are fixed */
+    loop_fn *srv_listener; /* second listener, which makes `srv` repeat its look-up */
 };
 
 /* --- call.c --- */
@@ -99,18 +99,18 @@ struct call_spec {
 
 /* The caller sets done and arg before it returns to the loop. */
 struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec,
-                             struct etcd_how options);
+                             struct etcd_options options);
 /* Returns the Accept header that every request carries. */
 const char *accept_header(const struct etcd *etcd);
 bool login_needed(const struct etcd *etcd);
-void login_forget(struct etcd *etcd);
+void login_discard_token(struct etcd *etcd);
 
 /* --- endpoints.c --- */
 
 /* Notifies the listeners of a failure and, if `endpoint` is the current one, moves to the next. */
 void endpoint_failed(struct etcd *etcd, int endpoint);
 /* Records the raft term of a response, and notifies the listeners if it has increased. */
-void term_seen(struct etcd *etcd, uint64_t term);
+void note_response_term(struct etcd *etcd, uint64_t term);
 
 /* --- srv.c --- */
 
@@ -127,7 +127,7 @@ void reply_read(const struct http_result *result, struct etcd_outcome *ret_outco
 void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outcome,
                      json_t **ret_json, struct err *error);
 /* Marks an outcome as failed because the reply could not be decoded. */
-void reply_bad(struct etcd_outcome *outcome, const struct err *err);
+void reply_mark_malformed(struct etcd_outcome *outcome, const struct err *err);
 
 /* --- kv.c --- */
 
@@ -141,9 +141,9 @@ void kv_list_done(struct kv_list *list);
 #define auto_kv_list __attribute__((cleanup(kv_list_done)))
 /* Decodes an array of key-value objects. NULL is treated as an empty array. */
 enum err_code kv_list_decode(const json_t *array, struct kv_list *ret_list, struct err *err);
-/* kv_room returns the buffer size needed to decode one object. kv_decode decodes it into the buffer
- * at `*at` and advances that pointer. */
-size_t kv_room(const json_t *object);
+/* kv_decoded_size returns the buffer size needed to decode one object. kv_decode decodes it into
+ * the buffer at `*at` and advances that pointer. */
+size_t kv_decoded_size(const json_t *object);
 enum err_code kv_decode(const json_t *object, char **at, struct etcd_kv *ret_kv, struct err *err);
 
 void add_range(struct text *to, const struct etcd_range *range);
@@ -151,5 +151,5 @@ void add_put(struct text *to, const struct etcd_put *put);
 void add_delete(struct text *to, const struct etcd_delete *del);
 /* Writes the transaction's request body to `to`, and returns the content of `to`. */
 const char *txn_body(const struct etcd_txn *txn, struct text *to);
-struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_how options,
+struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_options options,
                                 etcd_txn_fn *done, void *arg);

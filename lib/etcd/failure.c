@@ -45,7 +45,7 @@ enum {
     GRPC_UNAUTHENTICATED = 16
 };
 
-enum etcd_failure codec_failure(int64_t grpc_code, const char *message)
+enum etcd_failure codec_classify_failure(int64_t grpc_code, const char *message)
 {
     for (size_t i = 0; i < sizeof(messages) / sizeof(messages[0]); i++)
         if (strstr(message, messages[i].text) != NULL)

@@ -52,7 +52,7 @@ static bool put_kv(struct etcd_feed *feed, const struct etcd_kv *kv)
 static void record_response(struct etcd_feed *feed, const struct etcd_header *header)
 {
     struct etcd_feed_state *state = &feed->state;
-    state->word_at = clock_mono();
+    state->last_message_at = clock_mono();
     state->last_seen = clock_wall();
     if (state->id == 0)
         state->id = header->cluster_id;
@@ -101,12 +101,12 @@ static void apply_event(struct etcd_feed *feed, const struct etcd_event *event, 
         *changed |= put_kv(feed, &event->kv);
 }
 
-static void apply_events(struct etcd_feed *feed, const struct etcd_news *notification)
+static void apply_events(struct etcd_feed *feed, const struct etcd_notification *notification)
 {
     bool changed = false;
     for (size_t event = 0; event < notification->n_events; event++) {
         apply_event(feed, &notification->events[event], &changed);
-        feed->state.told = notification->events[event].kv.mod_revision;
+        feed->state.complete_revision = notification->events[event].kv.mod_revision;
     }
     feed->state.behind = false;
     if (etcd_table_full(&feed->state.table)) {
@@ -120,24 +120,24 @@ static void apply_events(struct etcd_feed *feed, const struct etcd_news *notific
         feed->spec.changed(feed->spec.arg);
 }
 
-static void on_watch_notification(void *arg, const struct etcd_news *notification)
+static void on_watch_notification(void *arg, const struct etcd_notification *notification)
 {
     struct etcd_feed *feed = arg;
     switch (notification->kind) {
-    case ETCD_NEWS_CREATED:
-    case ETCD_NEWS_PROGRESS:
+    case ETCD_WATCH_CREATED:
+    case ETCD_WATCH_PROGRESS:
         record_response(feed, &notification->header);
         break;
-    case ETCD_NEWS_EVENTS:
+    case ETCD_WATCH_EVENTS:
         record_response(feed, &notification->header);
         apply_events(feed, notification);
         break;
-    case ETCD_NEWS_RESYNC:
+    case ETCD_WATCH_COMPACTED:
         log_debug("etcd: the watch revision was compacted; reading again");
         cancel_requests(feed);
         start_read(feed);
         break;
-    case ETCD_NEWS_LOST:
+    case ETCD_WATCH_LOST:
         retry_on_next_endpoint(feed, notification->reason);
         break;
     }
@@ -149,7 +149,7 @@ static void start_watch(struct etcd_feed *feed, int64_t revision)
         .key = feed->prefix,
         .prefix = true,
         .start_revision = revision + 1,
-        .timeout_ms = feed->spec.answer_ms,
+        .timeout_ms = feed->spec.timeout_ms,
         .endpoint = feed->state.endpoint,
         .fn = on_watch_notification,
         .arg = feed,
@@ -207,17 +207,17 @@ static void on_check(void *arg, const struct etcd_range_result *result)
         return;
     }
     record_response(feed, header);
-    etcd_feed_heard(feed, feed->check_sent, header->revision, header->raft_term);
+    etcd_feed_record_response(feed, feed->check_sent, header->revision, header->raft_term);
     feed->state.behind = watch_is_behind(feed, result);
     if (!feed->state.behind)
         feed->delivered_revision = header->revision;
     source_arm_in(feed->timer, feed->state.behind ? BEHIND_MS : feed->spec.check_ms);
 }
 
-static struct etcd_how request_options(const struct etcd_feed *feed)
+static struct etcd_options request_options(const struct etcd_feed *feed)
 {
-    return (struct etcd_how){ .timeout_ms = feed->spec.answer_ms,
-                              .endpoint = feed->state.endpoint };
+    return (struct etcd_options){ .timeout_ms = feed->spec.timeout_ms,
+                                  .endpoint = feed->state.endpoint };
 }
 
 static void start_check(struct etcd_feed *feed)
@@ -240,8 +240,8 @@ static void reset_if_etcd_replaced(struct etcd_feed *feed, const struct etcd_hea
     state->revision = 0;
     state->term = 0;
     state->id = header->cluster_id;
-    if (feed->spec.forgotten != NULL)
-        feed->spec.forgotten(feed->spec.arg);
+    if (feed->spec.reset != NULL)
+        feed->spec.reset(feed->spec.arg);
 }
 
 /* Returns false if the table is full, so that keys may be missing. */
@@ -250,16 +250,16 @@ static bool load_snapshot(struct etcd_feed *feed, const struct etcd_range_result
     struct etcd_table *table = &feed->state.table;
     int64_t revision = result->outcome.header.revision;
     reset_if_etcd_replaced(feed, &result->outcome.header);
-    etcd_table_begin(table);
+    etcd_table_begin_snapshot(table);
     for (size_t kv = 0; kv < result->n_kvs; kv++)
         (void)put_kv(feed, &result->kvs[kv]);
-    (void)etcd_table_end(table, revision);
+    (void)etcd_table_end_snapshot(table, revision);
     record_response(feed, &result->outcome.header);
-    feed->state.told = revision;
+    feed->state.complete_revision = revision;
     bool complete = !etcd_table_full(table);
     feed->state.loaded = complete;
     feed->spec.changed(feed->spec.arg);
-    etcd_table_settle(table, revision);
+    etcd_table_purge_tombstones(table, revision);
     feed->delivered_revision = feed->purge_revision = revision;
     return complete;
 }
@@ -274,7 +274,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         return;
     }
     bool complete = load_snapshot(feed, result);
-    etcd_feed_heard(feed, feed->read_sent, header->revision, header->raft_term);
+    etcd_feed_record_response(feed, feed->read_sent, header->revision, header->raft_term);
     if (!complete) {
         /* Keys may be missing, so the table must not be used for decisions. */
         log_debug(
@@ -309,15 +309,15 @@ static void start_read(struct etcd_feed *feed)
  * contain the deleted key. */
 static void purge_tombstones(struct etcd_feed *feed)
 {
-    etcd_table_settle(&feed->state.table, feed->purge_revision);
+    etcd_table_purge_tombstones(&feed->state.table, feed->purge_revision);
     feed->purge_revision = feed->delivered_revision;
 }
 
 static void check_watch_if_due(struct etcd_feed *feed)
 {
-    struct mono due = mono_add(etcd_watch_heard(feed->watch), feed->spec.check_ms);
+    struct mono due = mono_add(etcd_watch_last_message_at(feed->watch), feed->spec.check_ms);
     purge_tombstones(feed);
-    if (feed->spec.only_silent && mono_before(loop_now(feed->spec.loop), due))
+    if (feed->spec.check_only_if_silent && mono_before(loop_now(feed->spec.loop), due))
         source_arm_at(feed->timer, due);
     else if (feed->check == NULL)
         start_check(feed);
@@ -343,13 +343,14 @@ void etcd_feed_resync(struct etcd_feed *feed)
     start_read(feed);
 }
 
-void etcd_feed_heard(struct etcd_feed *feed, struct mono sent, int64_t revision, uint64_t term)
+void etcd_feed_record_response(struct etcd_feed *feed, struct mono sent, int64_t revision,
+                               uint64_t term)
 {
     struct etcd_feed_state *state = &feed->state;
-    if (!state->heard_once || mono_before(state->heard, sent))
-        state->heard = sent;
-    state->heard_once = true;
-    state->word_at = clock_mono();
+    if (!state->has_linearizable || mono_before(state->linearizable_at, sent))
+        state->linearizable_at = sent;
+    state->has_linearizable = true;
+    state->last_message_at = clock_mono();
     state->last_seen = clock_wall();
     if (revision > state->revision)
         state->revision = revision;
@@ -357,7 +358,7 @@ void etcd_feed_heard(struct etcd_feed *feed, struct mono sent, int64_t revision,
         state->term = term;
 }
 
-void etcd_feed_saw(struct etcd_feed *feed, const struct etcd_kv *kv)
+void etcd_feed_record_key(struct etcd_feed *feed, const struct etcd_kv *kv)
 {
     if (kv->mod_revision > feed->state.revision)
         feed->state.revision = kv->mod_revision;
@@ -365,7 +366,7 @@ void etcd_feed_saw(struct etcd_feed *feed, const struct etcd_kv *kv)
         feed->spec.changed(feed->spec.arg);
 }
 
-void etcd_feed_saw_none(struct etcd_feed *feed, const char *name, int64_t revision)
+void etcd_feed_record_absent(struct etcd_feed *feed, const char *name, int64_t revision)
 {
     if (revision > feed->state.revision)
         feed->state.revision = revision;
@@ -398,13 +399,13 @@ struct etcd_feed *etcd_feed_free(struct etcd_feed *feed)
     return NULL;
 }
 
-void etcd_feed_set_pace(struct etcd_feed *feed, int64_t check_ms, int64_t answer_ms)
+void etcd_feed_set_timing(struct etcd_feed *feed, int64_t check_ms, int64_t answer_ms)
 {
     feed->spec.check_ms = check_ms;
-    feed->spec.answer_ms = answer_ms;
+    feed->spec.timeout_ms = answer_ms;
 }
 
-void etcd_feed_avoid(struct etcd_feed *feed, const struct etcd_feed *other)
+void etcd_feed_avoid_endpoint_of(struct etcd_feed *feed, const struct etcd_feed *other)
 {
     feed->avoid = other;
     int other_endpoint = other != NULL ? other->state.endpoint : ETCD_ANY;

@@ -21,7 +21,7 @@ static size_t decoded_size(const json_t *string)
     return json_string_length(string) / 4 * 3 + 1;
 }
 
-size_t kv_room(const json_t *object)
+size_t kv_decoded_size(const json_t *object)
 {
     return decoded_size(json_object_get(object, "key")) +
            decoded_size(json_object_get(object, "value"));
@@ -34,7 +34,7 @@ static enum err_code decode_bytes(struct json_reader reader, const char *key, ch
     const char *string = NULL;
     enum err_code code = json_opt_string(reader, key, "", &string, err);
     if (code == ERR_OK)
-        code = codec_base64(string, strlen(string), *at, ret_len, err);
+        code = codec_decode_base64(string, strlen(string), *at, ret_len, err);
     if (code != ERR_OK)
         return code;
     *ret_bytes = *at;
@@ -68,7 +68,7 @@ enum err_code kv_list_decode(const json_t *array, struct kv_list *ret_list, stru
     auto_kv_list struct kv_list list = { .n = json_array_size(array) };
     size_t room = 0;
     for (size_t i = 0; i < list.n; i++)
-        room += kv_room(json_array_get(array, i));
+        room += kv_decoded_size(json_array_get(array, i));
     if (list.n > 0) {
         list.kvs = mem_array(list.n, sizeof(*list.kvs));
         list.bytes = mem_new(room);
@@ -132,14 +132,14 @@ static void on_range(struct etcd_call *call, const struct etcd_outcome *outcome,
     if (outcome->code == ERR_OK &&
         (kv_list_decode(json_object_get(reply, "kvs"), &list, &err) != ERR_OK ||
          codec_int(reader, "count", &result.count, &err) != ERR_OK))
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     result.kvs = list.kvs;
     result.n_kvs = list.n;
     call->done.range(call->arg, &result);
 }
 
 struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range,
-                             struct etcd_how options, etcd_range_fn *done, void *arg)
+                             struct etcd_options options, etcd_range_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_range(&body, range);
@@ -159,12 +159,12 @@ static void on_write(struct etcd_call *call, const struct etcd_outcome *outcome,
     struct err err;
     struct json_reader reader = { reply, "write" };
     if (outcome->code == ERR_OK && codec_int(reader, "deleted", &result.deleted, &err) != ERR_OK)
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     call->done.write(call->arg, &result);
 }
 
 static struct etcd_call *start_write(struct etcd *etcd, const char *path, struct text *body,
-                                     struct etcd_how options, etcd_write_fn *done, void *arg)
+                                     struct etcd_options options, etcd_write_fn *done, void *arg)
 {
     struct call_spec spec = { .path = path, .body = body, .reply = on_write };
     struct etcd_call *call = call_start(etcd, &spec, options);
@@ -173,8 +173,8 @@ static struct etcd_call *start_write(struct etcd *etcd, const char *path, struct
     return call;
 }
 
-struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put, struct etcd_how options,
-                           etcd_write_fn *done, void *arg)
+struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put,
+                           struct etcd_options options, etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_put(&body, put);
@@ -182,7 +182,7 @@ struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put, struct
 }
 
 struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
-                              struct etcd_how options, etcd_write_fn *done, void *arg)
+                              struct etcd_options options, etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_delete(&body, del);

@@ -13,7 +13,7 @@ static void on_lease(struct etcd_call *call, const struct etcd_outcome *outcome,
         (codec_int(reader, "ID", &result.id, &err) != ERR_OK ||
          codec_int(reader, "TTL", &result.ttl_s, &err) != ERR_OK ||
          codec_int(reader, "grantedTTL", &result.granted_s, &err) != ERR_OK))
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     call->done.lease(call->arg, &result);
 }
 
@@ -26,7 +26,7 @@ struct lease_request {
 };
 
 static struct etcd_call *start_lease_request(struct etcd *etcd, struct lease_request request,
-                                             struct etcd_how options, etcd_lease_fn *done,
+                                             struct etcd_options options, etcd_lease_fn *done,
                                              void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -42,7 +42,7 @@ static struct etcd_call *start_lease_request(struct etcd *etcd, struct lease_req
     return call;
 }
 
-struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_how options,
+struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_options options,
                                    etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = { .path = "/v3/lease/grant", .field = "TTL", .number = ttl_s };
@@ -50,7 +50,7 @@ struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd
 }
 
 /* A keepalive is safe to repeat, because `sent` refers to the attempt that was answered. */
-struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_how options,
+struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_options options,
                                        etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = {
@@ -60,7 +60,7 @@ struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etc
 }
 
 /* A revocation is safe to repeat, because lease IDs are never reused. */
-struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_how options,
+struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_options options,
                                     etcd_lease_fn *done, void *arg)
 {
     struct lease_request request = {
@@ -69,8 +69,9 @@ struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_h
     return start_lease_request(etcd, request, options, done, arg);
 }
 
-struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id, struct etcd_how options,
-                                          etcd_lease_fn *done, void *arg)
+struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id,
+                                          struct etcd_options options, etcd_lease_fn *done,
+                                          void *arg)
 {
     struct lease_request request = {
         .path = "/v3/lease/timetolive", .field = "ID", .number = id, .read = true

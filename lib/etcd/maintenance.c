@@ -48,11 +48,11 @@ static void on_status(struct etcd_call *call, const struct etcd_outcome *outcome
     struct err err;
     if (outcome->code == ERR_OK &&
         decode_status((struct json_reader){ reply, "status" }, &result, &err) != ERR_OK)
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     call->done.status(call->arg, &result);
 }
 
-struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_how options, etcd_status_fn *done,
+struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_options options, etcd_status_fn *done,
                               void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -100,12 +100,12 @@ static void on_alarms(struct etcd_call *call, const struct etcd_outcome *outcome
     struct err err;
     if (outcome->code == ERR_OK &&
         decode_alarms(json_object_get(reply, "alarms"), &result, &err) != ERR_OK)
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     call->done.alarms(call->arg, &result);
 }
 
 static struct etcd_call *start_alarm_request(struct etcd *etcd, struct text *body,
-                                             struct etcd_how options, etcd_alarms_fn *done,
+                                             struct etcd_options options, etcd_alarms_fn *done,
                                              void *arg)
 {
     struct call_spec spec = {
@@ -117,8 +117,8 @@ static struct etcd_call *start_alarm_request(struct etcd *etcd, struct text *bod
     return call;
 }
 
-struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_how options, etcd_alarms_fn *done,
-                                  void *arg)
+struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_options options,
+                                  etcd_alarms_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{\"action\":\"GET\"}");
@@ -126,7 +126,7 @@ struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_how options, et
 }
 
 struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
-                                    struct etcd_how options, etcd_alarms_fn *done, void *arg)
+                                    struct etcd_options options, etcd_alarms_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"action\":\"DEACTIVATE\",\"memberID\":\"%llu\",\"alarm\":\"%s\"}",
@@ -144,7 +144,8 @@ static void on_empty_reply(struct etcd_call *call, const struct etcd_outcome *ou
 }
 
 static struct etcd_call *start_request_without_result(struct etcd *etcd, const char *path,
-                                                      struct text *body, struct etcd_how options,
+                                                      struct text *body,
+                                                      struct etcd_options options,
                                                       etcd_plain_fn *done, void *arg)
 {
     struct call_spec spec = { .path = path, .body = body, .reply = on_empty_reply };
@@ -154,8 +155,8 @@ static struct etcd_call *start_request_without_result(struct etcd *etcd, const c
     return call;
 }
 
-struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_how options, etcd_plain_fn *done,
-                                  void *arg)
+struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_options options,
+                                  etcd_plain_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{}");
@@ -163,8 +164,8 @@ struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_how options, et
                                         arg);
 }
 
-struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct etcd_how options,
-                                   etcd_plain_fn *done, void *arg)
+struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id,
+                                   struct etcd_options options, etcd_plain_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"targetID\":\"%llu\"}", (unsigned long long)target_id);
@@ -172,7 +173,7 @@ struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id, struct
                                         done, arg);
 }
 
-struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_how options,
+struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_options options,
                                etcd_plain_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);

@@ -55,14 +55,14 @@ static void on_members(struct etcd_call *call, const struct etcd_outcome *outcom
     struct etcd_members_result result = { .outcome = *outcome };
     struct err err;
     if (outcome->code == ERR_OK && decode_members(reply, &result, &err) != ERR_OK)
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     call->done.members(call->arg, &result);
 }
 
 /* --- requests --- */
 
 static struct etcd_call *start_member_request(struct etcd *etcd, struct call_spec spec,
-                                              struct etcd_how options, etcd_members_fn *done,
+                                              struct etcd_options options, etcd_members_fn *done,
                                               void *arg)
 {
     spec.reply = on_members;
@@ -72,8 +72,8 @@ static struct etcd_call *start_member_request(struct etcd *etcd, struct call_spe
     return call;
 }
 
-struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable, struct etcd_how options,
-                                   etcd_members_fn *done, void *arg)
+struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable,
+                                   struct etcd_options options, etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"linearizable\":%s}", linearizable ? "true" : "false");
@@ -81,8 +81,8 @@ struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable, struct 
     return start_member_request(etcd, spec, options, done, arg);
 }
 
-struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url, struct etcd_how options,
-                                  etcd_members_fn *done, void *arg)
+struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url,
+                                  struct etcd_options options, etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{\"isLearner\":true,\"peerURLs\":[");
@@ -92,7 +92,7 @@ struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url, struc
     return start_member_request(etcd, spec, options, done, arg);
 }
 
-struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_how options,
+struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                      etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -101,7 +101,7 @@ struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd
     return start_member_request(etcd, spec, options, done, arg);
 }
 
-struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_how options,
+struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                       etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
@@ -111,7 +111,7 @@ struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etc
 }
 
 struct etcd_call *etcd_member_update(struct etcd *etcd, struct etcd_member_change change,
-                                     struct etcd_how options, etcd_members_fn *done, void *arg)
+                                     struct etcd_options options, etcd_members_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     text_addf(&body, "{\"ID\":\"%llu\",\"peerURLs\":[", (unsigned long long)change.id);

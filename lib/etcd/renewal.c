@@ -24,10 +24,11 @@ struct etcd_renewal {
     struct etcd_renewal_result result;
 };
 
-static struct etcd_how request_options(const struct etcd_renewal *renewal)
+static struct etcd_options request_options(const struct etcd_renewal *renewal)
 {
     int64_t left = mono_diff(renewal->deadline, loop_now(renewal->etcd->loop));
-    return (struct etcd_how){ .timeout_ms = left > 1 ? left : 1, .endpoint = renewal->endpoint };
+    return (struct etcd_options){ .timeout_ms = left > 1 ? left : 1,
+                                  .endpoint = renewal->endpoint };
 }
 
 static void finish_renewal(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)

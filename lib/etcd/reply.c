@@ -46,7 +46,7 @@ static void read_error(const json_t *json, const struct http_result *result,
         set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }
-    enum etcd_failure failure = codec_failure(json_integer_value(code), message);
+    enum etcd_failure failure = codec_classify_failure(json_integer_value(code), message);
     err_set(error, codec_failure_code(failure), "%s", message);
     set_outcome(ret_outcome, failure, codec_failure_code(failure));
 }
@@ -103,7 +103,7 @@ void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outc
         read_success(json_object_get(json, "result"), ret_outcome, ret_json, error);
 }
 
-void reply_bad(struct etcd_outcome *outcome, const struct err *err)
+void reply_mark_malformed(struct etcd_outcome *outcome, const struct err *err)
 {
     outcome->code = ERR_PROTOCOL;
     outcome->failure = ETCD_FAIL_PROTOCOL;

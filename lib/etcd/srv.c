@@ -1,5 +1,5 @@
 /* Discovers endpoints from DNS SRV records. The look-up is repeated when the records expire and
- * whenever etcd_sign() is called. If it finds nothing, the known endpoints stay in use. */
+ * whenever etcd_health_hint() is called. If it finds nothing, the known endpoints stay in use. */
 #include <string.h>
 
 #include "base/clean.h"
@@ -100,9 +100,10 @@ static void ask_next_peer(struct etcd_srv *srv)
     }
     auto_text struct text url = text_new(2 * LIMIT_URL);
     text_addf(&url, "%s/members", srv->query.urls[srv->next_peer++]);
-    const struct http_request request = {
-        .url = text_str(&url), .timeout_ms = PEER_TIMEOUT_MS, .tls = srv->etcd->tls, .fresh = true
-    };
+    const struct http_request request = { .url = text_str(&url),
+                                          .timeout_ms = PEER_TIMEOUT_MS,
+                                          .tls = srv->etcd->tls,
+                                          .new_connection = true };
     srv->members = http_start(srv->etcd->http, &request, on_members, srv);
 }
 
@@ -152,7 +153,7 @@ struct etcd_srv *etcd_srv_new(struct etcd *etcd, const struct etcd_config *confi
     text_copy(srv->query.suffix, sizeof(srv->query.suffix),
               config->srv_suffix != NULL ? config->srv_suffix : "");
     srv->timer = loop_timer(etcd->loop, start_lookup, srv);
-    etcd->trouble = on_health_hint;
+    etcd->srv_listener = on_health_hint;
     start_lookup(srv);
     return srv;
 }
@@ -161,7 +162,7 @@ void etcd_srv_free(struct etcd_srv *srv)
 {
     if (srv == NULL)
         return;
-    srv->etcd->trouble = NULL;
+    srv->etcd->srv_listener = NULL;
     detached_free(srv->lookup);
     http_call_free(srv->members);
     source_free(srv->timer);

@@ -80,9 +80,9 @@ static struct etcd_entry *insert_entry(struct etcd_table *table, const char *nam
 {
     if (etcd_table_full(table))
         return NULL;
-    if (table->n == table->room) {
-        table->room = table->room == 0 ? 32 : table->room * 2;
-        table->entries = mem_grow(table->entries, table->room * sizeof(*table->entries));
+    if (table->n == table->capacity) {
+        table->capacity = table->capacity == 0 ? 32 : table->capacity * 2;
+        table->entries = mem_grow(table->entries, table->capacity * sizeof(*table->entries));
     }
     size_t at = lower_bound(table, name);
     memmove(&table->entries[at + 1], &table->entries[at],
@@ -99,7 +99,7 @@ bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv)
         entry = insert_entry(table, kv->key);
     if (entry == NULL)
         return false;
-    entry->confirmed = true;
+    entry->in_snapshot = true;
     if (entry->mod_revision >= kv->mod_revision)
         return false;
     int64_t create = kv->create_revision;
@@ -111,7 +111,7 @@ bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv)
     entry->create_revision = create;
     entry->mod_revision = kv->mod_revision;
     entry->lease = kv->lease;
-    entry->complained = false;
+    entry->error_logged = false;
     return true;
 }
 
@@ -135,18 +135,18 @@ bool etcd_table_delete(struct etcd_table *table, const char *name, int64_t revis
     return existed;
 }
 
-void etcd_table_begin(struct etcd_table *table)
+void etcd_table_begin_snapshot(struct etcd_table *table)
 {
     for (size_t entry = 0; entry < table->n; entry++)
-        table->entries[entry].confirmed = false;
+        table->entries[entry].in_snapshot = false;
 }
 
-bool etcd_table_end(struct etcd_table *table, int64_t revision)
+bool etcd_table_end_snapshot(struct etcd_table *table, int64_t revision)
 {
     bool deleted = false;
     for (size_t at = 0; at < table->n; at++) {
         struct etcd_entry *entry = &table->entries[at];
-        if (entry->confirmed || entry->value == NULL || entry->mod_revision > revision)
+        if (entry->in_snapshot || entry->value == NULL || entry->mod_revision > revision)
             continue;
         make_tombstone(entry, revision);
         deleted = true;
@@ -154,7 +154,7 @@ bool etcd_table_end(struct etcd_table *table, int64_t revision)
     return deleted;
 }
 
-void etcd_table_settle(struct etcd_table *table, int64_t revision)
+void etcd_table_purge_tombstones(struct etcd_table *table, int64_t revision)
 {
     size_t kept = 0;
     for (size_t at = 0; at < table->n; at++) {

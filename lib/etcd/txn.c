@@ -176,20 +176,20 @@ static void on_txn(struct etcd_call *call, const struct etcd_outcome *outcome, c
     if (outcome->code == ERR_OK &&
         (json_opt_bool(reader, "succeeded", false, &result.succeeded, &err) != ERR_OK ||
          decode_responses(json_object_get(reply, "responses"), &responses, &err) != ERR_OK))
-        reply_bad(&result.outcome, &err);
+        reply_mark_malformed(&result.outcome, &err);
     result.responses = responses.list;
     result.n_responses = responses.n;
     call->done.txn(call->arg, &result);
 }
 
 struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn,
-                                struct etcd_how options, etcd_txn_fn *done, void *arg)
+                                struct etcd_options options, etcd_txn_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     return txn_send_body(etcd, txn_body(txn, &body), options, done, arg);
 }
 
-struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_how options,
+struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_options options,
                                 etcd_txn_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);

@@ -24,7 +24,7 @@ struct etcd_watch {
     const char *start_error; /* error for the timer to report; NULL: none */
 };
 
-static void notify_owner(struct etcd_watch *watch, const struct etcd_news *notification)
+static void notify_owner(struct etcd_watch *watch, const struct etcd_notification *notification)
 {
     watch->fn(watch->arg, notification);
 }
@@ -38,13 +38,13 @@ static void notify_lost(struct etcd_watch *watch, const struct etcd_outcome *out
     source_disarm(watch->timer);
     /* Discard a rejected token, so that the next watch logs in again. */
     if (outcome->failure == ETCD_FAIL_TOKEN || outcome->failure == ETCD_FAIL_LOGIN)
-        login_forget(watch->etcd);
+        login_discard_token(watch->etcd);
     else
         endpoint_failed(watch->etcd, watch->endpoint);
-    notify_owner(watch, &(struct etcd_news){ .kind = ETCD_NEWS_LOST,
-                                             .code = outcome->code,
-                                             .failure = outcome->failure,
-                                             .reason = error->text });
+    notify_owner(watch, &(struct etcd_notification){ .kind = ETCD_WATCH_LOST,
+                                                     .code = outcome->code,
+                                                     .failure = outcome->failure,
+                                                     .reason = error->text });
 }
 
 static void fail_watch(struct etcd_watch *watch, enum etcd_failure failure, const char *reason)
@@ -96,7 +96,8 @@ static enum err_code decode_events(const json_t *array, struct event_list *ret_l
     size_t room = 0;
     for (size_t i = 0; i < n; i++) {
         const json_t *event = json_array_get(array, i);
-        room += kv_room(json_object_get(event, "kv")) + kv_room(json_object_get(event, "prev_kv"));
+        room += kv_decoded_size(json_object_get(event, "kv")) +
+                kv_decoded_size(json_object_get(event, "prev_kv"));
     }
     ret_list->events = mem_array(n, sizeof(*ret_list->events));
     ret_list->prev = mem_array(n, sizeof(*ret_list->prev));
@@ -121,12 +122,12 @@ static void notify_events(struct etcd_watch *watch, const json_t *array,
         fail_watch(watch, ETCD_FAIL_PROTOCOL, err.text);
         return;
     }
-    notify_owner(watch,
-                 &(struct etcd_news){ .kind = list.n > 0 ? ETCD_NEWS_EVENTS : ETCD_NEWS_PROGRESS,
-                                      .header = *header,
-                                      .events = list.events,
-                                      .n_events = list.n,
-                                      .reason = "" });
+    notify_owner(watch, &(struct etcd_notification){ .kind = list.n > 0 ? ETCD_WATCH_EVENTS
+                                                                        : ETCD_WATCH_PROGRESS,
+                                                     .header = *header,
+                                                     .events = list.events,
+                                                     .n_events = list.n,
+                                                     .reason = "" });
 }
 
 /* --- lines --- */
@@ -140,12 +141,12 @@ static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
     const char *reason = json_string_value(json_object_get(reply, "cancel_reason"));
     if (compacted == 0) {
         reason = reason == NULL ? "cancelled by etcd" : reason;
-        fail_watch(watch, codec_failure(0, reason), reason);
+        fail_watch(watch, codec_classify_failure(0, reason), reason);
         return;
     }
     watch->ended = true;
-    notify_owner(watch,
-                 &(struct etcd_news){ .kind = ETCD_NEWS_RESYNC, .header = *header, .reason = "" });
+    notify_owner(watch, &(struct etcd_notification){
+                            .kind = ETCD_WATCH_COMPACTED, .header = *header, .reason = "" });
 }
 
 /* One line may report both "created" and "canceled", so cancellation is checked first. */
@@ -159,8 +160,8 @@ static void on_reply(struct etcd_watch *watch, const json_t *reply,
     if (json_is_true(json_object_get(reply, "created"))) {
         watch->created = true;
         source_disarm(watch->timer);
-        notify_owner(watch, &(struct etcd_news){
-                                .kind = ETCD_NEWS_CREATED, .header = *header, .reason = "" });
+        notify_owner(watch, &(struct etcd_notification){
+                                .kind = ETCD_WATCH_CREATED, .header = *header, .reason = "" });
         return;
     }
     notify_events(watch, json_object_get(reply, "events"), header);
@@ -176,7 +177,7 @@ static void on_line(void *arg, const char *line, size_t len)
     struct err error = { 0 };
     auto_json json_t *reply = NULL;
     reply_read_line(line, len, &outcome, &reply, &error);
-    term_seen(watch->etcd, outcome.header.raft_term);
+    note_response_term(watch->etcd, outcome.header.raft_term);
     if (outcome.code == ERR_OK)
         on_reply(watch, reply, &outcome.header);
     else
@@ -255,7 +256,8 @@ static void start_watch(struct etcd_watch *watch, const char *key)
         struct etcd_range range = {
             .key = key, .serializable = true, .keys_only = true, .limit = 1
         };
-        struct etcd_how options = { .timeout_ms = watch->timeout_ms, .endpoint = watch->endpoint };
+        struct etcd_options options = { .timeout_ms = watch->timeout_ms,
+                                        .endpoint = watch->endpoint };
         watch->login = etcd_range(watch->etcd, &range, options, on_login, watch);
     } else {
         send_request(watch);
@@ -295,7 +297,7 @@ struct etcd_watch *etcd_watch_free(struct etcd_watch *watch)
     return NULL;
 }
 
-struct mono etcd_watch_heard(const struct etcd_watch *watch)
+struct mono etcd_watch_last_message_at(const struct etcd_watch *watch)
 {
     return watch->last_message_at;
 }

@@ -50,7 +50,7 @@ static enum err_code verify_for_purpose(STACK_OF(X509) * chain, STACK_OF(X509) *
 }
 
 static enum err_code check_chain(STACK_OF(X509) * chain, STACK_OF(X509) * trusted, const char *key,
-                                 const struct certificate_needs *needs, struct err *err)
+                                 const struct certificate_requirements *needs, struct err *err)
 {
     X509 *cert = sk_X509_value(chain, 0);
     if (cert == NULL || sk_X509_num(trusted) == 0)
@@ -71,7 +71,7 @@ static enum err_code check_chain(STACK_OF(X509) * chain, STACK_OF(X509) * truste
 }
 
 enum err_code certificate_check(const struct http_tls_pem *pem,
-                                const struct certificate_needs *needs, struct err *err)
+                                const struct certificate_requirements *needs, struct err *err)
 {
     STACK_OF(X509) *chain = read_certificates(pem->cert);
     STACK_OF(X509) *trusted = read_certificates(pem->ca);

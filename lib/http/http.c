@@ -309,7 +309,7 @@ static int on_socket_interest(CURL *easy, curl_socket_t fd, int what, void *arg,
     int interest = ((what & CURL_POLL_IN) != 0 ? LOOP_READ : 0) |
                    ((what & CURL_POLL_OUT) != 0 ? LOOP_WRITE : 0);
     if (socket != NULL) {
-        source_interest(socket->source, interest);
+        source_set_interest(socket->source, interest);
         return 0;
     }
     socket = mem_struct(struct watched_socket);
@@ -446,7 +446,7 @@ static void set_method(CURL *easy, struct http_call *call, const struct http_req
  * resend a body. A write without a body therefore gets a new connection. */
 static bool needs_new_connection(const struct http_request *request)
 {
-    if (request->fresh)
+    if (request->new_connection)
         return true;
     bool read = request->method == NULL || strcmp(request->method, "GET") == 0 ||
                 strcmp(request->method, "HEAD") == 0;
@@ -479,7 +479,7 @@ static void set_connection(CURL *easy, struct http_call *call, const struct http
     curl_easy_setopt(easy, CURLOPT_SOCKOPTFUNCTION, on_socket_created);
     curl_easy_setopt(easy, CURLOPT_SOCKOPTDATA, http);
     curl_easy_setopt(easy, CURLOPT_FRESH_CONNECT, needs_new_connection(request) ? 1L : 0L);
-    curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, request->fresh ? 1L : 0L);
+    curl_easy_setopt(easy, CURLOPT_FORBID_REUSE, request->new_connection ? 1L : 0L);
     http_tls_apply(request->tls, easy);
     call->tls_remedy = http_tls_remedy(request->tls);
     if (request->user != NULL) {

@@ -362,7 +362,7 @@ void source_arm_in(struct source *timer, int64_t ms)
     source_arm_at(timer, mono_add(loop_now(timer->loop), ms));
 }
 
-void source_arm_loosely(struct source *timer, int64_t ms, int64_t slack_ms)
+void source_arm_with_slack(struct source *timer, int64_t ms, int64_t slack_ms)
 {
     struct mono at = mono_add(loop_now(timer->loop), ms);
     arm_timer(timer, at, mono_add(at, slack_ms));
@@ -432,7 +432,7 @@ struct source *loop_owned_fd(struct loop *loop, int fd, loop_owned_fd_fn *fn)
     return source;
 }
 
-void source_interest(struct source *fd_source, int interest)
+void source_set_interest(struct source *fd_source, int interest)
 {
     assert(fd_source->kind == SOURCE_FD);
     if (fd_source->fd.interest == interest)

@@ -25,7 +25,7 @@ static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree,
         code = config_read_environment(tree, unset, err);
     if (code == ERR_OK) {
         config_rename_aliases(tree);
-        config_spell_watchdog_mode(tree);
+        config_normalize_watchdog_mode(tree);
         *ret_tree = take(tree);
     }
     return code;
@@ -146,7 +146,7 @@ struct config *config_free(struct config *config)
     free(config->postgresql.superuser.krbsrvname);
     free(config->postgresql.rewind.krbsrvname);
     free(config->prefix);
-    free(config->managed.mark_dir);
+    free(config->managed.marker_dir);
     free(config);
     return NULL;
 }
@@ -164,7 +164,7 @@ bool config_needs_restart(const struct config *former, const struct config *conf
     return !same_section(former, config, "pgvigil") || !same_section(former, config, "etcd3");
 }
 
-const char *config_other_identity(const struct config *former, const struct config *config)
+const char *config_changed_identity_key(const struct config *former, const struct config *config)
 {
     const struct {
         const char *path, *former, *now;

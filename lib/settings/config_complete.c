@@ -29,7 +29,7 @@ static enum err_code check_name(const char *what, const char *name, struct err *
             return err_set(err, ERR_INVALID,
                            "%s: %s: must not contain spaces, slashes, commas, colons or quotes",
                            what, name);
-    if (ssn_is_reserved(name))
+    if (sync_names_is_reserved(name))
         return err_set(err, ERR_INVALID, "%s: %s is reserved; choose another name", what, name);
     return ERR_OK;
 }

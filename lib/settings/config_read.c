@@ -24,7 +24,7 @@ static enum err_code read_file(const char *path, json_t **ret_tree, struct text 
     auto_json json_t *tree = NULL;
     enum err_code code = file_read(path, &bytes, err);
     if (code == ERR_OK)
-        code = yaml_parse_written(text_str(&bytes), bytes.len, path, &tree, warnings, err);
+        code = yaml_parse_hand_edited(text_str(&bytes), bytes.len, path, &tree, warnings, err);
     if (code != ERR_OK)
         return code;
     if (!json_is_object(tree))
@@ -186,7 +186,7 @@ enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *er
         return ERR_OK;
     }
     enum err_code code =
-        yaml_parse_written(yaml, strlen(yaml), "PGVIGIL_CONFIGURATION", &tree, NULL, err);
+        yaml_parse_hand_edited(yaml, strlen(yaml), "PGVIGIL_CONFIGURATION", &tree, NULL, err);
     if (code == ERR_OK && !json_is_object(tree))
         code = err_set(err, ERR_INVALID, "PGVIGIL_CONFIGURATION: not a mapping of sections");
     if (code == ERR_OK)

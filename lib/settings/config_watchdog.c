@@ -9,7 +9,7 @@
 
 /* Patroni defaults to automatic even without the section. pgvigil does not, because an upgrade
  * could then start resetting machines whose administrators never enabled a watchdog. */
-void config_spell_watchdog_mode(json_t *tree)
+void config_normalize_watchdog_mode(json_t *tree)
 {
     static const char *const spellings[][2] = { { "auto", "automatic" },
                                                 { "require", "required" },

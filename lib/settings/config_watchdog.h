@@ -3,6 +3,6 @@
 
 /* Normalizes Patroni's alternative spellings of watchdog.mode in the tree, and sets its default.
  * Call before the fields are set. */
-void config_spell_watchdog_mode(json_t *tree);
+void config_normalize_watchdog_mode(json_t *tree);
 /* Makes the device's path absolute, because the guard has another working directory. */
 enum err_code config_complete_watchdog(struct config_watchdog *watchdog, struct err *err);

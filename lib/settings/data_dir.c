@@ -59,7 +59,7 @@ bool data_dir_is_fixed(const char *data_dir)
            parent_error(data_dir) == EACCES;
 }
 
-const char *data_dir_obstacle(const char *data_dir)
+const char *data_dir_problem(const char *data_dir)
 {
     struct stat info;
     if (stat(data_dir, &info) == 0) {

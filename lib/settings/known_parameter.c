@@ -7,15 +7,15 @@
 
 #include "settings/option.h"
 
-static bool has_choice(const char *words, const char *choice)
+static bool has_choice(const char *choices, const char *choice)
 {
     size_t len = strlen(choice);
-    while (*words != '\0') {
-        size_t next = strcspn(words, "|");
-        if (next == len && strncasecmp(words, choice, len) == 0)
+    while (*choices != '\0') {
+        size_t next = strcspn(choices, "|");
+        if (next == len && strncasecmp(choices, choice, len) == 0)
             return true;
-        words += next;
-        words += *words == '|';
+        choices += next;
+        choices += *choices == '|';
     }
     return false;
 }
@@ -26,12 +26,12 @@ static enum err_code check_enum(const struct known_parameter *parameter, const c
                                 struct err *err)
 {
     bool truth;
-    bool hidden_bool = has_choice(parameter->words, "on") && option_parse_bool(value, &truth);
-    bool hidden_level = has_choice(parameter->words, "debug1") &&
+    bool hidden_bool = has_choice(parameter->choices, "on") && option_parse_bool(value, &truth);
+    bool hidden_level = has_choice(parameter->choices, "debug1") &&
                         (strcasecmp(value, "debug") == 0 || strcasecmp(value, "info") == 0);
-    if (has_choice(parameter->words, value) || hidden_bool || hidden_level)
+    if (has_choice(parameter->choices, value) || hidden_bool || hidden_level)
         return ERR_OK;
-    return err_set(err, ERR_INVALID, "expected one of %s, not %s", parameter->words, value);
+    return err_set(err, ERR_INVALID, "expected one of %s, not %s", parameter->choices, value);
 }
 
 /* Converts `value` to `unit`, which may have a multiplier, as in "8kB" for blocks. */
@@ -98,7 +98,7 @@ enum err_code known_parameter_check(const struct known_parameter *parameter, con
     case PARAMETER_INTEGER:
     case PARAMETER_REAL:
         return check_number(parameter, value, err);
-    case PARAMETER_WORD:
+    case PARAMETER_ENUM:
         return check_enum(parameter, value, err);
     }
     return ERR_OK;

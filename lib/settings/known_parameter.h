@@ -11,17 +11,17 @@ enum parameter_kind {
     PARAMETER_BOOL,
     PARAMETER_INTEGER,
     PARAMETER_REAL,
-    PARAMETER_WORD, /* an enum; its values are listed in the row */
+    PARAMETER_ENUM, /* an enum; its values are listed in the row */
 };
 
 struct known_parameter {
     const char *name;
     enum parameter_kind kind;
-    bool restart;      /* a change needs a restart */
-    const char *unit;  /* unit of a number, such as "8kB" or "ms"; or NULL */
-    double min, max;   /* in that unit, as of PostgreSQL 17 */
-    const char *words; /* values of an enum, as "a|b|c" */
-    int since, until;  /* first version with and first version without it; 0 for no limit */
+    bool restart;        /* a change needs a restart */
+    const char *unit;    /* unit of a number, such as "8kB" or "ms"; or NULL */
+    double min, max;     /* in that unit, as of PostgreSQL 17 */
+    const char *choices; /* values of an enum, as "a|b|c" */
+    int since, until;    /* first version with and first version without it; 0 for no limit */
 };
 
 /* Looks up a name case-insensitively. Returns NULL unless it is a built-in parameter. */

@@ -66,8 +66,8 @@ static void check_key(const struct check *check, const char *path, const char *k
         text_addf(check->warnings, "%s: %s: ignored: %s\n", check->name, path, option->help);
     else if (option != NULL && (option->where & check->where) == 0)
         text_addf(check->warnings, "%s: %s: ignored here: set it in %s\n", check->name, path,
-                  option->where & OPTION_STORE ? "the dynamic settings (pgvigilctl edit-config)"
-                                               : "the local file");
+                  option->where & OPTION_DCS ? "the dynamic settings (pgvigilctl edit-config)"
+                                             : "the local file");
     else if (option != NULL)
         return;
     else if (!is_section(check->table, path))

@@ -18,14 +18,14 @@
     ROW(path_, type_, config, field_, OPTION_FILE | OPTION_ENV, .apply = OPTION_RESTART,           \
         .env = env_, __VA_ARGS__)
 #define DCS_ROW(path_, type_, field_, ...)                                                         \
-    ROW(path_, type_, settings, field_, OPTION_STORE, .apply = OPTION_LIVE, __VA_ARGS__)
+    ROW(path_, type_, settings, field_, OPTION_DCS, .apply = OPTION_LIVE, __VA_ARGS__)
 #define BOTH_ROW(path_, type_, field_, ...)                                                        \
-    ROW(path_, type_, settings, field_, OPTION_STORE | OPTION_FILE, __VA_ARGS__)
+    ROW(path_, type_, settings, field_, OPTION_DCS | OPTION_FILE, __VA_ARGS__)
 
 #define IGNORED(path_, help_)                                                                      \
     { .path = (path_), .where = OPTION_FILE, .unsupported = true, .help = (help_) }
 #define IGNORED_DCS(path_, help_)                                                                  \
-    { .path = (path_), .where = OPTION_STORE, .unsupported = true, .help = (help_) }
+    { .path = (path_), .where = OPTION_DCS, .unsupported = true, .help = (help_) }
 
 #define BIN_NAME(name_, NAME_)                                                                     \
     ENV_ROW("postgresql.bin_name." #name_, OPTION_TEXT, postgresql.bin_name.name_,                 \
@@ -198,7 +198,7 @@ static const struct option rows[] = {
             .help = "managed etcd: data directory"),
     ENV_ROW("pgvigil.etcd.bin", OPTION_TEXT, managed.bin, "ETCD_BIN", .fallback = "etcd",
             .help = "managed etcd: name or path of the executable"),
-    ENV_ROW("pgvigil.etcd.stop_patience", OPTION_DURATION, managed.stop_patience_s,
+    ENV_ROW("pgvigil.etcd.stop_patience", OPTION_DURATION, managed.stop_timeout_s,
             "ETCD_STOP_PATIENCE", .fallback = "0",
             .help = "managed etcd: how long to delay shutdown while the quorum depends on "
                     "this member; keep it below the stop timeout of the service or pod"),
@@ -454,7 +454,7 @@ static const struct option rows[] = {
              .help = "if timelines have diverged and pg_rewind is disabled, delete the data "
                      "directory and clone again"),
     { .path = "postgresql.pg_ctl_timeout",
-      .where = OPTION_FILE | OPTION_STORE,
+      .where = OPTION_FILE | OPTION_DCS,
       .unsupported = true,
       .help = "recovery has no time limit; see primary_start_timeout" },
     BOTH_ROW("postgresql.parameters", OPTION_TREE, parameters, .shape = OPTION_OBJECT,
@@ -475,7 +475,7 @@ static const size_t n_rows = sizeof(rows) / sizeof(rows[0]);
 static size_t first_setting(void)
 {
     size_t i = 0;
-    while (!(rows[i].where & OPTION_STORE))
+    while (!(rows[i].where & OPTION_DCS))
         i++;
     return i;
 }

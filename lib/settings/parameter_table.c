@@ -34,7 +34,7 @@ const struct command_line *parameter_command_line(const char *name)
     return NULL;
 }
 
-bool parameter_is_stores(const char *name)
+bool parameter_is_dcs_only(const char *name)
 {
     return parameter_command_line(name) != NULL || strcmp(name, "wal_keep_size") == 0 ||
            strcmp(name, "wal_keep_segments") == 0;
@@ -68,7 +68,7 @@ bool parameters_needs_restart(const char *name)
     return known != NULL && known->restart;
 }
 
-char *parameters_shown(const char *name, const char *value)
+char *parameters_format_value(const char *name, const char *value)
 {
     const struct known_parameter *known = known_parameter(name);
     struct text text = text_new(LIMIT_FILE);

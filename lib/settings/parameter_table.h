@@ -26,6 +26,6 @@ size_t parameter_command_lines(const struct command_line **ret_rows);
 const struct command_line *parameter_command_line(const char *name);
 /* True if the parameter can be set only in /config, not in the local file. These are the
  * command-line parameters, wal_keep_size and wal_keep_segments. */
-bool parameter_is_stores(const char *name);
+bool parameter_is_dcs_only(const char *name);
 /* Returns why users may not set the parameter, or NULL if they may. */
 const char *parameter_refused(const char *name);

@@ -139,7 +139,7 @@ static void put_user_parameter(struct builder *builder, const char *raw_name, co
         warn(builder, raw_name, "ignored: invalid parameter name");
         return;
     }
-    if (parameter_is_stores(name))
+    if (parameter_is_dcs_only(name))
         return; /* handled by put_enforced() */
     const char *refused = refusal_reason(builder, name);
     auto_free char *text = value_text(value);
@@ -280,8 +280,7 @@ static void put_command_line(struct builder *builder)
     const struct command_line *rows;
     size_t n = parameter_command_lines(&rows);
     for (size_t i = 0; i < n; i++) {
-        const json_t *configured =
-            parameters_find(builder->settings->store_parameters, rows[i].name);
+        const json_t *configured = parameters_find(builder->settings->dcs_parameters, rows[i].name);
         auto_free char *text = value_text(configured);
         if (rows[i].kind == COMMAND_LINE_INT)
             put_integer(builder, &rows[i], text);
@@ -294,7 +293,7 @@ static void put_command_line(struct builder *builder)
  * 13. */
 static void put_wal_keep(struct builder *builder)
 {
-    const json_t *dcs_parameters = builder->settings->store_parameters;
+    const json_t *dcs_parameters = builder->settings->dcs_parameters;
     auto_free char *size = value_text(parameters_find(dcs_parameters, "wal_keep_size"));
     auto_free char *segments = value_text(parameters_find(dcs_parameters, "wal_keep_segments"));
     int64_t mb = 0;

@@ -170,7 +170,7 @@ void settings_print_reference(FILE *to)
           "`auto_reclone` enabled, unless `bootstrap.dcs` overrides them. The defaults below\n"
           "apply when a key is absent from etcd, as in Patroni.\n\n",
           to);
-    print_table(to, settings_options(), OPTION_STORE, false);
+    print_table(to, settings_options(), OPTION_DCS, false);
     fputs("\nThe `postgresql.*` settings in this table can also be set in the "
           "local file.\n",
           to);

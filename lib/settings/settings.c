@@ -155,7 +155,7 @@ static void warn_local_parameters(const json_t *file, struct text *warnings)
     const char *name;
     json_t *value;
     json_object_foreach (json_object_get(section, "parameters"), name, value) {
-        if (parameter_is_stores(name))
+        if (parameter_is_dcs_only(name))
             text_addf(warnings,
                       "postgresql.parameters.%s: ignored in the local file: set it in the dynamic "
                       "settings\n",
@@ -187,8 +187,8 @@ static enum err_code build_settings(struct settings *settings, const json_t *dcs
     rename_aliases(tree);
     if (json_is_true(json_object_get(tree, "isolated")))
         (void)json_object_del(tree, "standby_cluster");
-    option_check_unknown(option_table(), tree, OPTION_STORE, "config", warnings);
-    settings->store_parameters = object_at(tree, "postgresql", "parameters");
+    option_check_unknown(option_table(), tree, OPTION_DCS, "config", warnings);
+    settings->dcs_parameters = object_at(tree, "postgresql", "parameters");
     warn_local_parameters(file, warnings);
     enum err_code code = check_dcs_config(tree, err);
     if (code != ERR_OK)
@@ -198,7 +198,7 @@ static enum err_code build_settings(struct settings *settings, const json_t *dcs
     code = set_fields(settings, tree, "local file", warnings, err);
     settings->remote_apply =
         parameter_is(settings->parameters, "synchronous_commit", "remote_apply");
-    settings->wal_logical = parameter_is(settings->store_parameters, "wal_level", "logical");
+    settings->wal_logical = parameter_is(settings->dcs_parameters, "wal_level", "logical");
     if (code == ERR_OK)
         code = standby_cluster_complete(&settings->standby, err);
     if (code == ERR_OK)
@@ -224,7 +224,7 @@ struct settings *settings_free(struct settings *settings)
     if (settings == NULL)
         return NULL;
     option_done(settings_options(), settings);
-    json_decref(settings->store_parameters);
+    json_decref(settings->dcs_parameters);
     json_decref(settings->postgresql);
     json_decref(settings->config);
     free(settings);

@@ -43,7 +43,7 @@ static void note_login(struct text *report, const char *role, const struct confi
 
 static void note_data_dir(struct text *report, const char *data_dir)
 {
-    const char *obstacle = data_dir_obstacle(data_dir);
+    const char *obstacle = data_dir_problem(data_dir);
     if (obstacle != NULL)
         text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, obstacle);
 }

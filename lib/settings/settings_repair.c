@@ -198,7 +198,7 @@ static const char *apply_safe_value(struct settings_repair *repair, const char *
         role |= strcmp(*other, path) == 0;
     if (!role && strcmp(path, "pause") != 0)
         return "using the default";
-    repair->held = true;
+    repair->forced_pause = true;
     repair->may_be_standby |= role;
     return paused;
 }
@@ -287,13 +287,13 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
     struct settings_repair repair = { .problems = json_object() };
     struct option_table table = settings_options();
     if (!json_is_object(stored)) {
-        repair.guessed = repair.held = !json_is_object(last);
+        repair.guessed = repair.forced_pause = !json_is_object(last);
         add_problem(&repair, "", stored, "config: expected a mapping of settings as JSON",
-                    repair.held ? paused : "keeping the last valid settings");
+                    repair.forced_pause ? paused : "keeping the last valid settings");
         stored = last;
     }
-    repair.known = repair.held ? NULL : json_deep_copy(stored);
-    repair.usable = repair.held ? safest_config() : json_deep_copy(stored);
+    repair.known = repair.forced_pause ? NULL : json_deep_copy(stored);
+    repair.usable = repair.forced_pause ? safest_config() : json_deep_copy(stored);
     for (const char *const *path = other_paths; *path != NULL; path++)
         repair_entry(&repair, *path, last);
     for (size_t i = 0; i < table.n; i++)
@@ -302,7 +302,7 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
     repair_use_slots(&repair);
     if (repair.may_be_standby)
         set_at(repair.usable, STANDBY, NULL);
-    if (repair.held)
+    if (repair.forced_pause)
         set_at(repair.usable, "pause", json_true());
     *ret_repair = repair;
 }

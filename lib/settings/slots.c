@@ -85,7 +85,7 @@ void slot_specs_read(const json_t *slots, struct slot_specs *specs, struct text 
         struct slot_spec spec;
         const char *wrong = read_entry(name, entry, &spec);
         if (wrong == NULL && specs->n < LIMIT_PERMANENT_SLOTS) {
-            *list_append(specs->item, specs->n, specs->room) = spec;
+            *list_append(specs->item, specs->n, specs->capacity) = spec;
             continue;
         }
         specs->incomplete = true;

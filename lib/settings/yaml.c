@@ -244,8 +244,8 @@ enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t
     return code == ERR_OK ? load_document(&input, ret_tree, err) : code;
 }
 
-enum err_code yaml_parse_written(const char *bytes, size_t len, const char *name, json_t **ret_tree,
-                                 struct text *warnings, struct err *err)
+enum err_code yaml_parse_hand_edited(const char *bytes, size_t len, const char *name,
+                                     json_t **ret_tree, struct text *warnings, struct err *err)
 {
     const struct yaml_input input = { bytes, len, name };
     enum err_code code = check_size(&input, err);

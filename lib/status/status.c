@@ -114,7 +114,7 @@ static void on_ready(void *arg, int events)
         if (!read_some(connection))
             return;
         build_response(connection);
-        source_interest(connection->source, LOOP_WRITE);
+        source_set_interest(connection->source, LOOP_WRITE);
     }
     if (send_some(connection))
         connection_free(connection);

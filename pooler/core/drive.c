@@ -1,10 +1,10 @@
 #include "pooler/core/drive.h"
 
-static enum command count_when_due(struct drive *drive, int64_t pace_ms, struct mono now,
-                                   struct mono *ret_again_at)
+static enum command count_when_due(struct drive *drive, int64_t interval_ms, struct mono now,
+                                   struct mono *ret_next_call_at)
 {
-    *ret_again_at = mono_add(drive->counted_at, pace_ms);
-    if (mono_before(now, *ret_again_at))
+    *ret_next_call_at = mono_add(drive->counted_at, interval_ms);
+    if (mono_before(now, *ret_next_call_at))
         return COMMAND_NONE;
     drive->counted_after_pause = drive->pause == PAUSE_SENT || drive->pause == PAUSE_DRAINING;
     return COMMAND_COUNT;
@@ -15,53 +15,55 @@ static enum command count_when_due(struct drive *drive, int64_t pace_ms, struct 
  * empty. */
 static bool login_wait_is_over(struct drive *drive, struct mono now)
 {
-    if (drive->settling_since.ms == 0) {
-        drive->settling_since = now;
+    if (drive->login_wait_since.ms == 0) {
+        drive->login_wait_since = now;
         drive->no_logins = false;
     }
-    return drive->no_logins || mono_is_so_for(drive->settling_since, now, DRIVE_SETTLE_MS);
+    return drive->no_logins || mono_true_for(drive->login_wait_since, now, DRIVE_LOGIN_WAIT_MS);
 }
 
-static enum command begin_pause(struct drive *drive, struct mono now, struct mono *ret_again_at)
+static enum command begin_pause(struct drive *drive, struct mono now, struct mono *ret_next_call_at)
 {
     if (drive->planned && !login_wait_is_over(drive, now))
-        return count_when_due(drive, DRIVE_HURRY_MS, now, ret_again_at);
-    drive->settling_since = (struct mono){ 0 };
+        return count_when_due(drive, DRIVE_URGENT_POLL_MS, now, ret_next_call_at);
+    drive->login_wait_since = (struct mono){ 0 };
     drive->pause = PAUSE_SENT;
     return COMMAND_PAUSE;
 }
 
-static enum command begin_reload(struct drive *drive, struct mono now, struct mono *ret_again_at)
+static enum command begin_reload(struct drive *drive, struct mono now,
+                                 struct mono *ret_next_call_at)
 {
     if (drive->pause == PAUSE_OFF && !login_wait_is_over(drive, now))
-        return count_when_due(drive, DRIVE_HURRY_MS, now, ret_again_at);
-    drive->settling_since = (struct mono){ 0 };
+        return count_when_due(drive, DRIVE_URGENT_POLL_MS, now, ret_next_call_at);
+    drive->login_wait_since = (struct mono){ 0 };
     drive->reload = false;
     return COMMAND_RELOAD;
 }
 
 /* Eviction precedes the reload, which also records the new primary for an agent that takes over. */
-enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_again_at)
+enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_next_call_at)
 {
     bool running = drive->pause == PAUSE_OFF || drive->pause == PAUSE_UNKNOWN;
     if (running && (drive->intent == INTENT_HOLD || drive->evict))
-        return begin_pause(drive, now, ret_again_at);
+        return begin_pause(drive, now, ret_next_call_at);
     /* One round trip, so that no command on this connection overtakes the PAUSE on the other. */
     if (drive->pause == PAUSE_SENT)
-        return count_when_due(drive, 0, now, ret_again_at);
+        return count_when_due(drive, 0, now, ret_next_call_at);
     bool evict = drive->evict && drive->pause != PAUSE_DRAINED;
     drive->evict = false;
     if (evict)
         return COMMAND_EVICT;
     if (drive->reload)
-        return begin_reload(drive, now, ret_again_at);
-    drive->settling_since = (struct mono){ 0 };
+        return begin_reload(drive, now, ret_next_call_at);
+    drive->login_wait_since = (struct mono){ 0 };
     if (drive->intent == INTENT_SERVE && drive->pause != PAUSE_OFF) {
         drive->pause = PAUSE_OFF;
         return COMMAND_RESUME;
     }
-    bool polls = drive->pause == PAUSE_DRAINING && drive->planned && !drive->pause_is_out;
-    return count_when_due(drive, polls ? DRIVE_HURRY_MS : DRIVE_CALM_MS, now, ret_again_at);
+    bool polls = drive->pause == PAUSE_DRAINING && drive->planned && !drive->pause_in_flight;
+    return count_when_due(drive, polls ? DRIVE_URGENT_POLL_MS : DRIVE_IDLE_POLL_MS, now,
+                          ret_next_call_at);
 }
 
 void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now)
@@ -80,7 +82,7 @@ void drive_paused(struct drive *drive, bool succeeded)
         drive->pause = succeeded ? PAUSE_DRAINED : PAUSE_DRAINING;
 }
 
-void drive_forget(struct drive *drive)
+void drive_connection_lost(struct drive *drive)
 {
     drive->pause = PAUSE_UNKNOWN;
     drive->reload = true;

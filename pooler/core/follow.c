@@ -9,16 +9,16 @@ struct follow follow_start(const struct target *former, struct mono now)
 
 static bool is_recent(struct mono at, struct mono now)
 {
-    return at.ms != 0 && mono_diff(now, at) <= POOLER_FRESH_MS;
+    return at.ms != 0 && mono_diff(now, at) <= POOLER_VALID_MS;
 }
 
 /* Returns the member that reports the newest leader key. The current target's revision is a lower
  * bound only while its report is recent, because revisions start again in a rebuilt etcd. */
-static const struct sighting *find_leader(const struct follow *follow,
-                                          const struct sighting *sightings, size_t n,
-                                          struct mono now)
+static const struct member_report *find_leader(const struct follow *follow,
+                                               const struct member_report *sightings, size_t n,
+                                               struct mono now)
 {
-    const struct sighting *leader = NULL;
+    const struct member_report *leader = NULL;
     int64_t least = is_recent(follow->confirmed_at, now) ? follow->target.revision : 1;
     for (size_t i = 0; i < n; i++) {
         if (!is_recent(sightings[i].at, now) || sightings[i].report.leader_revision < least)
@@ -31,8 +31,9 @@ static const struct sighting *find_leader(const struct follow *follow,
 
 /* A missing response does not count, because PostgreSQL keeps serving while its sidecar
  * restarts. */
-static bool target_is_unavailable(const struct follow *follow, const struct sighting *sightings,
-                                  size_t n, const struct sighting *leader, struct mono now)
+static bool target_is_unavailable(const struct follow *follow,
+                                  const struct member_report *sightings, size_t n,
+                                  const struct member_report *leader, struct mono now)
 {
     if (leader != NULL && strcmp(leader->server.member, follow->target.member) != 0)
         return true;
@@ -44,7 +45,7 @@ static bool target_is_unavailable(const struct follow *follow, const struct sigh
     return false;
 }
 
-static enum target_change set_target(struct follow *follow, const struct sighting *primary)
+static enum target_change set_target(struct follow *follow, const struct member_report *primary)
 {
     const struct target former = follow->target;
     struct target *target = &follow->target;
@@ -63,7 +64,7 @@ static void set_intent_hold(struct follow *follow, int64_t pause, struct mono no
 {
     if (follow->timed_out && pause != follow->pause)
         follow->waiting_since = now;
-    mono_keep_since(&follow->waiting_since, true, now);
+    mono_track_since(&follow->waiting_since, true, now);
     follow->pause = pause;
     follow->intent = INTENT_HOLD;
 }
@@ -75,10 +76,10 @@ static void set_intent_serve(struct follow *follow)
     follow->intent = INTENT_SERVE;
 }
 
-enum target_change follow_update(struct follow *follow, const struct sighting *sightings, size_t n,
-                                 struct mono now, int64_t hold_timeout_ms)
+enum target_change follow_update(struct follow *follow, const struct member_report *sightings,
+                                 size_t n, struct mono now, int64_t hold_timeout_ms)
 {
-    const struct sighting *leader = find_leader(follow, sightings, n, now);
+    const struct member_report *leader = find_leader(follow, sightings, n, now);
     enum target_change change = TARGET_SAME;
     if (leader != NULL && leader->report.server == POOLER_SERVER_PRIMARY) {
         change = set_target(follow, leader);
@@ -89,7 +90,7 @@ enum target_change follow_update(struct follow *follow, const struct sighting *s
     } else if (target_is_unavailable(follow, sightings, n, leader, now)) {
         set_intent_hold(follow, follow->pause, now);
     }
-    follow->timed_out = mono_is_so_for(follow->waiting_since, now, hold_timeout_ms);
+    follow->timed_out = mono_true_for(follow->waiting_since, now, hold_timeout_ms);
     if (follow->timed_out) /* P2 */
         follow->intent = INTENT_SERVE;
     return change;

@@ -17,7 +17,7 @@ struct target {
 };
 
 /* The last response of one member. */
-struct sighting {
+struct member_report {
     struct mono at; /* when it arrived; 0 if there is none or the last request failed */
     struct pooler_report report;
     struct target server; /* revision is not used */
@@ -47,7 +47,7 @@ enum target_change {
 
 /* `former` is the target of an already running PgBouncer, or an empty target. */
 struct follow follow_start(const struct target *former, struct mono now);
-enum target_change follow_update(struct follow *follow, const struct sighting *sightings, size_t n,
-                                 struct mono now, int64_t hold_timeout_ms);
+enum target_change follow_update(struct follow *follow, const struct member_report *sightings,
+                                 size_t n, struct mono now, int64_t hold_timeout_ms);
 /* The pause to acknowledge once no transaction is running; 0: none. */
 int64_t follow_pause(const struct follow *follow);

@@ -33,6 +33,6 @@ bool confirmed_key_value(const struct confirmed_key *key, const struct view *vie
     if (lsn == LSN_NONE)
         return false;
     confirmed_write(value, &view->pg.timeline, lsn);
-    *ret_sync_revision = view->store.sync.mod_revision;
+    *ret_sync_revision = view->dcs.sync.mod_revision;
     return true;
 }

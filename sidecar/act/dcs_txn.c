@@ -34,7 +34,7 @@ struct seen {
     const struct etcd_kv *kv; /* NULL: it does not exist */
 };
 
-struct store_txn {
+struct dcs_txn {
     struct etcd *etcd;
     struct cluster *cluster;
     struct etcd_txn *txn;
@@ -42,8 +42,8 @@ struct store_txn {
     struct source *retry_timer;
     struct txn_attempts attempts;
     struct mono sent;
-    struct store_txn_reply reply;
-    store_txn_fn *done;
+    struct dcs_txn_reply reply;
+    dcs_txn_fn *done;
     void *arg;
     size_t n_expected;
     struct expectation expected[TXN_COMPARES_MAX];
@@ -51,16 +51,16 @@ struct store_txn {
     struct write writes[TXN_WRITES_MAX];
 };
 
-static void send_attempt(struct store_txn *txn);
+static void send_attempt(struct dcs_txn *txn);
 
 static void on_retry_timer(void *arg)
 {
     send_attempt(arg);
 }
 
-struct store_txn *store_txn_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
+struct dcs_txn *dcs_txn_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
 {
-    struct store_txn *txn = mem_struct(struct store_txn);
+    struct dcs_txn *txn = mem_struct(struct dcs_txn);
     txn->etcd = etcd;
     txn->cluster = cluster;
     txn->txn = etcd_txn_new();
@@ -68,7 +68,7 @@ struct store_txn *store_txn_new(struct loop *loop, struct etcd *etcd, struct clu
     return txn;
 }
 
-struct store_txn *store_txn_free(struct store_txn *txn)
+struct dcs_txn *dcs_txn_free(struct dcs_txn *txn)
 {
     if (txn == NULL)
         return NULL;
@@ -85,7 +85,7 @@ struct store_txn *store_txn_free(struct store_txn *txn)
     return NULL;
 }
 
-static struct text full_key(const struct store_txn *txn, const char *name)
+static struct text full_key(const struct dcs_txn *txn, const char *name)
 {
     struct text key = text_new(LIMIT_PATH);
     text_add(&key, cluster_prefix(txn->cluster));
@@ -95,7 +95,7 @@ static struct text full_key(const struct store_txn *txn, const char *name)
 
 /* --- building --- */
 
-static void add_comparison(struct store_txn *txn, const char *name, struct expectation expectation)
+static void add_comparison(struct dcs_txn *txn, const char *name, struct expectation expectation)
 {
     assert(txn->n_expected < TXN_COMPARES_MAX);
     expectation.name = mem_strdup(name);
@@ -106,13 +106,12 @@ static void add_comparison(struct store_txn *txn, const char *name, struct expec
     etcd_txn_compare(txn->txn, text_str(&key), expectation.target, relation, number);
 }
 
-void store_txn_expect(struct store_txn *txn, const char *name, enum etcd_target target,
-                      int64_t number)
+void dcs_txn_expect(struct dcs_txn *txn, const char *name, enum etcd_target target, int64_t number)
 {
     add_comparison(txn, name, (struct expectation){ .target = target, .number = number });
 }
 
-static struct write *write_new(struct store_txn *txn, const char *name)
+static struct write *write_new(struct dcs_txn *txn, const char *name)
 {
     assert(txn->n_writes < TXN_WRITES_MAX);
     struct write *own = &txn->writes[txn->n_writes++];
@@ -120,7 +119,7 @@ static struct write *write_new(struct store_txn *txn, const char *name)
     return own;
 }
 
-void store_txn_put(struct store_txn *txn, const char *name, const char *value, int64_t lease)
+void dcs_txn_put(struct dcs_txn *txn, const char *name, const char *value, int64_t lease)
 {
     struct write *own = write_new(txn, name);
     own->value = mem_strdup(value);
@@ -132,14 +131,14 @@ void store_txn_put(struct store_txn *txn, const char *name, const char *value, i
             .key = text_str(&key), .value = value, .value_len = strlen(value), .lease = lease });
 }
 
-void store_txn_delete(struct store_txn *txn, const char *name)
+void dcs_txn_delete(struct dcs_txn *txn, const char *name)
 {
     (void)write_new(txn, name);
     auto_text struct text key = full_key(txn, name);
     etcd_txn_delete(txn->txn, ETCD_THEN, &(struct etcd_delete){ .key = text_str(&key) });
 }
 
-void store_txn_add(struct store_txn *txn, const struct txn *built, const char *given)
+void dcs_txn_add(struct dcs_txn *txn, const struct txn *built, const char *given)
 {
     char name[TXN_NAME_MAX];
     for (size_t at = 0; at < built->n_compares; at++) {
@@ -154,17 +153,17 @@ void store_txn_add(struct store_txn *txn, const struct txn *built, const char *g
         const struct txn_write *write = &built->writes[at];
         txn_write_name(built, write, name);
         if (write->deletes) {
-            store_txn_delete(txn, name);
+            dcs_txn_delete(txn, name);
             continue;
         }
         auto_text struct text value = text_new(LIMIT_FILE);
         txn_write_value(built, write, given, &value);
-        store_txn_put(txn, name, text_str(&value), write->lease);
+        dcs_txn_put(txn, name, text_str(&value), write->lease);
     }
 }
 
 /* Lists the keys that are read if a comparison fails, each once and in a fixed order. */
-static size_t list_key_names(const struct store_txn *txn, const char *ret_names[KEYS_MAX])
+static size_t list_key_names(const struct dcs_txn *txn, const char *ret_names[KEYS_MAX])
 {
     size_t n = 0;
     for (size_t at = 0; at < txn->n_expected + txn->n_writes; at++) {
@@ -179,7 +178,7 @@ static size_t list_key_names(const struct store_txn *txn, const char *ret_names[
     return n;
 }
 
-static void add_else_reads(struct store_txn *txn)
+static void add_else_reads(struct dcs_txn *txn)
 {
     const char *names[KEYS_MAX];
     size_t n = list_key_names(txn, names);
@@ -200,8 +199,7 @@ static const struct etcd_kv *seen_kv(const struct seen *seen, size_t n, const ch
     return NULL;
 }
 
-static size_t collect_returned_keys(const struct store_txn *txn,
-                                    const struct etcd_txn_result *result,
+static size_t collect_returned_keys(const struct dcs_txn *txn, const struct etcd_txn_result *result,
                                     struct seen ret_seen[KEYS_MAX])
 {
     const char *names[KEYS_MAX];
@@ -216,21 +214,22 @@ static size_t collect_returned_keys(const struct store_txn *txn,
     return n;
 }
 
-static void update_cluster_cache(struct store_txn *txn, const struct seen *seen, size_t n,
+static void update_cluster_cache(struct dcs_txn *txn, const struct seen *seen, size_t n,
                                  int64_t revision)
 {
     for (size_t at = 0; at < n; at++) {
         const struct etcd_kv *kv = seen[at].kv;
         if (kv == NULL) {
-            cluster_saw_none(txn->cluster, seen[at].name, revision);
+            cluster_cache_absence(txn->cluster, seen[at].name, revision);
             continue;
         }
-        cluster_saw(txn->cluster, &(struct cluster_key){ .name = seen[at].name,
-                                                         .value = kv->value,
-                                                         .len = kv->value_len,
-                                                         .create_revision = kv->create_revision,
-                                                         .mod_revision = kv->mod_revision,
-                                                         .lease = kv->lease });
+        cluster_cache_key(txn->cluster,
+                          &(struct cluster_key){ .name = seen[at].name,
+                                                 .value = kv->value,
+                                                 .len = kv->value_len,
+                                                 .create_revision = kv->create_revision,
+                                                 .mod_revision = kv->mod_revision,
+                                                 .lease = kv->lease });
     }
 }
 
@@ -241,7 +240,7 @@ static bool write_matches_key(const struct write *wanted, const struct etcd_kv *
            memcmp(kv->value, wanted->value, kv->value_len) == 0;
 }
 
-static int64_t earlier_attempt_revision(const struct store_txn *txn, const struct seen *seen,
+static int64_t earlier_attempt_revision(const struct dcs_txn *txn, const struct seen *seen,
                                         size_t n)
 {
     struct txn_found found[TXN_WRITES_MAX] = { 0 };
@@ -288,8 +287,8 @@ static const char *target_name(enum etcd_target target)
     return "?";
 }
 
-static enum err_code describe_conflict(const struct store_txn *txn, const struct seen *seen,
-                                       size_t n, struct err *err)
+static enum err_code describe_conflict(const struct dcs_txn *txn, const struct seen *seen, size_t n,
+                                       struct err *err)
 {
     for (size_t at = 0; at < txn->n_expected; at++) {
         const struct expectation *expected = &txn->expected[at];
@@ -310,29 +309,28 @@ static enum err_code describe_conflict(const struct store_txn *txn, const struct
 
 /* --- sending --- */
 
-static void finish(struct store_txn *txn, enum err_code code, const struct err *err,
-                   int64_t revision)
+static void finish(struct dcs_txn *txn, enum err_code code, const struct err *err, int64_t revision)
 {
     txn->done(txn->arg, code, err, revision); /* may free it */
 }
 
-static void on_success(struct store_txn *txn, int64_t revision)
+static void on_success(struct dcs_txn *txn, int64_t revision)
 {
     for (size_t at = 0; at < txn->n_writes; at++) {
         const struct write *write = &txn->writes[at];
         if (write->value == NULL)
-            cluster_saw_none(txn->cluster, write->name, revision);
+            cluster_cache_absence(txn->cluster, write->name, revision);
         else
-            cluster_saw(txn->cluster, &(struct cluster_key){ .name = write->name,
-                                                             .value = write->value,
-                                                             .len = strlen(write->value),
-                                                             .mod_revision = revision,
-                                                             .lease = write->lease });
+            cluster_cache_key(txn->cluster, &(struct cluster_key){ .name = write->name,
+                                                                   .value = write->value,
+                                                                   .len = strlen(write->value),
+                                                                   .mod_revision = revision,
+                                                                   .lease = write->lease });
     }
     finish(txn, ERR_OK, NULL, revision);
 }
 
-static void on_failed_compare(struct store_txn *txn, const struct etcd_txn_result *result)
+static void on_failed_compare(struct dcs_txn *txn, const struct etcd_txn_result *result)
 {
     struct seen seen[KEYS_MAX];
     size_t n = collect_returned_keys(txn, result, seen);
@@ -346,7 +344,7 @@ static void on_failed_compare(struct store_txn *txn, const struct etcd_txn_resul
     finish(txn, describe_conflict(txn, seen, n, &err), &err, 0);
 }
 
-static void on_failure(struct store_txn *txn, const struct etcd_outcome *outcome)
+static void on_failure(struct dcs_txn *txn, const struct etcd_outcome *outcome)
 {
     struct mono next = txn_attempt_failed(&txn->attempts, outcome->code, clock_mono());
     if (next.ms != MONO_NEVER.ms) {
@@ -362,39 +360,39 @@ static void on_failure(struct store_txn *txn, const struct etcd_outcome *outcome
 
 static void on_result(void *arg, const struct etcd_txn_result *result)
 {
-    struct store_txn *txn = arg;
+    struct dcs_txn *txn = arg;
     txn->call = etcd_call_free(txn->call);
     if (result->outcome.code != ERR_OK) {
         on_failure(txn, &result->outcome);
         return;
     }
-    cluster_heard(txn->cluster, txn->sent, result->outcome.header.revision,
-                  result->outcome.header.raft_term);
+    cluster_record_response(txn->cluster, txn->sent, result->outcome.header.revision,
+                            result->outcome.header.raft_term);
     if (result->succeeded && !txn->attempts.in_doubt)
-        txn->reply = (struct store_txn_reply){ result->outcome.header.raft_term,
-                                               result->outcome.header.member_id };
+        txn->reply = (struct dcs_txn_reply){ result->outcome.header.raft_term,
+                                             result->outcome.header.member_id };
     if (result->succeeded)
         on_success(txn, result->outcome.header.revision);
     else
         on_failed_compare(txn, result);
 }
 
-static void send_attempt(struct store_txn *txn)
+static void send_attempt(struct dcs_txn *txn)
 {
     txn->sent = clock_mono();
-    struct etcd_how how = {
+    struct etcd_options options = {
         .timeout_ms = txn_attempt_ms(&txn->attempts, txn->sent),
         .endpoint = ETCD_ANY,
     };
-    txn->call = etcd_txn_send(txn->etcd, txn->txn, how, on_result, txn);
+    txn->call = etcd_txn_send(txn->etcd, txn->txn, options, on_result, txn);
 }
 
-struct store_txn_reply store_txn_reply(const struct store_txn *txn)
+struct dcs_txn_reply dcs_txn_reply(const struct dcs_txn *txn)
 {
     return txn->reply;
 }
 
-void store_txn_send(struct store_txn *txn, struct mono deadline, store_txn_fn *done, void *arg)
+void dcs_txn_send(struct dcs_txn *txn, struct mono deadline, dcs_txn_fn *done, void *arg)
 {
     assert(txn->done == NULL && txn->n_writes > 0);
     txn->attempts.deadline = deadline;

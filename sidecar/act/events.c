@@ -31,8 +31,8 @@ struct events {
     struct etcd *etcd;
     struct cluster *cluster;
     struct source *retry_timer;
-    struct store_txn *txn; /* writes the first queued event; NULL: no write in progress */
-    int64_t sent_number;   /* sequence number last sent for the first event; 0: not sent yet */
+    struct dcs_txn *txn; /* writes the first queued event; NULL: no write in progress */
+    int64_t sent_number; /* sequence number last sent for the first event; 0: not sent yet */
     size_t n;
     struct event queue[LIMIT_EVENTS]; /* oldest first */
 };
@@ -67,7 +67,7 @@ struct events *events_free(struct events *events)
 {
     if (events == NULL)
         return NULL;
-    store_txn_free(events->txn);
+    dcs_txn_free(events->txn);
     while (events->n > 0)
         drop_first(events);
     source_free(events->retry_timer);
@@ -106,7 +106,7 @@ static void on_event_written(void *arg, enum err_code code, const struct err *er
     /* A conflict means that another member used the slot; the next slot is tried at once. */
     else if (code != ERR_CONFLICT)
         log_debug("events: could not write to etcd: %s", err->text);
-    events->txn = store_txn_free(events->txn);
+    events->txn = dcs_txn_free(events->txn);
     if (code == ERR_OK || code == ERR_CONFLICT)
         write_next(events);
     else
@@ -167,16 +167,16 @@ static void write_next(struct events *events)
     event_write(&value, &events->queue[0], number, cluster_self(events->cluster));
     struct cluster_key present;
     bool exists = cluster_get(events->cluster, name, &present);
-    events->txn = store_txn_new(events->loop, events->etcd, events->cluster);
-    store_txn_expect(events->txn, name, ETCD_MOD_REVISION, exists ? present.mod_revision : 0);
-    store_txn_put(events->txn, name, text_str(&value), 0);
-    store_txn_send(events->txn, mono_add(clock_mono(), WRITE_MS), on_event_written, events);
+    events->txn = dcs_txn_new(events->loop, events->etcd, events->cluster);
+    dcs_txn_expect(events->txn, name, ETCD_MOD_REVISION, exists ? present.mod_revision : 0);
+    dcs_txn_put(events->txn, name, text_str(&value), 0);
+    dcs_txn_send(events->txn, mono_add(clock_mono(), WRITE_MS), on_event_written, events);
 }
 
 void events_add(struct events *events, const char *kind, const char *text)
 {
     if (events->n == LIMIT_EVENTS) {
-        events->txn = store_txn_free(events->txn); /* it may be writing the event to be dropped */
+        events->txn = dcs_txn_free(events->txn); /* it may be writing the event to be dropped */
         drop_first(events);
     }
     struct event *event = &events->queue[events->n++];

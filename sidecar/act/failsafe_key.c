@@ -53,7 +53,7 @@ void failsafe_key_publish(struct publish *publish, const struct cluster *cluster
     auto_text struct text wanted = text_new(LIMIT_FILE);
     bool has_value = build_failsafe_value(cluster, self, view, &wanted);
     publish_failsafe(publish, has_value ? text_str(&wanted) : NULL);
-    view->store.failsafe_committed = publish_failsafe_committed(publish);
+    view->dcs.failsafe_committed = publish_failsafe_committed(publish);
 }
 
 /* --- the round --- */
@@ -81,7 +81,7 @@ void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *
     struct names others;
     /* G1: acknowledgements would keep the other members from replacing a killed server. */
     if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
-        failsafe_others(view, &others))
+        failsafe_members_to_ask(view, &others))
         fill_list(cluster, self, &others, &list);
     failsafe_round_set(round, &list);
 }

@@ -114,12 +114,12 @@ static const struct lease *lease_of(const struct failsafe_round *round)
 static void deactivate_if_ended(struct failsafe_round *round)
 {
     const struct lease *lease = lease_of(round);
-    if (!round->active || (lease_by_promise(lease) && lease_holds(lease, clock_mono())))
+    if (!round->active || (lease_held_by_failsafe(lease) && lease_is_held(lease, clock_mono())))
         return;
     round->active = false;
     round->positions.n_slots = 0;
     round->last_failure[0] = '\0';
-    log_warn("failsafe: no longer active: %s", lease_holds(lease, clock_mono())
+    log_warn("failsafe: no longer active: %s", lease_is_held(lease, clock_mono())
                                                    ? "the lease was renewed in etcd"
                                                    : "the leader lease is no longer valid");
 }
@@ -129,7 +129,7 @@ static void schedule_next_round(struct failsafe_round *round)
     deactivate_if_ended(round);
     struct mono due =
         round->list.usable ? failsafe_rounds_due(&round->state, lease_of(round)) : MONO_NEVER;
-    if (round->state.under_way)
+    if (round->state.in_progress)
         return;
     if (due.ms == MONO_NEVER.ms)
         source_disarm(round->timer);
@@ -155,8 +155,8 @@ static void complete_round(struct failsafe_round *round)
 {
     end_round(round);
     round->last_failure[0] = '\0';
-    lease_keeper_promised(round->spec.keeper, round->state.accepted, round->state.ttl_ms);
-    if (!round->active && lease_by_promise(lease_of(round))) {
+    lease_keeper_failsafe_acked(round->spec.keeper, round->state.accepted, round->state.ttl_ms);
+    if (!round->active && lease_held_by_failsafe(lease_of(round))) {
         round->active = true;
         log_warn("failsafe: etcd is unreachable; remaining primary because every member in "
                  "/failsafe (%d) has acknowledged it",
@@ -185,7 +185,7 @@ static void on_response(void *arg, const struct http_result *result)
         failsafe_rounds_reply(&round->state, why[0] == '\0', clock_mono());
     if (progress == FAILSAFE_FAILED)
         fail_round(round, ack_request, why);
-    else if (progress == FAILSAFE_COUNTS)
+    else if (progress == FAILSAFE_CONFIRMED)
         complete_round(round);
 }
 
@@ -238,14 +238,14 @@ static void send_failsafe_request(struct failsafe_round *round, size_t at)
 static void on_timer(void *arg)
 {
     struct failsafe_round *round = arg;
-    int64_t ttl_ms = lease_keeper_promise_ms(round->spec.keeper);
+    int64_t ttl_ms = lease_keeper_failsafe_ttl_ms(round->spec.keeper);
     if (!round->list.usable || ttl_ms <= 0)
         return; /* the next cycle arms the timer again */
     enum failsafe_progress progress =
         failsafe_rounds_begin(&round->state, lease_of(round), ttl_ms, round->list.n, clock_mono());
     if (progress == FAILSAFE_IDLE)
         schedule_next_round(round);
-    else if (progress == FAILSAFE_COUNTS)
+    else if (progress == FAILSAFE_CONFIRMED)
         complete_round(round);
     for (size_t at = 0; progress == FAILSAFE_WAITING && at < round->list.n; at++)
         send_failsafe_request(round, at);

@@ -13,8 +13,8 @@
 #include "cluster/claims_json.h"
 #include "cluster/keys.h"
 #include "etcd/lease.h"
-#include "sidecar/act/renewals.h"
 #include "sidecar/act/dcs_txn.h"
+#include "sidecar/act/renewals.h"
 
 struct lease_keeper {
     struct lease_keeper_spec spec;
@@ -24,7 +24,7 @@ struct lease_keeper {
     struct renewals *renewals;
     struct etcd_call *grant;
     struct etcd_call *move_grant;
-    struct store_txn *move;
+    struct dcs_txn *move;
 
     struct lease_keeper_stats stats;
     bool warned; /* an unconfirmed renewal was logged, and no confirmed one since */
@@ -40,13 +40,13 @@ static void record_verdict(struct lease_keeper *keeper, enum lease_verdict verdi
     bool changed = verdict != keeper->stats.last;
     keeper->stats.last = verdict;
     keeper->stats.last_at = clock_mono();
-    keeper->stats.counted += verdict == LEASE_COUNTS;
+    keeper->stats.confirmed += verdict == LEASE_CONFIRMED;
     keeper->stats.unanswered += verdict == LEASE_NO_ANSWER;
-    if (changed && verdict != LEASE_COUNTS) {
+    if (changed && verdict != LEASE_CONFIRMED) {
         log_warn("lease: renewal was not confirmed: %s; retrying until the lease expires",
                  lease_verdict_name(verdict));
         keeper->warned = true;
-    } else if (verdict == LEASE_COUNTS && keeper->warned) {
+    } else if (verdict == LEASE_CONFIRMED && keeper->warned) {
         log_info("lease: renewals are confirmed again");
         keeper->warned = false;
     }
@@ -80,11 +80,11 @@ static void record_raft_term(struct lease_keeper *keeper, uint64_t term)
 static void log_state_changes(struct lease_keeper *keeper, const struct keeper_effects *effects)
 {
     const struct keeper *state = &keeper->state;
-    if (state->floor_ms != 0 && state->floor_ms != keeper->logged_floor_ms)
+    if (state->etcd_min_ttl_ms != 0 && state->etcd_min_ttl_ms != keeper->logged_floor_ms)
         log_error("lease: etcd's minimum lease is %d s (1.5 election timeouts) but ttl is %d s, "
                   "so failover takes longer; raise ttl or lower etcd's --election-timeout",
-                  (int)(state->floor_ms / 1000), (int)(state->policy.ttl_ms / 1000));
-    keeper->logged_floor_ms = state->floor_ms;
+                  (int)(state->etcd_min_ttl_ms / 1000), (int)(state->policy.ttl_ms / 1000));
+    keeper->logged_floor_ms = state->etcd_min_ttl_ms;
     if (state->stalled && !keeper->stats.stalled)
         log_error("lease: the control loop or the local PostgreSQL probe has stalled; suspending "
                   "lease renewal");
@@ -114,7 +114,7 @@ static void on_timer(void *arg)
 {
     struct lease_keeper *keeper = arg;
     keeper_timer(&keeper->state, clock_mono());
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
 static struct keeper_grant grant_from_result(const struct etcd_lease_result *result)
@@ -130,12 +130,12 @@ static void on_grant(void *arg, const struct etcd_lease_result *result)
     struct keeper_grant grant = grant_from_result(result);
     keeper->grant = etcd_call_free(keeper->grant);
     if (result->outcome.code == ERR_OK)
-        cluster_heard(keeper->spec.cluster, result->sent, result->outcome.header.revision,
-                      result->outcome.header.raft_term);
+        cluster_record_response(keeper->spec.cluster, result->sent, result->outcome.header.revision,
+                                result->outcome.header.raft_term);
     else
         record_grant_failure(keeper, result->outcome.error);
     keeper_granted(&keeper->state, &grant, clock_mono());
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
 /* An unreadable record counts as absent. */
@@ -157,7 +157,7 @@ static void on_renewal(void *arg, const struct keeper_reply *reply)
     enum lease_verdict verdict = keeper_renewed(&keeper->state, reply, &holder, clock_mono());
     if (verdict != LEASE_VERDICT_MAX)
         record_verdict(keeper, verdict);
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
 static void on_move_grant(void *arg, const struct etcd_lease_result *result)
@@ -166,7 +166,7 @@ static void on_move_grant(void *arg, const struct etcd_lease_result *result)
     struct keeper_grant grant = grant_from_result(result);
     keeper->move_grant = etcd_call_free(keeper->move_grant);
     keeper_move_granted(&keeper->state, &grant);
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
 static void on_moved(void *arg, enum err_code code, const struct err *err, int64_t revision)
@@ -175,9 +175,9 @@ static void on_moved(void *arg, enum err_code code, const struct err *err, int64
     if (code != ERR_OK)
         log_warn("lease: could not move the leader key to a lease with the new ttl: %s; retrying",
                  err->text);
-    keeper->move = store_txn_free(keeper->move);
+    keeper->move = dcs_txn_free(keeper->move);
     keeper_move_ended(&keeper->state, code, revision, clock_mono());
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
 /* --- effects --- */
@@ -218,14 +218,14 @@ static void start_move(struct lease_keeper *keeper)
     struct txn txn;
     txn_init(&txn, cluster_self(keeper->spec.cluster));
     lease_move_txn(&state->move, &state->lease, &txn);
-    keeper->move = store_txn_new(keeper->spec.loop, keeper->spec.etcd, keeper->spec.cluster);
-    store_txn_add(keeper->move, &txn, NULL);
-    store_txn_send(keeper->move, mono_add(clock_mono(), state->lease.ttl_ms / 4), on_moved, keeper);
+    keeper->move = dcs_txn_new(keeper->spec.loop, keeper->spec.etcd, keeper->spec.cluster);
+    dcs_txn_add(keeper->move, &txn, NULL);
+    dcs_txn_send(keeper->move, mono_add(clock_mono(), state->lease.ttl_ms / 4), on_moved, keeper);
 }
 
-static struct etcd_how any_endpoint_with_timeout(int64_t timeout_ms)
+static struct etcd_options any_endpoint_with_timeout(int64_t timeout_ms)
 {
-    return (struct etcd_how){ .timeout_ms = timeout_ms, .endpoint = ETCD_ANY };
+    return (struct etcd_options){ .timeout_ms = timeout_ms, .endpoint = ETCD_ANY };
 }
 
 static void cancel_requests(struct lease_keeper *keeper, const struct keeper_effects *effects)
@@ -237,7 +237,7 @@ static void cancel_requests(struct lease_keeper *keeper, const struct keeper_eff
     if (effects->cancel_move_grant)
         keeper->move_grant = etcd_call_free(keeper->move_grant);
     if (effects->cancel_move)
-        keeper->move = store_txn_free(keeper->move);
+        keeper->move = dcs_txn_free(keeper->move);
 }
 
 static void send_requests(struct lease_keeper *keeper, const struct keeper_effects *effects)
@@ -264,7 +264,7 @@ static void send_requests(struct lease_keeper *keeper, const struct keeper_effec
         start_renewal(keeper, effects->renew == KEEPER_FIRST_ATTEMPT);
 }
 
-void lease_keeper_run(struct lease_keeper *keeper)
+void lease_keeper_run_effects(struct lease_keeper *keeper)
 {
     struct keeper *state = &keeper->state;
     if (state->effects.grant && etcd_endpoint_current(keeper->spec.etcd) == ETCD_ANY) {
@@ -273,7 +273,7 @@ void lease_keeper_run(struct lease_keeper *keeper)
     }
     const struct keeper_effects effects = keeper_take_effects(state);
     log_state_changes(keeper, &effects);
-    if (effects.offer)
+    if (effects.send_deadline)
         keeper->spec.deadline(keeper->spec.arg, effects.deadline, state->cookie_lease,
                               state->cookie_create);
     cancel_requests(keeper, &effects);
@@ -289,19 +289,19 @@ void lease_keeper_run(struct lease_keeper *keeper)
 void lease_keeper_alive(struct lease_keeper *keeper, struct mono now)
 {
     keeper_alive(&keeper->state, now);
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
-void lease_keeper_suspend(struct lease_keeper *keeper, bool suspended)
+void lease_keeper_suspend_renewal(struct lease_keeper *keeper, bool suspended)
 {
-    keeper_suspend(&keeper->state, suspended, clock_mono());
-    lease_keeper_run(keeper);
+    keeper_suspend_renewal(&keeper->state, suspended, clock_mono());
+    lease_keeper_run_effects(keeper);
 }
 
-void lease_keeper_set_lift(struct lease_keeper *keeper, bool suspended, bool keep)
+void lease_keeper_set_fencing_suspended(struct lease_keeper *keeper, bool suspended, bool keep)
 {
-    keeper_set_lift(&keeper->state, suspended, keep, clock_mono());
-    lease_keeper_run(keeper);
+    keeper_set_fencing_suspended(&keeper->state, suspended, keep, clock_mono());
+    lease_keeper_run_effects(keeper);
 }
 
 void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by)
@@ -312,24 +312,24 @@ void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by)
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms)
 {
     keeper_set_ttl(&keeper->state, ttl_ms, clock_mono());
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
 }
 
-void lease_keeper_promised(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms)
+void lease_keeper_failsafe_acked(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms)
 {
-    keeper_promised(&keeper->state, sent, ttl_ms);
-    lease_keeper_run(keeper);
+    keeper_failsafe_acked(&keeper->state, sent, ttl_ms);
+    lease_keeper_run_effects(keeper);
 }
 
-void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id)
+void lease_keeper_lease_not_found(struct lease_keeper *keeper, int64_t lease_id)
 {
-    keeper_missed(&keeper->state, lease_id, clock_mono());
-    lease_keeper_run(keeper);
+    keeper_lease_not_found(&keeper->state, lease_id, clock_mono());
+    lease_keeper_run_effects(keeper);
 }
 
-int64_t lease_keeper_promise_ms(const struct lease_keeper *keeper)
+int64_t lease_keeper_failsafe_ttl_ms(const struct lease_keeper *keeper)
 {
-    return keeper_promise_ms(&keeper->state);
+    return keeper_failsafe_ttl_ms(&keeper->state);
 }
 
 const struct lease *lease_keeper_lease(const struct lease_keeper *keeper)
@@ -365,7 +365,7 @@ struct lease_keeper *lease_keeper_new(const struct lease_keeper_spec *spec)
                                          .stall_limit_ms = spec->stall_limit_ms,
                                          .witness = spec->deadline == NULL },
                 clock_mono());
-    lease_keeper_run(keeper);
+    lease_keeper_run_effects(keeper);
     return keeper;
 }
 
@@ -376,7 +376,7 @@ struct lease_keeper *lease_keeper_free(struct lease_keeper *keeper)
     renewals_free(keeper->renewals);
     etcd_call_free(keeper->grant);
     etcd_call_free(keeper->move_grant);
-    store_txn_free(keeper->move);
+    dcs_txn_free(keeper->move);
     source_free(keeper->timer);
     source_free(keeper->changed);
     free(keeper);

@@ -52,33 +52,33 @@ void lease_keeper_alive(struct lease_keeper *keeper, struct mono now);
 /* L8. `suspended`: the guard reports that its fencing deadline is suspended. `keep`: the pause
  * continues, so no deadline is sent to the guard. Without `keep`, the next confirmed renewal ends
  * the suspension. */
-void lease_keeper_set_lift(struct lease_keeper *keeper, bool suspended, bool keep);
+void lease_keeper_set_fencing_suspended(struct lease_keeper *keeper, bool suspended, bool keep);
 /* R2: while true, renewals give the guard no deadline. */
 void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by);
 /* L6: every member has acknowledged a failsafe round. `sent` and `ttl_ms` are as for
- * lease_promised. Moves the guard's deadline as a renewal does. */
-void lease_keeper_promised(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms);
+ * lease_extend_by_failsafe. Moves the guard's deadline as a renewal does. */
+void lease_keeper_failsafe_acked(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms);
 /* The ttl that a failsafe round may use, which is one that the other members can have seen in etcd;
  * 0: none. */
-int64_t lease_keeper_promise_ms(const struct lease_keeper *keeper);
+int64_t lease_keeper_failsafe_ttl_ms(const struct lease_keeper *keeper);
 /* G1: while `suspended`, the lease is neither renewed nor released, because PostgreSQL processes
  * may still run and no guard confirms their exit. */
-void lease_keeper_suspend(struct lease_keeper *keeper, bool suspended);
+void lease_keeper_suspend_renewal(struct lease_keeper *keeper, bool suspended);
 /* Requests a lease with the new ttl. Without the leader key, it replaces the old lease at once.
  * Otherwise the key is rewritten under the new lease. A shorter ttl is first applied to renewals of
  * the old lease, until the guard's deadline is within it. */
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms);
 /* Reports that a write failed because this lease does not exist. */
-void lease_keeper_missed(struct lease_keeper *keeper, int64_t lease_id);
+void lease_keeper_lease_not_found(struct lease_keeper *keeper, int64_t lease_id);
 
 /* For the etcd steps (core/dcs_step.h), which pass the state to the core and then call
- * lease_keeper_run to carry out the resulting effects. */
+ * lease_keeper_run_effects to carry out the resulting effects. */
 struct keeper *lease_keeper_state(struct lease_keeper *keeper);
-void lease_keeper_run(struct lease_keeper *keeper);
+void lease_keeper_run_effects(struct lease_keeper *keeper);
 
 /* Statistics for the metrics and status reports. */
 struct lease_keeper_stats {
-    uint64_t counted; /* confirmed renewals */
+    uint64_t confirmed; /* confirmed renewals */
     uint64_t unanswered;
     uint64_t elections; /* observed changes of the Raft term */
     uint64_t

@@ -11,8 +11,8 @@
 #include "cluster/archive_json.h"
 #include "cluster/keys.h"
 #include "cluster/status.h"
-#include "sidecar/act/events.h"
 #include "sidecar/act/dcs_txn.h"
+#include "sidecar/act/events.h"
 #include "sidecar/core/write_doubt.h"
 #include "json/json.h"
 
@@ -43,7 +43,7 @@ struct pub_key {
     bool under_lease;
     bool leader_only;
     struct mono not_before;
-    struct store_txn *txn;    /* NULL: no write in progress */
+    struct dcs_txn *txn;      /* NULL: no write in progress */
     int64_t lease;            /* the lease used by the write in progress */
     struct write_doubt doubt; /* only for TOPIC_FAILSAFE */
 };
@@ -117,10 +117,10 @@ static void on_key_written(void *arg, enum err_code code, const struct err *err,
     if (code != ERR_OK) {
         log_debug("publish: could not write %s: %s", pub_key->name, err->text);
         if (code == ERR_NOT_FOUND)
-            lease_keeper_missed(pub_key->publish->spec.keeper, pub_key->lease);
+            lease_keeper_lease_not_found(pub_key->publish->spec.keeper, pub_key->lease);
         postpone_write(pub_key, mono_add(clock_mono(), RETRY_MS));
     }
-    pub_key->txn = store_txn_free(pub_key->txn);
+    pub_key->txn = dcs_txn_free(pub_key->txn);
     if (pub_key->topic == TOPIC_FAILSAFE)
         free(take(pub_key->value));
     flush(pub_key); /* the desired value may have changed meanwhile */
@@ -150,20 +150,19 @@ static void write_key(struct pub_key *pub_key)
     if (pub_key->topic == TOPIC_STATUS)
         pub_key->not_before = mono_add(now, status_interval_ms(pub_key->value));
     pub_key->lease = wanted_lease(pub_key);
-    pub_key->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
+    pub_key->txn = dcs_txn_new(spec->loop, spec->etcd, spec->cluster);
     if (pub_key->topic == TOPIC_FAILSAFE) {
         struct txn txn;
         write_doubt_sent(&pub_key->doubt, revision_of(pub_key));
         txn_init(&txn, cluster_self(spec->cluster));
-        txn_name_failsafe(&txn, lease, pub_key->doubt.compared);
-        store_txn_add(pub_key->txn, &txn, pub_key->value);
+        txn_put_failsafe(&txn, lease, pub_key->doubt.compared);
+        dcs_txn_add(pub_key->txn, &txn, pub_key->value);
     } else {
         if (pub_key->leader_only)
-            store_txn_expect(pub_key->txn, KEY_LEADER, ETCD_CREATE_REVISION,
-                             lease->create_revision);
-        store_txn_put(pub_key->txn, pub_key->name, pub_key->value, pub_key->lease);
+            dcs_txn_expect(pub_key->txn, KEY_LEADER, ETCD_CREATE_REVISION, lease->create_revision);
+        dcs_txn_put(pub_key->txn, pub_key->name, pub_key->value, pub_key->lease);
     }
-    store_txn_send(pub_key->txn, mono_add(now, WRITE_MS), on_key_written, pub_key);
+    dcs_txn_send(pub_key->txn, mono_add(now, WRITE_MS), on_key_written, pub_key);
 }
 
 static void flush(struct pub_key *pub_key)
@@ -234,13 +233,13 @@ void publish_member(struct publish *publish, const char *json)
     update_member_value(publish);
 }
 
-void publish_ask_out(struct publish *publish, bool nosync)
+void publish_set_nosync(struct publish *publish, bool nosync)
 {
     publish->nosync_requested = nosync;
     update_member_value(publish);
 }
 
-bool publish_asks_out(const struct publish *publish)
+bool publish_has_nosync(const struct publish *publish)
 {
     return publish->nosync_requested;
 }
@@ -355,7 +354,7 @@ struct publish *publish_free(struct publish *publish)
     if (publish == NULL)
         return NULL;
     for (enum topic topic = 0; topic < TOPIC_MAX; topic++) {
-        store_txn_free(publish->keys[topic].txn);
+        dcs_txn_free(publish->keys[topic].txn);
         free(publish->keys[topic].name);
         free(publish->keys[topic].value);
     }

@@ -23,7 +23,7 @@ struct remote_key {
     struct loop *loop;
     struct etcd *etcd;
     struct cluster *cluster;
-    struct store_txn *txn; /* NULL: none in progress */
+    struct dcs_txn *txn; /* NULL: none in progress */
     struct mono not_before;
     /* Revisions from which `wanted` and `merged` were computed; 0: no such key. */
     int64_t config_revision, copy_revision;
@@ -42,7 +42,7 @@ struct remote_key *remote_key_free(struct remote_key *remote)
 {
     if (remote == NULL)
         return NULL;
-    store_txn_free(remote->txn);
+    dcs_txn_free(remote->txn);
     free(remote->wanted);
     free(remote->merged);
     free(remote);
@@ -97,7 +97,7 @@ bool remote_key_apply(struct remote_key *remote, const struct view *view,
     if (remote == NULL)
         return false;
     recompute_if_keys_changed(remote);
-    if (remote->merged == NULL || promotion_is_cleared(view))
+    if (remote->merged == NULL || promotion_wait_is_over(view))
         return false;
     config->value = remote->merged;
     config->len = strlen(remote->merged);
@@ -111,22 +111,22 @@ static void on_written(void *arg, enum err_code code, const struct err *err, int
     (void)revision;
     if (code != ERR_OK)
         log_debug("etcd: could not update %s: %s", KEY_REMOTE, err->text);
-    remote->txn = store_txn_free(remote->txn);
+    remote->txn = dcs_txn_free(remote->txn);
 }
 
 void remote_key_update(struct remote_key *remote, const struct view *view)
 {
     recompute_if_keys_changed(remote);
     bool obsolete = remote->merged != NULL && promotion_is_done(view);
-    if ((remote->wanted == NULL && !obsolete) || remote->txn != NULL || !view->store.loaded ||
-        !view->store.reachable || mono_before(view->now, remote->not_before))
+    if ((remote->wanted == NULL && !obsolete) || remote->txn != NULL || !view->dcs.loaded ||
+        !view->dcs.reachable || mono_before(view->now, remote->not_before))
         return;
     remote->not_before = mono_add(view->now, RETRY_MS);
-    remote->txn = store_txn_new(remote->loop, remote->etcd, remote->cluster);
-    store_txn_expect(remote->txn, KEY_CONFIG, ETCD_MOD_REVISION, remote->config_revision);
+    remote->txn = dcs_txn_new(remote->loop, remote->etcd, remote->cluster);
+    dcs_txn_expect(remote->txn, KEY_CONFIG, ETCD_MOD_REVISION, remote->config_revision);
     if (obsolete)
-        store_txn_delete(remote->txn, KEY_REMOTE);
+        dcs_txn_delete(remote->txn, KEY_REMOTE);
     else
-        store_txn_put(remote->txn, KEY_REMOTE, remote->wanted, 0);
-    store_txn_send(remote->txn, mono_add(view->now, ATTEMPT_MS), on_written, remote);
+        dcs_txn_put(remote->txn, KEY_REMOTE, remote->wanted, 0);
+    dcs_txn_send(remote->txn, mono_add(view->now, ATTEMPT_MS), on_written, remote);
 }

@@ -47,23 +47,23 @@ static void update_cluster_cache(const struct attempt *attempt,
                                  const struct etcd_renewal_result *result)
 {
     struct cluster *cluster = attempt->renewals->cluster;
-    cluster_heard(cluster, attempt->began, result->revision, result->term_read);
+    cluster_record_response(cluster, attempt->began, result->revision, result->term_read);
     if (result->key_exists)
-        cluster_saw(cluster, &(struct cluster_key){
-                                 .name = KEY_LEADER,
-                                 .value = result->key_value,
-                                 .len = strlen(result->key_value),
-                                 .create_revision = result->key_create_revision,
-                                 .mod_revision = result->key_mod_revision,
-                                 .lease = result->key_lease,
-                             });
+        cluster_cache_key(cluster, &(struct cluster_key){
+                                       .name = KEY_LEADER,
+                                       .value = result->key_value,
+                                       .len = strlen(result->key_value),
+                                       .create_revision = result->key_create_revision,
+                                       .mod_revision = result->key_mod_revision,
+                                       .lease = result->key_lease,
+                                   });
     else
-        cluster_saw_none(cluster, KEY_LEADER, result->revision);
+        cluster_cache_absence(cluster, KEY_LEADER, result->revision);
     if (attempt->confirmed != NULL && result->txn_succeeded)
-        cluster_saw(cluster, &(struct cluster_key){ .name = KEY_CONFIRMED,
-                                                    .value = attempt->confirmed,
-                                                    .len = strlen(attempt->confirmed),
-                                                    .mod_revision = result->revision });
+        cluster_cache_key(cluster, &(struct cluster_key){ .name = KEY_CONFIRMED,
+                                                          .value = attempt->confirmed,
+                                                          .len = strlen(attempt->confirmed),
+                                                          .mod_revision = result->revision });
 }
 
 static void log_denial(struct renewals *renewals, const struct etcd_outcome *outcome)
@@ -88,7 +88,7 @@ static void on_result(void *arg, const struct etcd_renewal_result *result)
                      .term_read = result->term_read,
                      .member_id = result->member_id,
                      .keepalive_ttl_s = result->keepalive_ttl_s,
-                     .traced_ms = attempt->recorded_ttl_ms,
+                     .renewal_record_ms = attempt->recorded_ttl_ms,
                      .key_exists = result->key_exists,
                      .key_lease = result->key_lease,
                      .key_create_revision = result->key_create_revision,
@@ -186,7 +186,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
                     const struct txn *txn, const char *confirmed)
 {
     if (!first)
-        etcd_sign(renewals->etcd); /* the previous attempt had no good reply in time */
+        etcd_health_hint(renewals->etcd); /* the previous attempt had no good reply in time */
     if (first || etcd_endpoint_url(renewals->etcd, renewals->next_endpoint) == NULL)
         renewals->next_endpoint = etcd_endpoint_current(renewals->etcd);
     int endpoint = renewals->next_endpoint;
@@ -199,7 +199,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
                                  .endpoint = endpoint,
                                  .began = clock_mono(),
                                  .confirmed = mem_strdup(confirmed),
-                                 .recorded_ttl_ms = txn->trace.lease.ttl_ms };
+                                 .recorded_ttl_ms = txn->renewal_record.lease.ttl_ms };
     auto_text struct text leader_key = full_key(renewals, KEY_LEADER);
     struct etcd_txn *encoded =
         txn->n_writes > 0 ? encode_txn(renewals, txn, confirmed, text_str(&leader_key)) : NULL;

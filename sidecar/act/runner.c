@@ -94,14 +94,14 @@ void runner_start_step(struct runner *runner, bool first)
     struct run *run = &spec->machine->run;
     if (first) {
         log_plan_start(&run->plan);
-        steps_store_begin(spec->store, spec->machine->view);
+        steps_dcs_begin(spec->dcs, spec->machine->view);
     }
     const struct step *step = run_step(run);
     const struct step_call call = { step,         spec->machine->view,
                                     &run->memory, run->deadline,
                                     op_done,      runner };
-    if (steps_store_has(step->kind))
-        runner->op = steps_store_start(spec->store, &call);
+    if (steps_dcs_has(step->kind))
+        runner->op = steps_dcs_start(spec->dcs, &call);
     else if (steps_postgres_has(step->kind))
         runner->op = steps_postgres_start(spec->postgres, &call);
     else if (steps_script_has(step->kind))

@@ -10,7 +10,7 @@ struct runner;
 
 struct runner_spec {
     struct machine *machine; /* only run.memory is written, by the operations */
-    struct steps_store *store;
+    struct steps_dcs *dcs;
     struct steps_postgres *postgres;
     struct scripts *scripts;
     machine_send_fn *send; /* receives the end of each operation */

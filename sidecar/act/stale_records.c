@@ -16,7 +16,7 @@ struct stale_records {
     struct loop *loop;
     struct etcd *etcd;
     struct cluster *cluster;
-    struct store_txn *txn; /* NULL: none in progress */
+    struct dcs_txn *txn; /* NULL: none in progress */
     struct mono not_before;
     uint64_t unarchived; /* pending files in the ledger that is being deleted */
 };
@@ -32,7 +32,7 @@ struct stale_records *stale_records_new(struct loop *loop, struct etcd *etcd,
 struct stale_records *stale_records_free(struct stale_records *records)
 {
     if (records != NULL)
-        store_txn_free(records->txn);
+        dcs_txn_free(records->txn);
     free(records);
     return NULL;
 }
@@ -50,7 +50,7 @@ static void on_deleted(void *arg, enum err_code code, const struct err *err, int
         log_warn("archive: %" PRIu64 " WAL files of a former primary are not known to be in the "
                  "archive, and this leader does not archive them; take a new base backup",
                  records->unarchived);
-    records->txn = store_txn_free(records->txn);
+    records->txn = dcs_txn_free(records->txn);
 }
 
 void stale_records_update(struct stale_records *records, const struct view *view)
@@ -64,12 +64,12 @@ void stale_records_update(struct stale_records *records, const struct view *view
         ledger_from_json(cluster_value(records->cluster, ARCHIVE_LEDGER_KEY));
     records->unarchived = ledger_count_pending(&ledger);
     records->not_before = mono_add(view->now, ATTEMPT_MS);
-    records->txn = store_txn_new(records->loop, records->etcd, records->cluster);
+    records->txn = dcs_txn_new(records->loop, records->etcd, records->cluster);
     /* These comparisons verify the view's evidence in etcd, however old the view is. */
-    store_txn_expect(records->txn, KEY_LEADER, ETCD_CREATE_REVISION,
-                     view->store.leader_create_revision);
-    store_txn_expect(records->txn, KEY_RELEASE, ETCD_MOD_REVISION, view->store.holder.mod_revision);
+    dcs_txn_expect(records->txn, KEY_LEADER, ETCD_CREATE_REVISION,
+                   view->dcs.leader_create_revision);
+    dcs_txn_expect(records->txn, KEY_RELEASE, ETCD_MOD_REVISION, view->dcs.holder.mod_revision);
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-        store_txn_delete(records->txn, keys[i]);
-    store_txn_send(records->txn, records->not_before, on_deleted, records);
+        dcs_txn_delete(records->txn, keys[i]);
+    dcs_txn_send(records->txn, records->not_before, on_deleted, records);
 }

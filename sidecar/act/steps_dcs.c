@@ -14,40 +14,40 @@
 #include "sidecar/act/dcs_txn.h"
 #include "sidecar/core/dcs_step.h"
 
-struct steps_store {
-    struct steps_store_spec spec;
+struct steps_dcs {
+    struct steps_dcs_spec spec;
     int64_t plan_revision; /* etcd's revision when the plan began; 0: unknown */
 };
 
-struct dcs_op {
+struct dcs_step_op {
     struct step_op base;
-    const struct steps_store_spec *spec;
-    struct store_step step;
+    const struct steps_dcs_spec *spec;
+    struct dcs_step step;
     struct plan_memory *memory;
     step_done_fn *done;
     void *arg;
     struct source *deferred;
-    struct err err;        /* reported by `soon` */
-    struct store_txn *txn; /* sent and not answered */
+    struct err err;      /* reported by `soon` */
+    struct dcs_txn *txn; /* sent and not answered */
     struct etcd_call *revoke;
 };
 
-bool steps_store_has(enum step_kind kind)
+bool steps_dcs_has(enum step_kind kind)
 {
-    return store_step_handles(kind);
+    return dcs_step_handles(kind);
 }
 
 /* --- results --- */
 
-static void finish(struct dcs_op *op, const struct err *err)
+static void finish(struct dcs_step_op *op, const struct err *err)
 {
     op->done(op->arg, err->code, err->code == ERR_OK ? NULL : err); /* may free it */
 }
 
-/* Reports a result from the loop, because `done` must not run inside steps_store_start. */
+/* Reports a result from the loop, because `done` must not run inside steps_dcs_start. */
 static void on_deferred_result(void *arg)
 {
-    struct dcs_op *op = arg;
+    struct dcs_step_op *op = arg;
     finish(op, &op->err);
 }
 
@@ -55,7 +55,7 @@ static void on_deferred_result(void *arg)
  * expires. */
 static void on_revoked(void *arg, const struct etcd_lease_result *result)
 {
-    struct dcs_op *op = arg;
+    struct dcs_step_op *op = arg;
     enum err_code code = result->outcome.code;
     struct err err = { .code = ERR_OK };
     if (code != ERR_OK && code != ERR_NOT_FOUND)
@@ -65,36 +65,36 @@ static void on_revoked(void *arg, const struct etcd_lease_result *result)
     finish(op, &err);
 }
 
-static void start_revoke(struct dcs_op *op)
+static void start_revoke(struct dcs_step_op *op)
 {
     struct mono now = clock_mono();
     int64_t left_ms = mono_diff(op->step.deadline, now);
-    struct etcd_how how = { .timeout_ms = left_ms > 1 ? left_ms : 1, .endpoint = ETCD_ANY };
-    op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, how, on_revoked, op);
-    store_step_revoking(&op->step, lease_keeper_state(op->spec->keeper), now);
-    lease_keeper_run(op->spec->keeper);
+    struct etcd_options options = { .timeout_ms = left_ms > 1 ? left_ms : 1, .endpoint = ETCD_ANY };
+    op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, options, on_revoked, op);
+    dcs_step_revoking(&op->step, lease_keeper_state(op->spec->keeper), now);
+    lease_keeper_run_effects(op->spec->keeper);
 }
 
-static void handle_txn_failure(struct dcs_op *op, enum err_code code)
+static void handle_txn_failure(struct dcs_step_op *op, enum err_code code)
 {
     if (code == ERR_TIMEOUT)
         cluster_resync(op->spec->cluster);
-    store_step_failed(&op->step, lease_keeper_state(op->spec->keeper), code, clock_mono());
-    lease_keeper_run(op->spec->keeper);
+    dcs_step_failed(&op->step, lease_keeper_state(op->spec->keeper), code, clock_mono());
+    lease_keeper_run_effects(op->spec->keeper);
 }
 
-static void handle_txn_success(struct dcs_op *op, int64_t revision, struct err *err)
+static void handle_txn_success(struct dcs_step_op *op, int64_t revision, struct err *err)
 {
-    struct store_txn_reply reply = store_txn_reply(op->txn);
-    struct lease_taken taken = { revision, clock_mono(), reply.term, reply.member_id };
-    (void)store_step_applied(&op->step, lease_keeper_state(op->spec->keeper), op->memory, &taken,
-                             err);
-    lease_keeper_run(op->spec->keeper);
+    struct dcs_txn_reply reply = dcs_txn_reply(op->txn);
+    struct lease_acquisition taken = { revision, clock_mono(), reply.term, reply.member_id };
+    (void)dcs_step_applied(&op->step, lease_keeper_state(op->spec->keeper), op->memory, &taken,
+                           err);
+    lease_keeper_run_effects(op->spec->keeper);
 }
 
 static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t revision)
 {
-    struct dcs_op *op = arg;
+    struct dcs_step_op *op = arg;
     struct err result = { .code = ERR_OK };
     if (code == ERR_OK) {
         handle_txn_success(op, revision, &result);
@@ -102,7 +102,7 @@ static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t
         result = *err;
         handle_txn_failure(op, code);
     }
-    op->txn = store_txn_free(op->txn); /* also frees `err` */
+    op->txn = dcs_txn_free(op->txn); /* also frees `err` */
     if (op->step.revokes)
         start_revoke(op);
     else
@@ -113,11 +113,11 @@ static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t
 
 static void free_op(struct step_op *base)
 {
-    struct dcs_op *op = (struct dcs_op *)base;
+    struct dcs_step_op *op = (struct dcs_step_op *)base;
     bool in_doubt = op->txn != NULL;
-    if (op->step.asks_out)
+    if (op->step.requests_sync_removal)
         publish_when_written(op->spec->publish, NULL, NULL);
-    store_txn_free(op->txn);
+    dcs_txn_free(op->txn);
     etcd_call_free(op->revoke);
     source_free(op->deferred);
     if (in_doubt)
@@ -125,7 +125,7 @@ static void free_op(struct step_op *base)
     free(op);
 }
 
-static bool build_history_if_changed(const struct steps_store_spec *spec, struct text *value)
+static bool build_history_if_changed(const struct steps_dcs_spec *spec, struct text *value)
 {
     if (!spec->history(spec->arg, value) || value->overflow)
         return false;
@@ -135,8 +135,8 @@ static bool build_history_if_changed(const struct steps_store_spec *spec, struct
 
 /* Collects the step's inputs other than the view. `value` receives the text for a key whose value
  * the core does not build. */
-static enum err_code gather_step_input(const struct steps_store_spec *spec,
-                                       struct store_step_input *input, struct text *value,
+static enum err_code gather_step_input(const struct steps_dcs_spec *spec,
+                                       struct dcs_step_input *input, struct text *value,
                                        struct err *err)
 {
     enum step_kind kind = input->step->kind;
@@ -158,45 +158,45 @@ static enum err_code gather_step_input(const struct steps_store_spec *spec,
     return ERR_OK;
 }
 
-static void start_op(struct dcs_op *op, const char *value)
+static void start_op(struct dcs_step_op *op, const char *value)
 {
-    const struct steps_store_spec *spec = op->spec;
+    const struct steps_dcs_spec *spec = op->spec;
     if (op->step.txn.n_writes > 0) {
-        op->txn = store_txn_new(spec->loop, spec->etcd, spec->cluster);
-        store_txn_add(op->txn, &op->step.txn, value);
-        store_txn_send(op->txn, op->step.deadline, on_txn, op);
+        op->txn = dcs_txn_new(spec->loop, spec->etcd, spec->cluster);
+        dcs_txn_add(op->txn, &op->step.txn, value);
+        dcs_txn_send(op->txn, op->step.deadline, on_txn, op);
     } else if (op->step.revokes) {
         start_revoke(op);
-    } else if (op->step.asks_out) {
-        publish_ask_out(spec->publish, true);
+    } else if (op->step.requests_sync_removal) {
+        publish_set_nosync(spec->publish, true);
         publish_when_written(spec->publish, on_deferred_result, op);
     } else {
         source_trigger(op->deferred);
     }
 }
 
-struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call)
+struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call *call)
 {
-    const struct steps_store_spec *spec = &steps->spec;
-    struct dcs_op *op = mem_struct(struct dcs_op);
+    const struct steps_dcs_spec *spec = &steps->spec;
+    struct dcs_step_op *op = mem_struct(struct dcs_step_op);
     op->base.free = free_op;
     op->spec = spec;
     op->memory = call->memory;
     op->done = call->done;
     op->arg = call->arg;
     op->deferred = loop_defer(spec->loop, on_deferred_result, op);
-    struct store_step_input input = { .step = call->step,
-                                      .view = call->view,
-                                      .memory = call->memory,
-                                      .self = cluster_self(spec->cluster),
-                                      .now = clock_mono(),
-                                      .deadline = call->deadline,
-                                      .plan_revision = steps->plan_revision };
+    struct dcs_step_input input = { .step = call->step,
+                                    .view = call->view,
+                                    .memory = call->memory,
+                                    .self = cluster_self(spec->cluster),
+                                    .now = clock_mono(),
+                                    .deadline = call->deadline,
+                                    .plan_revision = steps->plan_revision };
     auto_text struct text value = text_new(LIMIT_FILE);
     enum err_code code = gather_step_input(spec, &input, &value, &op->err);
     if (code == ERR_OK)
-        code = store_step_begin(&op->step, lease_keeper_state(spec->keeper), &input, &op->err);
-    lease_keeper_run(spec->keeper);
+        code = dcs_step_begin(&op->step, lease_keeper_state(spec->keeper), &input, &op->err);
+    lease_keeper_run_effects(spec->keeper);
     if (code == ERR_OK)
         start_op(op, text_str(&value));
     else
@@ -206,20 +206,20 @@ struct step_op *steps_store_start(struct steps_store *steps, const struct step_c
 
 /* --- creation and destruction --- */
 
-struct steps_store *steps_store_new(const struct steps_store_spec *spec)
+struct steps_dcs *steps_dcs_new(const struct steps_dcs_spec *spec)
 {
-    struct steps_store *steps = mem_struct(struct steps_store);
+    struct steps_dcs *steps = mem_struct(struct steps_dcs);
     steps->spec = *spec;
     return steps;
 }
 
-struct steps_store *steps_store_free(struct steps_store *steps)
+struct steps_dcs *steps_dcs_free(struct steps_dcs *steps)
 {
     free(steps);
     return NULL;
 }
 
-void steps_store_begin(struct steps_store *steps, const struct view *view)
+void steps_dcs_begin(struct steps_dcs *steps, const struct view *view)
 {
     (void)view;
     steps->plan_revision = cluster_revision(steps->spec.cluster);

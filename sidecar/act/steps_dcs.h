@@ -7,41 +7,41 @@
  * ERR_REFUSED   the view rules the step out (no lease, not the owner of the leader key, ...)
  *
  * STEP_WRITE_SYNC sets memory->sync_mod_revision, which later steps of the plan compare.
- * STEP_WRITE_CONFIG sets memory->config_mod_revision, which STEP_TAKE_KEY compares (L8); if it is
- * 0, the view's revision is used. */
+ * STEP_WRITE_CONFIG sets memory->config_mod_revision, which STEP_ACQUIRE_KEY compares (L8); if it
+ * is 0, the view's revision is used. */
 #include "base/text.h"
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/act/publish.h"
 #include "sidecar/core/step_op.h"
 #include "sidecar/observe/cluster.h"
 
-struct steps_store;
+struct steps_dcs;
 
 /* Appends a key's value to `to`. Returns false if there is none; STEP_WRITE_HISTORY then completes
  * at once, and STEP_WRITE_CONFIG is refused. */
-typedef bool steps_store_text_fn(void *arg, struct text *to);
+typedef bool steps_dcs_text_fn(void *arg, struct text *to);
 
-struct steps_store_spec {
+struct steps_dcs_spec {
     struct loop *loop;
     struct etcd *etcd;
     struct cluster *cluster;
     struct lease_keeper *keeper;
     struct publish *publish;
-    steps_store_text_fn *config;  /* the value of a missing /config, for STEP_WRITE_CONFIG */
-    steps_store_text_fn *history; /* the value of /history, for STEP_WRITE_HISTORY */
+    steps_dcs_text_fn *config;  /* the value of a missing /config, for STEP_WRITE_CONFIG */
+    steps_dcs_text_fn *history; /* the value of /history, for STEP_WRITE_HISTORY */
     void *arg;
 };
 
-struct steps_store *steps_store_new(const struct steps_store_spec *spec);
+struct steps_dcs *steps_dcs_new(const struct steps_dcs_spec *spec);
 /* Every step_op must have been freed before. */
-struct steps_store *steps_store_free(struct steps_store *steps);
+struct steps_dcs *steps_dcs_free(struct steps_dcs *steps);
 
 /* True if this module runs steps of that kind. */
-bool steps_store_has(enum step_kind kind);
+bool steps_dcs_has(enum step_kind kind);
 /* Starts the operation. Never NULL; failures come through `done`. */
-struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call);
+struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call *call);
 
 /* Records etcd's revision at the start of a plan. STEP_WRITE_SYNC then requires that the standbys'
  * data IDs have not changed since before their WAL senders were checked (S2). Without this call, it
  * compares the IDs in its own view. */
-void steps_store_begin(struct steps_store *steps, const struct view *view);
+void steps_dcs_begin(struct steps_dcs *steps, const struct view *view);

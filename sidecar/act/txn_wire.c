@@ -67,7 +67,7 @@ void txn_write_value(const struct txn *txn, const struct txn_write *write, const
         lease_holder_write(to, &txn->holder);
         break;
     case TXN_RENEWED:
-        lease_trace_write(to, &txn->trace.lease, txn->trace.at);
+        lease_renewal_record_write(to, &txn->renewal_record.lease, txn->renewal_record.at);
         break;
     case TXN_SYNC:
         add_sync(txn, to);

@@ -48,7 +48,7 @@ void accept_members(const struct machine *machine, const struct cluster *cluster
 {
     const struct known_members *known = &machine->record.known.members;
     known_members_add(list, config->name, own_url);
-    record_add_present(&machine->view->store, list);
+    record_add_live_peers(&machine->view->dcs, list);
     add_failsafe(cluster, list);
     for (size_t i = 0; i < known->n; i++)
         known_members_add(list, known->member[i].name, known->member[i].api_url);

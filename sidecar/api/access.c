@@ -90,8 +90,8 @@ static bool comes_from(const struct origin *origin, const char *host)
 static bool comes_from_member(const struct origin *origin, const struct api_state *state)
 {
     char host[LIMIT_URL];
-    for (size_t i = 0; i < state->store.n_members; i++)
-        if (access_member_host(&state->store.members[i], host) && comes_from(origin, host))
+    for (size_t i = 0; i < state->dcs.n_members; i++)
+        if (access_member_host(&state->dcs.members[i], host) && comes_from(origin, host))
             return true;
     return false;
 }

@@ -21,7 +21,7 @@ struct reply api_post_backup(const struct api_state *state, const struct request
         return reply_text(400, "since must be a time in seconds since 1970");
     if (state->witness)
         return reply_text(503, "this member is a witness; ask the leader");
-    return reply_order(API_BACKUP);
+    return reply_with_control_request(API_BACKUP);
 }
 
 json_t *backup_summary(const struct api_state *state)

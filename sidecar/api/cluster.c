@@ -17,16 +17,16 @@ static json_t *parse_key(const struct api_key *key)
 
 static json_t *members_list(const struct api_state *state)
 {
-    const struct store_view *dcs = state->view != NULL ? &state->view->store : NULL;
+    const struct dcs_view *dcs = state->view != NULL ? &state->view->dcs : NULL;
     const struct cluster_facts facts = {
         .leader = dcs != NULL && dcs->leader_exists ? dcs->leader : "",
         .sync = dcs != NULL ? &dcs->sync : NULL,
-        .optime = state->store.optime,
+        .optime = state->dcs.optime,
         .quorum_mode = dcs != NULL && state->view->policy.sync_quorum,
     };
     json_t *list = json_array();
-    for (size_t i = 0; i < state->store.n_members; i++) {
-        const struct api_key *key = &state->store.members[i];
+    for (size_t i = 0; i < state->dcs.n_members; i++) {
+        const struct api_key *key = &state->dcs.members[i];
         auto_json json_t *member = parse_key(key);
         json_array_append_new(list, cluster_member_json(&facts, key->name, member));
     }
@@ -46,9 +46,9 @@ static void add_schedule(json_t *body, const char *failover)
 static void add_witnesses(json_t *body, const struct api_state *state)
 {
     json_t *list = json_array();
-    for (size_t i = 0; i < state->store.n_witnesses; i++) {
-        auto_json json_t *value = parse_key(&state->store.witnesses[i]);
-        json_array_append_new(list, cluster_witness_json(state->store.witnesses[i].name, value));
+    for (size_t i = 0; i < state->dcs.n_witnesses; i++) {
+        auto_json json_t *value = parse_key(&state->dcs.witnesses[i]);
+        json_array_append_new(list, cluster_witness_json(state->dcs.witnesses[i].name, value));
     }
     json_object_set_new(body, "witness", list);
 }
@@ -59,7 +59,7 @@ struct reply api_cluster(const struct api_state *state, const struct request *re
     json_object_set_new(body, "members", members_list(state));
     if (api_paused(state))
         json_object_set_new(body, "pause", json_true());
-    add_schedule(body, state->store.failover);
+    add_schedule(body, state->dcs.failover);
     json_object_set_new(body, "scope", json_string(state->scope));
     add_witnesses(body, state);
     json_t *ours = status_pgvigil(state, request->now);

@@ -11,10 +11,10 @@
 #include "json/json.h"
 
 #define API_REQUEST_NAME(name, text) [API_##name] = (text),
-static const char *const request_names[] = { API_ORDERS(API_REQUEST_NAME) };
-_Static_assert(sizeof(request_names) / sizeof(request_names[0]) == API_ORDER_MAX, "every order");
+static const char *const request_names[] = { API_CONTROL_REQUESTS(API_REQUEST_NAME) };
+_Static_assert(sizeof(request_names) / sizeof(request_names[0]) == API_CONTROL_MAX, "every order");
 
-const char *api_order_name(enum api_order_kind kind)
+const char *api_control_name(enum api_control_kind kind)
 {
     return request_names[kind];
 }
@@ -68,21 +68,21 @@ struct reply api_patch_config(const struct api_state *state, const struct reques
 {
     (void)state;
     (void)request;
-    return reply_order(API_CONFIG_PATCH);
+    return reply_with_control_request(API_CONFIG_PATCH);
 }
 
 struct reply api_put_config(const struct api_state *state, const struct request *request)
 {
     (void)state;
     (void)request;
-    return reply_order(API_CONFIG_PUT);
+    return reply_with_control_request(API_CONFIG_PUT);
 }
 
 struct reply api_post_reload(const struct api_state *state, const struct request *request)
 {
     (void)state;
     (void)request;
-    return reply_order(API_RELOAD);
+    return reply_with_control_request(API_RELOAD);
 }
 
 /* Returns true if the key holds a valid timestamp that is not in the past. */
@@ -146,12 +146,12 @@ static bool is_restart_role(const char *role)
 
 /* Validates one key of a restart request. Returns false if the request is refused. */
 static bool check_restart_key(const struct request *request, const char *key, const json_t *value,
-                              struct api_order *control, struct reply *ret_reply)
+                              struct api_control_request *control, struct reply *ret_reply)
 {
     if (strcmp(key, "schedule") == 0) {
         if (!check_schedule(request, key, "restart", ret_reply))
             return false;
-        (void)iso_normal(string_field(request->json, key), control->schedule);
+        (void)iso_normalize(string_field(request->json, key), control->schedule);
         return true;
     }
     if (strcmp(key, "role") == 0 && !is_restart_role(string_field(request->json, key))) {
@@ -192,13 +192,13 @@ const char *api_restart_mismatch(const struct api_state *state, const json_t *bo
     return NULL;
 }
 
-static struct reply validate_restart(const struct api_state *state, const struct api_order *control,
-                                     const json_t *body)
+static struct reply validate_restart(const struct api_state *state,
+                                     const struct api_control_request *control, const json_t *body)
 {
     if (control->schedule[0] != '\0') {
         if (state->scheduled_restart != NULL)
             return reply_text(409, "Another restart is already scheduled");
-        return (struct reply){ .order = *control };
+        return (struct reply){ .control = *control };
     }
     if (api_restart_mismatch(state, body) != NULL)
         return reply_text(503, "restart conditions are not satisfied");
@@ -206,12 +206,12 @@ static struct reply validate_restart(const struct api_state *state, const struct
         return reply_textf(503, "%s already in progress", state->running);
     if (state->postgres.state == MEMBER_STARTING)
         return reply_text(503, "postgres is still starting");
-    return (struct reply){ .order = *control };
+    return (struct reply){ .control = *control };
 }
 
 struct reply api_post_restart(const struct api_state *state, const struct request *request)
 {
-    struct api_order control = { .kind = API_RESTART };
+    struct api_control_request control = { .kind = API_RESTART };
     const json_t *body = request->json;
     if (api_paused(state) && json_object_get(body, "schedule") != NULL)
         return reply_text(500, "Can't schedule restart in the paused state");
@@ -233,17 +233,17 @@ struct reply api_delete_restart(const struct api_state *state, const struct requ
     (void)request;
     if (state->scheduled_restart == NULL)
         return reply_text(404, "no restarts are scheduled");
-    return reply_order(API_RESTART_FORGET);
+    return reply_with_control_request(API_RESTART_CANCEL);
 }
 
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)
 {
     static const char *const known[] = { "force", "from_leader", "from-leader", NULL };
-    struct reply reply = reply_order(API_REINITIALIZE);
+    struct reply reply = reply_with_control_request(API_REINITIALIZE);
     if (has_unknown_key(request, known, &reply))
         return reply;
-    reply.order.force = is_on(request->json, "force");
-    reply.order.from_leader =
+    reply.control.force = is_on(request->json, "force");
+    reply.control.from_leader =
         is_on(request->json, "from_leader") || is_on(request->json, "from-leader");
     if (api_cluster_unlocked(state))
         return reply_text(503, "Cluster has no leader, can not reinitialize");
@@ -251,7 +251,7 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     /* A standby leader clones from the remote. */
     if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
-    if (!reply.order.force && state->running != NULL)
+    if (!reply.control.force && state->running != NULL)
         return reply_textf(503, "%s already in progress", state->running);
     return reply;
 }
@@ -267,8 +267,8 @@ struct switchover_request {
 
 static bool member_exists(const struct api_state *state, const char *name)
 {
-    for (size_t i = 0; i < state->store.n_members; i++)
-        if (strcmp(state->store.members[i].name, name) == 0)
+    for (size_t i = 0; i < state->dcs.n_members; i++)
+        if (strcmp(state->dcs.members[i].name, name) == 0)
             return true;
     return false;
 }
@@ -276,19 +276,19 @@ static bool member_exists(const struct api_state *state, const char *name)
 static bool candidate_must_be_sync(const struct api_state *state,
                                    const struct switchover_request *switchover)
 {
-    if (state->view == NULL || !sync_in_force(&state->view->store.sync))
+    if (state->view == NULL || !sync_in_force(&state->view->dcs.sync))
         return false;
     /* A failover to a member outside /sync is allowed only after the leader was lost (S1). */
-    return strcmp(switchover->action, "switchover") == 0 || state->view->store.leader_exists;
+    return strcmp(switchover->action, "switchover") == 0 || state->view->dcs.leader_exists;
 }
 
 static size_t count_other_members(const struct api_state *state, bool in_sync)
 {
     size_t n = 0;
-    for (size_t i = 0; i < state->store.n_members; i++) {
-        const char *name = state->store.members[i].name;
-        bool leads = state->view != NULL && strcmp(state->view->store.leader, name) == 0;
-        bool sync = state->view != NULL && names_has(&state->view->store.sync.standbys, name);
+    for (size_t i = 0; i < state->dcs.n_members; i++) {
+        const char *name = state->dcs.members[i].name;
+        bool leads = state->view != NULL && strcmp(state->view->dcs.leader, name) == 0;
+        bool sync = state->view != NULL && names_has(&state->view->dcs.sync.standbys, name);
         n += !leads && (sync || !in_sync) ? 1 : 0;
     }
     return n;
@@ -300,7 +300,7 @@ static bool switchover_is_impossible(const struct api_state *state,
                                      const struct switchover_request *switchover,
                                      struct reply *ret_reply)
 {
-    const char *leader = state->view != NULL ? state->view->store.leader : "";
+    const char *leader = state->view != NULL ? state->view->dcs.leader : "";
     bool unlocked = api_cluster_unlocked(state);
     if (switchover->leader[0] != '\0' && (unlocked || strcmp(leader, switchover->leader) != 0)) {
         *ret_reply = reply_text(412, "leader name does not match");
@@ -309,7 +309,7 @@ static bool switchover_is_impossible(const struct api_state *state,
     bool sync = candidate_must_be_sync(state, switchover);
     if (switchover->candidate[0] != '\0') {
         bool exists = member_exists(state, switchover->candidate);
-        bool outside = sync && !names_has(&state->view->store.sync.standbys, switchover->candidate);
+        bool outside = sync && !names_has(&state->view->dcs.sync.standbys, switchover->candidate);
         /* Patroni checks /sync first, and only for a switchover. */
         if (outside && (exists || strcmp(switchover->action, "switchover") == 0)) {
             *ret_reply = reply_text(412, "candidate name does not match with sync_standby");
@@ -381,11 +381,11 @@ static struct reply validate_switchover(const struct api_state *state,
         return reply_text(400, "Switchover target and source are the same");
     if (!switchover.scheduled && switchover_is_impossible(state, &switchover, &reply))
         return reply;
-    reply = reply_order(API_SWITCHOVER);
-    struct api_order *control = &reply.order;
+    reply = reply_with_control_request(API_SWITCHOVER);
+    struct api_control_request *control = &reply.control;
     control->failover = strcmp(switchover.action, "failover") == 0;
     if (switchover.scheduled)
-        (void)iso_normal(string_field(body, "scheduled_at"), control->schedule);
+        (void)iso_normalize(string_field(body, "scheduled_at"), control->schedule);
     if (!text_copy(control->leader, sizeof(control->leader), switchover.leader) ||
         !text_copy(control->member, sizeof(control->member), switchover.candidate))
         return reply_text(400, "leader or candidate name is too long");
@@ -406,7 +406,7 @@ struct reply api_delete_switchover(const struct api_state *state, const struct r
 {
     (void)state;
     (void)request;
-    return reply_order(API_SWITCHOVER_FORGET);
+    return reply_with_control_request(API_SWITCHOVER_CANCEL);
 }
 
 /* ---- failsafe and pgvigil's own routes ---- */
@@ -416,11 +416,11 @@ struct reply api_post_failsafe(const struct api_state *state, const struct reque
     /* L6: until etcd has been read, failsafe_mode is unknown. Acknowledging is then safe, because
      * it binds only this member. */
     if (state->view == NULL || state->witness ||
-        (state->view->store.loaded && !state->view->policy.failsafe))
+        (state->view->dcs.loaded && !state->view->policy.failsafe))
         return reply_html(502, "Bad Gateway");
     if (api_holds_lock(state, request->now))
         return reply_text(500, "Running as a leader");
-    return reply_order(API_FAILSAFE);
+    return reply_with_control_request(API_FAILSAFE);
 }
 
 /* {"check": "true"} must not be taken for a real recovery. */
@@ -430,7 +430,7 @@ static struct reply validate_recover(const json_t *body)
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
         if (is_given(body, flags[i]) && !json_is_true(json_object_get(body, flags[i])))
             return reply_textf(400, "%s must be true or false", flags[i]);
-    return reply_order(API_ETCD_RECOVER);
+    return reply_with_control_request(API_ETCD_RECOVER);
 }
 
 static struct reply validate_relocate(const struct request *request)
@@ -444,14 +444,14 @@ static struct reply validate_relocate(const struct request *request)
         return reply_text(400, "as must be \"copy\" or \"moved\"");
     if (is_given(request->json, "check") && !json_is_true(json_object_get(request->json, "check")))
         return reply_text(400, "check must be true or false");
-    return reply_order(API_RELOCATE);
+    return reply_with_control_request(API_RELOCATE);
 }
 
 static struct reply validate_accept_loss(const struct api_state *state,
                                          const struct request *request)
 {
     static const char *const none[] = { NULL };
-    struct reply reply = reply_order(API_ACCEPT_LOSS);
+    struct reply reply = reply_with_control_request(API_ACCEPT_LOSS);
     if (has_unknown_key(request, none, &reply) ||
         (state->view != NULL && promotion_is_pending(state->view)))
         return reply;
@@ -466,7 +466,8 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
     if (strcmp(request->path, REST_ACCEPT_LOSS) == 0)
         return validate_accept_loss(state, request);
     if (strcmp(request->path, REST_ACCEPT) == 0)
-        return has_unknown_key(request, accept, &refusal) ? refusal : reply_order(API_ACCEPT);
+        return has_unknown_key(request, accept, &refusal) ? refusal
+                                                          : reply_with_control_request(API_ACCEPT);
     if (strcmp(request->path, REST_ETCD_RECOVER) == 0)
         return has_unknown_key(request, recover, &refusal) ? refusal
                                                            : validate_recover(request->json);
@@ -484,8 +485,8 @@ struct reply api_pgvigil_delete(const struct api_state *state, const struct requ
     if (state->view == NULL || !api_holds_lock(state, request->now))
         return reply_text(503,
                           "only the leader can remove a member; send the request to the leader");
-    struct reply reply = reply_order(API_MEMBER_REMOVE);
-    if (!text_copy(reply.order.member, sizeof(reply.order.member), member))
+    struct reply reply = reply_with_control_request(API_MEMBER_REMOVE);
+    if (!text_copy(reply.control.member, sizeof(reply.control.member), member))
         return reply_text(400, "member name is too long");
     return reply;
 }

@@ -12,17 +12,17 @@
 #include "base/clock.h"
 #include "base/limits.h"
 
-#define API_ORDERS(X)                                                                              \
+#define API_CONTROL_REQUESTS(X)                                                                    \
     X(NONE, "none")                                                                                \
     X(CONFIG_PATCH, "patch config")                                                                \
     X(CONFIG_PUT, "put config")                                                                    \
     X(RELOAD, "reload")                                                                            \
     X(RESTART, "restart")                                                                          \
     X(RESTART_SCHEDULE, "schedule restart")                                                        \
-    X(RESTART_FORGET, "delete scheduled restart")                                                  \
+    X(RESTART_CANCEL, "delete scheduled restart")                                                  \
     X(REINITIALIZE, "reinitialize")                                                                \
     X(SWITCHOVER, "switchover") /* also failover; see the `failover` field */                      \
-    X(SWITCHOVER_FORGET, "delete scheduled switchover")                                            \
+    X(SWITCHOVER_CANCEL, "delete scheduled switchover")                                            \
     X(FAILSAFE, "failsafe")           /* L6: a primary asks to be acknowledged */                  \
     X(ACCEPT, "accept")               /* S6: an administrator accepts this etcd */                 \
     X(ACCEPT_LOSS, "accept loss")     /* I2: a promotion waits for no further WAL */               \
@@ -34,9 +34,9 @@
     X(POOLER, "pooler poll")          /* GET /pgvigil/pooler */                                    \
     X(MEMBER_REMOVE, "remove member") /* DELETE /pgvigil/members/<name> */
 
-#define API_ORDER_ENUM(name, text) API_##name,
-enum api_order_kind { API_ORDERS(API_ORDER_ENUM) API_ORDER_MAX };
-#undef API_ORDER_ENUM
+#define API_CONTROL_ENUM(name, text) API_##name,
+enum api_control_kind { API_CONTROL_REQUESTS(API_CONTROL_ENUM) API_CONTROL_MAX };
+#undef API_CONTROL_ENUM
 
 /* The strings are borrowed during the call; NULL if absent. */
 struct api_pooler_poll {
@@ -47,14 +47,14 @@ struct api_pooler_poll {
     bool leaving;
 };
 
-struct api_order {
-    enum api_order_kind kind;
+struct api_control_request {
+    enum api_control_kind kind;
     const json_t *body;      /* the parsed body, borrowed during the call; NULL: none */
     bool failover;           /* SWITCHOVER: the path is /failover and no leader is named */
     char leader[LIMIT_NAME]; /* SWITCHOVER: "" when not named */
     /* SWITCHOVER: the candidate, or "" for any. MEMBER_REMOVE: the member to remove. */
     char member[LIMIT_NAME];
-    char schedule[CLOCK_ISO_MAX]; /* in iso_normal's format; "": not scheduled */
+    char schedule[CLOCK_ISO_MAX]; /* in iso_normalize's format; "": not scheduled */
     int64_t timeout_ms;           /* RESTART: 0 means the default */
     bool force;                   /* REINITIALIZE: cancel the running action */
     bool from_leader;             /* REINITIALIZE */
@@ -74,7 +74,8 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
 void api_pending_replyf(struct api_pending *pending, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
-typedef void api_op_fn(void *arg, const struct api_order *request, struct api_pending *pending);
+typedef void api_op_fn(void *arg, const struct api_control_request *request,
+                       struct api_pending *pending);
 
 /* Executes one kind of control request. If `run` is NULL, the server replies with 501. */
 struct api_op {
@@ -82,10 +83,10 @@ struct api_op {
     void *arg;
 };
 
-/* The table of operations. Their modules fill it before the server starts (control_store_install,
+/* The table of operations. Their modules fill it before the server starts (control_dcs_install,
  * control_local_install and others), and the server borrows it. */
 struct api_control {
-    struct api_op ops[API_ORDER_MAX];
+    struct api_op ops[API_CONTROL_MAX];
 };
 
-const char *api_order_name(enum api_order_kind kind);
+const char *api_control_name(enum api_control_kind kind);

@@ -39,7 +39,7 @@ static void list_dead(const struct control_accept *accept, struct text *to)
 {
     for (size_t i = 0; i < accept->list.n; i++) {
         const struct accept_answer *answer = &accept->answers[i];
-        if (answer->known_dead && answer->leading.by == LEADING_UNSAID)
+        if (answer->known_dead && answer->leading.by == LEADING_UNKNOWN)
             text_addf(to, "%s%s", to->len > 0 ? ", " : "", answer->name);
     }
 }
@@ -48,15 +48,15 @@ static void evaluate_answers(void *arg)
 {
     struct control_accept *accept = arg;
     const struct api_state *state = accept->spec.state(accept->spec.state_arg);
-    char why[ACCEPT_WHY];
+    char why[ACCEPT_REASON_MAX];
     if (accept->pending == NULL)
         return;
-    if (state->view == NULL || !state->view->store.loaded || !state->view->store.reachable) {
+    if (state->view == NULL || !state->view->dcs.loaded || !state->view->dcs.reachable) {
         finish_request(accept, 503,
                        "etcd is unreachable from this member; retry when it is available");
         return;
     }
-    if (!accept_judge(state->view, accept->answers, accept->list.n, why)) {
+    if (!accept_is_safe(state->view, accept->answers, accept->list.n, why)) {
         log_warn("accept refused: %s", why);
         finish_request(accept, 409, why);
         return;
@@ -124,7 +124,8 @@ static void query_member(struct control_accept *accept, size_t at, const json_t 
     query->call = http_start(accept->spec.http, &request, on_answer, query);
 }
 
-static void run_accept(void *arg, const struct api_order *request, struct api_pending *pending)
+static void run_accept(void *arg, const struct api_control_request *request,
+                       struct api_pending *pending)
 {
     struct control_accept *accept = arg;
     if (accept->pending != NULL) {

@@ -11,11 +11,11 @@
 #include "sidecar/api/overview.h"
 #include "json/json.h"
 
-struct store_op *store_op_new(struct control_store *control, const struct api_order *request,
-                              struct api_pending *pending)
+struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_request *request,
+                          struct api_pending *pending)
 {
-    struct store_op *op = mem_struct(struct store_op);
-    op->store = control;
+    struct dcs_op *op = mem_struct(struct dcs_op);
+    op->dcs = control;
     op->pending = pending;
     op->kind = request->kind;
     op->body = request->body != NULL ? json_deep_copy(request->body) : NULL;
@@ -29,9 +29,9 @@ struct store_op *store_op_new(struct control_store *control, const struct api_or
     return op;
 }
 
-static void op_free(struct store_op *op)
+static void op_free(struct dcs_op *op)
 {
-    struct store_op **link = &op->store->ops;
+    struct dcs_op **link = &op->dcs->ops;
     while (*link != op)
         link = &(*link)->next;
     *link = op->next;
@@ -44,61 +44,61 @@ static void op_free(struct store_op *op)
     free(op);
 }
 
-void store_op_end(struct store_op *op, int status, const char *text)
+void dcs_op_end(struct dcs_op *op, int status, const char *text)
 {
     api_pending_reply(op->pending, status, text);
     op_free(op);
 }
 
-void store_op_endf(struct store_op *op, int status, const char *format, ...)
+void dcs_op_endf(struct dcs_op *op, int status, const char *format, ...)
 {
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
     va_list args;
     va_start(args, format);
     text_vaddf(&text, format, args);
     va_end(args);
-    store_op_end(op, status, text_str(&text));
+    dcs_op_end(op, status, text_str(&text));
 }
 
-char *store_op_key(const struct store_op *op, const char *name)
+char *dcs_op_key(const struct dcs_op *op, const char *name)
 {
     struct text text = text_new(LIMIT_PATH);
-    text_add(&text, cluster_prefix(op->store->spec.cluster));
+    text_add(&text, cluster_prefix(op->dcs->spec.cluster));
     text_add(&text, name);
     return text_take(&text);
 }
 
-char *store_op_member_key(const struct store_op *op)
+char *dcs_op_member_key(const struct dcs_op *op)
 {
     struct text text = text_new(LIMIT_PATH);
     text_addf(&text, KEY_MEMBERS "%s", op->candidate);
     return text_take(&text);
 }
 
-void store_changed(struct control_store *control)
+void control_dcs_notify_changed(struct control_dcs *control)
 {
     if (control->spec.changed != NULL)
         control->spec.changed(control->spec.arg);
 }
 
-void store_op_wrote(struct store_op *op, const char *name, const char *value, int64_t revision)
+void dcs_op_record_write(struct dcs_op *op, const char *name, const char *value, int64_t revision)
 {
     struct cluster_key key = {
         .name = name, .value = value, .len = strlen(value), .mod_revision = revision
     };
-    cluster_saw(op->store->spec.cluster, &key);
-    store_changed(op->store);
+    cluster_cache_key(op->dcs->spec.cluster, &key);
+    control_dcs_notify_changed(op->dcs);
 }
 
-struct control_store *control_store_new(const struct control_store_spec *spec)
+struct control_dcs *control_dcs_new(const struct control_dcs_spec *spec)
 {
-    struct control_store *control = mem_struct(struct control_store);
+    struct control_dcs *control = mem_struct(struct control_dcs);
     control->spec = *spec;
     control->overview = overview_new(&control->spec);
     return control;
 }
 
-struct control_store *control_store_free(struct control_store *control)
+struct control_dcs *control_dcs_free(struct control_dcs *control)
 {
     if (control == NULL)
         return NULL;
@@ -109,8 +109,8 @@ struct control_store *control_store_free(struct control_store *control)
     return NULL;
 }
 
-void control_store_set_config(struct control_store *control, const struct config *config,
-                              const struct http_tls *tls)
+void control_dcs_set_config(struct control_dcs *control, const struct config *config,
+                            const struct http_tls *tls)
 {
     control->spec.config = config;
     control->spec.tls = tls;

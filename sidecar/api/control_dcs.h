@@ -11,9 +11,9 @@
 #include "sidecar/api/server.h"
 #include "sidecar/observe/cluster.h"
 
-struct control_store;
+struct control_dcs;
 
-struct control_store_spec {
+struct control_dcs_spec {
     struct loop *loop;
     struct etcd *etcd;
     struct cluster *cluster;     /* the cache that successful writes update */
@@ -29,10 +29,10 @@ struct control_store_spec {
     void *arg; /* passed to `changed` and `drop_slot` */
 };
 
-struct control_store *control_store_new(const struct control_store_spec *spec);
+struct control_dcs *control_dcs_new(const struct control_dcs_spec *spec);
 /* Call it before freeing the server, the etcd client and the HTTP client. */
-struct control_store *control_store_free(struct control_store *control_dcs);
-void control_store_install(struct control_store *control_dcs, struct api_control *control);
+struct control_dcs *control_dcs_free(struct control_dcs *control_dcs);
+void control_dcs_install(struct control_dcs *control_dcs, struct api_control *control);
 /* Called after a configuration reload. The arguments are borrowed. */
-void control_store_set_config(struct control_store *control_dcs, const struct config *config,
-                              const struct http_tls *tls);
+void control_dcs_set_config(struct control_dcs *control_dcs, const struct config *config,
+                            const struct http_tls *tls);

@@ -2,7 +2,7 @@
 #include "control_dcs_internal.h"
 #include "sidecar/api/overview.h"
 
-void control_store_install(struct control_store *control_dcs, struct api_control *control)
+void control_dcs_install(struct control_dcs *control_dcs, struct api_control *control)
 {
     control->ops[API_CONFIG_PATCH] =
         (struct api_op){ .run = control_config_patch, .arg = control_dcs };
@@ -10,7 +10,7 @@ void control_store_install(struct control_store *control_dcs, struct api_control
     control->ops[API_MEMBER_REMOVE] =
         (struct api_op){ .run = control_member_remove, .arg = control_dcs };
     control->ops[API_SWITCHOVER] = (struct api_op){ .run = control_switchover, .arg = control_dcs };
-    control->ops[API_SWITCHOVER_FORGET] =
-        (struct api_op){ .run = control_switchover_forget, .arg = control_dcs };
+    control->ops[API_SWITCHOVER_CANCEL] =
+        (struct api_op){ .run = control_switchover_cancel, .arg = control_dcs };
     overview_install(control_dcs->overview, control);
 }

@@ -10,11 +10,11 @@ enum {
 };
 
 /* One control request in progress. Each kind uses only some of the fields. */
-struct store_op {
-    struct control_store *store;
-    struct store_op *next;
+struct dcs_op {
+    struct control_dcs *dcs;
+    struct dcs_op *next;
     struct api_pending *pending;
-    enum api_order_kind kind;
+    enum api_control_kind kind;
     struct etcd_call *call;
     struct source *timer;
     struct mono until;
@@ -31,35 +31,35 @@ struct store_op {
     struct http_call *asked[LIMIT_MEMBERS];
     size_t n_asked;
     size_t n_answered;
-    bool good;             /* at least one candidate can be promoted */
-    bool leader_stalled;   /* the old leader was seen stalled during the wait */
-    struct mono failed_at; /* since when it appears to have failed; MONO_NEVER: it does not */
+    bool has_good_candidate; /* at least one candidate can be promoted */
+    bool leader_stalled;     /* the old leader was seen stalled during the wait */
+    struct mono failed_at;   /* since when it appears to have failed; MONO_NEVER: it does not */
 };
 
-struct control_store {
-    struct control_store_spec spec;
-    struct store_op *ops;
+struct control_dcs {
+    struct control_dcs_spec spec;
+    struct dcs_op *ops;
     struct overview *overview;
 };
 
 /* Creates an operation and adds it to the list of operations in progress. */
-struct store_op *store_op_new(struct control_store *control, const struct api_order *request,
-                              struct api_pending *pending);
+struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_request *request,
+                          struct api_pending *pending);
 /* Sends the reply and frees the operation. */
-void store_op_end(struct store_op *op, int status, const char *text);
-void store_op_endf(struct store_op *op, int status, const char *format, ...)
+void dcs_op_end(struct dcs_op *op, int status, const char *text);
+void dcs_op_endf(struct dcs_op *op, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Returns the key's full name, with the cluster's prefix; the caller frees it. */
-char *store_op_key(const struct store_op *op, const char *name);
+char *dcs_op_key(const struct dcs_op *op, const char *name);
 /* Returns "members/<candidate>"; the caller frees it. */
-char *store_op_member_key(const struct store_op *op);
+char *dcs_op_member_key(const struct dcs_op *op);
 /* Records a successful write in the cached cluster state, and requests a cycle. */
-void store_op_wrote(struct store_op *op, const char *name, const char *value, int64_t revision);
-void store_changed(struct control_store *control);
+void dcs_op_record_write(struct dcs_op *op, const char *name, const char *value, int64_t revision);
+void control_dcs_notify_changed(struct control_dcs *control);
 
 /* control_config.c, control_member.c, control_switchover.c */
 api_op_fn control_config_patch;
 api_op_fn control_config_put;
 api_op_fn control_member_remove;
 api_op_fn control_switchover;
-api_op_fn control_switchover_forget;
+api_op_fn control_switchover_cancel;

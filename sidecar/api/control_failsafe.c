@@ -5,7 +5,7 @@
 #include "base/log.h"
 #include "base/text.h"
 
-static void parse_failsafe_request(const json_t *body, struct failsafe_ask *ask)
+static void parse_failsafe_request(const json_t *body, struct failsafe_request *ask)
 {
     const char *name = json_string_value(json_object_get(body, "name"));
     const json_t *ours = json_object_get(body, "pgvigil");
@@ -27,19 +27,20 @@ static void reply_accepted(const struct view *view, struct api_pending *pending)
 }
 
 void control_failsafe_answer(const struct machine *machine, machine_send_fn *send, void *arg,
-                             const struct api_order *request, struct api_pending *pending)
+                             const struct api_control_request *request, struct api_pending *pending)
 {
     const struct view *view = machine->view;
-    struct failsafe_ask ask;
+    struct failsafe_request ask;
     char why[LIMIT_REASON];
     parse_failsafe_request(request->body, &ask);
-    switch (failsafe_judge(view, run_action(&machine->run), &ask, why)) {
+    switch (failsafe_check_request(view, run_action(&machine->run), &ask, why)) {
     case FAILSAFE_ACCEPTED:
-        if (!mono_before(view->now, view->memory.promised_until))
+        if (!mono_before(view->now, view->memory.failsafe_ack_until))
             log_warn("failsafe: acknowledged %s as primary without etcd; not joining the leader "
                      "race for one ttl",
                      ask.name);
-        send(arg, &(struct machine_event){ MACHINE_PROMISED, .promised = { view->now, &ask } });
+        send(arg, &(struct machine_event){ MACHINE_FAILSAFE_ACKED,
+                                           .failsafe_acked = { view->now, &ask } });
         reply_accepted(view, pending);
         return;
     case FAILSAFE_OFF:

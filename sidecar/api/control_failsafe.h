@@ -5,4 +5,5 @@
 
 /* The caller must refresh the view's time and lease first; the last cycle's values are too old. */
 void control_failsafe_answer(const struct machine *machine, machine_send_fn *send, void *arg,
-                             const struct api_order *request, struct api_pending *pending);
+                             const struct api_control_request *request,
+                             struct api_pending *pending);

@@ -85,7 +85,7 @@ static void on_poll(void *arg)
         end_restart(local, 503, "restart failed: running with the last working configuration");
     else if (up)
         end_restart(local, 200, "restarted successfully");
-    else if (!local->spec.orders->restart && has_failed(pg->state))
+    else if (!local->spec.requests->restart && has_failed(pg->state))
         end_restart(local, 503, "restart failed");
     else if (!mono_before(loop_now(local->spec.loop), local->until))
         end_restart(local, 503,
@@ -113,10 +113,11 @@ static void start_restart(struct control_local *local, int64_t timeout_ms)
                      &(struct machine_event){ MACHINE_RESTART, .restart = { timeout_ms } });
 }
 
-static void run_restart(void *arg, const struct api_order *request, struct api_pending *pending)
+static void run_restart(void *arg, const struct api_control_request *request,
+                        struct api_pending *pending)
 {
     struct control_local *local = arg;
-    if (local->pending != NULL || local->spec.orders->restart) {
+    if (local->pending != NULL || local->spec.requests->restart) {
         api_pending_reply(pending, 503, "restart already in progress");
         return;
     }
@@ -177,7 +178,8 @@ static void on_schedule_timer(void *arg)
     start_restart(local, local->schedule_timeout_ms);
 }
 
-static void run_schedule(void *arg, const struct api_order *request, struct api_pending *pending)
+static void run_schedule(void *arg, const struct api_control_request *request,
+                         struct api_pending *pending)
 {
     struct control_local *local = arg;
     if (local->schedule != NULL) {
@@ -203,7 +205,7 @@ static void run_schedule(void *arg, const struct api_order *request, struct api_
     api_pending_reply(pending, 202, "Restart scheduled");
 }
 
-static void run_cancel_schedule(void *arg, const struct api_order *request,
+static void run_cancel_schedule(void *arg, const struct api_control_request *request,
                                 struct api_pending *pending)
 {
     struct control_local *local = arg;
@@ -224,7 +226,8 @@ const char *control_local_scheduled(const struct control_local *local)
 
 /* ---- reload, reinitialize -------------------------------------------------------------------- */
 
-static void run_reload(void *arg, const struct api_order *request, struct api_pending *pending)
+static void run_reload(void *arg, const struct api_control_request *request,
+                       struct api_pending *pending)
 {
     struct control_local *local = arg;
     (void)request;
@@ -234,12 +237,12 @@ static void run_reload(void *arg, const struct api_order *request, struct api_pe
     api_pending_reply(pending, 202, "reload scheduled");
 }
 
-static void run_reinitialize(void *arg, const struct api_order *request,
+static void run_reinitialize(void *arg, const struct api_control_request *request,
                              struct api_pending *pending)
 {
     struct control_local *local = arg;
     (void)request;
-    if (local->spec.orders->reinit && !request->force) {
+    if (local->spec.requests->reinit && !request->force) {
         api_pending_reply(pending, 503, "reinitialize already in progress");
         return;
     }
@@ -248,11 +251,12 @@ static void run_reinitialize(void *arg, const struct api_order *request,
     api_pending_reply(pending, 200, "reinitialize started");
 }
 
-static void run_accept_loss(void *arg, const struct api_order *request, struct api_pending *pending)
+static void run_accept_loss(void *arg, const struct api_control_request *request,
+                            struct api_pending *pending)
 {
     struct control_local *local = arg;
     (void)request;
-    if (!local->spec.orders->accept_loss)
+    if (!local->spec.requests->accept_loss)
         log_warn("promotion: an administrator accepted the loss of WAL that has not arrived");
     local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
     api_pending_reply(pending, 200, "the promotion waits for no further WAL");
@@ -284,7 +288,7 @@ void control_local_install(struct control_local *local, struct api_control *cont
 {
     control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
     control->ops[API_RESTART_SCHEDULE] = (struct api_op){ .run = run_schedule, .arg = local };
-    control->ops[API_RESTART_FORGET] = (struct api_op){ .run = run_cancel_schedule, .arg = local };
+    control->ops[API_RESTART_CANCEL] = (struct api_op){ .run = run_cancel_schedule, .arg = local };
     control->ops[API_ACCEPT_LOSS] = (struct api_op){ .run = run_accept_loss, .arg = local };
     control->ops[API_RELOAD] = (struct api_op){ .run = run_reload, .arg = local };
     control->ops[API_REINITIALIZE] = (struct api_op){ .run = run_reinitialize, .arg = local };

@@ -11,7 +11,7 @@ struct control_local;
 
 struct control_local_spec {
     struct loop *loop;
-    const struct orders *orders; /* the pending administrator's requests */
+    const struct admin_requests *requests; /* the pending administrator's requests */
     machine_send_fn *send;
     api_state_fn *state;
     void *state_arg;

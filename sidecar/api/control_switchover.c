@@ -13,37 +13,37 @@
 #include "sidecar/core/stall.h"
 #include "json/json.h"
 
-static const char *action_of(const struct store_op *op)
+static const char *action_of(const struct dcs_op *op)
 {
     return op->failover ? "failover" : "switchover";
 }
 
 /* The action's name, capitalized for the start of a message. */
-static const char *action_title(const struct store_op *op)
+static const char *action_title(const struct dcs_op *op)
 {
     return op->failover ? "Failover" : "Switchover";
 }
 
-static const struct api_state *get_api_state(const struct store_op *op)
+static const struct api_state *get_api_state(const struct dcs_op *op)
 {
-    return op->store->spec.state(op->store->spec.state_arg);
+    return op->dcs->spec.state(op->dcs->spec.state_arg);
 }
 
 /* ---- waiting for the outcome ---- */
 
-static void end_with_success(struct store_op *op, const char *leader)
+static void end_with_success(struct dcs_op *op, const char *leader)
 {
     if (op->candidate[0] == '\0' || strcmp(op->candidate, leader) == 0)
-        store_op_endf(op, 200, "Successfully %s over to \"%s\"",
-                      op->failover ? "failed" : "switched", leader);
+        dcs_op_endf(op, 200, "Successfully %s over to \"%s\"", op->failover ? "failed" : "switched",
+                    leader);
     else
-        store_op_endf(op, 200, "%s over to \"%s\" instead of \"%s\"",
-                      op->failover ? "Failed" : "Switched", leader, op->candidate);
+        dcs_op_endf(op, 200, "%s over to \"%s\" instead of \"%s\"",
+                    op->failover ? "Failed" : "Switched", leader, op->candidate);
 }
 
 /* The request has failed if /failover is gone and the old leader still leads. That must hold for a
  * second, because this member's view may lag. */
-static bool looks_failed(struct store_op *op, const struct store_view *dcs, struct mono now)
+static bool looks_failed(struct dcs_op *op, const struct dcs_view *dcs, struct mono now)
 {
     if (dcs->failover.exists || !dcs->leader_exists) {
         op->failed_at = MONO_NEVER;
@@ -57,17 +57,18 @@ static bool looks_failed(struct store_op *op, const struct store_view *dcs, stru
 /* The new leader holds the key and does not accept writes yet. */
 static bool is_promoting(const struct api_state *state)
 {
-    const struct peer *leader = view_peer(state->view, state->view->store.leader);
-    if (strcmp(state->view->store.leader, state->name) == 0)
+    const struct peer *leader = view_peer(state->view, state->view->dcs.leader);
+    if (strcmp(state->view->dcs.leader, state->name) == 0)
         return state->postgres.role == MEMBER_ROLE_REPLICA;
     return leader != NULL && leader->member.role == MEMBER_ROLE_REPLICA;
 }
 
 /* The lease of a leader whose processes cannot be killed has to expire first (G1). */
-static void extend_wait_for_stall(struct store_op *op, const struct view *view, struct mono now)
+static void extend_wait_for_stall(struct dcs_op *op, const struct view *view, struct mono now)
 {
     const struct peer *leader = view_peer(view, op->old_leader);
-    if (op->leader_stalled || !(leader != NULL ? leader->member.stalled : stall_of_leader(view)))
+    if (op->leader_stalled ||
+        !(leader != NULL ? leader->member.stalled : stall_leader_is_stalled(view)))
         return;
     op->leader_stalled = true;
     op->until = mono_max(op->until, mono_add(now, 3 * view->policy.ttl_ms));
@@ -75,11 +76,11 @@ static void extend_wait_for_stall(struct store_op *op, const struct view *view, 
 
 static void on_poll(void *arg)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     const struct api_state *state = get_api_state(op);
-    struct mono now = loop_now(op->store->spec.loop);
+    struct mono now = loop_now(op->dcs->spec.loop);
     if (state->view != NULL) {
-        const struct store_view *dcs = &state->view->store;
+        const struct dcs_view *dcs = &state->view->dcs;
         bool moved = dcs->leader_exists && strcmp(dcs->leader, op->old_leader) != 0;
         /* The checkpoint before a handover can take minutes; its steps have their own deadlines. */
         if (text_equal(state->running, action_name(ACT_HANDOVER)))
@@ -90,12 +91,12 @@ static void on_poll(void *arg)
             return;
         }
         if (!moved && looks_failed(op, dcs, now)) {
-            store_op_endf(op, 503, "%s failed", action_title(op));
+            dcs_op_endf(op, 503, "%s failed", action_title(op));
             return;
         }
     }
     if (!mono_before(now, op->until)) {
-        store_op_endf(op, 503, "%s status unknown", action_title(op));
+        dcs_op_endf(op, 503, "%s status unknown", action_title(op));
         return;
     }
     source_arm_in(op->timer, POLL_MS);
@@ -105,7 +106,7 @@ static void on_poll(void *arg)
 static int64_t outcome_timeout_ms(const struct api_state *state)
 {
     auto_json json_t *config = NULL;
-    const char *text = state->store.config;
+    const char *text = state->dcs.config;
     int64_t loop_wait = 10;
     if (text != NULL && json_parse(text, strlen(text), "config", &config, NULL) == ERR_OK)
         loop_wait = json_integer_value(json_object_get(config, "loop_wait"));
@@ -114,7 +115,7 @@ static int64_t outcome_timeout_ms(const struct api_state *state)
 
 /* ---- writing the key ------------------------------------------------------------------------- */
 
-static char *failover_value(const struct store_op *op)
+static char *failover_value(const struct dcs_op *op)
 {
     struct failover failover = { .exists = true, .scheduled = op->schedule[0] != '\0' };
     text_copy(failover.leader, sizeof(failover.leader), op->leader);
@@ -130,32 +131,32 @@ static char *failover_value(const struct store_op *op)
 
 static void on_written(void *arg, const struct etcd_write_result *result)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     if (result->outcome.code != ERR_OK) {
-        store_op_end(op, 503, "failed to write failover key into DCS");
+        dcs_op_end(op, 503, "failed to write failover key into DCS");
         return;
     }
     auto_free char *value = failover_value(op);
-    store_op_wrote(op, KEY_FAILOVER, value, result->outcome.header.revision);
+    dcs_op_record_write(op, KEY_FAILOVER, value, result->outcome.header.revision);
     if (op->schedule[0] != '\0') {
-        store_op_endf(op, 202, "%s scheduled", action_title(op));
+        dcs_op_endf(op, 202, "%s scheduled", action_title(op));
         return;
     }
-    op->until = mono_add(loop_now(op->store->spec.loop), outcome_timeout_ms(get_api_state(op)));
-    op->timer = loop_timer(op->store->spec.loop, on_poll, op);
+    op->until = mono_add(loop_now(op->dcs->spec.loop), outcome_timeout_ms(get_api_state(op)));
+    op->timer = loop_timer(op->dcs->spec.loop, on_poll, op);
     source_arm_in(op->timer, POLL_MS);
 }
 
-static void write_failover_key(struct store_op *op)
+static void write_failover_key(struct dcs_op *op)
 {
     const struct api_state *state = get_api_state(op);
-    if (state->view != NULL && state->view->store.leader_exists)
-        text_copy(op->old_leader, sizeof(op->old_leader), state->view->store.leader);
-    auto_free char *key = store_op_key(op, KEY_FAILOVER);
+    if (state->view != NULL && state->view->dcs.leader_exists)
+        text_copy(op->old_leader, sizeof(op->old_leader), state->view->dcs.leader);
+    auto_free char *key = dcs_op_key(op, KEY_FAILOVER);
     auto_free char *value = failover_value(op);
     struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
-    struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    op->call = etcd_put(op->store->spec.etcd, &put, how, on_written, op);
+    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
+    op->call = etcd_put(op->dcs->spec.etcd, &put, options, on_written, op);
 }
 
 /* ---- asking the candidates ------------------------------------------------------------------- */
@@ -180,42 +181,42 @@ static bool can_be_promoted(const struct http_result *result)
 
 static void on_candidate(void *arg, const struct http_result *result)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     op->n_answered++;
-    if (!op->good && can_be_promoted(result)) {
-        op->good = true;
+    if (!op->has_good_candidate && can_be_promoted(result)) {
+        op->has_good_candidate = true;
         write_failover_key(op);
-    } else if (!op->good && op->n_answered == op->n_asked) {
-        store_op_endf(op, 412, "%s is not possible: no good candidates have been found",
-                      action_of(op));
+    } else if (!op->has_good_candidate && op->n_answered == op->n_asked) {
+        dcs_op_endf(op, 412, "%s is not possible: no good candidates have been found",
+                    action_of(op));
     }
 }
 
 /* As in Patroni, the candidates are the named member; or else, in synchronous mode, the standbys in
  * /sync; or else all members but the leader. */
-static bool is_candidate(const struct store_op *op, const struct api_state *state, const char *name)
+static bool is_candidate(const struct dcs_op *op, const struct api_state *state, const char *name)
 {
     if (op->candidate[0] != '\0')
         return strcmp(op->candidate, name) == 0;
-    if (state->view == NULL || strcmp(state->view->store.leader, name) == 0)
+    if (state->view == NULL || strcmp(state->view->dcs.leader, name) == 0)
         return false;
-    const struct sync_state *sync = &state->view->store.sync;
+    const struct sync_state *sync = &state->view->dcs.sync;
     return !sync_in_force(sync) || names_has(&sync->standbys, name);
 }
 
-static void query_candidate(struct store_op *op, const char *url)
+static void query_candidate(struct dcs_op *op, const char *url)
 {
     struct http_request request = { .url = url,
                                     .timeout_ms = PEER_TIMEOUT_MS,
-                                    .tls = op->store->spec.tls };
-    op->asked[op->n_asked++] = http_start(op->store->spec.http, &request, on_candidate, op);
+                                    .tls = op->dcs->spec.tls };
+    op->asked[op->n_asked++] = http_start(op->dcs->spec.http, &request, on_candidate, op);
 }
 
-static void query_candidates(struct store_op *op)
+static void query_candidates(struct dcs_op *op)
 {
     const struct api_state *state = get_api_state(op);
-    for (size_t i = 0; i < state->store.n_members && op->n_asked < LIMIT_MEMBERS; i++) {
-        const struct api_key *key = &state->store.members[i];
+    for (size_t i = 0; i < state->dcs.n_members && op->n_asked < LIMIT_MEMBERS; i++) {
+        const struct api_key *key = &state->dcs.members[i];
         auto_json json_t *member = NULL;
         if (!is_candidate(op, state, key->name) ||
             json_parse(key->json, strlen(key->json), "member", &member, NULL) != ERR_OK)
@@ -226,54 +227,55 @@ static void query_candidates(struct store_op *op)
     }
 }
 
-void control_switchover(void *arg, const struct api_order *request, struct api_pending *pending)
+void control_switchover(void *arg, const struct api_control_request *request,
+                        struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, request, pending);
+    struct dcs_op *op = dcs_op_new(arg, request, pending);
     if (op->schedule[0] != '\0') {
         write_failover_key(op);
         return;
     }
     query_candidates(op);
     if (op->n_asked == 0)
-        store_op_endf(op, 412, "%s is not possible: no good candidates have been found",
-                      action_of(op));
+        dcs_op_endf(op, 412, "%s is not possible: no good candidates have been found",
+                    action_of(op));
 }
 
 /* ---- withdrawing a schedule ------------------------------------------------------------------ */
 
 static void on_cleared(void *arg, const struct etcd_txn_result *result)
 {
-    struct store_op *op = arg;
+    struct dcs_op *op = arg;
     if (result->outcome.code != ERR_OK) {
-        store_op_end(op, 503, "failed to write failover key into DCS");
+        dcs_op_end(op, 503, "failed to write failover key into DCS");
         return;
     }
     if (!result->succeeded) {
-        store_op_end(op, 409, "the failover key was modified concurrently; retry the request");
+        dcs_op_end(op, 409, "the failover key was modified concurrently; retry the request");
         return;
     }
-    store_op_wrote(op, KEY_FAILOVER, "{}", result->outcome.header.revision);
-    store_op_end(op, 200, "scheduled switchover deleted");
+    dcs_op_record_write(op, KEY_FAILOVER, "{}", result->outcome.header.revision);
+    dcs_op_end(op, 200, "scheduled switchover deleted");
 }
 
-void control_switchover_forget(void *arg, const struct api_order *request,
+void control_switchover_cancel(void *arg, const struct api_control_request *request,
                                struct api_pending *pending)
 {
-    struct store_op *op = store_op_new(arg, request, pending);
+    struct dcs_op *op = dcs_op_new(arg, request, pending);
     struct cluster_key key;
     struct failover failover = { 0 };
-    if (!cluster_get(op->store->spec.cluster, KEY_FAILOVER, &key) ||
+    if (!cluster_get(op->dcs->spec.cluster, KEY_FAILOVER, &key) ||
         failover_from_json(key.value, key.len, key.mod_revision, &failover, NULL) != ERR_OK ||
         !failover.scheduled) {
-        store_op_end(op, 404, "no switchover is scheduled");
+        dcs_op_end(op, 404, "no switchover is scheduled");
         return;
     }
-    auto_free char *name = store_op_key(op, KEY_FAILOVER);
+    auto_free char *name = dcs_op_key(op, KEY_FAILOVER);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, name, ETCD_MOD_REVISION, ETCD_EQUAL, key.mod_revision);
     struct etcd_put put = { .key = name, .value = "{}", .value_len = 2 };
     etcd_txn_put(txn, ETCD_THEN, &put);
-    struct etcd_how how = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    op->call = etcd_txn_send(op->store->spec.etcd, txn, how, on_cleared, op);
+    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
+    op->call = etcd_txn_send(op->dcs->spec.etcd, txn, options, on_cleared, op);
     etcd_txn_free(txn);
 }

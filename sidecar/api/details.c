@@ -48,16 +48,16 @@ json_t *details_roster(const struct api_state *state, const struct config *confi
 {
     json_t *roster = json_array();
     merge_new(roster, own_entry(state, config));
-    merge_keys(roster, state->store.members, state->store.n_members, false);
-    merge_keys(roster, state->store.witnesses, state->store.n_witnesses, true);
+    merge_keys(roster, state->dcs.members, state->dcs.n_members, false);
+    merge_keys(roster, state->dcs.witnesses, state->dcs.n_witnesses, true);
     for (size_t i = 0; i < config->managed.n; i++) {
         const struct config_member *member = &config->managed.members[i];
         bool own = text_equal(member->name, config->managed.name);
         merge_new(roster, json_pack("{s:s,s:s*,s:s*}", "name", own ? state->name : member->name,
                                     "api_url", member->api_url, "etcd_url", member->client_url));
     }
-    for (size_t i = 0; state->view != NULL && i < state->view->store.n_peers; i++)
-        merge_new(roster, json_pack("{s:s}", "name", state->view->store.peers[i].member.name));
+    for (size_t i = 0; state->view != NULL && i < state->view->dcs.n_peers; i++)
+        merge_new(roster, json_pack("{s:s}", "name", state->view->dcs.peers[i].member.name));
     cluster_sort_members(roster);
     return roster;
 }
@@ -72,7 +72,7 @@ static json_t *replication_json(const struct view *view)
     json_t *list = json_array();
     for (size_t i = 0; i < view->pg.n_walsenders; i++) {
         const struct walsender *sender = &view->pg.walsenders[i];
-        bool sync = sender->sync && names_has(&view->store.sync.standbys, sender->name);
+        bool sync = sender->sync && names_has(&view->dcs.sync.standbys, sender->name);
         json_t *row = json_pack("{s:s,s:b,s:b}", "name", sender->name, "streaming",
                                 sender->streaming, "sync", sync);
         if (sender->flush != LSN_NONE && sender->replay != LSN_NONE) {
@@ -120,8 +120,8 @@ static void add_cluster(json_t *details, const struct details_input *input)
 {
     const struct view *view = input->state->view;
     const struct policy *policy = &view->policy;
-    if (view->store.leader_exists)
-        json_object_set_new(details, "leader", json_string(view->store.leader));
+    if (view->dcs.leader_exists)
+        json_object_set_new(details, "leader", json_string(view->dcs.leader));
     json_object_set_new(details, "archiving", json_boolean(input->archiving));
     json_object_set_new(details, "settings",
                         json_pack("{s:I,s:b,s:b,s:i,s:I}", "ttl", (json_int_t)policy->ttl_ms / 1000,
@@ -143,8 +143,8 @@ static json_t *etcd_json(const struct details_input *input)
         tls |= text_starts_with(etcd->endpoints.item[i], "https:");
     if (input->config->tls.mode != CONFIG_TLS_OFF && !etcd->external)
         tls = input->config->tls.use.report.stage == TLS_STAGE_ON;
-    return json_pack("{s:b,s:b,s:b}", "reachable", view != NULL && view->store.reachable,
-                     "external", etcd->external, "tls", tls);
+    return json_pack("{s:b,s:b,s:b}", "reachable", view != NULL && view->dcs.reachable, "external",
+                     etcd->external, "tls", tls);
 }
 
 json_t *details_status(const struct details_input *input)
@@ -153,7 +153,7 @@ json_t *details_status(const struct details_input *input)
     const struct view *view = state->view;
     json_t *details = json_pack("{s:o,s:o}", "members", details_roster(state, input->config),
                                 "etcd", etcd_json(input));
-    if (view != NULL && view->store.loaded)
+    if (view != NULL && view->dcs.loaded)
         add_cluster(details, input);
     if (view != NULL && !state->witness)
         json_object_set_new(details, "guard_connected", json_boolean(view->guard.connected));

@@ -144,7 +144,7 @@ bool health_parse_size(const char *text, int64_t *ret_bytes)
 static lsn_t primary_wal_end(const struct api_state *state)
 {
     lsn_t latest = state->postgres.latest_end;
-    return state->store.settled_optime > latest ? state->store.settled_optime : latest;
+    return state->dcs.delayed_optime > latest ? state->dcs.delayed_optime : latest;
 }
 
 /* True if the lag exceeds the `lag` parameter. An unparsable value means no limit. */
@@ -215,9 +215,9 @@ static bool tags_match(const struct api_state *state, const struct request *requ
 static bool dcs_view_is_current(const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
-    if (view == NULL || !view->store.loaded)
+    if (view == NULL || !view->dcs.loaded)
         return false;
-    return view->store.age_ms + mono_diff(now, view->now) <= view->policy.ttl_ms;
+    return view->dcs.age_ms + mono_diff(now, view->now) <= view->policy.ttl_ms;
 }
 
 static bool is_stalled(const struct api_state *state)

@@ -122,7 +122,7 @@ static void add_cluster(struct metrics *to, const struct api_state *state)
               view != NULL && state->postgres.queryable ? view->pg.timeline.tli : 0);
     add_gauge(to, "patroni_dcs_last_seen",
               "Epoch timestamp when DCS was last contacted successfully by Patroni.",
-              (uint64_t)(state->store.last_seen_us / 1000000));
+              (uint64_t)(state->dcs.last_seen_us / 1000000));
     add_gauge(to, "patroni_pending_restart", "Value is 1 if the node needs a restart, 0 otherwise.",
               state->pending_restart);
     add_gauge(to, "patroni_is_paused", "Value is 1 if auto failover is disabled, 0 otherwise.",
@@ -250,9 +250,9 @@ static void add_pgvigil(struct metrics *to, const struct api_state *state, struc
     add_gauge(
         to, "pgvigil_one_copy",
         "Value is 1 while commits are acknowledged without a synchronous standby although synchronous mode is on.",
-        api_one_copy(state, now));
+        api_lacks_sync_standby(state, now));
     add_gauge(to, "pgvigil_store_reachable", "Value is 1 if etcd is reachable, 0 otherwise.",
-              view != NULL && view->store.reachable);
+              view != NULL && view->dcs.reachable);
     add_gauge(to, "pgvigil_guard_connected", "Value is 1 if the guard is connected, 0 otherwise.",
               view != NULL && view->guard.connected);
     add_gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
@@ -266,7 +266,7 @@ static void add_pgvigil(struct metrics *to, const struct api_state *state, struc
                   state->etcd.voter);
     add_gauge(to, "pgvigil_etcd_trouble",
               "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
-              state->etcd.trouble != NULL);
+              state->etcd.warning != NULL);
     add_alarms(to, &state->alarms);
     if (!state->witness)
         add_storage(to, &state->storage);

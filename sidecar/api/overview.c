@@ -21,7 +21,7 @@ struct fetch {
 };
 
 struct overview {
-    const struct control_store_spec *spec;
+    const struct control_dcs_spec *spec;
     struct volume_meter *etcd_volume;
     json_t *roster; /* of the round in progress, else NULL */
     struct fetch fetches[LIMIT_MEMBERS];
@@ -34,7 +34,7 @@ struct overview {
 
 static json_t *own_status(const struct overview *overview, const struct api_state *state)
 {
-    const struct control_store_spec *spec = overview->spec;
+    const struct control_dcs_spec *spec = overview->spec;
     const char *ledger = cluster_value(spec->cluster, ARCHIVE_LEDGER_KEY);
     return details_status(&(struct details_input){
         .state = state,
@@ -45,7 +45,8 @@ static json_t *own_status(const struct overview *overview, const struct api_stat
     });
 }
 
-static void answer_details(void *arg, const struct api_order *request, struct api_pending *pending)
+static void answer_details(void *arg, const struct api_control_request *request,
+                           struct api_pending *pending)
 {
     const struct overview *overview = arg;
     auto_json json_t *status =
@@ -73,14 +74,14 @@ static void write_result(struct overview *overview)
     const struct api_state *state = overview->spec->state(overview->spec->state_arg);
     json_t *roster = take(overview->roster);
     json_object_set_new(roster_find(roster, state->name), "status", own_status(overview, state));
-    roster_fold_aliases(roster);
+    roster_merge_aliases(roster);
     for (size_t i = 0; i < json_array_size(roster); i++) {
         json_t *status = json_object_get(json_array_get(roster, i), "status");
         (void)json_object_del(json_object_get(status, "details"), "members");
     }
     auto_json json_t *body =
         json_pack("{s:s,s:s,s:o,s:o}", "scope", state->scope, "member", state->name, "members",
-                  roster, "history", recent_history(state->store.history));
+                  roster, "history", recent_history(state->dcs.history));
     text_clear(&overview->result);
     json_write_python(&overview->result, body);
     overview->result_at = clock_mono();
@@ -107,8 +108,8 @@ static void on_member(void *arg, const struct http_result *result)
     struct fetch *fetch = arg;
     struct overview *overview = fetch->overview;
     if (result->code == ERR_OK)
-        roster_take_reply(fetch->member, overview->spec->config->scope, result->status,
-                          result->body != NULL ? result->body : "");
+        roster_record_reply(fetch->member, overview->spec->config->scope, result->status,
+                            result->body != NULL ? result->body : "");
     else
         roster_set_error(fetch->member, result->error);
     fetch->call = http_call_free(fetch->call);
@@ -145,7 +146,8 @@ static void start_round(struct overview *overview)
         finish_round(overview);
 }
 
-static void answer_overview(void *arg, const struct api_order *request, struct api_pending *pending)
+static void answer_overview(void *arg, const struct api_control_request *request,
+                            struct api_pending *pending)
 {
     struct overview *overview = arg;
     (void)request;
@@ -160,7 +162,7 @@ static void answer_overview(void *arg, const struct api_order *request, struct a
     }
 }
 
-struct overview *overview_new(const struct control_store_spec *spec)
+struct overview *overview_new(const struct control_dcs_spec *spec)
 {
     struct overview *overview = mem_struct(struct overview);
     const struct config *config = spec->config;

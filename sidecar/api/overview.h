@@ -7,7 +7,7 @@
 struct overview;
 
 /* `spec` is borrowed; its config and tls may change between requests. */
-struct overview *overview_new(const struct control_store_spec *spec);
+struct overview *overview_new(const struct control_dcs_spec *spec);
 /* Waiting requests get no reply. Accepts NULL; returns NULL. */
 struct overview *overview_free(struct overview *overview);
 void overview_install(struct overview *overview, struct api_control *control);

@@ -47,8 +47,8 @@ static const char *streaming_address(const struct api_state *state, const char *
 
 static void add_members(const struct api_state *state, struct pooler_answer *answer)
 {
-    for (size_t i = 0; state->view != NULL && i < state->view->store.n_peers; i++) {
-        const struct peer *peer = &state->view->store.peers[i];
+    for (size_t i = 0; state->view != NULL && i < state->view->dcs.n_peers; i++) {
+        const struct peer *peer = &state->view->dcs.peers[i];
         if (!peer->has_key)
             continue;
         struct pooler_member *member = &answer->members[answer->n_members++];
@@ -177,7 +177,8 @@ static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll
 
 /* A refusal carries the report too. It is as public as /cluster, and lets a pooler follow the
  * primary while a new password has not reached every pod. */
-static void on_poll(void *arg, const struct api_order *request, struct api_pending *pending)
+static void on_poll(void *arg, const struct api_control_request *request,
+                    struct api_pending *pending)
 {
     struct pooler_polls *polls = arg;
     const struct api_pooler_poll *poll = &request->pooler;
@@ -203,7 +204,7 @@ struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono
     return poolers_observe(&polls->roster, now);
 }
 
-void pooler_polls_log_late(const struct pooler_polls *polls)
+void pooler_polls_log_unpaused(const struct pooler_polls *polls)
 {
     for (size_t i = 0; i < polls->roster.n; i++)
         if (polls->roster.entries[i].paused != polls->spec.machine->run.memory.pause)

@@ -31,4 +31,4 @@ const char *pooler_polls_refused(const struct pooler_polls *polls);
 /* Answers the polls whose report has changed or that have timed out. Called after each cycle. */
 void pooler_polls_update(struct pooler_polls *polls);
 /* Logs the poolers that have not acknowledged the running plan's pause. */
-void pooler_polls_log_late(const struct pooler_polls *polls);
+void pooler_polls_log_unpaused(const struct pooler_polls *polls);

@@ -10,7 +10,7 @@
 void reply_done(struct reply *reply)
 {
     free(reply->body);
-    json_decref(reply->order_body);
+    json_decref(reply->control_body);
     *reply = (struct reply){ 0 };
 }
 
@@ -49,9 +49,9 @@ struct reply reply_json(int status, const json_t *json)
     return reply_take(status, REPLY_JSON, &text);
 }
 
-struct reply reply_order(enum api_order_kind kind)
+struct reply reply_with_control_request(enum api_control_kind kind)
 {
-    return (struct reply){ .order = { .kind = kind } };
+    return (struct reply){ .control = { .kind = kind } };
 }
 
 /* patronictl falls back to POST /failover only if it sees status 501 with this exact text. */

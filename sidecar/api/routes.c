@@ -159,11 +159,11 @@ struct reply route_answer(const struct api_state *state, const struct request *r
     struct request parsed = *request;
     parsed.json = body;
     struct reply reply = route->handler(state, &parsed);
-    if (reply.order.kind == API_NONE) {
+    if (reply.control.kind == API_NONE) {
         json_decref(body);
         return reply;
     }
-    reply.order_body = body;
-    reply.order.body = body;
+    reply.control_body = body;
+    reply.control.body = body;
     return reply;
 }

@@ -57,8 +57,9 @@ struct reply {
     char *body;         /* owned; NULL: empty */
     const char *header; /* name of an extra header; static; NULL: none */
     char header_value[64];
-    struct api_order order; /* unless its kind is API_NONE, an operation must reply instead */
-    json_t *order_body;     /* owns the body of the control request */
+    /* unless its kind is API_NONE, an operation must reply instead */
+    struct api_control_request control;
+    json_t *control_body; /* owns the body of the control request */
 };
 
 typedef struct reply api_handler_fn(const struct api_state *state, const struct request *request);
@@ -89,7 +90,7 @@ struct reply reply_take(int status, enum reply_kind kind, struct text *body);
 /* borrows `json`; formats it like Python */
 struct reply reply_json(int status, const json_t *json);
 struct reply reply_html(int status, const char *message); /* an error page in Patroni's format */
-struct reply reply_order(enum api_order_kind kind);
+struct reply reply_with_control_request(enum api_control_kind kind);
 
 /* The value of an argument, NULL when it is absent. */
 const char *request_arg(const struct request *request, const char *name);

@@ -50,7 +50,8 @@ struct api_server_spec {
     struct loop *loop;
     struct api_settings settings;
     api_state_fn *state; /* the newest snapshot; never NULL */
-    api_state_fn *known; /* for routes that need no current WAL position; NULL: use `state` */
+    /* for routes that need no current WAL position; NULL: use `state` */
+    api_state_fn *cached_state;
     void *state_arg;
     const struct api_control *control; /* borrowed */
 };

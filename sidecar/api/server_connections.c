@@ -57,7 +57,7 @@ void connection_open(struct lws *wsi)
     lws_set_opaque_user_data(wsi, connection);
 }
 
-void connection_rests(struct connection *connection)
+void connection_mark_idle(struct connection *connection)
 {
     unlink_connection(connection);
     append_connection(connection);

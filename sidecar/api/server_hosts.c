@@ -33,13 +33,13 @@ static bool collect_host_names(const struct api_server *server, json_t *hosts)
     if (!spec->settings.allowlist_include_members)
         return true;
     const struct api_state *state =
-        (spec->known != NULL ? spec->known : spec->state)(spec->state_arg);
-    for (size_t i = 0; i < state->store.n_members; i++) {
+        (spec->cached_state != NULL ? spec->cached_state : spec->state)(spec->state_arg);
+    for (size_t i = 0; i < state->dcs.n_members; i++) {
         char host[LIMIT_URL];
-        if (access_member_host(&state->store.members[i], host))
+        if (access_member_host(&state->dcs.members[i], host))
             add_host_name(hosts, host);
     }
-    return state->store.n_members > 0;
+    return state->dcs.n_members > 0;
 }
 
 static void resolve_host(const char *host, json_t *addresses)
@@ -99,9 +99,9 @@ static void start_lookup(void *arg)
     bool complete = collect_host_names(server, hosts);
     server->hosts_at = loop_now(server->spec.loop);
     if (!complete || server->hosts_work != NULL)
-        source_arm_in(server->hosts_look, RETRY_MS);
+        source_arm_in(server->hosts_timer, RETRY_MS);
     else if (json_object_size(hosts) > 0 || server->spec.settings.allowlist_include_members)
-        source_arm_loosely(server->hosts_look, REFRESH_MS, SLACK_MS);
+        source_arm_with_slack(server->hosts_timer, REFRESH_MS, SLACK_MS);
     if (json_object_size(hosts) == 0 || server->hosts_work != NULL) {
         json_decref(hosts);
         return;
@@ -116,20 +116,20 @@ static void start_lookup(void *arg)
 
 void server_hosts_start(struct api_server *server)
 {
-    if (server->hosts_look == NULL)
-        server->hosts_look = loop_timer(server->spec.loop, start_lookup, server);
-    source_arm_in(server->hosts_look, 0);
+    if (server->hosts_timer == NULL)
+        server->hosts_timer = loop_timer(server->spec.loop, start_lookup, server);
+    source_arm_in(server->hosts_timer, 0);
 }
 
-void server_hosts_refused(struct api_server *server)
+void server_hosts_refresh_after_refusal(struct api_server *server)
 {
     if (json_object_size(server->hosts) > 0 || server->spec.settings.allowlist_include_members)
-        source_arm_at(server->hosts_look, mono_add(server->hosts_at, RETRY_MS));
+        source_arm_at(server->hosts_timer, mono_add(server->hosts_at, RETRY_MS));
 }
 
 void server_hosts_end(struct api_server *server)
 {
-    server->hosts_look = source_free(server->hosts_look);
+    server->hosts_timer = source_free(server->hosts_timer);
     if (server->hosts_lookup != NULL)
         atomic_store(&server->hosts_lookup->canceled, true);
     server->hosts_work = source_free(server->hosts_work);

@@ -26,7 +26,7 @@ static void end_exchange(struct lws *wsi)
     if (connection == NULL)
         return;
     connection->exchange = exchange_free(connection->exchange);
-    connection_rests(connection);
+    connection_mark_idle(connection);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
@@ -233,7 +233,7 @@ static void send_deferred_response(struct lws *wsi)
 
 /* Periodic requests are not logged: failsafe rounds come every ttl/4 while etcd is unreachable, and
  * the status page and the poolers poll. */
-static bool should_log_request(enum api_order_kind kind)
+static bool should_log_request(enum api_control_kind kind)
 {
     return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW &&
            kind != API_POOLER;
@@ -242,7 +242,7 @@ static bool should_log_request(enum api_order_kind kind)
 static void dispatch_control_request(struct exchange *exchange, struct reply *reply)
 {
     struct api_server *server = exchange->server;
-    const struct api_op *op = &server->spec.control->ops[reply->order.kind];
+    const struct api_op *op = &server->spec.control->ops[reply->control.kind];
     if (op->run == NULL) {
         reply_done(reply);
         struct reply refusal = reply_html(501, "Not available here");
@@ -251,22 +251,22 @@ static void dispatch_control_request(struct exchange *exchange, struct reply *re
     }
     struct api_pending *pending = mem_struct(struct api_pending);
     *pending = (struct api_pending){ .server = server,
-                                     .kind = reply->order.kind,
+                                     .kind = reply->control.kind,
                                      .exchange = exchange,
                                      .next = server->pendings,
-                                     .body = take(reply->order_body) };
+                                     .body = take(reply->control_body) };
     server->pendings = pending;
     exchange->pending = pending;
     lws_set_timeout(exchange->wsi, PENDING_TIMEOUT_HTTP_CONTENT, PENDING_TIMEOUT_S);
-    struct api_order request = reply->order;
+    struct api_control_request request = reply->control;
     char address[64] = "";
     lws_get_peer_simple(exchange->wsi, address, sizeof(address));
     if (should_log_request(request.kind))
-        log_info("rest: %s requested by %s", api_order_name(request.kind), address);
+        log_info("rest: %s requested by %s", api_control_name(request.kind), address);
     op->run(op->arg, &request, pending);
-    exchange->late = exchange->pending != NULL;
+    exchange->deferred = exchange->pending != NULL;
     /* Stop reading; otherwise libwebsockets would busy-loop while a next request is waiting. */
-    if (exchange->late)
+    if (exchange->deferred)
         (void)lws_rx_flow_control(exchange->wsi, 0);
 }
 
@@ -291,15 +291,15 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
     if (!access_granted(&exchange->server->spec.settings, state, &origin,
                         exchange->route.open_to_peers, &exchange->refusal) &&
         exchange->refusal.status == 403)
-        server_hosts_refused(exchange->server);
+        server_hosts_refresh_after_refusal(exchange->server);
 }
 
 /* Members poll each other's /pgvigil/etcd constantly, which must not trigger PostgreSQL probes. */
 static const struct api_state *state_for_route(const struct api_server *server,
                                                const struct route *route)
 {
-    bool cheap = route->handler == api_pgvigil_get && server->spec.known != NULL;
-    return (cheap ? server->spec.known : server->spec.state)(server->spec.state_arg);
+    bool cheap = route->handler == api_pgvigil_get && server->spec.cached_state != NULL;
+    return (cheap ? server->spec.cached_state : server->spec.state)(server->spec.state_arg);
 }
 
 static void handle_request(struct exchange *exchange)
@@ -313,16 +313,16 @@ static void handle_request(struct exchange *exchange)
     if (reply.status == 0)
         reply = route_answer(state_for_route(exchange->server, &exchange->route),
                              &exchange->request, &exchange->route);
-    if (reply.order.kind != API_NONE && exchange->request.method != METHOD_GET &&
+    if (reply.control.kind != API_NONE && exchange->request.method != METHOD_GET &&
         connection_is_abandoned(exchange->wsi)) {
         log_warn(
             "rest: ignoring a request for %s, whose client gave up while the sidecar was stalled",
-            api_order_name(reply.order.kind));
+            api_control_name(reply.control.kind));
         reply_done(&reply);
         reply = reply_text(503, "not carried out, because the connection was closed while the "
                                 "request waited; send it again");
     }
-    if (reply.order.kind == API_NONE)
+    if (reply.control.kind == API_NONE)
         compose_response(exchange, &reply);
     else
         dispatch_control_request(exchange, &reply);
@@ -449,7 +449,7 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
     struct exchange *exchange = pending->exchange;
     bool json = body[0] == '{' || body[0] == '[';
     if (should_log_request(pending->kind))
-        log_info("rest: %s returned %d %.200s%s", api_order_name(pending->kind), status,
+        log_info("rest: %s returned %d %.200s%s", api_control_name(pending->kind), status,
                  json ? status_phrase(status) : body,
                  exchange != NULL ? "" : " (client disconnected)");
     if (exchange != NULL) {
@@ -463,7 +463,7 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
         }
         exchange->pending = NULL;
         compose_response(exchange, &reply);
-        if (exchange->late)
+        if (exchange->deferred)
             send_deferred_response(exchange->wsi);
     }
     remove_pending(pending);

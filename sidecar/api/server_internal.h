@@ -24,7 +24,7 @@ struct api_server {
     struct connection *last;
     struct api_pending *pendings; /* control requests that await a reply */
     json_t *hosts;                /* resolved names for access.h; NULL: none yet */
-    struct source *hosts_look;
+    struct source *hosts_timer;
     struct source *hosts_work;
     struct host_lookup *hosts_lookup; /* the job that hosts_work runs */
     struct mono hosts_at;             /* when the last lookup started */
@@ -42,7 +42,7 @@ struct connection {
 
 struct api_pending {
     struct api_server *server;
-    enum api_order_kind kind;
+    enum api_control_kind kind;
     struct exchange *exchange; /* NULL: the client has disconnected */
     struct api_pending *next;
     json_t *body; /* owns the body of the control request */
@@ -66,7 +66,7 @@ struct exchange {
     bool close;           /* close the connection after this response */
     struct text out;      /* LWS_PRE bytes of padding, then the whole response */
     struct api_pending *pending;
-    bool late; /* the reply will be sent from outside the libwebsockets callback */
+    bool deferred; /* the reply will be sent from outside the libwebsockets callback */
 };
 
 /* server_http.c: the only libwebsockets callback. */
@@ -77,7 +77,7 @@ lws_callback_function server_http_callback;
 struct exchange *exchange_free(struct exchange *exchange);
 void connection_open(struct lws *wsi);
 /* Moves the connection to the end of the eviction order, after an exchange has ended. */
-void connection_rests(struct connection *connection);
+void connection_mark_idle(struct connection *connection);
 void connection_close(struct connection *connection);
 /* True if the request has waited to be read and its client has closed the connection meanwhile. */
 bool connection_is_abandoned(struct lws *wsi);
@@ -94,7 +94,7 @@ void server_settings_done(struct api_settings *settings);
  * again when the settings change. */
 void server_hosts_start(struct api_server *server);
 /* Schedules an early lookup after a client was refused, because a name may have a new address. */
-void server_hosts_refused(struct api_server *server);
+void server_hosts_refresh_after_refusal(struct api_server *server);
 void server_hosts_end(struct api_server *server);
 
 /* server_tls.c. Errors: ERR_INVALID with the file's name. */

@@ -9,17 +9,17 @@ bool api_holds_lock(const struct api_state *state, struct mono now)
     const struct lease *lease = state->lease;
     if (state->witness)
         return false;
-    if (lease != NULL && lease_holds(lease, now))
+    if (lease != NULL && lease_is_held(lease, now))
         return true;
     /* As in Patroni, the role decides while the cluster is paused and etcd is unreachable. */
-    return api_paused(state) && !state->view->store.reachable &&
+    return api_paused(state) && !state->view->dcs.reachable &&
            state->postgres.role == MEMBER_ROLE_PRIMARY;
 }
 
 enum member_state api_postgres_state(const struct api_state *state)
 {
     const struct api_postgres *postgres = &state->postgres;
-    if (state->view != NULL && state->view->orders.reinit)
+    if (state->view != NULL && state->view->requests.reinit)
         return MEMBER_CREATING_REPLICA;
     bool silent = postgres->state == MEMBER_RUNNING && !postgres->queryable;
     return silent ? MEMBER_STATE_UNKNOWN : postgres->state;
@@ -32,22 +32,21 @@ bool api_paused(const struct api_state *state)
 
 bool api_cluster_unlocked(const struct api_state *state)
 {
-    return state->view == NULL || !state->view->store.leader_exists ||
-           !state->view->store.reachable;
+    return state->view == NULL || !state->view->dcs.leader_exists || !state->view->dcs.reachable;
 }
 
 static bool is_in_sync(const struct api_state *state)
 {
     if (state->view == NULL || state->postgres.role == MEMBER_ROLE_PRIMARY)
         return false;
-    const struct sync_state *sync = &state->view->store.sync;
+    const struct sync_state *sync = &state->view->dcs.sync;
     return sync_in_force(sync) && names_has(&sync->standbys, state->name);
 }
 
 bool api_is_quorum_standby(const struct api_state *state)
 {
     return is_in_sync(state) &&
-           (state->view->policy.sync_quorum || state->view->store.sync.quorum > 0);
+           (state->view->policy.sync_quorum || state->view->dcs.sync.quorum > 0);
 }
 
 bool api_is_sync_standby(const struct api_state *state)
@@ -55,15 +54,15 @@ bool api_is_sync_standby(const struct api_state *state)
     return is_in_sync(state) && !api_is_quorum_standby(state);
 }
 
-bool api_one_copy(const struct api_state *state, struct mono now)
+bool api_lacks_sync_standby(const struct api_state *state, struct mono now)
 {
     if (state->view == NULL || !state->view->policy.sync_on || !api_holds_lock(state, now))
         return false;
-    return state->postgres.role == MEMBER_ROLE_PRIMARY && state->view->store.sync.standbys.n == 0 &&
-           state->view->pg.ssn == SSN_EMPTY;
+    return state->postgres.role == MEMBER_ROLE_PRIMARY && state->view->dcs.sync.standbys.n == 0 &&
+           state->view->pg.sync_names == SYNC_NAMES_EMPTY;
 }
 
-const char *api_action_under_way(const struct api_state *state)
+const char *api_running_action(const struct api_state *state)
 {
     return state->running;
 }

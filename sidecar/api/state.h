@@ -56,13 +56,13 @@ struct api_postgres {
 };
 
 /* The etcd keys as JSON text, as last seen; NULL: the key does not exist. */
-struct api_store {
+struct api_dcs {
     const char *config;
     const char *history;
     const char *failsafe;
     const char *failover;
     lsn_t optime;         /* from /status */
-    lsn_t settled_optime; /* optime a few seconds ago, which a healthy standby has reached */
+    lsn_t delayed_optime; /* optime a few seconds ago, which a healthy standby has reached */
     size_t n_members;
     const struct api_key *members; /* members/, including this member */
     size_t n_witnesses;
@@ -73,9 +73,9 @@ struct api_store {
 /* The local etcd member, if this sidecar manages one. */
 struct api_etcd {
     bool managed;
-    bool voter;            /* a started voting member; /readiness requires it */
-    const char *formation; /* JSON of GET /pgvigil/etcd: {"data":…,"pgdata":…,"mark":…} (E1) */
-    const char *trouble;   /* a problem that needs an administrator (E4, E5); NULL: none */
+    bool voter;              /* a started voting member; /readiness requires it */
+    const char *peer_status; /* JSON of GET /pgvigil/etcd: {"data":…,"pgdata":…,"mark":…} (E1) */
+    const char *warning;     /* a problem that needs an administrator (E4, E5); NULL: none */
 };
 
 struct api_state {
@@ -87,7 +87,7 @@ struct api_state {
     const struct lease *lease; /* not the view's copy, because renewals run between cycles (L1) */
 
     struct api_postgres postgres;
-    struct api_store store;
+    struct api_dcs dcs;
     struct api_etcd etcd;
     struct storage_usage storage;
     json_t *backup; /* the body of GET /pgvigil/backup; NULL: backups are not enabled */
@@ -117,5 +117,5 @@ bool api_is_sync_standby(const struct api_state *state);
 bool api_is_quorum_standby(const struct api_state *state); /* excludes api_is_sync_standby */
 /* True if commits are acknowledged without a synchronous standby although synchronous mode is on
  * (S5). */
-bool api_one_copy(const struct api_state *state, struct mono now);
-const char *api_action_under_way(const struct api_state *state); /* NULL: none */
+bool api_lacks_sync_standby(const struct api_state *state, struct mono now);
+const char *api_running_action(const struct api_state *state); /* NULL: none */

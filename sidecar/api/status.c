@@ -126,11 +126,11 @@ static void add_flags(json_t *body, const struct api_state *state)
         json_object_set_new(body, "cluster_unlocked", json_true());
     if (state->view != NULL && state->view->guard.watchdog_failed)
         json_object_set_new(body, "watchdog_failed", json_true());
-    if (state->view != NULL && replay_bars_handover(state->view))
+    if (state->view != NULL && replay_blocks_handover(state->view))
         json_object_set_new(body, "replay_stalled", json_true());
     if (state->failsafe_active)
         json_object_set_new(body, "failsafe_mode_is_active", json_true());
-    json_object_set_new(body, "dcs_last_seen", json_integer(state->store.last_seen_us / 1000000));
+    json_object_set_new(body, "dcs_last_seen", json_integer(state->dcs.last_seen_us / 1000000));
 }
 
 static void add_tags(json_t *body, const struct tags *tags)
@@ -212,7 +212,7 @@ static void add_lease(json_t *object, const struct api_state *state, struct mono
         return;
     int64_t left = lease_left_ms(state->lease, now);
     json_object_set_new(object, "lease_left_ms", json_integer(left));
-    if (api_one_copy(state, now))
+    if (api_lacks_sync_standby(state, now))
         add_text(object, "warning",
                  "no synchronous standby: commits are acknowledged without being replicated");
 }
@@ -224,7 +224,7 @@ static void add_leading(json_t *object, const struct api_state *state, struct mo
         return;
     struct leading leading = { .by = LEADING_NO };
     if (!state->witness)
-        leading = leading_of(state->view, state->lease, now);
+        leading = leading_own_status(state->view, state->lease, now);
     json_object_set_new(object, "leads_by", json_string(leading_name(leading.by)));
     if (leading.create_revision != 0)
         json_object_set_new(object, "leader_key", json_integer(leading.create_revision));
@@ -257,7 +257,7 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
     add_text(object, "progress", state->postgres.progress);
     add_alarms(object, &state->alarms);
     add_text(object, "other_collations", state->postgres.collations);
-    add_text(object, "etcd", state->etcd.trouble);
+    add_text(object, "etcd", state->etcd.warning);
     if (state->etcd.managed)
         json_object_set_new(object, "etcd_voter", json_boolean(state->etcd.voter));
     add_lease(object, state, now);
@@ -270,7 +270,7 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
 struct reply api_patroni(const struct api_state *state, const struct request *request)
 {
     if (text_equal(request_arg(request, "details"), "1"))
-        return reply_order(API_DETAILS);
+        return reply_with_control_request(API_DETAILS);
     auto_json json_t *body = status_json(state, request);
     return reply_json(200, body);
 }
@@ -288,19 +288,19 @@ static struct reply reply_with_stored_json(const char *json, const char *name)
 struct reply api_config(const struct api_state *state, const struct request *request)
 {
     (void)request;
-    return reply_with_stored_json(state->store.config, "config");
+    return reply_with_stored_json(state->dcs.config, "config");
 }
 
 struct reply api_failsafe(const struct api_state *state, const struct request *request)
 {
     (void)request;
-    return reply_with_stored_json(state->store.failsafe, "failsafe");
+    return reply_with_stored_json(state->dcs.failsafe, "failsafe");
 }
 
 struct reply api_history(const struct api_state *state, const struct request *request)
 {
     (void)request;
-    return reply_with_stored_json(state->store.history != NULL ? state->store.history : "[]",
+    return reply_with_stored_json(state->dcs.history != NULL ? state->dcs.history : "[]",
                                   "history");
 }
 
@@ -314,15 +314,15 @@ static struct reply recorded_views(const struct api_state *state)
 static struct reply pooler_poll(const struct request *request)
 {
     const char *paused = request_arg(request, "paused");
-    struct reply reply = reply_order(API_POOLER);
-    reply.order.pooler = (struct api_pooler_poll){
+    struct reply reply = reply_with_control_request(API_POOLER);
+    reply.control.pooler = (struct api_pooler_poll){
         .name = request_arg(request, "name"),
         .authorization = request->authorization,
         .tag = request_arg(request, "tag"),
         .paused = paused != NULL ? strtoll(paused, NULL, 10) : 0,
         .leaving = request_arg(request, "leaving") != NULL,
     };
-    if (reply.order.pooler.name != NULL && !pooler_name_is_valid(reply.order.pooler.name))
+    if (reply.control.pooler.name != NULL && !pooler_name_is_valid(reply.control.pooler.name))
         return reply_text(400, "name: expected " POOLER_NAME_RULE);
     return reply;
 }
@@ -330,7 +330,7 @@ static struct reply pooler_poll(const struct request *request)
 struct reply api_pgvigil_get(const struct api_state *state, const struct request *request)
 {
     if (strcmp(request->path, REST_OVERVIEW) == 0)
-        return reply_order(API_OVERVIEW);
+        return reply_with_control_request(API_OVERVIEW);
     if (strcmp(request->path, REST_POOLER) == 0)
         return pooler_poll(request);
     if (strcmp(request->path, REST_VIEWS) == 0)
@@ -338,7 +338,7 @@ struct reply api_pgvigil_get(const struct api_state *state, const struct request
     if (strcmp(request->path, REST_ETCD) == 0) {
         if (!state->etcd.managed)
             return reply_text(404, "this node does not manage an etcd member");
-        return reply_with_stored_json(state->etcd.formation, "etcd");
+        return reply_with_stored_json(state->etcd.peer_status, "etcd");
     }
     return reply_text(404, "no such page");
 }

@@ -24,7 +24,7 @@ struct job {
 static void measure(void *arg)
 {
     struct job *job = arg;
-    job->volume = volume_of(job->path);
+    job->volume = volume_measure(job->path);
 }
 
 static void on_measured(void *arg)
@@ -37,9 +37,9 @@ static void on_measured(void *arg)
     free(job);
     /* The directory does not exist before etcd's first start. */
     if (meter->volume.size == 0)
-        source_arm_loosely(meter->timer, RETRY_MS, RETRY_MS);
+        source_arm_with_slack(meter->timer, RETRY_MS, RETRY_MS);
     else
-        source_arm_loosely(meter->timer, PERIOD_MS, SLACK_MS);
+        source_arm_with_slack(meter->timer, PERIOD_MS, SLACK_MS);
 }
 
 static void on_timer(void *arg)

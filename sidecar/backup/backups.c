@@ -65,7 +65,7 @@ static const char *backup_blocker(const struct backups *backups)
     if (mailbox_error(backups->mailbox) != NULL)
         return mailbox_error(backups->mailbox);
     if (now_s() - (updated_s > backups->role_since_s ? updated_s : backups->role_since_s) >
-        BACKUP_SILENT_S)
+        BACKUP_STATUS_MAX_AGE_S)
         return "pgvigil-backup is not running on this member; check the container \"backup\", or "
                "run \"systemctl enable --now pgvigil-backup.timer\"";
     return NULL;
@@ -220,10 +220,10 @@ static json_t *history_of(const struct backups *backups)
 
 static void send_instructions(struct backups *backups)
 {
-    const struct place *paths = &backups->pg->place;
+    const struct pg_paths *paths = &backups->pg->paths;
     if (backups->role == NULL)
         return;
-    mailbox_set_orders(
+    mailbox_set_instructions(
         backups->mailbox,
         json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*}", "archive_stuck",
                   archiver_lag_s(backups->pg->archiver) >= STUCK_S, "role", backups->role,
@@ -244,7 +244,7 @@ static void on_polled(void *arg)
     make_report(backups);
     json_t *foreign = json_object_get(backups->report, "foreign_timeline");
     if (foreign != NULL)
-        archiver_note_foreign(backups->pg->archiver, (uint32_t)json_integer_value(foreign));
+        archiver_set_foreign_timeline(backups->pg->archiver, (uint32_t)json_integer_value(foreign));
     publish_completion(backups);
 }
 
@@ -266,10 +266,9 @@ static const char *find_misconfiguration(const struct backups *backups)
 static void set_role(struct backups *backups, bool primary)
 {
     const struct view *view = backups->view;
-    auto_json json_t *role =
-        json_pack("{s:b,s:I,s:o}", "primary", primary, "timeline",
-                  (json_int_t)(primary ? view->pg.timeline.tli : 0), "system_id",
-                  json_sprintf("%" PRIu64, view->store.initialize));
+    auto_json json_t *role = json_pack("{s:b,s:I,s:o}", "primary", primary, "timeline",
+                                       (json_int_t)(primary ? view->pg.timeline.tli : 0),
+                                       "system_id", json_sprintf("%" PRIu64, view->dcs.initialize));
     if (json_equal(role, backups->role))
         return;
     json_decref(backups->role);
@@ -300,7 +299,7 @@ static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_si
 static void update_archive_progress(struct backups *backups, const struct archive_ledger *ledger)
 {
     const struct view *view = backups->view;
-    uint64_t size = backups->pg->look.found.control.segment_size;
+    uint64_t size = backups->pg->scan.result.control.segment_size;
     int64_t age_ms = mono_diff(view->now, postgres_facts(backups->pg)->answered_at);
     if (size == 0)
         return;
@@ -328,15 +327,15 @@ void backups_update(struct backups *backups)
         backups->mailbox = mailbox_new(backups->loop, config->state_dir, on_polled, backups);
         make_report(backups);
     }
-    if (!view->store.loaded || view->store.initialize == 0)
+    if (!view->dcs.loaded || view->dcs.initialize == 0)
         return;
     /* E7: without a role, pgvigil-backup does not even read the repository. */
     if (backups->role == NULL &&
-        (backups->pg->parts.settings->isolated || !view->store.config_exists))
+        (backups->pg->parts.settings->isolated || !view->dcs.config_exists))
         return;
     const struct archive_ledger *ledger = archiver_ledger(backups->pg->archiver);
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
-                 view->pg.system_id == view->store.initialize;
+                 view->pg.system_id == view->dcs.initialize;
     bool follows = view_other_leads(view) || view->pg.state == PG_STOPPING ||
                    (view->pg.state == PG_DOWN && is_primary(backups)) ||
                    (view->pg.state == PG_UP && view->pg.in_recovery);
@@ -368,7 +367,8 @@ static void accept_request(struct backups *backups, json_t *body, struct api_pen
     api_pending_reply(pending, 202, text_str(&reply));
 }
 
-static void on_request(void *arg, const struct api_order *request, struct api_pending *pending)
+static void on_request(void *arg, const struct api_control_request *request,
+                       struct api_pending *pending)
 {
     struct backups *backups = arg;
     auto_json json_t *body = json_deep_copy(request->body);

@@ -47,8 +47,8 @@ static void exchange_files(void *arg)
     char path[LIMIT_PATH];
     struct stat info;
     if (job->instructions != NULL && dir_make(job->directory, 0700, &job->err) == ERR_OK)
-        (void)file_replace_soon(path_join(path, job->directory, BACKUP_ORDERS_FILE),
-                                job->instructions, strlen(job->instructions), 0600, &job->err);
+        (void)file_replace_unsynced(path_join(path, job->directory, BACKUP_INSTRUCTIONS_FILE),
+                                    job->instructions, strlen(job->instructions), 0600, &job->err);
     if (stat(path_join(path, job->directory, BACKUP_STATUS_FILE), &info) != 0 ||
         (info.st_mtim.tv_sec == job->modified.tv_sec &&
          info.st_mtim.tv_nsec == job->modified.tv_nsec && info.st_mtim.tv_nsec != 0))
@@ -75,7 +75,7 @@ static void on_exchanged(void *arg)
     else if (mailbox->request_pending)
         source_arm_in(mailbox->timer, REQUEST_POLL_MS);
     else
-        source_arm_loosely(mailbox->timer, POLL_MS, SLACK_MS);
+        source_arm_with_slack(mailbox->timer, POLL_MS, SLACK_MS);
     job_free(job);
     mailbox->polled(mailbox->arg);
 }
@@ -115,7 +115,7 @@ struct mailbox *mailbox_free(struct mailbox *mailbox)
     return NULL;
 }
 
-void mailbox_set_orders(struct mailbox *mailbox, json_t *instructions)
+void mailbox_set_instructions(struct mailbox *mailbox, json_t *instructions)
 {
     auto_text struct text text = text_new(BACKUP_STATUS_MAX);
     json_write(&text, instructions);

@@ -13,7 +13,7 @@ struct mailbox *mailbox_free(struct mailbox *mailbox);
 
 /* Steals the reference to `instructions`. The file is written asynchronously, and again if it
  * disappears. */
-void mailbox_set_orders(struct mailbox *mailbox, json_t *instructions);
+void mailbox_set_instructions(struct mailbox *mailbox, json_t *instructions);
 /* The last status of pgvigil-backup, borrowed until the next poll; NULL if there is none. */
 json_t *mailbox_status(const struct mailbox *mailbox);
 /* The error of the last attempt to write the instructions; NULL if it succeeded. */

@@ -74,11 +74,11 @@ static void on_scan_done(void *arg)
     struct scan *scan = arg;
     struct file_watch *watch = scan->watch;
     watch->work = source_free(watch->work);
-    source_arm_in(watch->timer, watch->spec.pace_ms);
+    source_arm_in(watch->timer, watch->spec.interval_ms);
     bool stable = watch->known && same_fingerprint(&scan->fingerprint, &watch->seen);
     bool changed =
-        stable && (watch->spec.tell_first || !same_fingerprint(&scan->fingerprint, &watch->used));
-    watch->spec.tell_first &= !changed;
+        stable && (watch->spec.report_first || !same_fingerprint(&scan->fingerprint, &watch->used));
+    watch->spec.report_first &= !changed;
     watch->seen = scan->fingerprint;
     if (!watch->known || changed)
         watch->used = scan->fingerprint;

@@ -11,9 +11,9 @@ struct file_watch;
 struct file_watch_spec {
     struct loop *loop;
     const char *const *paths; /* NULL-terminated; copied; at most FILE_WATCH_MAX are watched */
-    int64_t pace_ms;
+    int64_t interval_ms;
     /* also report the first stable state, because the owner read the files earlier */
-    bool tell_first;
+    bool report_first;
     loop_fn *changed; /* called from the loop */
     void *arg;
 };

@@ -148,7 +148,7 @@ static void use_config(struct live_settings *live, const struct config *local,
 }
 
 /* True if etcd was recreated without its data while this process was running. */
-static bool dcs_lost_its_data(const struct live_settings *live, const struct store_view *dcs)
+static bool dcs_lost_its_data(const struct live_settings *live, const struct dcs_view *dcs)
 {
     return live->revision > 0 && live->settings->config != NULL && dcs->loaded &&
            dcs->initialize == 0 && !dcs->config_exists;
@@ -187,7 +187,7 @@ void live_settings_update(struct live_settings *live, const struct config *local
     } else if (sources->kept != NULL && live->revision == 0) {
         live->revision = SETTINGS_KEPT;
         config = parse_config(sources->kept, source_name);
-    } else if (dcs_lost_its_data(live, sources->store)) {
+    } else if (dcs_lost_its_data(live, sources->dcs)) {
         live->revision = SETTINGS_KEPT;
         source_name = "the previous config without pause (etcd lost its data)";
         config = json_copy(live->settings->config);
@@ -229,7 +229,7 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .max_lag_on_syncnode = settings->maximum_lag_on_syncnode,
         .remote_apply = settings->remote_apply,
         /* A clone is harmless during a pause, and brings the leader's last valid settings. */
-        .pause = settings->pause && !(live->repair.held && live->no_data),
+        .pause = settings->pause && !(live->repair.forced_pause && live->no_data),
         .failsafe = settings->failsafe_mode,
         .use_rewind = settings->use_pg_rewind,
         .clone_on_divergence = settings->clone_on_divergence,

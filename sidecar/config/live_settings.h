@@ -21,9 +21,9 @@ struct live_settings_spec {
 
 /* Where settings may come from, in this order. */
 struct settings_sources {
-    const struct cluster_key *key;  /* /config; NULL: absent */
-    const char *kept;               /* its copy in the data directory; NULL: none */
-    const struct store_view *store; /* shows whether etcd lost its data; the settings then stay */
+    const struct cluster_key *key; /* /config; NULL: absent */
+    const char *kept;              /* its copy in the data directory; NULL: none */
+    const struct dcs_view *dcs;    /* shows whether etcd lost its data; the settings then stay */
     enum data_dir dir;
 };
 

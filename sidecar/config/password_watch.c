@@ -6,7 +6,7 @@
 #include "settings/password.h"
 #include "sidecar/config/file_watch.h"
 
-enum { FILES = 8, PACE_MS = 2000 };
+enum { FILES = 8, INTERVAL_MS = 2000 };
 
 struct password_watch {
     const char *paths[FILES + 1];
@@ -66,8 +66,8 @@ struct password_watch *password_watch_new(struct loop *loop, const struct config
     watch->arg = arg;
     watch->files = file_watch_new(&(struct file_watch_spec){ .loop = loop,
                                                              .paths = watch->paths,
-                                                             .pace_ms = PACE_MS,
-                                                             .tell_first = true,
+                                                             .interval_ms = INTERVAL_MS,
+                                                             .report_first = true,
                                                              .changed = on_files_changed,
                                                              .arg = watch });
     return watch;

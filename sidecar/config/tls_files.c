@@ -74,9 +74,9 @@ static enum err_code check_certificate(const struct config *config, char ret_ca[
     const struct http_tls_pem pem = { .ca = text_str(&ca),
                                       .cert = text_str(&cert),
                                       .key = text_str(&key) };
-    const struct certificate_needs needs = { .server = true,
-                                             .client = config->managed.n > 0,
-                                             .hosts = hosts.list };
+    const struct certificate_requirements needs = { .server = true,
+                                                    .client = config->managed.n > 0,
+                                                    .hosts = hosts.list };
     certificate_digest(pem.ca, ret_ca, TLS_DIGEST_MAX);
     enum err_code code = certificate_check(&pem, &needs, err);
     if (key.len > 0)

@@ -18,26 +18,27 @@ enum leading_by leading_from_name(const char *name)
     for (int by = 0; by < LEADING_MAX; by++)
         if (strcmp(names[by], name) == 0)
             return (enum leading_by)by;
-    return LEADING_UNSAID;
+    return LEADING_UNKNOWN;
 }
 
 static enum leading_by leadership_basis(const struct view *view, const struct lease *lease,
                                         struct mono now)
 {
-    if (lease->lifted || view->guard.lifted)
+    if (lease->fencing_suspended || view->guard.fencing_suspended)
         return LEADING_NO_DEADLINE;
-    if (!lease_holds(lease, now))
+    if (!lease_is_held(lease, now))
         return LEADING_ENDING;
-    return lease_by_promise(lease) || lease->keyless ? LEADING_PROMISES : LEADING_LEASE;
+    return lease_held_by_failsafe(lease) || lease->keyless ? LEADING_FAILSAFE : LEADING_LEASE;
 }
 
-struct leading leading_of(const struct view *view, const struct lease *lease, struct mono now)
+struct leading leading_own_status(const struct view *view, const struct lease *lease,
+                                  struct mono now)
 {
-    if (view_is_primary(view) || lease->owns_key || lease_holds(lease, now))
+    if (view_is_primary(view) || lease->owns_key || lease_is_held(lease, now))
         return (struct leading){ leadership_basis(view, lease, now), lease->create_revision };
     /* Only the guard knows whether PostgreSQL is running on this node. */
     bool known = view->guard.connected || view->guard.dead;
-    return (struct leading){ known ? LEADING_NO : LEADING_UNSAID, 0 };
+    return (struct leading){ known ? LEADING_NO : LEADING_UNKNOWN, 0 };
 }
 
 bool known_members_add(struct known_members *members, const char *name, const char *api_url)
@@ -56,62 +57,62 @@ bool known_members_add(struct known_members *members, const char *name, const ch
 
 /* Does this etcd keep all other members from being promoted while that member runs as primary? It
  * does if it has the member's leader key, or has recorded its fencing suspension (L8). */
-static bool is_known_to_etcd(const struct store_view *store, const struct accept_answer *answer)
+static bool is_known_to_etcd(const struct dcs_view *dcs, const struct accept_answer *answer)
 {
-    bool leads = store->leader_exists && strcmp(store->leader, answer->name) == 0 &&
-                 store->leader_create_revision == answer->leading.create_revision;
-    bool lifted = store->holder.exists && store->holder.lifted && !store->holder.released &&
-                  strcmp(store->holder.name, answer->name) == 0;
+    bool leads = dcs->leader_exists && strcmp(dcs->leader, answer->name) == 0 &&
+                 dcs->leader_create_revision == answer->leading.create_revision;
+    bool suspended = dcs->holder.exists && dcs->holder.fencing_suspended && !dcs->holder.released &&
+                     strcmp(dcs->holder.name, answer->name) == 0;
     if (answer->leading.by == LEADING_NO_DEADLINE)
-        return lifted;
+        return suspended;
     /* The guard stops the primary before the lease of that key expires, unless failsafe
      * acknowledgements extend the deadline. */
-    return leads && answer->leading.by != LEADING_PROMISES;
+    return leads && answer->leading.by != LEADING_FAILSAFE;
 }
 
-static bool member_blocks_accept(const struct store_view *store, const struct accept_answer *answer,
-                                 char why[ACCEPT_WHY])
+static bool member_blocks_accept(const struct dcs_view *dcs, const struct accept_answer *answer,
+                                 char why[ACCEPT_REASON_MAX])
 {
     switch (answer->leading.by) {
     case LEADING_NO:
         return false;
-    case LEADING_UNSAID:
+    case LEADING_UNKNOWN:
         if (answer->known_dead)
             return false;
         (void)snprintf(
-            why, ACCEPT_WHY,
+            why, ACCEPT_REASON_MAX,
             "could not determine whether %s is running as primary; make it reachable "
             "again, or make sure that its PostgreSQL is permanently stopped and repeat the "
             "command with --dead %s",
             answer->name, answer->name);
         return true;
     case LEADING_LEASE:
-    case LEADING_PROMISES:
+    case LEADING_FAILSAFE:
     case LEADING_NO_DEADLINE:
     case LEADING_ENDING:
     case LEADING_MAX:
         break;
     }
-    if (is_known_to_etcd(store, answer))
+    if (is_known_to_etcd(dcs, answer))
         return false;
-    (void)snprintf(why, ACCEPT_WHY,
+    (void)snprintf(why, ACCEPT_REASON_MAX,
                    "%s is running as primary%s but is unknown to this etcd, so accepting here "
                    "would create a second primary; run \"pgvigilctl accept %s\", or stop its "
                    "PostgreSQL first",
                    answer->name,
-                   answer->leading.by == LEADING_PROMISES      ? " (failsafe_mode)"
+                   answer->leading.by == LEADING_FAILSAFE      ? " (failsafe_mode)"
                    : answer->leading.by == LEADING_NO_DEADLINE ? " (pause)"
                                                                : "",
                    answer->name);
     return true;
 }
 
-bool accept_judge(const struct view *view, const struct accept_answer *answers, size_t n,
-                  char ret_why[ACCEPT_WHY])
+bool accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
+                    char ret_why[ACCEPT_REASON_MAX])
 {
     for (size_t i = 0; i < n; i++)
         if (strcmp(answers[i].name, view->self) != 0 &&
-            member_blocks_accept(&view->store, &answers[i], ret_why))
+            member_blocks_accept(&view->dcs, &answers[i], ret_why))
             return false;
     return true;
 }

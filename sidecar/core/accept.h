@@ -11,10 +11,10 @@
 #include "sidecar/core/view.h"
 
 #define LEADINGS(X)                                                                                \
-    X(UNSAID, "unsaid")     /* the member did not reply, or does not know yet */                   \
+    X(UNKNOWN, "unsaid")    /* the member did not reply, or does not know yet */                   \
     X(NO, "no")             /* it is not primary and does not hold the leader key */               \
     X(LEASE, "lease")       /* it leads by renewing its lease */                                   \
-    X(PROMISES, "promises") /* L6: it leads because all members in /failsafe acknowledged it */    \
+    X(FAILSAFE, "promises") /* L6: it leads because all members in /failsafe acknowledged it */    \
     X(NO_DEADLINE, "lift")  /* L8: it leads with its fencing deadline suspended */                 \
     X(ENDING, "nothing")    /* it has no valid lease and is about to stop leading */
 
@@ -23,7 +23,7 @@ enum leading_by { LEADINGS(LEADING_ENUM) LEADING_MAX };
 #undef LEADING_ENUM
 
 const char *leading_name(enum leading_by by);
-/* Returns LEADING_UNSAID for an unknown name. */
+/* Returns LEADING_UNKNOWN for an unknown name. */
 enum leading_by leading_from_name(const char *name);
 
 struct leading {
@@ -33,7 +33,8 @@ struct leading {
 
 /* Returns this member's own leadership status. `lease` is the lease keeper's current state, which
  * can be newer than the copy in the view. */
-struct leading leading_of(const struct view *view, const struct lease *lease, struct mono now);
+struct leading leading_own_status(const struct view *view, const struct lease *lease,
+                                  struct mono now);
 
 /* The members that must be asked before an etcd is accepted. The list is also saved in the state
  * file, because a restored etcd may not know all of them. */
@@ -54,9 +55,9 @@ struct accept_answer {
     bool known_dead;
 };
 
-enum { ACCEPT_WHY = 512 };
+enum { ACCEPT_REASON_MAX = 512 };
 
 /* May this member accept the etcd in its view? If not, `ret_why` names the member that prevents it
  * and tells the administrator what to do. */
-bool accept_judge(const struct view *view, const struct accept_answer *answers, size_t n,
-                  char ret_why[ACCEPT_WHY]);
+bool accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
+                    char ret_why[ACCEPT_REASON_MAX]);

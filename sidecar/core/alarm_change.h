@@ -10,8 +10,8 @@ struct alarm_history {
     struct mono changed_at[ALARM_MAX];
 };
 
-enum alarm_news { ALARM_NEWS_NONE, ALARM_NEWS_RAISED, ALARM_NEWS_CLEARED };
+enum alarm_change { ALARM_CHANGE_NONE, ALARM_CHANGE_RAISED, ALARM_CHANGE_CLEARED };
 
 /* Returns the change to announce for this alarm. Call it once per cycle for each code. */
-enum alarm_news alarm_news(struct alarm_history *history, const struct alarms *alarms,
-                           enum alarm_code code, struct mono now);
+enum alarm_change alarm_change(struct alarm_history *history, const struct alarms *alarms,
+                               enum alarm_code code, struct mono now);

@@ -9,11 +9,11 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
     const struct peer *stalled = view->pg.state == PG_UP ? sync_stalled(view) : NULL;
-    promotion_alarm(alarms, view);
+    promotion_raise_alarm(alarms, view);
     stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);
-    replay_alarm(alarms, view, decision);
+    replay_raise_alarm(alarms, view, decision);
     if (stalled == NULL)
         return;
     if (stalled->replay_owed)

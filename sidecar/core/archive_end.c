@@ -30,11 +30,11 @@ const char *archive_end_file(const struct archive_end *search, char ret_name[WAL
     }
     if (search->stage == STAGE_CURRENT)
         file = segment_file(search, current);
-    else if (search->stage == STAGE_BEYOND)
+    else if (search->stage == STAGE_AFTER_NEXT)
         file = segment_file(search, search->missing + 1);
-    else if (search->stage == STAGE_CHILD)
+    else if (search->stage == STAGE_CHILD_TIMELINE)
         file = (struct wal_file){ .tli = later, .segment = current };
-    else if (search->stage == STAGE_CONTROL)
+    else if (search->stage == STAGE_EARLIER_SEGMENT)
         file = segment_file(search, search->missing - 1 - search->tried);
     return wal_file_name(file, search->segment_size, ret_name);
 }
@@ -53,7 +53,7 @@ static enum archive_verdict handle_segment_result(struct archive_end *search,
         search->missing = search->position / search->segment_size;
     if (fetch->outcome == FETCH_NOTHING) {
         search->status = fetch->status;
-        return enter_stage(search, STAGE_BEYOND);
+        return enter_stage(search, STAGE_AFTER_NEXT);
     }
     if (search->stage == STAGE_NEXT || (fetch->outcome == FETCH_NEW && !search->streams))
         return ARCHIVE_HAS_MORE;
@@ -74,25 +74,25 @@ static enum archive_verdict handle_history_result(struct archive_end *search,
 {
     const struct timeline_entry *fork = &fetch->fork;
     if (fetch->outcome == FETCH_NOTHING)
-        return enter_stage(search, STAGE_CONTROL);
+        return enter_stage(search, STAGE_EARLIER_SEGMENT);
     if (fork->tli == 0)
         return ARCHIVE_FAILS;
     if (fork->tli != search->timeline.tli || fork->switch_at < search->position)
         return try_next_history_file(search);
     if (fork->switch_at > search->position)
         return ARCHIVE_HAS_MORE;
-    search->stage = STAGE_CHILD;
+    search->stage = STAGE_CHILD_TIMELINE;
     return ARCHIVE_UNCHECKED;
 }
 
 static enum archive_verdict handle_earlier_segment_result(struct archive_end *search, bool found)
 {
     if (found)
-        return enter_stage(search, STAGE_AGAIN);
+        return enter_stage(search, STAGE_RECHECK);
     if (++search->tried < EARLIER_SEGMENTS_MAX && search->tried + 1 < search->missing &&
-        !search->vouched)
+        !search->remote_confirmed)
         return ARCHIVE_UNCHECKED;
-    return search->vouched ? ARCHIVE_ENDS : ARCHIVE_UNPROVEN;
+    return search->remote_confirmed ? ARCHIVE_ENDS : ARCHIVE_UNPROVEN;
 }
 
 enum archive_verdict archive_end_step(struct archive_end *search, const struct fetch *fetch)
@@ -104,17 +104,17 @@ enum archive_verdict archive_end_step(struct archive_end *search, const struct f
     case STAGE_CURRENT:
     case STAGE_NEXT:
         return handle_segment_result(search, fetch);
-    case STAGE_BEYOND:
+    case STAGE_AFTER_NEXT:
         if (found)
             return ARCHIVE_HAS_GAP;
         return fetch->status == search->status ? enter_stage(search, STAGE_HISTORY) : ARCHIVE_FAILS;
     case STAGE_HISTORY:
         return handle_history_result(search, fetch);
-    case STAGE_CHILD:
+    case STAGE_CHILD_TIMELINE:
         return found ? ARCHIVE_HAS_MORE : try_next_history_file(search);
-    case STAGE_CONTROL:
+    case STAGE_EARLIER_SEGMENT:
         return handle_earlier_segment_result(search, found);
-    case STAGE_AGAIN:
+    case STAGE_RECHECK:
         break;
     }
     if (found)

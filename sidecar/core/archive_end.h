@@ -29,11 +29,11 @@ struct fetch {
 enum archive_stage {
     STAGE_CURRENT,
     STAGE_NEXT,
-    STAGE_BEYOND,
+    STAGE_AFTER_NEXT,
     STAGE_HISTORY,
-    STAGE_CHILD,
-    STAGE_CONTROL,
-    STAGE_AGAIN,
+    STAGE_CHILD_TIMELINE,
+    STAGE_EARLIER_SEGMENT,
+    STAGE_RECHECK,
 };
 
 struct archive_end {
@@ -42,7 +42,7 @@ struct archive_end {
     uint64_t segment_size;
     /* The remote server has confirmed the position, so it is acceptable that the archive delivers
      * no earlier segment. */
-    bool vouched;
+    bool remote_confirmed;
     /* This standby streams, so the unused end of its current segment may differ from the archived
      * file. */
     bool streams;

@@ -7,10 +7,10 @@
 static bool has_all_commits(const struct view *view)
 {
     const struct promotion_memory *memory = &view->memory.promotion;
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     if (memory->cleared_for != 0)
         return memory->complete;
-    if (sync_in_force(&view->store.sync))
+    if (sync_in_force(&view->dcs.sync))
         return !memory->outside_sync;
     return request->exists && request->leader[0] != '\0' &&
            strcmp(request->candidate, view->self) == 0;
@@ -18,7 +18,7 @@ static bool has_all_commits(const struct view *view)
 
 bool promotion_needs_archive(const struct view *view)
 {
-    bool races = view->store.loaded && !view->store.leader_exists && view->pg.state == PG_UP;
+    bool races = view->dcs.loaded && !view->dcs.leader_exists && view->pg.state == PG_UP;
     return (view->lease.owns_key || races) && view->pg.in_recovery &&
-           !view->policy.standby_cluster && !view->orders.accept_loss && !has_all_commits(view);
+           !view->policy.standby_cluster && !view->requests.accept_loss && !has_all_commits(view);
 }

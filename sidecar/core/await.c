@@ -32,15 +32,16 @@ static enum await await_fencing_suspended(const struct view *view)
     const struct guard_view *guard = &view->guard;
     if (!view->lease.owns_key || !guard->tree_alive)
         return AWAIT_FAILED;
-    return done_if(guard->lifted && guard->lease_id == view->lease.id &&
+    return done_if(guard->fencing_suspended && guard->lease_id == view->lease.id &&
                    guard->create_revision == view->lease.create_revision);
 }
 
 static enum await await_sync_names_in_effect(const struct view *view, const struct step *step)
 {
-    return done_if(view->pg.ssn == step->ssn &&
-                   (step->ssn != SSN_NAMES || (names_equal(&view->pg.ssn_names, &step->names) &&
-                                               view->pg.ssn_any == step->any)));
+    return done_if(view->pg.sync_names == step->sync_names &&
+                   (step->sync_names != SYNC_NAMES_LIST ||
+                    (names_equal(&view->pg.sync_names_list, &step->names) &&
+                     view->pg.sync_names_any == step->any)));
 }
 
 /* S8: waits until any k of the named standbys are synchronous and have flushed up to `flush`. S5:
@@ -80,8 +81,8 @@ static enum await await_sync_standbys_caught_up(const struct view *view, const s
             sender->flush < memory->flush)
             return AWAIT_NOT_YET;
     }
-    return await_sync_names_in_effect(view,
-                                      &(struct step){ .ssn = SSN_NAMES, .names = step->names });
+    return await_sync_names_in_effect(
+        view, &(struct step){ .sync_names = SYNC_NAMES_LIST, .names = step->names });
 }
 
 static bool has_shutdown_record(const struct view *view, const char *name)
@@ -100,12 +101,12 @@ bool await_replay_lags(const struct view *view, const char *name)
 
 static bool is_shut_down(const struct view *view)
 {
-    return view_is_inert(view) && view->pg.shutdown_at != LSN_NONE;
+    return view_cannot_commit(view) && view->pg.shutdown_at != LSN_NONE;
 }
 
 struct names await_complete_standbys(const struct view *view)
 {
-    const struct names *standbys = &view->store.sync.standbys;
+    const struct names *standbys = &view->dcs.sync.standbys;
     struct names complete = { .n = 0 };
     if (view->guard.tree_alive ? !is_shut_down(view)
                                : view->pg.dir != DATA_DIR_VALID || !view->pg.clean_stop)
@@ -127,10 +128,10 @@ static bool is_unresponsive(const struct peer *peer)
  * stalled WAL consumer could keep the postmaster running for a whole ttl. */
 static enum await await_stopped(const struct view *view, const struct step *step)
 {
-    if (!view->guard.tree_alive || !step->until_inert)
+    if (!view->guard.tree_alive || !step->until_no_commits)
         return done_if(!view->guard.tree_alive);
     if (step->kind == STEP_KILL_TREE)
-        return done_if(view_is_inert(view));
+        return done_if(view_cannot_commit(view));
     const char *successor = step->names.name[0];
     return done_if(is_shut_down(view) && (has_shutdown_record(view, successor) ||
                                           is_unresponsive(view_peer(view, successor))));
@@ -156,8 +157,8 @@ static enum await await_successor_wal(const struct view *view, const struct step
  * to take over and cannot wait for the operation to end. */
 static enum await check_still_leader(const struct view *view, const struct step *step)
 {
-    bool leads = view->store.leader_exists && strcmp(view->store.leader, step->name) == 0;
-    if (remote_is_named(step->name))
+    bool leads = view->dcs.leader_exists && strcmp(view->dcs.leader, step->name) == 0;
+    if (remote_is_remote_name(step->name))
         leads = remote_is_source(view);
     return leads ? AWAIT_YES : AWAIT_FAILED;
 }
@@ -187,7 +188,7 @@ static enum await await_poolers_paused(const struct view *view, const struct pla
 static enum await await_data_directory(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_INITDB)
-        return done_if(view->pg.dir == DATA_DIR_FRESH && view->pg.system_id != 0);
+        return done_if(view->pg.dir == DATA_DIR_STAGED && view->pg.system_id != 0);
     return done_if(view->pg.dir == DATA_DIR_VALID);
 }
 
@@ -198,10 +199,10 @@ static enum await await_data_directory(const struct view *view, const struct ste
     X(WRITE_INITIALIZE)                                                                            \
     X(CLAIM)                                                                                       \
     X(WRITE_CONFIG)                                                                                \
-    X(TAKE_KEY)                                                                                    \
+    X(ACQUIRE_KEY)                                                                                 \
     X(ADOPT_KEY)                                                                                   \
-    X(MARK_LIFTED)                                                                                 \
-    X(CLEAR_LIFTED)                                                                                \
+    X(RECORD_SUSPENSION)                                                                           \
+    X(CLEAR_SUSPENSION)                                                                            \
     X(RELEASE_KEY)                                                                                 \
     X(REVOKE_LEASE)                                                                                \
     X(WRITE_SYNC)                                                                                  \
@@ -211,7 +212,7 @@ static enum await await_data_directory(const struct view *view, const struct ste
     X(DROP_CONFIRMED)                                                                              \
     X(CLEAR_FAILOVER)                                                                              \
     X(WRITE_DATA_ID)                                                                               \
-    X(ASK_OUT)                                                                                     \
+    X(REQUEST_SYNC_REMOVAL)                                                                        \
     X(WRITE_HISTORY)                                                                               \
     X(STOP_UNMANAGED)                                                                              \
     X(HANDED_OVER)                                                                                 \
@@ -225,12 +226,12 @@ static enum await await_data_directory(const struct view *view, const struct ste
     X(SEAL_WAL)                                                                                    \
     X(REWIND)                                                                                      \
     X(FOLLOW)                                                                                      \
-    X(END_BLOCKERS)                                                                                \
+    X(END_REPLAY_BLOCKERS)                                                                         \
     X(PROMOTE)                                                                                     \
     X(CHECKPOINT)                                                                                  \
-    X(PROBE_FREE)                                                                                  \
-    X(SET_SSN)                                                                                     \
-    X(PROBE_WAITS)                                                                                 \
+    X(VERIFY_COMMIT_COMPLETES)                                                                     \
+    X(SET_SYNC_NAMES)                                                                              \
+    X(VERIFY_COMMIT_WAITS)                                                                         \
     X(READ_FLUSH)                                                                                  \
     X(WRITE_CONF)                                                                                  \
     X(RELOAD)
@@ -241,16 +242,16 @@ enum await step_await(const struct view *view, const struct step *step,
 {
     switch (step->kind) {
     case STEP_INITDB:
-    case STEP_ADOPT_NEW:
+    case STEP_INSTALL_NEW_CLUSTER:
     case STEP_BASE_BACKUP:
         return await_data_directory(view, step);
     case STEP_GUARD_DEADLINE:
         return await_guard_deadline(view);
-    case STEP_GUARD_LIFT:
+    case STEP_SUSPEND_FENCING:
         return await_fencing_suspended(view);
     case STEP_READ_WAL:
-    case STEP_SEEK_END:
-        return done_if(step->kind == STEP_READ_WAL ? view->pg.wal_read : view->pg.end_sought);
+    case STEP_CHECK_WAL_PAST_FORK:
+        return done_if(step->kind == STEP_READ_WAL ? view->pg.wal_read : view->pg.fork_checked);
     case STEP_STOP_FAST:
     case STEP_KILL_TREE:
         return await_stopped(view, step);
@@ -258,21 +259,21 @@ enum await step_await(const struct view *view, const struct step *step,
         return await_leader_checkpoint(view, step);
     case STEP_RECOVER:
     case STEP_REACH_LEADER:
-    case STEP_CHECK_ROOM:
+    case STEP_CHECK_DISK_SPACE:
     case STEP_ARCHIVE_WAL:
         return check_still_leader(view, step);
     case STEP_SLOTS:
         return done_if(!view->pg.slots_differ);
-    case STEP_AWAIT_OUT:
-        return done_if(!names_has(&view->store.sync.standbys, view->self));
+    case STEP_AWAIT_SYNC_REMOVAL:
+        return done_if(!names_has(&view->dcs.sync.standbys, view->self));
     case STEP_AWAIT_PRIMARY:
         return await_primary(view);
-    case STEP_AWAIT_SSN_SHOWN:
+    case STEP_AWAIT_SYNC_NAMES:
         return await_sync_names_in_effect(view, step);
     case STEP_AWAIT_SYNC:
         return await_sync_standbys_caught_up(view, step, memory);
     case STEP_WAKE_WAITERS:
-        return done_if(!sync_overlooked(view));
+        return done_if(!sync_commits_need_wakeup(view));
     case STEP_AWAIT_REPLAY:
     case STEP_AWAIT_RECEIVED:
         return await_successor_wal(view, step);

@@ -36,7 +36,7 @@ static bool is_leader_role(enum member_role role)
 /* L5, L8: the server may still lead although this process has not adopted the key yet. */
 static bool guard_permits_primary(const struct view *view)
 {
-    return view->guard.lifted ||
+    return view->guard.fencing_suspended ||
            (view->guard.has_deadline && mono_before(view->now, view->guard.deadline));
 }
 
@@ -61,7 +61,7 @@ static bool primary_is_deposed(const struct callback_state *state, const struct 
 static bool is_manual_maintenance(const struct view *view, const struct callback_facts *facts)
 {
     return view->policy.pause && !view->guard.stop_requested &&
-           (facts->running == ACT_WAIT || facts->running == ACT_UNLIFT);
+           (facts->running == ACT_WAIT || facts->running == ACT_RESUME_FENCING);
 }
 
 static bool postmaster_has_exited(const struct callback_state *state, const struct view *view,
@@ -72,12 +72,13 @@ static bool postmaster_has_exited(const struct callback_state *state, const stru
     if (facts->server.guard_since_ms != state->server.guard_since_ms ||
         facts->server.child != state->server.child)
         return true;
-    return (!view->guard.tree_alive || view_is_inert(view)) && !is_manual_maintenance(view, facts);
+    return (!view->guard.tree_alive || view_cannot_commit(view)) &&
+           !is_manual_maintenance(view, facts);
 }
 
 static bool is_serving(const struct view *view, const struct callback_facts *facts)
 {
-    if (view->pg.state != PG_UP || view->guard.stop_requested || !view->store.loaded)
+    if (view->pg.state != PG_UP || view->guard.stop_requested || !view->dcs.loaded)
         return false;
     return !is_leader_role(facts->role) || view_holds_lease(view);
 }
@@ -117,8 +118,8 @@ static enum callback_kind transition_to_running(struct callback_state *state,
  * the key is merely absent, because it may reacquire the key after a sidecar restart. */
 static bool standby_leader_is_replaced(const struct view *view)
 {
-    return !view_holds_lease(view) && view->store.loaded &&
-           (view_other_leads(view) || !view->store.reachable);
+    return !view_holds_lease(view) && view->dcs.loaded &&
+           (view_other_leads(view) || !view->dcs.reachable);
 }
 
 static enum callback_kind next_while_running(struct callback_state *state, const struct view *view,
@@ -178,7 +179,7 @@ static enum callback_kind next_while_down(struct callback_state *state, const st
     if (state->unfinished != CALLBACK_NONE)
         return state->unfinished;
     /* A bootstrap writes /config as its last step, after post_bootstrap. */
-    if (is_serving(view, facts) && view->store.config_exists)
+    if (is_serving(view, facts) && view->dcs.config_exists)
         return transition_to_running(state, facts);
     if (!is_demoted(state, view, facts))
         return CALLBACK_NONE;
@@ -203,8 +204,8 @@ enum callback_kind callback_next(struct callback_state *state, const struct view
 
 void callback_watch_reload(struct callback_reload *reload, const struct view *view)
 {
-    int64_t revision = view->store.config_mod_revision;
-    if (view->orders.reload ||
+    int64_t revision = view->dcs.config_mod_revision;
+    if (view->requests.reload ||
         (reload->config_revision != 0 && reload->config_revision != revision))
         reload->wanted = true;
     reload->config_revision = revision;

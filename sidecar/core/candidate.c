@@ -40,40 +40,40 @@ static bool reject_with_reason(char why[LIMIT_REASON], const char *text)
  * that is handing over. */
 static bool is_requested_candidate(const struct view *view)
 {
-    return view_failover_due(view) && strcmp(view->store.failover.candidate, view->self) == 0;
+    return view_failover_due(view) && strcmp(view->dcs.failover.candidate, view->self) == 0;
 }
 
 /* The one exception to S1: an administrator has accepted a loss of commits with a /failover request
  * that was written after the leader was lost and is younger than ttl. */
 static bool loss_accepted(const struct view *view)
 {
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     return is_requested_candidate(view) && request->leader[0] == '\0' &&
            request->after_leader_loss && request->age_ms < view->policy.ttl_ms;
 }
 
 static bool outside_sync(const struct view *view)
 {
-    return sync_in_force(&view->store.sync) && !sync_names(&view->store.sync, view->self);
+    return sync_in_force(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
 }
 
-bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
+bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
 {
-    const struct store_view *store = &view->store;
-    bool requested = store->failover.exists && strcmp(store->failover.candidate, view->self) == 0;
+    const struct dcs_view *dcs = &view->dcs;
+    bool requested = dcs->failover.exists && strcmp(dcs->failover.candidate, view->self) == 0;
     if (view->tags.nofailover && !requested)
         return reject_with_reason(ret_why, "this member is tagged nofailover");
     if (view->guard.watchdog_failed)
         return reject_with_reason(ret_why, "the required watchdog does not work");
-    if (stall_bars_promotion(view))
+    if (stall_blocks_promotion(view))
         return reject_with_reason(ret_why, stall_text(stall_find(view).cause));
     if (view_pre_promote_failed(view))
         return reject_with_reason(ret_why,
                                   "pre_promote failed; this member tries again after one ttl");
-    if (store->recording)
+    if (dcs->recording)
         return reject_with_reason(
             ret_why, "waiting for the latest /sync revision to be saved to the state file");
-    if (view_distrusts_store(view))
+    if (view_distrusts_dcs(view))
         return reject_with_reason(
             ret_why,
             "etcd may have been replaced or restored, or this member's state file is "
@@ -89,7 +89,7 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
             ret_why,
             "this member lacks WAL that the cluster has confirmed; start a member that has "
             "it, or accept the loss with \"pgvigilctl failover\"");
-    if (replay_bars_promotion(view) && !loss_accepted(view))
+    if (replay_blocks_promotion(view) && !loss_accepted(view))
         return reject_with_reason(
             ret_why, "replay on this member is stalled (see its alarm); start another member, "
                      "or accept the loss with \"pgvigilctl failover\"");
@@ -99,14 +99,14 @@ bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON])
 /* Another member that /failover names as the candidate has priority for one ttl. */
 static const struct peer *requested_other_candidate(const struct view *view)
 {
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     if (!view_failover_due(view) || request->candidate[0] == '\0' ||
         strcmp(request->candidate, view->self) == 0 || request->age_ms > view->policy.ttl_ms)
         return NULL;
     const struct peer *peer = view_peer(view, request->candidate);
     if (peer == NULL || !peer->has_key || peer->member.state != MEMBER_RUNNING)
         return NULL;
-    if (sync_in_force(&view->store.sync) && !sync_names(&view->store.sync, request->candidate))
+    if (sync_in_force(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, request->candidate))
         return NULL;
     return peer;
 }
@@ -118,10 +118,10 @@ static bool is_rival(const struct view *view, const struct peer *peer)
 {
     if (!peer->has_key || peer->member.tags.nofailover)
         return false;
-    if (failsafe_leaves_out(view, peer->member.name))
+    if (failsafe_excludes_member(view, peer->member.name))
         return false; /* L6: it must not race, so waiting for it would never end */
-    if (sync_in_force(&view->store.sync))
-        return names_has(&view->store.sync.standbys, peer->member.name);
+    if (sync_in_force(&view->dcs.sync))
+        return names_has(&view->dcs.sync.standbys, peer->member.name);
     return true;
 }
 
@@ -145,24 +145,24 @@ static bool peer_is_better_candidate(const struct view *view, const struct peer 
 
 static bool wait_for_rivals(const struct view *view, struct decision *decision)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         if (!is_rival(view, peer))
             continue;
         if (!peer->asked) {
-            decision->ask_peers = true;
-            return say(decision, ACT_WAIT, "no leader: asking %s for its WAL position",
-                       peer->member.name);
+            decision->poll_peers = true;
+            return set_decision(decision, ACT_WAIT, "no leader: asking %s for its WAL position",
+                                peer->member.name);
         }
         if (!peer->answered)
             continue; /* unreachable peers do not block */
         if (!peer->in_recovery)
-            return say(decision, ACT_WAIT, "no leader, but %s is still running as primary",
-                       peer->member.name);
+            return set_decision(decision, ACT_WAIT, "no leader, but %s is still running as primary",
+                                peer->member.name);
         if (peer_is_better_candidate(view, peer)) {
-            decision->ask_peers = true;
-            return say(decision, ACT_WAIT, "no leader: %s is the better candidate",
-                       peer->member.name);
+            decision->poll_peers = true;
+            return set_decision(decision, ACT_WAIT, "no leader: %s is the better candidate",
+                                peer->member.name);
         }
     }
     return false;
@@ -172,20 +172,20 @@ static bool wait_for_rivals(const struct view *view, struct decision *decision)
  * member's position. */
 static bool too_far_behind(const struct view *view)
 {
-    const struct timeline_entry *fork = &view->store.history_end;
+    const struct timeline_entry *fork = &view->dcs.history_end;
     lsn_t position = view->pg.position;
     if (fork->tli >= view->pg.timeline.tli && fork->tli != 0 && fork->switch_at < position)
         position = fork->switch_at;
-    return !sync_in_force(&view->store.sync) &&
-           position + (lsn_t)view->policy.max_lag_on_failover < view->store.optime;
+    return !sync_in_force(&view->dcs.sync) &&
+           position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
 }
 
 /* L8: until the last leader has seen the pause end, no other member acquires the leader key. The
  * exception is an administrator's /failover request that was written after the leader was lost. */
 static bool blocked_by_fencing_suspension(const struct view *view)
 {
-    const struct failover_request *request = &view->store.failover;
-    if (!view->store.holder.lifted || view->store.holder.released)
+    const struct failover_request *request = &view->dcs.failover;
+    if (!view->dcs.holder.fencing_suspended || view->dcs.holder.released)
         return false;
     return !is_requested_candidate(view) || request->leader[0] != '\0' ||
            !request->after_leader_loss;
@@ -197,11 +197,11 @@ static const char *reason_to_wait(const struct view *view, char text[LIMIT_REASO
 {
     if (view->lease.id == 0)
         return "this member has no etcd lease yet";
-    if (view->store.initialize == 0 && view->store.initialize_exists)
+    if (view->dcs.initialize == 0 && view->dcs.initialize_exists)
         return "another member is bootstrapping the cluster";
-    if (!lease_may_take(&view->store.holder, view->lease.id))
+    if (!lease_may_acquire(&view->dcs.holder, view->lease.id))
         return "the previous leader's lease may not have expired yet";
-    if (failsafe_bars(view, text))
+    if (failsafe_blocks_race(view, text))
         return text;
     return NULL;
 }
@@ -211,14 +211,14 @@ static const char *reason_to_wait(const struct view *view, char text[LIMIT_REASO
 static bool is_restored_and_unlisted(const struct view *view)
 {
     return view->policy.clone_without_leader && view->memory.clone_unproven &&
-           view->store.failsafe.n > 0 && !names_has(&view->store.failsafe, view->self) &&
+           view->dcs.failsafe.n > 0 && !names_has(&view->dcs.failsafe, view->self) &&
            !is_requested_candidate(view);
 }
 
 /* Returns an obstacle that an administrator or another member has to remove, or NULL. */
 static const char *reason_to_refuse(const struct view *view)
 {
-    if (view->store.initialize == 0)
+    if (view->dcs.initialize == 0)
         return "the cluster is not initialized in etcd; start the member that was primary "
                "last or, if it is permanently lost, run \"pgvigilctl accept MEMBER\" for this "
                "member";
@@ -240,10 +240,10 @@ static const char *reason_to_refuse(const struct view *view)
 /* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
 static const struct peer *voter_ahead(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
-        if (peer->answered && sync_names(&view->store.sync, peer->member.name) &&
+        if (peer->answered && sync_lists_member(&view->dcs.sync, peer->member.name) &&
             position > view->pg.position)
             return peer;
     }
@@ -254,11 +254,11 @@ static const struct peer *voter_ahead(const struct view *view)
  * had time to vote, and none is known to have more WAL. */
 static bool may_skip_votes(const struct view *view)
 {
-    int64_t age_ms = view->store.failover.age_ms;
+    int64_t age_ms = view->dcs.failover.age_ms;
     if (!loss_accepted(view) || (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
         return false;
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (!view->store.peers[i].asked)
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (!view->dcs.peers[i].asked)
             return false;
     return voter_ahead(view) == NULL;
 }
@@ -267,21 +267,24 @@ static bool may_skip_votes(const struct view *view)
 static bool wait_for_votes(const struct view *view, struct decision *decision)
 {
     const struct peer *ahead = voter_ahead(view);
-    decision->ask_peers = true;
-    decision->refuses = ahead != NULL || vote_is_out_of_reach(view);
+    decision->poll_peers = true;
+    decision->race_blocked = ahead != NULL || vote_is_out_of_reach(view);
     if (ahead != NULL)
-        return say(decision, ACT_WAIT,
-                   "no leader: %s has more WAL, so this member may lack acknowledged commits; if "
-                   "it does not take over, run \"pgvigilctl failover --candidate %s\"",
-                   ahead->member.name, ahead->member.name);
-    if (!decision->refuses)
-        return say(decision, ACT_WAIT,
-                   "no leader: waiting for other voters in /sync to report that they have no more "
-                   "WAL than this member");
-    return say(decision, ACT_WAIT,
-               "no leader: too few voters in /sync respond, so this member may lack acknowledged "
-               "commits; start them or %s, or accept the loss with \"pgvigilctl failover\"",
-               view->store.sync.leader);
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: %s has more WAL, so this member may lack acknowledged commits; if "
+            "it does not take over, run \"pgvigilctl failover --candidate %s\"",
+            ahead->member.name, ahead->member.name);
+    if (!decision->race_blocked)
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: waiting for other voters in /sync to report that they have no more "
+            "WAL than this member");
+    return set_decision(
+        decision, ACT_WAIT,
+        "no leader: too few voters in /sync respond, so this member may lack acknowledged "
+        "commits; start them or %s, or accept the loss with \"pgvigilctl failover\"",
+        view->dcs.sync.leader);
 }
 
 bool candidate_decide(const struct view *view, struct decision *decision)
@@ -290,26 +293,28 @@ bool candidate_decide(const struct view *view, struct decision *decision)
     bool reclaims = view->memory.pause.reclaims;
     if (view->policy.pause && !reclaims &&
         !is_requested_candidate(view)) /* L8: in pause, only a requested candidate races */
-        return say(decision, ACT_WAIT,
-                   "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
-                   "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
-    if (!candidate_fit(view, why)) {
-        decision->refuses = !view->store.recording;
-        return say(decision, ACT_WAIT, "no leader: %s", why);
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
+            "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
+    if (!candidate_is_eligible(view, why)) {
+        decision->race_blocked = !view->dcs.recording;
+        return set_decision(decision, ACT_WAIT, "no leader: %s", why);
     }
     char text[LIMIT_REASON];
     const char *wait_reason = reason_to_wait(view, text);
     if (wait_reason != NULL)
-        return say(decision, ACT_WAIT, "no leader: %s", wait_reason);
+        return set_decision(decision, ACT_WAIT, "no leader: %s", wait_reason);
     const char *refused = reason_to_refuse(view);
-    decision->refuses = refused != NULL;
+    decision->race_blocked = refused != NULL;
     if (refused != NULL)
-        return say(decision, ACT_WAIT, "no leader: %s", refused);
+        return set_decision(decision, ACT_WAIT, "no leader: %s", refused);
     bool named = is_requested_candidate(view);
     const struct peer *other = requested_other_candidate(view);
     if (other != NULL)
-        return say(decision, ACT_WAIT, "no leader: waiting for %s, the requested candidate",
-                   other->member.name);
+        return set_decision(decision, ACT_WAIT,
+                            "no leader: waiting for %s, the requested candidate",
+                            other->member.name);
     if (!named && !reclaims && wait_for_rivals(view, decision))
         return true;
     bool lacks_votes = vote_missing(view) > 0;
@@ -318,11 +323,13 @@ bool candidate_decide(const struct view *view, struct decision *decision)
     decision->accepts_loss =
         named && (outside_sync(view) || !view_has_confirmed(view) || lacks_votes);
     if (decision->accepts_loss)
-        return say(decision, ACT_TAKE,
-                   "no leader and a manual failover to this member was requested; accepting the "
-                   "loss of any commits that it lacks");
-    return say(decision, ACT_TAKE, "no leader and %s",
-               named ? "this member is the requested candidate" : "no better candidate is known");
+        return set_decision(
+            decision, ACT_ACQUIRE,
+            "no leader and a manual failover to this member was requested; accepting the "
+            "loss of any commits that it lacks");
+    return set_decision(decision, ACT_ACQUIRE, "no leader and %s",
+                        named ? "this member is the requested candidate"
+                              : "no better candidate is known");
 }
 
 /* The member stays connected while the last leader may still be serving (L6, L7, L8), because that
@@ -335,7 +342,7 @@ void candidate_prepare_vote(const struct view *view, struct decision *decision)
     if ((view->policy.pause && !view_failover_due(view)) || reason_to_wait(view, text) != NULL ||
         blocked_by_fencing_suspension(view) || pause_last_leader_runs(view))
         return;
-    decision->refuses = false;
-    (void)say(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",
-              view->pg.upstream);
+    decision->race_blocked = false;
+    (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",
+                       view->pg.upstream);
 }

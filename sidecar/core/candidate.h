@@ -7,7 +7,7 @@
 
 /* Is this member eligible to lead, regardless of the other candidates (S1, S4, S6, S7)? If not,
  * `ret_why` has the reason. */
-bool candidate_fit(const struct view *view, char ret_why[LIMIT_REASON]);
+bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);
 
 /* Decides for a running standby while there is no leader: acquire the leader key, poll the other
  * members first, or wait and give the reason. Always returns true. */

@@ -45,7 +45,7 @@ static struct source_member find_member(const struct view *view, const char *nam
 static const char *tagged_upstream(const struct view *view, const char *name)
 {
     const struct tags *tags = find_member(view, name).tags;
-    bool has_none = tags == NULL || tags->nostream || same_name(name, view->store.leader);
+    bool has_none = tags == NULL || tags->nostream || same_name(name, view->dcs.leader);
     return has_none ? "" : tags->replicatefrom;
 }
 
@@ -54,7 +54,7 @@ static const char *tagged_upstream(const struct view *view, const char *name)
 static bool is_on_cycle(const struct view *view, const char *name)
 {
     const char *next = name;
-    for (size_t hops = 0; hops <= view->store.n_peers; hops++) {
+    for (size_t hops = 0; hops <= view->dcs.n_peers; hops++) {
         next = tagged_upstream(view, next);
         if (same_name(next, name))
             return true;
@@ -66,8 +66,8 @@ static bool is_on_cycle(const struct view *view, const char *name)
  * candidate. */
 static bool is_async_switchover_candidate(const struct view *view, const char *name)
 {
-    return view->store.failover.exists && same_name(view->store.failover.candidate, name) &&
-           !sync_in_force(&view->store.sync);
+    return view->dcs.failover.exists && same_name(view->dcs.failover.candidate, name) &&
+           !sync_in_force(&view->dcs.sync);
 }
 
 /* Returns the running standby that `name` should stream from, or NULL. */
@@ -75,7 +75,7 @@ static const char *cascading_source(const struct view *view, const char *name)
 {
     const char *relay = tagged_upstream(view, name);
     struct source_member source = find_member(view, relay);
-    if (!source.running || !source.standby || same_name(relay, view->store.leader))
+    if (!source.running || !source.standby || same_name(relay, view->dcs.leader))
         return NULL;
     return is_on_cycle(view, name) || is_async_switchover_candidate(view, name) ? NULL : relay;
 }
@@ -84,7 +84,7 @@ static const char *cascading_source(const struct view *view, const char *name)
  * leader would be no better as a source. */
 static bool receives_wal(const struct view *view, const char *relay)
 {
-    struct source_member leader = find_member(view, view->store.leader);
+    struct source_member leader = find_member(view, view->dcs.leader);
     struct source_member source = find_member(view, relay);
     if (!leader.running)
         return true;
@@ -94,16 +94,16 @@ static bool receives_wal(const struct view *view, const char *relay)
 const char *cascade_upstream(const struct view *view, const char *name)
 {
     const struct tags *tags = find_member(view, name).tags;
-    if (!view->store.leader_exists || same_name(name, view->store.leader) ||
+    if (!view->dcs.leader_exists || same_name(name, view->dcs.leader) ||
         (tags != NULL && tags->nostream))
         return "";
     const char *relay = cascading_source(view, name);
-    return relay != NULL && receives_wal(view, relay) ? relay : view->store.leader;
+    return relay != NULL && receives_wal(view, relay) ? relay : view->dcs.leader;
 }
 
 bool cascade_is_direct(const struct view *view, const char *name)
 {
-    return same_name(cascade_upstream(view, name), view->store.leader);
+    return same_name(cascade_upstream(view, name), view->dcs.leader);
 }
 
 const char *cascade_own_upstream(const struct view *view)
@@ -112,11 +112,11 @@ const char *cascade_own_upstream(const struct view *view)
     if (!view_other_leads(view))
         return remote_is_source(view) ? REMOTE_NAME : "";
     /* S5: commits would wait for a synchronous standby that left before the leader removed it. */
-    if (names_has(&view->store.sync.standbys, view->self))
-        return view->store.leader;
+    if (names_has(&view->dcs.sync.standbys, view->self))
+        return view->dcs.leader;
     const char *relay = cascading_source(view, view->self);
     if (relay != NULL && mono_before(view->now, memory->detour_until))
-        return view->store.leader;
+        return view->dcs.leader;
     if (relay != NULL && same_name(view->pg.upstream, relay) &&
         mono_before(view->now, memory->grace_until))
         return relay;

@@ -1,17 +1,17 @@
 #include "sidecar/core/checkpoint.h"
 
 /* If the checkpoints do not get shorter, clients dirty pages about as fast as they are written. */
-bool checkpoint_repeats(unsigned rounds, int64_t previous_ms, int64_t last_ms)
+bool checkpoint_should_repeat(unsigned rounds, int64_t previous_ms, int64_t last_ms)
 {
     bool got_shorter = rounds == 1 || last_ms < previous_ms / 2;
     return rounds < CHECKPOINT_ROUNDS_MAX && last_ms > CHECKPOINT_SHORT_MS && got_shorter;
 }
 
 /* A member writes a new data ID before it rewinds, and then waits for the checkpoint. */
-static bool peer_awaits_checkpoint(const struct store_view *store)
+static bool peer_awaits_checkpoint(const struct dcs_view *dcs)
 {
-    for (size_t i = 0; i < store->n_peers; i++)
-        if (store->peers[i].data_id_revision > store->leader_create_revision)
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (dcs->peers[i].data_id_revision > dcs->leader_create_revision)
             return true;
     return false;
 }
@@ -21,7 +21,7 @@ static bool peer_awaits_checkpoint(const struct store_view *store)
  * promotion. */
 bool checkpoint_is_due(const struct view *view)
 {
-    bool standby_first = view->policy.sync_on && view->store.sync.standbys.n == 0 &&
+    bool standby_first = view->policy.sync_on && view->dcs.sync.standbys.n == 0 &&
                          mono_diff(view->now, view->memory.promoted_at) < CHECKPOINT_POSTPONED_MS;
-    return !view->pg.checkpointed && (!standby_first || peer_awaits_checkpoint(&view->store));
+    return !view->pg.checkpointed && (!standby_first || peer_awaits_checkpoint(&view->dcs));
 }

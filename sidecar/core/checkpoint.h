@@ -15,7 +15,7 @@ enum {
 /* Should the checkpoint before a planned stop be repeated? Clients wait for the shutdown
  * checkpoint, which writes the pages that were dirtied during the previous one. `rounds`
  * checkpoints are done; the last took `last_ms`, and the one before it `previous_ms`. */
-bool checkpoint_repeats(unsigned rounds, int64_t previous_ms, int64_t last_ms);
+bool checkpoint_should_repeat(unsigned rounds, int64_t previous_ms, int64_t last_ms);
 
 /* Should a newly promoted primary request its first checkpoint now? */
 bool checkpoint_is_due(const struct view *view);

@@ -30,6 +30,6 @@ lsn_t confirmed_next(const struct wal_boundaries *boundaries, const struct view 
         return LSN_NONE;
     lsn_t lsn = boundary_before(boundaries, sync_confirmed(view));
     bool same_timeline =
-        view->store.confirmed_exists && timeline_equal(&view->store.confirmed, &view->pg.timeline);
-    return same_timeline && lsn <= view->store.confirmed_lsn ? LSN_NONE : lsn;
+        view->dcs.confirmed_exists && timeline_equal(&view->dcs.confirmed, &view->pg.timeline);
+    return same_timeline && lsn <= view->dcs.confirmed_lsn ? LSN_NONE : lsn;
 }

@@ -10,13 +10,13 @@ enum { STEP_MS = 3000 }; /* the longest that a step may take */
 
 /* The inputs and outputs of the functions that build a step's transaction. */
 struct build {
-    struct store_step *op;
+    struct dcs_step *op;
     struct txn *txn;
     struct keeper *keeper;
     const struct lease *lease;
-    const struct store_step_input *in;
+    const struct dcs_step_input *in;
     const struct view *view;
-    const struct store_view *dcs;
+    const struct dcs_view *dcs;
     struct err *err;
 };
 
@@ -26,9 +26,9 @@ static enum err_code refuse(const struct build *b, const char *why)
 }
 
 /* L8: a rewrite of the holder record must keep its flag while fencing is suspended. */
-static enum txn_mark current_holder_flag(const struct build *b)
+static enum txn_holder_flag current_holder_flag(const struct build *b)
 {
-    return b->view->guard.lifted ? TXN_LIFTED : TXN_UNMARKED;
+    return b->view->guard.fencing_suspended ? TXN_SUSPENDED : TXN_NO_FLAG;
 }
 
 static void expect_leadership(const struct build *b)
@@ -127,13 +127,13 @@ static enum err_code write_config(const struct build *b)
  */
 static enum err_code acquire_key(const struct build *b)
 {
-    const struct store_view *dcs = b->dcs;
+    const struct dcs_view *dcs = b->dcs;
     if (b->op->lease == 0)
         return refuse(b, "this member has no etcd lease yet");
-    bool reacquire = view_may_retake(b->view);
+    bool reacquire = view_may_reacquire(b->view);
     if (b->lease->owns_key && !reacquire)
         return refuse(b, "this member already holds the leader key");
-    if (!reacquire && !lease_may_take(&dcs->holder, b->op->lease))
+    if (!reacquire && !lease_may_acquire(&dcs->holder, b->op->lease))
         return refuse(b, "the previous leader's lease may not have expired yet");
     int64_t config = b->in->memory->config_mod_revision;
     if (config == 0)
@@ -147,9 +147,9 @@ static enum err_code acquire_key(const struct build *b)
         txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
     txn_put(b->txn, TXN_LEADER, b->op->lease);
     txn_put_holder(b->txn, b->op->lease, current_holder_flag(b));
-    keeper_tries(b->keeper);
-    /* Acquiring the key may count as a renewal (lease_take). */
-    txn_put_trace(b->txn, b->lease, b->in->now);
+    keeper_before_acquire(b->keeper);
+    /* Acquiring the key may count as a renewal (lease_record_acquisition). */
+    txn_put_renewal_record(b->txn, b->lease, b->in->now);
     return ERR_OK;
 }
 
@@ -162,15 +162,17 @@ static enum err_code adopt_key(const struct build *b)
 {
     const struct guard_view *guard = &b->view->guard;
     const struct lease *lease = b->lease;
-    struct store_step *op = b->op;
+    struct dcs_step *op = b->op;
     if (lease->owns_key && guard->tree_alive)
         return refuse(b, "this member already holds the leader key and PostgreSQL is running");
-    if (!lease->owns_key && (guard->lease_id == 0 || !(guard->has_deadline || guard->lifted)))
+    if (!lease->owns_key &&
+        (guard->lease_id == 0 || !(guard->has_deadline || guard->fencing_suspended)))
         return refuse(b, "the guard has no leader lease to adopt");
     op->adoption = (struct lease_adoption){
         .lease_id = lease->owns_key ? lease->id : guard->lease_id,
         .create_revision = lease->owns_key ? lease->create_revision : guard->create_revision,
-        .guard_deadline = lease->owns_key || guard->lifted ? MONO_NEVER : guard->deadline,
+        .guard_deadline =
+            lease->owns_key || guard->fencing_suspended ? MONO_NEVER : guard->deadline,
     };
     op->lease = op->adoption.lease_id;
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, op->adoption.create_revision);
@@ -189,7 +191,7 @@ static enum err_code adopt_key(const struct build *b)
  */
 static enum err_code set_suspended_flag(const struct build *b)
 {
-    const struct store_view *dcs = b->dcs;
+    const struct dcs_view *dcs = b->dcs;
     bool leads = b->lease->owns_key;
     if (!leads && (b->view->guard.tree_alive || !dcs->holder.exists || view_other_leads(b->view)))
         return refuse(b, "this member does not hold the leader key");
@@ -199,7 +201,7 @@ static enum err_code set_suspended_flag(const struct build *b)
         txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, dcs->leader_create_revision);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
     txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, dcs->config_mod_revision);
-    txn_put_holder(b->txn, leads ? b->op->lease : dcs->holder.lease_id, TXN_LIFTED);
+    txn_put_holder(b->txn, leads ? b->op->lease : dcs->holder.lease_id, TXN_SUSPENDED);
     return ERR_OK;
 }
 
@@ -211,14 +213,14 @@ static enum err_code clear_suspended_flag(const struct build *b)
 {
     const struct lease_holder *holder = &b->dcs->holder;
     bool leads = b->lease->owns_key;
-    if (!holder->exists || !holder->lifted)
+    if (!holder->exists || !holder->fencing_suspended)
         return ERR_OK;
-    if (b->view->guard.lifted || (!leads && b->view->guard.tree_alive))
+    if (b->view->guard.fencing_suspended || (!leads && b->view->guard.tree_alive))
         return refuse(b, "PostgreSQL may still be running with fencing suspended");
     if (leads)
         expect_leadership(b);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
-    txn_put_holder(b->txn, holder->lease_id, TXN_UNMARKED);
+    txn_put_holder(b->txn, holder->lease_id, TXN_NO_FLAG);
     return ERR_OK;
 }
 
@@ -235,7 +237,7 @@ static enum err_code release_key(const struct build *b)
         (void)text_copy(b->txn->candidate, sizeof(b->txn->candidate), b->in->step->name);
         txn_put(b->txn, TXN_FAILOVER, 0);
     }
-    keeper_let_go(b->keeper);
+    keeper_end_ownership(b->keeper);
     return ERR_OK;
 }
 
@@ -256,14 +258,14 @@ static enum err_code revoke_lease(const struct build *b)
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
     txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
-    keeper_let_go(b->keeper);
+    keeper_end_ownership(b->keeper);
     return ERR_OK;
 }
 
 /* L4: sends the deadline to the guard again, which must acknowledge it. */
 static enum err_code repeat_deadline(const struct build *b)
 {
-    keeper_repeat(b->keeper, b->in->now);
+    keeper_resend_deadline(b->keeper, b->in->now);
     return ERR_OK;
 }
 
@@ -290,7 +292,8 @@ static enum err_code write_sync(const struct build *b)
 {
     expect_leadership(b);
     put_sync(b, &b->in->step->names);
-    b->txn->quorum = (int)b->txn->standbys.n - ssn_rule(&b->txn->standbys, b->in->step->any).needed;
+    b->txn->quorum =
+        (int)b->txn->standbys.n - sync_names_rule(&b->txn->standbys, b->in->step->any).needed;
     for (size_t standby = 0; standby < b->txn->standbys.n; standby++)
         expect_data_id(b, standby);
     return ERR_OK;
@@ -322,7 +325,7 @@ static enum err_code delete_sync(const struct build *b)
 /* S2: a member clones only while /sync does not name it, and first writes a new data ID. */
 static enum err_code write_data_id(const struct build *b)
 {
-    if (sync_names(&b->dcs->sync, b->txn->self))
+    if (sync_lists_member(&b->dcs->sync, b->txn->self))
         return refuse(b, "cannot replace the data while /sync names this member");
     b->txn->data_id = b->in->data_id;
     txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, b->dcs->sync.mod_revision);
@@ -332,7 +335,7 @@ static enum err_code write_data_id(const struct build *b)
 
 static enum err_code request_sync_removal(const struct build *b)
 {
-    b->op->asks_out = true;
+    b->op->requests_sync_removal = true;
     return ERR_OK;
 }
 
@@ -377,11 +380,11 @@ static const struct {
     [STEP_WRITE_INITIALIZE] = { write_initialize, false },
     [STEP_CLAIM] = { claim_cluster, false },
     [STEP_WRITE_CONFIG] = { write_config, false },
-    [STEP_TAKE_KEY] = { acquire_key, false },
+    [STEP_ACQUIRE_KEY] = { acquire_key, false },
     [STEP_GUARD_DEADLINE] = { repeat_deadline, false },
     [STEP_ADOPT_KEY] = { adopt_key, false },
-    [STEP_MARK_LIFTED] = { set_suspended_flag, false },
-    [STEP_CLEAR_LIFTED] = { clear_suspended_flag, false },
+    [STEP_RECORD_SUSPENSION] = { set_suspended_flag, false },
+    [STEP_CLEAR_SUSPENSION] = { clear_suspended_flag, false },
     [STEP_RELEASE_KEY] = { release_key, true },
     [STEP_REVOKE_LEASE] = { revoke_lease, false },
     [STEP_WRITE_SYNC] = { write_sync, true },
@@ -390,19 +393,19 @@ static const struct {
     [STEP_DROP_CONFIRMED] = { drop_confirmed, true },
     [STEP_CLEAR_FAILOVER] = { clear_failover, false },
     [STEP_WRITE_DATA_ID] = { write_data_id, false },
-    [STEP_ASK_OUT] = { request_sync_removal, false },
+    [STEP_REQUEST_SYNC_REMOVAL] = { request_sync_removal, false },
     [STEP_WRITE_HISTORY] = { write_history, true },
 };
 
-bool store_step_handles(enum step_kind kind)
+bool dcs_step_handles(enum step_kind kind)
 {
     return builders[kind].build != NULL;
 }
 
-enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
-                               const struct store_step_input *input, struct err *err)
+enum err_code dcs_step_begin(struct dcs_step *op, struct keeper *keeper,
+                             const struct dcs_step_input *input, struct err *err)
 {
-    *op = (struct store_step){
+    *op = (struct dcs_step){
         .kind = input->step->kind,
         .deadline = mono_min(input->deadline, mono_add(input->now, STEP_MS)),
         .lease = keeper->lease.id,
@@ -414,7 +417,7 @@ enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
                                  .lease = &keeper->lease,
                                  .in = input,
                                  .view = input->view,
-                                 .dcs = &input->view->store,
+                                 .dcs = &input->view->dcs,
                                  .err = err };
     if (builders[op->kind].needs_key && !keeper->lease.owns_key)
         return refuse(&build, "this member does not hold the leader key");
@@ -423,11 +426,11 @@ enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
 
 /* --- results --- */
 
-enum err_code store_step_applied(const struct store_step *op, struct keeper *keeper,
-                                 struct plan_memory *memory, const struct lease_taken *applied,
-                                 struct err *err)
+enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
+                               struct plan_memory *memory, const struct lease_acquisition *applied,
+                               struct err *err)
 {
-    if (op->kind == STEP_TAKE_KEY && !keeper_took(keeper, op->lease, applied))
+    if (op->kind == STEP_ACQUIRE_KEY && !keeper_key_acquired(keeper, op->lease, applied))
         return err_set(err, ERR_CONFLICT, "the lease was lost while acquiring the leader key");
     if (op->kind == STEP_ADOPT_KEY) {
         struct lease_adoption adoption = op->adoption;
@@ -441,8 +444,8 @@ enum err_code store_step_applied(const struct store_step *op, struct keeper *kee
     return ERR_OK;
 }
 
-void store_step_failed(const struct store_step *op, struct keeper *keeper, enum err_code code,
-                       struct mono now)
+void dcs_step_failed(const struct dcs_step *op, struct keeper *keeper, enum err_code code,
+                     struct mono now)
 {
     if (keeper->lease.id != op->lease)
         return;
@@ -452,16 +455,16 @@ void store_step_failed(const struct store_step *op, struct keeper *keeper, enum 
      * the key under it.
      */
     if (op->kind == STEP_RELEASE_KEY)
-        keeper_forget(keeper, now);
+        keeper_discard_lease(keeper, now);
     else if (code == ERR_NOT_FOUND)
-        keeper_missed(keeper, op->lease, now);
-    else if (code == ERR_TIMEOUT && op->kind == STEP_TAKE_KEY)
-        keeper_give_up(keeper, now); /* If the key was acquired, it ends with the lease. */
+        keeper_lease_not_found(keeper, op->lease, now);
+    else if (code == ERR_TIMEOUT && op->kind == STEP_ACQUIRE_KEY)
+        keeper_revoke_lease(keeper, now); /* If the key was acquired, it ends with the lease. */
 }
 
 /* The lease may end at any time from now on, whatever the reply, so it is not used again. */
-void store_step_revoking(const struct store_step *op, struct keeper *keeper, struct mono now)
+void dcs_step_revoking(const struct dcs_step *op, struct keeper *keeper, struct mono now)
 {
     if (keeper->lease.id == op->lease)
-        keeper_forget(keeper, now);
+        keeper_discard_lease(keeper, now);
 }

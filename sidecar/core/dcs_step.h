@@ -12,7 +12,7 @@
 #include "sidecar/core/keeper.h"
 #include "sidecar/core/txn.h"
 
-struct store_step_input {
+struct dcs_step_input {
     const struct step *step;
     const struct view *view;
     const struct plan_memory *memory;
@@ -37,30 +37,31 @@ struct store_step_input {
  * The caller sends `txn` if it has writes. It then revokes the lease or asks to leave /sync if the
  * flags below are set. A step with none of these is complete.
  */
-struct store_step {
+struct dcs_step {
     enum step_kind kind;
     struct mono deadline;
     int64_t lease; /* the lease that the step acts under */
     struct txn txn;
-    bool revokes;  /* revoke `lease`, whatever the result of the transaction */
-    bool asks_out; /* publish nosync in the member key and wait until it is written (S5) */
+    bool revokes; /* revoke `lease`, whatever the result of the transaction */
+    /* publish nosync in the member key and wait until it is written (S5) */
+    bool requests_sync_removal;
     struct lease_adoption adoption;
 };
 
-bool store_step_handles(enum step_kind kind);
+bool dcs_step_handles(enum step_kind kind);
 /* Builds the step. On ERR_REFUSED or ERR_CONFLICT, nothing must be sent. */
-enum err_code store_step_begin(struct store_step *op, struct keeper *keeper,
-                               const struct store_step_input *input, struct err *err);
+enum err_code dcs_step_begin(struct dcs_step *op, struct keeper *keeper,
+                             const struct dcs_step_input *input, struct err *err);
 /*
  * Reports that the transaction was applied at applied->revision. Returns ERR_CONFLICT if the lease
  * was lost meanwhile.
  */
-enum err_code store_step_applied(const struct store_step *op, struct keeper *keeper,
-                                 struct plan_memory *memory, const struct lease_taken *applied,
-                                 struct err *err);
+enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
+                               struct plan_memory *memory, const struct lease_acquisition *applied,
+                               struct err *err);
 /* The transaction failed. ERR_TIMEOUT: it may have applied, which includes a step that is cancelled
  * while its transaction is under way. ERR_NOT_FOUND: the lease of a put is gone. */
-void store_step_failed(const struct store_step *op, struct keeper *keeper, enum err_code code,
-                       struct mono now);
+void dcs_step_failed(const struct dcs_step *op, struct keeper *keeper, enum err_code code,
+                     struct mono now);
 /* Reports that the request to revoke the lease was sent. */
-void store_step_revoking(const struct store_step *op, struct keeper *keeper, struct mono now);
+void dcs_step_revoking(const struct dcs_step *op, struct keeper *keeper, struct mono now);

@@ -12,31 +12,31 @@ static const struct {
 } rules[] = {
     { "guard-dead", rule_guard_dead },
     { "adopt", rule_adopt },
-    { "retake", rule_retake },
+    { "retake", rule_reacquire },
     { "primary-without-key", rule_primary_without_key },
     { "demote-before-expiry", rule_demote_before_expiry },
     { "stop-unmanaged", rule_stop_unmanaged },
     { "key-vanished", rule_key_vanished },
-    { "holding-ran-out", rule_holding_ran_out },
+    { "holding-ran-out", rule_ownership_expired },
     { "release-without-guard", rule_release_without_guard },
-    { "guard-away", rule_guard_away },
+    { "guard-away", rule_guard_unreachable },
     { "stalled", rule_stalled },
     { "stop-primary", rule_stop_primary },
     { "stop-standby", rule_stop_standby },
     { "stop-release", rule_stop_release },
     { "stopped", rule_stopped },
-    { "dizzy", rule_dizzy },
+    { "dizzy", rule_time_jump },
     { "sync-wake", rule_sync_wake },
-    { "store-unread", rule_store_unread },
-    { "store-away", rule_store_away },
+    { "store-unread", rule_dcs_not_loaded },
+    { "store-away", rule_dcs_unreachable },
     { "release-to-successor", rule_release_to_successor },
     { "stopping", rule_stopping },
     { "follow-remote", rule_follow_remote },
     { "reinit", rule_reinit },
     { "restore-stalled", rule_restore_stalled },
     { "starting", rule_starting },
-    { "lift", rule_lift },
-    { "lift-over", rule_lift_over },
+    { "lift", rule_suspend_fencing },
+    { "lift-over", rule_resume_fencing },
     { "pause", rule_pause },
     { "data-unknown", rule_data_unknown },
     { "watchdog-failed", rule_watchdog_failed },
@@ -48,25 +48,25 @@ static const struct {
     { "claim", rule_claim },
     { "bootstrap", rule_bootstrap },
     { "clone", rule_clone },
-    { "empty-waits", rule_empty_waits },
+    { "empty-waits", rule_empty_data_wait },
     { "rewind-stopped", rule_rewind_stopped },
-    { "successor-comes", rule_successor_comes },
+    { "successor-comes", rule_await_successor },
     { "start-standby", rule_start_standby },
     { "promote", rule_promote },
-    { "not-fit-to-lead", rule_not_fit_to_lead },
+    { "not-fit-to-lead", rule_not_eligible },
     { "race", rule_race },
     { "rewind-running", rule_rewind_running },
     { "follow", rule_follow },
     { "failover-request-done", rule_failover_request_done },
     { "finish-bootstrap", rule_finish_bootstrap },
     { "sync-off", rule_sync_off },
-    { "sync-shrink", rule_sync_shrink },
+    { "sync-shrink", rule_sync_remove },
     { "demote-cluster", rule_demote_cluster },
     { "switchover", rule_switchover },
     { "reload", rule_reload },
-    { "sync-grow", rule_sync_grow },
+    { "sync-grow", rule_sync_add },
     { "restart", rule_restart },
-    { "settle", rule_settle },
+    { "settle", rule_post_promotion },
     { "standby-leader", rule_standby_leader },
     { "idle", rule_idle },
 };
@@ -102,19 +102,19 @@ struct decision decide(const struct view *view)
 /* An action interrupts the running plan if its urgency exceeds that plan's resistance. A stop
  * request interrupts most plans. The exceptions are short plans that end with the leader key
  * released or PostgreSQL stopped, and a promotion, which is cut short only for safety (S4) or by
- * the guard's grace period (G2). Any other action interrupts ACT_SETTLE. */
+ * the guard's grace period (G2). Any other action interrupts ACT_POST_PROMOTION. */
 static const struct {
     int urgency;
     int resistance;
 } weights[] = {
     [ACT_WAIT] = { 0, 0 },
-    [ACT_SETTLE] = { 1, 0 },
+    [ACT_POST_PROMOTION] = { 1, 0 },
     [ACT_RELOAD] = { 1, 2 },
     [ACT_CLEAR_FAILOVER] = { 1, 2 },
     [ACT_FINISH_BOOTSTRAP] = { 1, 2 },
     [ACT_FOLLOW] = { 1, 2 },
-    [ACT_SYNC_GROW] = { 1, 2 },
-    [ACT_SYNC_SHRINK] = { 2, 2 },
+    [ACT_SYNC_ADD] = { 1, 2 },
+    [ACT_SYNC_REMOVE] = { 2, 2 },
     [ACT_SYNC_WAKE] = { 1, 1 },
     [ACT_SYNC_OFF] = { 2, 2 },
     [ACT_CLAIM] = { 1, 2 },
@@ -129,10 +129,10 @@ static const struct {
     [ACT_RESTART] = { 1, 4 },
     [ACT_BYPASS_ARCHIVE] = { 1, 4 },
     [ACT_ADOPT] = { 1, 7 },
-    [ACT_RETAKE] = { 6, 7 }, /* the failsafe acknowledgements expire soon */
-    [ACT_LIFT] = { 1, 2 },
-    [ACT_UNLIFT] = { 1, 2 },
-    [ACT_TAKE] = { 1, 6 },
+    [ACT_REACQUIRE] = { 6, 7 }, /* the failsafe acknowledgements expire soon */
+    [ACT_SUSPEND_FENCING] = { 1, 2 },
+    [ACT_RESUME_FENCING] = { 1, 2 },
+    [ACT_ACQUIRE] = { 1, 6 },
     [ACT_PROMOTE] = { 1, 6 },
     [ACT_HANDOVER] = { 6, 7 },
     [ACT_DEMOTE_CLUSTER] = { 2, 5 },
@@ -140,7 +140,7 @@ static const struct {
     [ACT_STOPPED] = { 6, 7 },
     [ACT_STOP_UNMANAGED] = { 3, 7 },
     [ACT_RELEASE] = { 3, 7 },
-    /* must not interrupt ACT_TAKE: the watch may show our new key before etcd's reply arrives */
+    /* must not interrupt ACT_ACQUIRE: the watch may show our new key before etcd's reply arrives */
     [ACT_ABANDON] = { 5, 8 },
     [ACT_DEMOTE] = { 8, 8 },
     [ACT_FENCE] = { 9, 9 },
@@ -163,6 +163,6 @@ void decision_defer(struct decision *decision, enum action running)
     if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)
         return;
     decision->needs_reinit = false;
-    (void)say(decision, decision->action, "%s is in progress",
-              running == ACT_REWIND ? "pg_rewind" : "a base backup");
+    (void)set_decision(decision, decision->action, "%s is in progress",
+                       running == ACT_REWIND ? "pg_rewind" : "a base backup");
 }

@@ -12,21 +12,21 @@
     X(DEMOTE, "demote") /* stop the primary before the lease ends, without releasing the key */    \
     X(ADOPT, "adopt")   /* take over a running primary and its key (L5, L7) */                     \
     /* L6, L8: for a running primary whose key has vanished and has no new owner */                \
-    X(RETAKE, "reacquire leader key")                                                              \
-    X(LIFT, "suspend fencing")    /* L8: PostgreSQL keeps running even if etcd is lost */          \
-    X(UNLIFT, "resume fencing")   /* L8: the leader has seen that the pause is over */             \
-    X(ABANDON, "abandon")         /* give up a lease whose key is lost (L7) */                     \
-    X(CLAIM, "claim the cluster") /* initialize an empty etcd from this member's data */           \
-    X(BOOTSTRAP, "bootstrap")     /* initdb and first start */                                     \
+    X(REACQUIRE, "reacquire leader key")                                                           \
+    X(SUSPEND_FENCING, "suspend fencing") /* L8: PostgreSQL keeps running even if etcd is lost */  \
+    X(RESUME_FENCING, "resume fencing")   /* L8: the leader has seen that the pause is over */     \
+    X(ABANDON, "abandon")                 /* give up a lease whose key is lost (L7) */             \
+    X(CLAIM, "claim the cluster")         /* initialize an empty etcd from this member's data */   \
+    X(BOOTSTRAP, "bootstrap")             /* initdb and first start */                             \
     X(FINISH_BOOTSTRAP, "finish bootstrap")                                                        \
     X(CLONE, "clone") /* base backup of the cluster */                                             \
     X(START_STANDBY, "start standby")                                                              \
     X(READ_WAL, "read WAL") /* S7: check that the local WAL reaches the confirmed position */      \
     X(START_PRIMARY, "restart in place")                                                           \
-    X(RELEASE, "release")         /* release the leader key after PostgreSQL has stopped */        \
-    X(TAKE, "acquire leader key") /* acquire the leader key, then promote */                       \
-    X(PROMOTE, "promote")         /* promote the standby of a member that holds the leader key */  \
-    X(HANDOVER, "hand over")      /* switchover, or stop of a primary */                           \
+    X(RELEASE, "release")            /* release the leader key after PostgreSQL has stopped */     \
+    X(ACQUIRE, "acquire leader key") /* acquire the leader key, then promote */                    \
+    X(PROMOTE, "promote")    /* promote the standby of a member that holds the leader key */       \
+    X(HANDOVER, "hand over") /* switchover, or stop of a primary */                                \
     X(DEMOTE_CLUSTER, "demote cluster") /* a clean stop of the primary, which keeps the key */     \
     X(LEAVE, "leave")                   /* stop a standby */                                       \
     X(STOPPED, "stopped")               /* tell the guard that the requested stop may proceed */   \
@@ -35,8 +35,8 @@
     X(REWIND, "rewind")                                                                            \
     X(RECLONE, "clone again") /* remove the data, if the configuration allows it, and clone */     \
     /* S2: changes /sync first, then synchronous_standby_names; also repairs a mismatch */         \
-    X(SYNC_SHRINK, "remove sync standby")                                                          \
-    X(SYNC_GROW, "add sync standby")                                                               \
+    X(SYNC_REMOVE, "remove sync standby")                                                          \
+    X(SYNC_ADD, "add sync standby")                                                                \
     /* S5: commits wait although the standbys have their WAL */                                    \
     X(SYNC_WAKE, "request standby reply")                                                          \
     X(SYNC_OFF, "disable sync") /* synchronous_mode was turned off: delete /sync */                \
@@ -45,7 +45,7 @@
     X(BYPASS_ARCHIVE, "restart without restore_command")                                           \
     X(STOP_UNMANAGED, "stop unmanaged server")                                                     \
     X(RELOAD, "reload")                                                                            \
-    X(SETTLE, "settle") /* work after a promotion: checkpoint, slots and /history */
+    X(POST_PROMOTION, "settle") /* work after a promotion: checkpoint, slots and /history */
 
 #define ACTION_ENUM(name, text) ACT_##name,
 enum action { ACTIONS(ACTION_ENUM) ACT_MAX };
@@ -59,13 +59,13 @@ struct decision {
     int any; /* the k of "ANY k" for that set; 0: commits wait for all of its members */
     /* The source of a clone, follow or rewind, or the successor in a handover ("": any member). */
     char peer[LIMIT_NAME];
-    bool ask_peers;    /* the leader race needs the peers' WAL positions from their REST API */
+    bool poll_peers;   /* the leader race needs the peers' WAL positions from their REST API */
     bool accepts_loss; /* an administrator requested a failover that may lose commits */
     bool preempts;     /* H1: the running plan waits for a stalled server */
     bool keeps_data;   /* reclone: move the old data aside instead of removing it */
     bool needs_reinit; /* this member cannot rejoin without an administrator */
     /* There is no leader, and waiting will not remove what keeps this member from leading. */
-    bool refuses;
+    bool race_blocked;
 };
 
 struct decision decide(const struct view *view);

@@ -34,6 +34,6 @@ struct effects {
     /* Start the operation of run_step(), then send MACHINE_OPERATION_ENDED or
      * MACHINE_NO_OPERATION. */
     bool start_step;
-    int64_t ask_peers_ms; /* poll the peers' WAL positions, at most this often; 0: not needed */
+    int64_t poll_peers_ms; /* poll the peers' WAL positions, at most this often; 0: not needed */
     bool cycle_now;
 };

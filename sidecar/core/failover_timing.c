@@ -2,38 +2,38 @@
 
 /* Returns the revision at which the leader key was lost. If the deletion was not seen, a later
  * revision is used instead. */
-static int64_t loss_revision(const struct store_view *store, struct key_progress progress)
+static int64_t loss_revision(const struct dcs_view *dcs, struct key_progress progress)
 {
     if (progress.leader_deleted_revision > progress.renewed_revision)
         return progress.leader_deleted_revision;
-    return store->holder.released ? store->holder.mod_revision : progress.revision;
+    return dcs->holder.released ? dcs->holder.mod_revision : progress.revision;
 }
 
-void failover_timing_see(struct failover_timing *timing, const struct store_view *store,
-                         struct key_progress progress, struct mono now)
+void failover_timing_update(struct failover_timing *timing, const struct dcs_view *dcs,
+                            struct key_progress progress, struct mono now)
 {
     /* Another leader may have come and gone while the watch was disconnected. */
     bool missed = progress.renewed_revision > timing->leader_lost_revision;
-    if (store->leader_exists)
+    if (dcs->leader_exists)
         timing->leader_lost_revision = 0;
     else if ((timing->leader_lost_revision == 0 || missed) && progress.loaded)
-        timing->leader_lost_revision = loss_revision(store, progress);
-    if (store->failover.mod_revision != timing->request_revision)
+        timing->leader_lost_revision = loss_revision(dcs, progress);
+    if (dcs->failover.mod_revision != timing->request_revision)
         timing->request_seen_at = timing->read_once ? now : MONO_NEVER;
-    timing->request_revision = store->failover.mod_revision;
+    timing->request_revision = dcs->failover.mod_revision;
     timing->read_once = progress.loaded;
 }
 
-void failover_timing_forget(struct failover_timing *timing)
+void failover_timing_reset(struct failover_timing *timing)
 {
     timing->read_once = false;
     timing->leader_lost_revision = 0;
 }
 
-void failover_timing_fill(const struct failover_timing *timing, struct store_view *store,
+void failover_timing_fill(const struct failover_timing *timing, struct dcs_view *dcs,
                           struct mono now)
 {
-    struct failover_request *request = &store->failover;
+    struct failover_request *request = &dcs->failover;
     if (!request->exists)
         return;
     /* A process that has just started must not mistake an old request for a new one. */

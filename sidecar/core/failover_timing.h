@@ -25,10 +25,10 @@ struct key_progress {
 };
 
 /* Call this after each change of the cluster's keys in etcd. */
-void failover_timing_see(struct failover_timing *timing, const struct store_view *store,
-                         struct key_progress progress, struct mono now);
+void failover_timing_update(struct failover_timing *timing, const struct dcs_view *dcs,
+                            struct key_progress progress, struct mono now);
 /* S6: call this when etcd has been replaced or restored. */
-void failover_timing_forget(struct failover_timing *timing);
+void failover_timing_reset(struct failover_timing *timing);
 /* Sets the age of the /failover request in the view, and whether it followed the leader's loss. */
-void failover_timing_fill(const struct failover_timing *timing, struct store_view *store,
+void failover_timing_fill(const struct failover_timing *timing, struct dcs_view *dcs,
                           struct mono now);

@@ -15,41 +15,42 @@ static enum failsafe_answer refuse(enum failsafe_answer answer, char why[LIMIT_R
 /* These actions end with the local PostgreSQL running as primary. */
 static bool about_to_lead(enum action running)
 {
-    return running == ACT_TAKE || running == ACT_BOOTSTRAP || running == ACT_ADOPT ||
-           running == ACT_RETAKE;
+    return running == ACT_ACQUIRE || running == ACT_BOOTSTRAP || running == ACT_ADOPT ||
+           running == ACT_REACQUIRE;
 }
 
-static bool sender_is_leader(const struct view *view, const struct failsafe_ask *request)
+static bool sender_is_leader(const struct view *view, const struct failsafe_request *request)
 {
-    const struct store_view *store = &view->store;
-    return store->leader_exists && strcmp(store->leader, request->name) == 0 &&
+    const struct dcs_view *dcs = &view->dcs;
+    return dcs->leader_exists && strcmp(dcs->leader, request->name) == 0 &&
            (request->create_revision == 0 ||
-            request->create_revision == store->leader_create_revision);
+            request->create_revision == dcs->leader_create_revision);
 }
 
-enum failsafe_answer failsafe_judge(const struct view *view, enum action running,
-                                    const struct failsafe_ask *request, char ret_why[LIMIT_REASON])
+enum failsafe_answer failsafe_check_request(const struct view *view, enum action running,
+                                            const struct failsafe_request *request,
+                                            char ret_why[LIMIT_REASON])
 {
     if (request->member[0] != '\0' && strcmp(request->member, view->self) != 0)
         return refuse(FAILSAFE_REFUSED, ret_why, "the request is addressed to another member");
-    if (view->store.loaded && !view->policy.failsafe)
+    if (view->dcs.loaded && !view->policy.failsafe)
         return refuse(FAILSAFE_OFF, ret_why, "failsafe_mode is off");
     if (view->lease.owns_key || view_holds_lease(view) || view_is_primary(view) ||
         about_to_lead(running))
         return refuse(FAILSAFE_LEADING, ret_why, "Running as a leader");
-    if (view->store.loaded && view->store.reachable && !sender_is_leader(view, request))
+    if (view->dcs.loaded && view->dcs.reachable && !sender_is_leader(view, request))
         return refuse(
             FAILSAFE_REFUSED, ret_why,
             "etcd is reachable from this member, and the sender does not hold the leader key");
     return FAILSAFE_ACCEPTED;
 }
 
-void failsafe_promise(struct memory *memory, struct mono now, const struct failsafe_ask *request,
-                      int64_t own_ttl_ms)
+void failsafe_record_ack(struct memory *memory, struct mono now,
+                         const struct failsafe_request *request, int64_t own_ttl_ms)
 {
     int64_t ttl_ms = request->ttl_ms > own_ttl_ms ? request->ttl_ms : own_ttl_ms;
-    memory->promised_until = mono_max(memory->promised_until, mono_add(now, ttl_ms));
-    (void)text_copy(memory->promised_to, LIMIT_NAME, request->name);
+    memory->failsafe_ack_until = mono_max(memory->failsafe_ack_until, mono_add(now, ttl_ms));
+    (void)text_copy(memory->failsafe_ack_to, LIMIT_NAME, request->name);
 }
 
 /* L6: a restarted sidecar stays out of the leader race for one ttl, because the previous process
@@ -58,38 +59,39 @@ void failsafe_promise(struct memory *memory, struct mono now, const struct fails
 static struct mono startup_wait_end(const struct view *view)
 {
     int64_t ttl_ms = view->policy.ttl_ms;
-    if (view->store.renewed_ttl_ms > ttl_ms)
-        ttl_ms = view->store.renewed_ttl_ms;
+    if (view->dcs.renewed_ttl_ms > ttl_ms)
+        ttl_ms = view->dcs.renewed_ttl_ms;
     return mono_add(view->memory.started_at, ttl_ms);
 }
 
 /* If /failsafe does not list the last leader, that leader has never written the key and cannot use
- * failsafe mode (failsafe_others), so no member is excluded. The transaction that acquires the
- * leader key checks that /failsafe is unchanged. */
-bool failsafe_leaves_out(const struct view *view, const char *name)
+ * failsafe mode (failsafe_members_to_ask), so no member is excluded. The transaction that acquires
+ * the leader key checks that /failsafe is unchanged. */
+bool failsafe_excludes_member(const struct view *view, const char *name)
 {
-    const struct store_view *store = &view->store;
-    const struct lease_holder *holder = &store->holder;
-    bool usable = store->failsafe.n > 0 &&
-                  (holder->name[0] == '\0' || names_has(&store->failsafe, holder->name));
-    return holder->exists && !holder->released && usable && !names_has(&store->failsafe, name);
+    const struct dcs_view *dcs = &view->dcs;
+    const struct lease_holder *holder = &dcs->holder;
+    bool usable =
+        dcs->failsafe.n > 0 && (holder->name[0] == '\0' || names_has(&dcs->failsafe, holder->name));
+    return holder->exists && !holder->released && usable && !names_has(&dcs->failsafe, name);
 }
 
-bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
+bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON])
 {
-    const struct store_view *store = &view->store;
-    if (store->holder.released)
+    const struct dcs_view *dcs = &view->dcs;
+    if (dcs->holder.released)
         return false;
     /* Also without a holder record: a Patroni leader writes none. */
-    if (mono_before(view->now, view->memory.promised_until)) {
+    if (mono_before(view->now, view->memory.failsafe_ack_until)) {
         (void)snprintf(
             ret_why, LIMIT_REASON,
             "%s may still be primary without etcd (failsafe_mode); not joining the leader "
             "race for %d ms",
-            view->memory.promised_to, (int)mono_diff(view->memory.promised_until, view->now));
+            view->memory.failsafe_ack_to,
+            (int)mono_diff(view->memory.failsafe_ack_until, view->now));
         return true;
     }
-    if (!store->holder.exists || store->failsafe.n == 0)
+    if (!dcs->holder.exists || dcs->failsafe.n == 0)
         return false;
     if (mono_before(view->now, startup_wait_end(view))) {
         (void)snprintf(ret_why, LIMIT_REASON,
@@ -97,7 +99,7 @@ bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
                        "acknowledgement has expired (failsafe_mode)");
         return true;
     }
-    if (!failsafe_leaves_out(view, view->self))
+    if (!failsafe_excludes_member(view, view->self))
         return false;
     (void)snprintf(ret_why, LIMIT_REASON,
                    "/failsafe does not name this member, so the previous leader may still be "
@@ -111,8 +113,8 @@ bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON])
  * acknowledgements given to this process or to the previous one. */
 static struct names restrict_while_acks_valid(const struct view *view, const struct names *wanted)
 {
-    const struct names *now = &view->store.failsafe;
-    bool acks_valid = view->lease.inherited || mono_before(view->now, view->lease.promised_until);
+    const struct names *now = &view->dcs.failsafe;
+    bool acks_valid = view->lease.inherited || mono_before(view->now, view->lease.failsafe_until);
     if (!acks_valid)
         return *wanted;
     if (wanted->n == 0)
@@ -130,29 +132,29 @@ struct names failsafe_members(const struct view *view)
     if (!view->policy.failsafe)
         return restrict_while_acks_valid(view, &names);
     names_add(&names, view->self);
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
-        bool stays = names_has(&view->store.sync.standbys, peer->member.name) &&
-                     names_has(&view->store.failsafe, peer->member.name);
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        bool stays = names_has(&view->dcs.sync.standbys, peer->member.name) &&
+                     names_has(&view->dcs.failsafe, peer->member.name);
         if ((peer->has_key && peer->member.api_url[0] != '\0') || stays)
             names_add(&names, peer->member.name);
     }
     return restrict_while_acks_valid(view, &names);
 }
 
-bool failsafe_others(const struct view *view, struct names *ret_others)
+bool failsafe_members_to_ask(const struct view *view, struct names *ret_others)
 {
-    if (!view->policy.failsafe || !view->store.failsafe_committed ||
-        !names_has(&view->store.failsafe, view->self))
+    if (!view->policy.failsafe || !view->dcs.failsafe_committed ||
+        !names_has(&view->dcs.failsafe, view->self))
         return false;
-    *ret_others = view->store.failsafe;
+    *ret_others = view->dcs.failsafe;
     names_remove(ret_others, view->self);
     return true;
 }
 
 struct mono failsafe_due(const struct lease *lease)
 {
-    if (lease->lifted || lease->inherited || !(lease->owns_key || lease->keyless) ||
+    if (lease->fencing_suspended || lease->inherited || !(lease->owns_key || lease->keyless) ||
         !lease->held_once)
         return MONO_NEVER;
     return mono_add(lease->held_until, -lease_length_ms(lease) * 5 / 8);

@@ -2,7 +2,7 @@
 /* L6: failsafe mode, which keeps the primary running without lease renewals while etcd is down.
  * This module decides which members /failsafe lists, which of them a primary asks, how a member
  * replies, and what its acknowledgement forbids. It does no I/O: act/failsafe_round.h sends the
- * requests, and lease_promised (cluster/lease.h) extends the lease.
+ * requests, and lease_extend_by_failsafe (cluster/lease.h) extends the lease.
  *
  * I1 holds because a member that /failsafe does not list does not race (acquiring the leader key
  * compares /failsafe), and a round is valid only if every listed member has acknowledged it. */
@@ -13,7 +13,7 @@
 #include "sidecar/core/view.h"
 
 /* A primary's POST /failsafe request. */
-struct failsafe_ask {
+struct failsafe_request {
     char name[LIMIT_NAME];
     int64_t create_revision; /* of the sender's leader key; 0: not sent (Patroni) */
     int64_t ttl_ms;          /* the ttl that the sender uses; 0: not sent */
@@ -33,22 +33,23 @@ enum failsafe_answer {
  * ACT_WAIT. `ret_why` is set unless the request is accepted. Before etcd has been read, it is
  * unknown whether failsafe_mode is on. The request is then accepted, because an acknowledgement
  * restricts only this member. */
-enum failsafe_answer failsafe_judge(const struct view *view, enum action running,
-                                    const struct failsafe_ask *request, char ret_why[LIMIT_REASON]);
+enum failsafe_answer failsafe_check_request(const struct view *view, enum action running,
+                                            const struct failsafe_request *request,
+                                            char ret_why[LIMIT_REASON]);
 /* Records an acknowledgement: this member stays out of the leader race for one ttl from receiving
  * the request. The longer of the two members' ttl values applies. */
-void failsafe_promise(struct memory *memory, struct mono now, const struct failsafe_ask *request,
-                      int64_t own_ttl_ms);
+void failsafe_record_ack(struct memory *memory, struct mono now,
+                         const struct failsafe_request *request, int64_t own_ttl_ms);
 
 /* Must this member stay out of the leader race because the last leader may be running without etcd?
  * Returns true and sets `ret_why` if this member has acknowledged a request, if a previous sidecar
  * process may have, or if /failsafe does not list it. Always returns false once the holder record
  * is marked as released. */
-bool failsafe_bars(const struct view *view, char ret_why[LIMIT_REASON]);
+bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON]);
 
 /* Is `name` excluded from the leader race because /failsafe does not list it and the last leader
  * may still be running? */
-bool failsafe_leaves_out(const struct view *view, const char *name);
+bool failsafe_excludes_member(const struct view *view, const char *name);
 
 /* Returns the members that the leader should list in /failsafe, or none if the mode is off. A
  * member of /sync stays listed even without a member key. While acknowledgements are valid, no
@@ -56,7 +57,7 @@ bool failsafe_leaves_out(const struct view *view, const char *name);
 struct names failsafe_members(const struct view *view);
 /* Gets the members that the leader must ask in a round: all others in the last committed /failsafe.
  * Returns false if failsafe mode is not available. */
-bool failsafe_others(const struct view *view, struct names *ret_others);
+bool failsafe_members_to_ask(const struct view *view, struct names *ret_others);
 
 /* Returns when a failsafe round is due: when 5/8 of the ttl remains, by which time two renewal
  * attempts have gone unanswered. Each confirmed renewal postpones that time. No round is due

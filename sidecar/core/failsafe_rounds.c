@@ -7,38 +7,38 @@ struct mono failsafe_rounds_due(const struct failsafe_rounds *rounds, const stru
     struct mono due = failsafe_due(lease);
     if (due.ms == MONO_NEVER.ms)
         return due;
-    if (lease_by_promise(lease))
+    if (lease_held_by_failsafe(lease))
         due = mono_min(due, mono_add(rounds->accepted, rounds->ttl_ms / 4));
     return mono_max(due, rounds->retry_at);
 }
 
 void failsafe_rounds_cancel(struct failsafe_rounds *rounds)
 {
-    rounds->under_way = false;
-    rounds->open = 0;
+    rounds->in_progress = false;
+    rounds->outstanding = 0;
 }
 
 static enum failsafe_progress finish_if_all_replied(struct failsafe_rounds *rounds)
 {
-    if (rounds->open > 0)
+    if (rounds->outstanding > 0)
         return FAILSAFE_WAITING;
-    rounds->under_way = false;
+    rounds->in_progress = false;
     rounds->accepted = rounds->sent;
     rounds->retry_at = (struct mono){ 0 };
-    return FAILSAFE_COUNTS;
+    return FAILSAFE_CONFIRMED;
 }
 
 enum failsafe_progress failsafe_rounds_begin(struct failsafe_rounds *rounds,
                                              const struct lease *lease, int64_t ttl_ms,
                                              size_t others, struct mono now)
 {
-    if (rounds->under_way || ttl_ms <= 0 || mono_before(now, failsafe_rounds_due(rounds, lease)) ||
-        !lease_holds(lease, now))
+    if (rounds->in_progress || ttl_ms <= 0 ||
+        mono_before(now, failsafe_rounds_due(rounds, lease)) || !lease_is_held(lease, now))
         return FAILSAFE_IDLE;
-    rounds->under_way = true;
+    rounds->in_progress = true;
     rounds->sent = now;
     rounds->ttl_ms = ttl_ms;
-    rounds->open = others;
+    rounds->outstanding = others;
     return finish_if_all_replied(rounds);
 }
 
@@ -51,7 +51,7 @@ enum failsafe_progress failsafe_rounds_reply(struct failsafe_rounds *rounds, boo
                                              struct mono now)
 {
     if (accepted) {
-        rounds->open--;
+        rounds->outstanding--;
         return finish_if_all_replied(rounds);
     }
     failsafe_rounds_cancel(rounds);

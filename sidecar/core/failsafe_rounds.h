@@ -11,25 +11,25 @@
 
 /* Starts as all zeros. */
 struct failsafe_rounds {
-    bool under_way;
+    bool in_progress;
     struct mono sent;     /* taken before the round's first request was sent */
     int64_t ttl_ms;       /* the ttl that was sent to the members */
-    size_t open;          /* the number of outstanding replies */
+    size_t outstanding;   /* the number of outstanding replies */
     struct mono accepted; /* the start of the last round that all members accepted; 0: none */
     struct mono retry_at; /* after a failed round; 0: none */
 };
 
 enum failsafe_progress {
-    FAILSAFE_IDLE,    /* no round began */
-    FAILSAFE_WAITING, /* replies are outstanding */
-    FAILSAFE_COUNTS,  /* all accepted: call keeper_promised with `accepted` and `ttl_ms` */
-    FAILSAFE_FAILED,  /* the caller cancels the outstanding requests */
+    FAILSAFE_IDLE,      /* no round began */
+    FAILSAFE_WAITING,   /* replies are outstanding */
+    FAILSAFE_CONFIRMED, /* all accepted: call keeper_failsafe_acked with `accepted` and `ttl_ms` */
+    FAILSAFE_FAILED,    /* the caller cancels the outstanding requests */
 };
 
 /* Returns when the next round is due, or MONO_NEVER. */
 struct mono failsafe_rounds_due(const struct failsafe_rounds *rounds, const struct lease *lease);
-/* Begins a round if one is due. `ttl_ms` is the result of keeper_promise_ms, and `others` is the
- * number of members to ask. On FAILSAFE_WAITING the caller sends each of them a request. */
+/* Begins a round if one is due. `ttl_ms` is the result of keeper_failsafe_ttl_ms, and `others` is
+ * the number of members to ask. On FAILSAFE_WAITING the caller sends each of them a request. */
 enum failsafe_progress failsafe_rounds_begin(struct failsafe_rounds *rounds,
                                              const struct lease *lease, int64_t ttl_ms,
                                              size_t others, struct mono now);

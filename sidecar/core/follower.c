@@ -21,7 +21,7 @@ static const struct walsender *find_walsender(const struct follower *follower,
     return NULL;
 }
 
-void follower_see(struct follower *follower, const struct pg_view *primary, struct mono at)
+void follower_update(struct follower *follower, const struct pg_view *primary, struct mono at)
 {
     const struct walsender *sender = find_walsender(follower, primary);
     if (sender != NULL)
@@ -39,37 +39,37 @@ void follower_see(struct follower *follower, const struct pg_view *primary, stru
     if (awaits_replay)
         follower->replay_goal = primary->waiting_for;
     if (awaits_replay ? sender->replay > follower->replayed
-                      : sender->flush > follower->furthest || sender->flush >= primary->position)
+                      : sender->flush > follower->flushed || sender->flush >= primary->position)
         follower->progress_at = at;
     if (sender->replay > follower->replayed)
         follower->replayed = sender->replay;
-    if (sender->flush > follower->furthest)
-        follower->furthest = sender->flush;
+    if (sender->flush > follower->flushed)
+        follower->flushed = sender->flush;
 }
 
-void followers_see(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
-                   struct mono at)
+void followers_update(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
+                      struct mono at)
 {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
         if (followers[i].name[0] != '\0')
-            follower_see(&followers[i], primary, at);
+            follower_update(&followers[i], primary, at);
 }
 
 /* Time during which the primary itself did not answer the probe is not counted against its
  * standbys. */
-void followers_fill(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
-                    struct mono at, struct view *view)
+void followers_fill_view(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
+                         struct mono at, struct view *view)
 {
-    size_t n = view->pg.state == PG_UP && !view->pg.in_recovery ? view->store.n_peers : 0;
+    size_t n = view->pg.state == PG_UP && !view->pg.in_recovery ? view->dcs.n_peers : 0;
     for (size_t i = n; i < LIMIT_MEMBERS; i++)
         followers[i].name[0] = '\0';
     for (size_t i = 0; i < n; i++) {
         struct follower *follower = &followers[i];
-        struct peer *peer = &view->store.peers[i];
+        struct peer *peer = &view->dcs.peers[i];
         int64_t unseen_ms = mono_diff(view->now, at);
         if (strcmp(follower->name, peer->member.name) != 0) {
             follower_init(follower, peer->member.name, view->now);
-            follower_see(follower, primary, at);
+            follower_update(follower, primary, at);
         }
         peer->walsender_gone = mono_add(follower->walsender_gone, unseen_ms);
         peer->progress_at = mono_add(follower->progress_at, unseen_ms);

@@ -11,7 +11,7 @@ struct follower {
     struct mono progress_at;
     /* The highest flush LSN seen; LSN_NONE: none yet. A standby that reconnects can report a lower
      * one at first. */
-    lsn_t furthest;
+    lsn_t flushed;
     lsn_t replayed;    /* the highest replay LSN seen */
     lsn_t replay_goal; /* the LSN of the last commit that waited for this standby's replay */
 };
@@ -19,13 +19,13 @@ struct follower {
 /* The standby's earlier progress is unknown, so it counts as having made progress at `now`. */
 void follower_init(struct follower *follower, const char *member, struct mono now);
 /* Updates the follower from the probe of the primary that was answered at `at`. */
-void follower_see(struct follower *follower, const struct pg_view *primary, struct mono at);
+void follower_update(struct follower *follower, const struct pg_view *primary, struct mono at);
 
 /* Updates all followers. The array has one entry for each peer in the view, and starts zeroed. */
-void followers_see(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
-                   struct mono at);
+void followers_update(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
+                      struct mono at);
 /* Copies each follower's state to its peer in the view: since when it is disconnected, when it last
  * made progress, and whether a commit still needs its replay. `primary` is the result of the last
  * probe, which was answered at `at`. */
-void followers_fill(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
-                    struct mono at, struct view *view);
+void followers_fill_view(struct follower followers[LIMIT_MEMBERS], const struct pg_view *primary,
+                         struct mono at, struct view *view);

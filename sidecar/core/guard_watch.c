@@ -2,11 +2,11 @@
 
 enum { OVERDUE_MS = 500 }; /* killed processes exit within this time, unless a disk hangs */
 
-void guard_watch_judge(struct guard_watch *watch, const struct view *view, struct guard_facts facts,
-                       enum action running, struct effects *effects)
+void guard_watch_update(struct guard_watch *watch, const struct view *view,
+                        struct guard_facts facts, enum action running, struct effects *effects)
 {
-    bool unconfirmed = view->lease.owns_key && !view->lease.lifted && !view->guard.gone &&
-                       (!view->guard.connected || facts.dying);
+    bool unconfirmed = view->lease.owns_key && !view->lease.fencing_suspended &&
+                       !view->guard.gone && (!view->guard.connected || facts.dying);
     if (!unconfirmed)
         watch->silent_since = MONO_NEVER;
     else if (mono_before(view->now, watch->silent_since))
@@ -17,7 +17,7 @@ void guard_watch_judge(struct guard_watch *watch, const struct view *view, struc
     /* A guard exits by itself after ACT_STOPPED has reported the handover to it. */
     bool exits = view->memory.handed_over || running == ACT_STOPPED;
     effects->replace_guard = view->guard.dead && facts.ours && !exits;
-    watch->suspended = overdue || effects->replace_guard;
+    watch->renewal_suspended = overdue || effects->replace_guard;
 }
 
 bool guard_watch_is_waiting(const struct guard_watch *watch)

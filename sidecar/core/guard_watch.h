@@ -16,12 +16,12 @@ struct guard_watch {
     /* Since when the guard has not confirmed PostgreSQL's state; MONO_NEVER: no report is
      * missing. */
     struct mono silent_since;
-    bool overdue;   /* the report has been missing for too long */
-    bool suspended; /* lease renewal is suspended because the guard is overdue or dead */
+    bool overdue;           /* the report has been missing for too long */
+    bool renewal_suspended; /* lease renewal is suspended because the guard is overdue or dead */
 };
 
 /* Updates the state in each cycle. `running` is the action of the running plan, or ACT_WAIT. */
-void guard_watch_judge(struct guard_watch *watch, const struct view *view, struct guard_facts facts,
-                       enum action running, struct effects *effects);
+void guard_watch_update(struct guard_watch *watch, const struct view *view,
+                        struct guard_facts facts, enum action running, struct effects *effects);
 /* Returns true if the guard's report is missing but not overdue yet. */
 bool guard_watch_is_waiting(const struct guard_watch *watch);

@@ -10,7 +10,7 @@
 enum { REWINDS_MAX = 2 };
 enum { SEARCH_AGAIN_MS = 30000 };
 
-void text_into(char to[LIMIT_NAME], const char *from)
+void copy_member_name(char to[LIMIT_NAME], const char *from)
 {
     (void)text_copy(to, LIMIT_NAME, from);
 }
@@ -20,13 +20,13 @@ void text_into(char to[LIMIT_NAME], const char *from)
 static const struct timeline *leader_timeline(const struct view *view)
 {
     static const struct timeline first = { .tli = 1 };
-    const struct peer *leader = view_peer(view, view->store.leader);
+    const struct peer *leader = view_peer(view, view->dcs.leader);
     if (leader == NULL || leader->member.timeline == 0)
         return NULL;
     if (leader->member.timeline == 1)
         return &first;
-    if (view->store.confirmed_exists && view->store.confirmed.tli == leader->member.timeline)
-        return &view->store.confirmed;
+    if (view->dcs.confirmed_exists && view->dcs.confirmed.tli == leader->member.timeline)
+        return &view->dcs.confirmed;
     if (leader->timeline.tli == leader->member.timeline && leader->timeline.n > 0)
         return &leader->timeline;
     return NULL;
@@ -36,12 +36,12 @@ static const struct timeline *leader_timeline(const struct view *view)
  * from the previous standby leader. */
 static bool standby_leader_is_behind(const struct view *view, const struct timeline *timeline)
 {
-    const struct member *leader = &view_peer(view, view->store.leader)->member;
+    const struct member *leader = &view_peer(view, view->dcs.leader)->member;
     return leader->role == MEMBER_ROLE_STANDBY_LEADER &&
            timeline_contains(&view->pg.timeline, timeline, leader->xlog_location);
 }
 
-bool history_is_told(const struct view *view)
+bool history_of_leader_is_known(const struct view *view)
 {
     return leader_timeline(view) != NULL;
 }
@@ -71,7 +71,7 @@ static enum history_verdict verdict_past_fork(const struct view *view,
         return HISTORY_DIVERGED;
     if (pg->wal_exhausted)
         return HISTORY_SAME;
-    return may_trim(view) ? HISTORY_SURPLUS : HISTORY_DIVERGED;
+    return may_trim(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_DIVERGED;
 }
 
 /* The control file of a crashed primary or of a standby does not show where the WAL ends. */
@@ -81,7 +81,7 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
     lsn_t fork = history_fork(view);
     bool continues = pg->continues_at != LSN_NONE && pg->continues_at >= fork;
     if (!pg->was_primary)
-        return continues && may_trim(view) ? HISTORY_SURPLUS : HISTORY_SAME;
+        return continues && may_trim(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
     if (pg->clean_stop || (pg->ends_by != LSN_NONE && pg->ends_by <= fork))
         return HISTORY_SAME;
     return continues ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
@@ -120,14 +120,14 @@ static bool can_search_wal(const struct view *view)
 static bool wal_search_retry_is_due(const struct view *view)
 {
     struct mono last = view->memory.wal_searched_at;
-    return view->pg.end_sought && last.ms != 0 && mono_diff(view->now, last) >= SEARCH_AGAIN_MS &&
+    return view->pg.fork_checked && last.ms != 0 && mono_diff(view->now, last) >= SEARCH_AGAIN_MS &&
            can_search_wal(view);
 }
 
 bool history_needs_search(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->end_sought || !can_search_wal(view))
+    if (pg->fork_checked || !can_search_wal(view))
         return false;
     enum history_verdict verdict = history_against_leader(view);
     return pg->was_primary ? verdict == HISTORY_UNKNOWN : verdict == HISTORY_SAME && may_trim(view);
@@ -146,54 +146,56 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
     if (disconnect)
         decision->peer[0] = '\0';
     decision->needs_reinit = true;
-    return say(decision, disconnect ? ACT_FOLLOW : otherwise,
-               "cannot follow %s: timelines %s diverged and %s%s; run \"pgvigilctl reinit %s\"",
-               view->store.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
-               history_room_note(view), view->self);
+    return set_decision(
+        decision, disconnect ? ACT_FOLLOW : otherwise,
+        "cannot follow %s: timelines %s diverged and %s%s; run \"pgvigilctl reinit %s\"",
+        view->dcs.leader, verdict == HISTORY_DIVERGED ? "have" : "may have", why,
+        history_no_space_text(view), view->self);
 }
 
-const char *history_room_note(const struct view *view)
+const char *history_no_space_text(const struct view *view)
 {
-    return view->pg.no_room ? ", and there is no space to keep the old data" : "";
+    return view->pg.no_space ? ", and there is no space to keep the old data" : "";
 }
 
 /* If the last clone never streamed, another one would only use more space. */
 bool history_may_set_aside(const struct view *view)
 {
-    return view->policy.auto_reclone && !view->pg.no_room && !view->memory.clone_unproven;
+    return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
 }
 
 static bool leader_is_ready(const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->store.leader);
+    const struct peer *leader = view_peer(view, view->dcs.leader);
     return leader != NULL && member_role_leads(leader->member.role) &&
            leader->member.state == MEMBER_RUNNING;
 }
 
-bool history_wal_missing(const struct view *view, struct decision *decision)
+bool history_decide_wal_missing(const struct view *view, struct decision *decision)
 {
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
                    !view->pg.archive;
-    bool etcd_trusted = view->store.same_cluster || view->accept_restored; /* S6 */
+    bool etcd_trusted = view->dcs.same_cluster || view->accept_restored; /* S6 */
     /* In strict mode the leader removes its last standby from /sync only if that standby asks it
      * to, which the reclone plan does. */
     bool requests_removal =
-        view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self);
-    bool awaits_removal = sync_names(&view->store.sync, view->self) && !requests_removal;
+        view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self);
+    bool awaits_removal = sync_lists_member(&view->dcs.sync, view->self) && !requests_removal;
     /* The last clone never streamed, so the leader removes WAL faster than a clone completes.
      * Another clone would fail in the same way and only add load. */
     if (view->memory.clone_unproven)
         return false;
-    if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->store.leader) != 0 ||
+    if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->dcs.leader) != 0 ||
         !(removes || history_may_set_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
         awaits_removal)
         return false;
-    text_into(decision->peer, view->store.leader);
+    copy_member_name(decision->peer, view->dcs.leader);
     decision->keeps_data = !removes;
-    return say(decision, ACT_RECLONE,
-               "%s no longer has the WAL that this member needs, and the configuration allows "
-               "a clone",
-               view->store.leader);
+    return set_decision(
+        decision, ACT_RECLONE,
+        "%s no longer has the WAL that this member needs, and the configuration allows "
+        "a clone",
+        view->dcs.leader);
 }
 
 /* PostgreSQL's manual recommends a new base backup after a pg_rewind that did not finish. */
@@ -208,8 +210,8 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
     bool too_many_rewinds = view->memory.rewinds >= REWINDS_MAX;
     bool failed = history_rewind_failed(view);
     if (view->policy.use_rewind && !failed)
-        return say(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
-                   view->store.leader);
+        return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
+                            view->dcs.leader);
     const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted"
                           : too_many_rewinds ? "pg_rewind did not help"
                                              : "pg_rewind failed";
@@ -217,14 +219,17 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
     if (verdict != HISTORY_DIVERGED)
         return decide_needs_reinit(view, decision, verdict, why);
     if (failed && view->policy.clone_on_rewind_failure)
-        return say(decision, ACT_RECLONE, "%s and the configuration allows a clone", outcome);
+        return set_decision(decision, ACT_RECLONE, "%s and the configuration allows a clone",
+                            outcome);
     if (!view->policy.use_rewind && view->policy.clone_on_divergence)
-        return say(decision, ACT_RECLONE,
-                   "the local timeline %s that of %s, and the configuration allows a clone",
-                   relation, view->store.leader);
+        return set_decision(
+            decision, ACT_RECLONE,
+            "the local timeline %s that of %s, and the configuration allows a clone", relation,
+            view->dcs.leader);
     decision->keeps_data = failed && history_may_set_aside(view);
     if (decision->keeps_data)
-        return say(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)", why);
+        return set_decision(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)",
+                            why);
     return decide_needs_reinit(view, decision, verdict, why);
 }
 
@@ -237,39 +242,43 @@ static bool recovered_by_hand(const struct view *view)
            fork <= own->entries[own->n - 1].switch_at;
 }
 
-bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict)
+bool history_decide_repair(const struct view *view, struct decision *decision,
+                           enum history_verdict verdict)
 {
     const char *relation =
         verdict == HISTORY_UNKNOWN ? "may have diverged from" : "has diverged from";
-    if (view->store.recording)
-        return say(decision, ACT_WAIT,
-                   "the local timeline %s that of %s; waiting for the latest /sync revision to be "
-                   "saved to the state file",
-                   relation, view->store.leader);
+    if (view->dcs.recording)
+        return set_decision(
+            decision, ACT_WAIT,
+            "the local timeline %s that of %s; waiting for the latest /sync revision to be "
+            "saved to the state file",
+            relation, view->dcs.leader);
     /* S6: a restored etcd may name a leader that lacks commits which only this member has. */
-    if (!view->store.same_cluster && !view->accept_restored)
-        return say(decision, ACT_WAIT,
-                   "the local timeline %s that of %s, but etcd may have been replaced or "
-                   "restored; not rewinding until you run \"pgvigilctl accept MEMBER\" for this "
-                   "member, which discards its diverged commits",
-                   relation, view->store.leader);
-    text_into(decision->peer, view->store.leader);
+    if (!view->dcs.same_cluster && !view->accept_restored)
+        return set_decision(
+            decision, ACT_WAIT,
+            "the local timeline %s that of %s, but etcd may have been replaced or "
+            "restored; not rewinding until you run \"pgvigilctl accept MEMBER\" for this "
+            "member, which discards its diverged commits",
+            relation, view->dcs.leader);
+    copy_member_name(decision->peer, view->dcs.leader);
     if (!leader_is_ready(view))
-        return say(decision, ACT_WAIT, "the local timeline %s that of %s, which is not ready yet",
-                   relation, view->store.leader);
-    if (sync_names(&view->store.sync, view->self))
-        return say(
+        return set_decision(decision, ACT_WAIT,
+                            "the local timeline %s that of %s, which is not ready yet", relation,
+                            view->dcs.leader);
+    if (sync_lists_member(&view->dcs.sync, view->self))
+        return set_decision(
             decision, ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member",
-            relation, view->store.leader);
+            relation, view->dcs.leader);
     if (recovered_by_hand(view))
         return decide_needs_reinit(
             view, decision, verdict,
             "this member was recovered to a target by hand. Its data is kept: see "
             "docs/restore.md to go back in time, or discard it");
-    if (verdict == HISTORY_SURPLUS)
-        return say(decision, ACT_TRIM_WAL,
-                   "this standby has received WAL that %s lacks, and has not replayed it",
-                   view->store.leader);
+    if (verdict == HISTORY_DIVERGED_UNREPLAYED)
+        return set_decision(decision, ACT_TRIM_WAL,
+                            "this standby has received WAL that %s lacks, and has not replayed it",
+                            view->dcs.leader);
     return rewind_or_clone(view, decision, verdict, relation);
 }

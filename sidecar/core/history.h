@@ -7,14 +7,14 @@
 #include "sidecar/core/view.h"
 
 enum history_verdict {
-    HISTORY_SAME,     /* the local WAL is part of the leader's history */
-    HISTORY_DIVERGED, /* this member has WAL that the leader lacks */
-    HISTORY_SURPLUS,  /* the same, but this standby has not replayed any of it */
-    HISTORY_UNKNOWN,  /* the leader's history or the end of the local WAL is not known */
+    HISTORY_SAME,                /* the local WAL is part of the leader's history */
+    HISTORY_DIVERGED,            /* this member has WAL that the leader lacks */
+    HISTORY_DIVERGED_UNREPLAYED, /* the same, but this standby has not replayed any of it */
+    HISTORY_UNKNOWN,             /* the leader's history or the end of the local WAL is not known */
 };
 
 /* Is the content of the leader's timeline history known, and not only its timeline number? */
-bool history_is_told(const struct view *view);
+bool history_of_leader_is_known(const struct view *view);
 enum history_verdict history_against_leader(const struct view *view);
 /* Returns the LSN at which the leader's history forks from ours, or LSN_NONE if it is not known. */
 lsn_t history_fork(const struct view *view);
@@ -24,11 +24,12 @@ bool history_needs_search(const struct view *view);
 
 /* Decides how to handle a verdict other than HISTORY_SAME: trim the WAL, rewind, clone again, or
  * wait and give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */
-bool history_mend(const struct view *view, struct decision *decision, enum history_verdict verdict);
+bool history_decide_repair(const struct view *view, struct decision *decision,
+                           enum history_verdict verdict);
 
 /* Decides to clone again if the leader no longer has the WAL that this standby needs and the
  * configuration allows a clone. Otherwise returns false. */
-bool history_wal_missing(const struct view *view, struct decision *decision);
+bool history_decide_wal_missing(const struct view *view, struct decision *decision);
 
 /* pg_rewind has failed, was interrupted, or keeps leaving this member diverged. */
 bool history_rewind_failed(const struct view *view);
@@ -37,7 +38,7 @@ bool history_rewind_failed(const struct view *view);
 bool history_may_set_aside(const struct view *view);
 
 /* Copies a member name into a field of a decision. */
-void text_into(char to[LIMIT_NAME], const char *from);
+void copy_member_name(char to[LIMIT_NAME], const char *from);
 
 /* Returns a clause for a decision's reason if a lack of space prevents auto_reclone, or "". */
-const char *history_room_note(const struct view *view);
+const char *history_no_space_text(const struct view *view);

@@ -1,7 +1,7 @@
 #include "sidecar/core/holder_expiry.h"
 
-void holder_expiry_see_renewal(struct holder_expiry *expiry, int64_t revision, int64_t ttl_ms,
-                               struct mono now)
+void holder_expiry_note_renewal(struct holder_expiry *expiry, int64_t revision, int64_t ttl_ms,
+                                struct mono now)
 {
     if (revision == 0 || revision == expiry->renewed_revision)
         return;
@@ -12,7 +12,8 @@ void holder_expiry_see_renewal(struct holder_expiry *expiry, int64_t revision, i
 
 /* An etcd member in an older raft term may not know the lease yet. The grant precedes the holder
  * record, so an etcd member that has applied the record knows the lease if it exists. */
-bool holder_expiry_see_lease(struct holder_expiry *expiry, const struct holder_lease_reply *reply)
+bool holder_expiry_note_lease_reply(struct holder_expiry *expiry,
+                                    const struct holder_lease_reply *reply)
 {
     bool current = reply->term >= reply->known_term && reply->revision >= reply->record_revision;
     if (reply->ttl_s >= 0 || !current)
@@ -21,28 +22,26 @@ bool holder_expiry_see_lease(struct holder_expiry *expiry, const struct holder_l
     return true;
 }
 
-void holder_expiry_forget(struct holder_expiry *expiry)
+void holder_expiry_reset(struct holder_expiry *expiry)
 {
     expiry->gone_lease = 0;
     expiry->renewed_revision = 0;
 }
 
-static bool key_was_lost(const struct store_view *store)
+static bool key_was_lost(const struct dcs_view *dcs)
 {
-    return store->loaded && !store->leader_exists && store->holder.exists &&
-           !store->holder.released;
+    return dcs->loaded && !dcs->leader_exists && dcs->holder.exists && !dcs->holder.released;
 }
 
-bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct store_view *store)
+bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct dcs_view *dcs)
 {
-    return key_was_lost(store) && store->holder.lease_id != expiry->gone_lease;
+    return key_was_lost(dcs) && dcs->holder.lease_id != expiry->gone_lease;
 }
 
-struct mono holder_expiry_time(const struct holder_expiry *expiry, const struct store_view *store,
+struct mono holder_expiry_time(const struct holder_expiry *expiry, const struct dcs_view *dcs,
                                int64_t ttl_ms)
 {
-    if (!key_was_lost(store) || expiry->gone_lease == 0 ||
-        store->holder.lease_id != expiry->gone_lease)
+    if (!key_was_lost(dcs) || expiry->gone_lease == 0 || dcs->holder.lease_id != expiry->gone_lease)
         return MONO_NEVER;
     if (expiry->renewed_revision == 0)
         return (struct mono){ 0 };

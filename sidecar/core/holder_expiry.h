@@ -28,16 +28,17 @@ struct holder_lease_reply {
 
 /* Call this after each change of the keys in etcd. A renewal record that is older than this process
  * counts as written now. */
-void holder_expiry_see_renewal(struct holder_expiry *expiry, int64_t revision, int64_t ttl_ms,
-                               struct mono now);
+void holder_expiry_note_renewal(struct holder_expiry *expiry, int64_t revision, int64_t ttl_ms,
+                                struct mono now);
 /* True if the reply proves that the lease is gone. */
-bool holder_expiry_see_lease(struct holder_expiry *expiry, const struct holder_lease_reply *reply);
+bool holder_expiry_note_lease_reply(struct holder_expiry *expiry,
+                                    const struct holder_lease_reply *reply);
 /* S6: call this when etcd has been replaced or restored. */
-void holder_expiry_forget(struct holder_expiry *expiry);
+void holder_expiry_reset(struct holder_expiry *expiry);
 
 /* There is no leader key, and the last holder's lease is not yet known to be gone. */
-bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct store_view *store);
+bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct dcs_view *dcs);
 /* Returns the time from which the last leader counts as gone, or MONO_NEVER if that is not known or
  * there is nothing to wait for. */
-struct mono holder_expiry_time(const struct holder_expiry *expiry, const struct store_view *store,
+struct mono holder_expiry_time(const struct holder_expiry *expiry, const struct dcs_view *dcs,
                                int64_t ttl_ms);

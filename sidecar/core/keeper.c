@@ -59,15 +59,15 @@ static void send_guard_deadline(struct keeper *keeper)
         keeper->cookie_lease = lease->id;
         keeper->cookie_create = lease->create_revision;
     }
-    if (!(lease->owns_key || lease->keyless) || keeper->policy.witness || keeper->keeps_lift ||
-        keeper->stands_by)
+    if (!(lease->owns_key || lease->keyless) || keeper->policy.witness ||
+        keeper->keeps_fencing_suspended || keeper->standby_leader)
         return;
     int64_t margin_ms = lease_margin_ms(lease->ttl_ms, keeper->policy.cpu_limited);
-    keeper->effects.offer = true;
+    keeper->effects.send_deadline = true;
     keeper->effects.deadline = mono_add(lease->held_until, -margin_ms);
 }
 
-void keeper_repeat(struct keeper *keeper, struct mono now)
+void keeper_resend_deadline(struct keeper *keeper, struct mono now)
 {
     const struct lease *lease = &keeper->lease;
     if (lease->owns_key && lease->held_once && mono_before(now, lease->held_until))
@@ -85,15 +85,15 @@ static int64_t requested_ttl_ms(const struct keeper *keeper)
 /* The lease length that etcd is expected to grant for the configured ttl. */
 static int64_t expected_grant_ms(const struct keeper *keeper)
 {
-    return keeper->floor_ms > requested_ttl_ms(keeper) ? keeper->floor_ms
-                                                       : requested_ttl_ms(keeper);
+    return keeper->etcd_min_ttl_ms > requested_ttl_ms(keeper) ? keeper->etcd_min_ttl_ms
+                                                              : requested_ttl_ms(keeper);
 }
 
 /* etcd grants no lease shorter than 1.5 election timeouts. A lease that is longer than requested is
  * used, but this process relies on it only for the configured ttl. */
 static void record_etcd_min_ttl(struct keeper *keeper, int64_t granted_ms)
 {
-    keeper->floor_ms = granted_ms > requested_ttl_ms(keeper) ? granted_ms : 0;
+    keeper->etcd_min_ttl_ms = granted_ms > requested_ttl_ms(keeper) ? granted_ms : 0;
 }
 
 static void record_granted_ttl(struct keeper *keeper, int64_t granted_ms)
@@ -103,9 +103,10 @@ static void record_granted_ttl(struct keeper *keeper, int64_t granted_ms)
         granted_ms < requested_ttl_ms(keeper) ? granted_ms : requested_ttl_ms(keeper);
 }
 
-int64_t keeper_promise_ms(const struct keeper *keeper)
+int64_t keeper_failsafe_ttl_ms(const struct keeper *keeper)
 {
-    return keeper->lease.ttl_ms < keeper->traced_ms ? keeper->lease.ttl_ms : keeper->traced_ms;
+    return keeper->lease.ttl_ms < keeper->renewal_record_ms ? keeper->lease.ttl_ms
+                                                            : keeper->renewal_record_ms;
 }
 
 /* --- renewal rounds --- */
@@ -125,7 +126,8 @@ static int64_t attempt_interval_ms(const struct keeper *keeper)
 
 static bool may_renew(const struct keeper *keeper)
 {
-    return keeper->lease.id != 0 && !keeper->suspended && !keeper->stalled && !keeper->move.sending;
+    return keeper->lease.id != 0 && !keeper->renewal_suspended && !keeper->stalled &&
+           !keeper->move.sending;
 }
 
 static void begin_renewal_round(struct keeper *keeper, struct mono now)
@@ -178,26 +180,26 @@ void keeper_granted(struct keeper *keeper, const struct keeper_grant *grant, str
     keeper->effects.changed = true;
 }
 
-void keeper_forget(struct keeper *keeper, struct mono now)
+void keeper_discard_lease(struct keeper *keeper, struct mono now)
 {
     cancel_on_ownership_change(keeper);
     lease_forget_id(&keeper->lease);
     schedule_renewal_round(keeper, now);
 }
 
-void keeper_give_up(struct keeper *keeper, struct mono now)
+void keeper_revoke_lease(struct keeper *keeper, struct mono now)
 {
     keeper->effects.revoke = keeper->lease.id;
-    keeper_forget(keeper, now);
+    keeper_discard_lease(keeper, now);
 }
 
 static void lease_expired(struct keeper *keeper, struct mono now)
 {
     keeper->effects.expired = keeper->lease.id;
-    keeper_forget(keeper, now);
+    keeper_discard_lease(keeper, now);
 }
 
-void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now)
+void keeper_lease_not_found(struct keeper *keeper, int64_t lease_id, struct mono now)
 {
     if (lease_id == 0 || keeper->lease.id != lease_id)
         return;
@@ -216,7 +218,7 @@ void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now)
     cancel_grant(keeper);
     cancel_move_grant(keeper);
     if (!keeper->lease.owns_key)
-        keeper_forget(keeper, now);
+        keeper_discard_lease(keeper, now);
 }
 
 /* --- moving the key to another lease --- */
@@ -226,7 +228,8 @@ static void finish_lease_move(struct keeper *keeper, int64_t revision, struct mo
     cancel_move_grant(keeper);
     record_granted_ttl(keeper, keeper->move.ttl_ms);
     lease_move_finish(&keeper->move, &keeper->lease, revision);
-    keeper_repeat(keeper, now); /* L7: a new process adopts the key by the guard's cookie */
+    keeper_resend_deadline(keeper,
+                           now); /* L7: a new process adopts the key by the guard's cookie */
     keeper->effects.moved = keeper->effects.changed = true;
     begin_renewal_round(keeper, now);
 }
@@ -252,7 +255,8 @@ void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revisi
         finish_lease_move(keeper, revision, now);
         return;
     }
-    if (code != ERR_TIMEOUT) /* after a timeout the move may still apply; see lease_move_seen */
+    if (code !=
+        ERR_TIMEOUT) /* after a timeout the move may still apply; see lease_move_was_applied */
         keeper->move.lease_id = 0;
     begin_renewal_round(keeper, now);
 }
@@ -275,7 +279,7 @@ void keeper_timer(struct keeper *keeper, struct mono now)
         return;
     }
     if (!keeper->lease.owns_key && keeper->granted_ms != expected_grant_ms(keeper)) {
-        keeper_forget(keeper, now); /* the ttl has changed */
+        keeper_discard_lease(keeper, now); /* the ttl has changed */
         return;
     }
     if (is_stalled(keeper, now)) {
@@ -301,7 +305,7 @@ static struct lease_renewal check_renewal_record(struct keeper *keeper,
     const struct lease *lease = &keeper->lease;
     struct lease_renewal renewal = reply->renewal;
     if (reply->no_space) {
-        renewal.traced_ms = keeper->traced_ms;
+        renewal.renewal_record_ms = keeper->renewal_record_ms;
     } else if (lease->owns_key && renewal.complete) {
         keeper->skips_confirmed = !reply->txn_succeeded && renewal.key_exists &&
                                   renewal.key_lease == lease->id &&
@@ -314,13 +318,13 @@ static struct lease_renewal check_renewal_record(struct keeper *keeper,
 static void schedule_after_renewal(struct keeper *keeper, enum lease_verdict verdict,
                                    struct mono now)
 {
-    if (verdict == LEASE_COUNTS || verdict == LEASE_LATE) {
+    if (verdict == LEASE_CONFIRMED || verdict == LEASE_LATE) {
         keeper->effects.prefer_endpoint = true;
         end_renewal_round(keeper);
     } else if (verdict == LEASE_KEY_LOST) {
         keeper->effects.prefer_endpoint = true;
         schedule_renewal_round(keeper, now); /* to find out whether the lease itself still exists */
-    } else if (verdict == LEASE_TERM_MOVED) {
+    } else if (verdict == LEASE_TERM_CHANGED) {
         keeper->effects.retry_endpoint = true; /* the endpoint replies, and its term is now known */
         arm_timer(keeper, mono_add(now, RETRY_TERM_MS));
     } else if (verdict == LEASE_GONE && !keeper->lease.owns_key) {
@@ -335,21 +339,21 @@ enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_rep
 {
     struct lease *lease = &keeper->lease;
     struct lease_renewal renewal = check_renewal_record(keeper, reply);
-    if (lease_move_seen(&keeper->move, lease, &renewal)) {
+    if (lease_move_was_applied(&keeper->move, lease, &renewal)) {
         cancel_renewals(keeper);
         finish_lease_move(keeper, renewal.key_mod_revision, now);
         return LEASE_VERDICT_MAX;
     }
     if (renewal.complete && renewal.keepalive_ttl_s > 0)
         record_granted_ttl(keeper, renewal.keepalive_ttl_s * 1000);
-    enum lease_verdict verdict =
-        lease->owns_key ? lease_apply(lease, &renewal) : lease_prove(lease, &renewal);
+    enum lease_verdict verdict = lease->owns_key ? lease_apply_renewal(lease, &renewal)
+                                                 : lease_apply_renewal_without_key(lease, &renewal);
     keeper->effects.changed = true;
     schedule_after_renewal(keeper, verdict, now);
-    if (verdict != LEASE_COUNTS)
+    if (verdict != LEASE_CONFIRMED)
         return verdict;
     if (lease->owns_key) /* only the leader writes a renewal record */
-        keeper->traced_ms = renewal.traced_ms;
+        keeper->renewal_record_ms = renewal.renewal_record_ms;
     send_guard_deadline(keeper);
     if (keeper->granted_ms != expected_grant_ms(keeper) &&
         lease_move_begin(&keeper->move, lease, holder, expected_grant_ms(keeper), now))
@@ -366,35 +370,35 @@ void keeper_alive(struct keeper *keeper, struct mono at)
     schedule_renewal_round(keeper, at);
 }
 
-void keeper_suspend(struct keeper *keeper, bool suspended, struct mono now)
+void keeper_suspend_renewal(struct keeper *keeper, bool suspended, struct mono now)
 {
-    if (keeper->suspended == suspended)
+    if (keeper->renewal_suspended == suspended)
         return;
-    keeper->suspended = suspended;
+    keeper->renewal_suspended = suspended;
     schedule_renewal_round(keeper, now);
 }
 
 /* --- leadership without etcd (L6, L8) --- */
 
-void keeper_set_lift(struct keeper *keeper, bool lifted, bool keep, struct mono now)
+void keeper_set_fencing_suspended(struct keeper *keeper, bool suspended, bool keep, struct mono now)
 {
-    if (keeper->keeps_lift && !keep)
+    if (keeper->keeps_fencing_suspended && !keep)
         schedule_renewal_round(keeper, now);
-    keeper->lease.lifted = lifted;
-    keeper->keeps_lift = keep;
+    keeper->lease.fencing_suspended = suspended;
+    keeper->keeps_fencing_suspended = keep;
 }
 
 void keeper_set_standby(struct keeper *keeper, bool stands_by)
 {
-    keeper->stands_by = stands_by;
+    keeper->standby_leader = stands_by;
 }
 
-void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms)
+void keeper_failsafe_acked(struct keeper *keeper, struct mono sent, int64_t ttl_ms)
 {
     /* L7: if the ttl was lowered after the round began, the renewal record has the lower value. */
-    int64_t limit_ms = keeper_promise_ms(keeper);
-    if (keeper->suspended || keeper->stalled ||
-        !lease_promised(&keeper->lease, sent, ttl_ms < limit_ms ? ttl_ms : limit_ms))
+    int64_t limit_ms = keeper_failsafe_ttl_ms(keeper);
+    if (keeper->renewal_suspended || keeper->stalled ||
+        !lease_extend_by_failsafe(&keeper->lease, sent, ttl_ms < limit_ms ? ttl_ms : limit_ms))
         return;
     send_guard_deadline(keeper);
     keeper->effects.changed = true;
@@ -402,19 +406,20 @@ void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms)
 
 /* --- the leader key --- */
 
-void keeper_tries(struct keeper *keeper)
+void keeper_before_acquire(struct keeper *keeper)
 {
-    keeper->lease.tried = keeper->lease.id;
+    keeper->lease.acquire_attempt_id = keeper->lease.id;
 }
 
-bool keeper_took(struct keeper *keeper, int64_t lease_id, const struct lease_taken *taken)
+bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
+                         const struct lease_acquisition *taken)
 {
     if (keeper->lease.id != lease_id)
         return false; /* the lease was lost meanwhile, and the key expires with it */
     cancel_on_ownership_change(keeper);
-    lease_take(&keeper->lease, taken);
+    lease_record_acquisition(&keeper->lease, taken);
     if (keeper->lease.held_once) {
-        keeper->traced_ms = keeper->lease.ttl_ms;
+        keeper->renewal_record_ms = keeper->lease.ttl_ms;
         send_guard_deadline(keeper);
     }
     begin_renewal_round(keeper, taken->now);
@@ -440,18 +445,18 @@ void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption
         .held_once = running,
         .held_until = running ? mono_add(adoption->guard_deadline, margin_ms) : (struct mono){ 0 },
         .held_ms = LEASE_TTL_MIN_MS,
-        .lifted = keeper->lease.lifted,
-        .tried = keeper->lease.tried,
+        .fencing_suspended = keeper->lease.fencing_suspended,
+        .acquire_attempt_id = keeper->lease.acquire_attempt_id,
     };
     begin_renewal_round(keeper, now);
 }
 
-void keeper_let_go(struct keeper *keeper)
+void keeper_end_ownership(struct keeper *keeper)
 {
     cancel_on_ownership_change(keeper);
     keeper->lease.owns_key = false;
     keeper->lease.keyless = false;
     keeper->lease.held_once = false;
-    keeper->lease.promised_until = (struct mono){ 0 };
+    keeper->lease.failsafe_until = (struct mono){ 0 };
     end_renewal_round(keeper);
 }

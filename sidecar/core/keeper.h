@@ -31,7 +31,7 @@ struct keeper_effects {
     } renew;
     bool prefer_endpoint; /* the endpoint that just replied becomes the current one */
     bool retry_endpoint;  /* that endpoint gets the next attempt */
-    bool offer;           /* send the guard `deadline` and the keeper's cookie */
+    bool send_deadline;   /* send the guard `deadline` and the keeper's cookie */
     struct mono deadline;
     bool arm; /* call keeper_timer at `timer`, which replaces any time set before */
     struct mono timer;
@@ -51,20 +51,20 @@ struct keeper {
     struct keeper_policy policy;
     struct lease lease;
     bool granting;
-    int64_t granted_ms; /* the length of the lease in etcd */
-    int64_t floor_ms;   /* etcd's minimum length if that is above ttl, otherwise 0 */
-    int64_t traced_ms;  /* the ttl in the renewal record of the last confirmed renewal */
+    int64_t granted_ms;        /* the length of the lease in etcd */
+    int64_t etcd_min_ttl_ms;   /* etcd's minimum length if that is above ttl, otherwise 0 */
+    int64_t renewal_record_ms; /* the ttl in the renewal record of the last confirmed renewal */
     struct lease_move move;
 
     struct mono round_began;
     bool round_over;
-    bool skips_confirmed; /* S7's comparisons failed, so the next attempt omits txn_confirm */
-    bool suspended;       /* G1: renewal is suspended until the guard reports */
-    bool stalled;         /* no cycle or probe completed within the stall limit */
+    bool skips_confirmed;   /* S7's comparisons failed, so the next attempt omits txn_confirm */
+    bool renewal_suspended; /* G1: renewal is suspended until the guard reports */
+    bool stalled;           /* no cycle or probe completed within the stall limit */
     struct mono alive_at;
 
-    bool stands_by;  /* R2: the guard of a standby leader gets no deadline */
-    bool keeps_lift; /* L8: fencing stays suspended, so the guard gets no deadline */
+    bool standby_leader;          /* R2: the guard of a standby leader gets no deadline */
+    bool keeps_fencing_suspended; /* L8: fencing stays suspended, so the guard gets no deadline */
     /* L7: the guard's cookie, which is the lease and create_revision of the leader key. It is kept
      * after the key is gone. */
     int64_t cookie_lease;
@@ -77,7 +77,7 @@ void keeper_init(struct keeper *keeper, const struct keeper_policy *policy, stru
 struct keeper_effects keeper_take_effects(struct keeper *keeper);
 /* Returns the ttl that a failsafe round may use, or 0 if there is none. It is no longer than the
  * ttl that the other members can read in the renewal record. */
-int64_t keeper_promise_ms(const struct keeper *keeper);
+int64_t keeper_failsafe_ttl_ms(const struct keeper *keeper);
 
 /* --- the timer and replies --- */
 
@@ -107,20 +107,22 @@ void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revisi
 /* --- events from the control loop, described in act/lease_keeper.h --- */
 
 void keeper_alive(struct keeper *keeper, struct mono at);
-void keeper_suspend(struct keeper *keeper, bool suspended, struct mono now);
-void keeper_set_lift(struct keeper *keeper, bool lifted, bool keep, struct mono now);
+void keeper_suspend_renewal(struct keeper *keeper, bool suspended, struct mono now);
+void keeper_set_fencing_suspended(struct keeper *keeper, bool suspended, bool keep,
+                                  struct mono now);
 void keeper_set_standby(struct keeper *keeper, bool stands_by);
 void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now);
-void keeper_promised(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
-void keeper_missed(struct keeper *keeper, int64_t lease_id, struct mono now);
+void keeper_failsafe_acked(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
+void keeper_lease_not_found(struct keeper *keeper, int64_t lease_id, struct mono now);
 
 /* --- events from plan steps (core/dcs_step.h) --- */
 
 /* Call this before sending a transaction that acquires the leader key under our lease. */
-void keeper_tries(struct keeper *keeper);
-/* Records that this process created the leader key under `lease_id` (see lease_take). Returns false
- * if that is no longer its lease. */
-bool keeper_took(struct keeper *keeper, int64_t lease_id, const struct lease_taken *taken);
+void keeper_before_acquire(struct keeper *keeper);
+/* Records that this process created the leader key under `lease_id` (see lease_record_acquisition).
+ * Returns false if that is no longer its lease. */
+bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
+                         const struct lease_acquisition *taken);
 /* L7: the leader key was rewritten under its existing lease. That lease belongs to this member's
  * previous sidecar, whose PostgreSQL runs under the guard's deadline, or to this process after a
  * renewal came too late. */
@@ -135,11 +137,12 @@ struct lease_adoption {
 void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption, struct mono now);
 /* Sends the current deadline to the guard again, unless it has passed. The guard forgets a deadline
  * when its child exits, and the next renewal may be ttl/4 away. */
-void keeper_repeat(struct keeper *keeper, struct mono now);
+void keeper_resend_deadline(struct keeper *keeper, struct mono now);
 /* L7: call this before sending a release. Leadership ends now, whatever the reply is. */
-void keeper_let_go(struct keeper *keeper);
+void keeper_end_ownership(struct keeper *keeper);
 /* Stops renewing the lease and requests a new one. Use it if the lease was revoked, or if it is
  * unknown which keys are attached to it. */
-void keeper_forget(struct keeper *keeper, struct mono now);
-/* Like keeper_forget, but also revokes the lease. PostgreSQL must not be running as primary. */
-void keeper_give_up(struct keeper *keeper, struct mono now);
+void keeper_discard_lease(struct keeper *keeper, struct mono now);
+/* Like keeper_discard_lease, but also revokes the lease. PostgreSQL must not be running as
+ * primary. */
+void keeper_revoke_lease(struct keeper *keeper, struct mono now);

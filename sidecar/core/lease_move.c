@@ -17,11 +17,11 @@ bool lease_move_begin(struct lease_move *move, const struct lease *lease,
     if (!lease->owns_key || move->granting || move->sending || move_is_in_doubt(move, now))
         return false;
     /* L8: while fencing is suspended, or about to be, the holder record must not change. */
-    if (lease->lifted || !holder->exists || holder->lifted)
+    if (lease->fencing_suspended || !holder->exists || holder->fencing_suspended)
         return false;
     move->holder_revision = holder->mod_revision;
     move->granting =
-        lease_holds(lease, now) && !lease_is_held_beyond(lease, mono_add(now, length_ms));
+        lease_is_held(lease, now) && !lease_is_held_beyond(lease, mono_add(now, length_ms));
     return move->granting;
 }
 
@@ -44,11 +44,11 @@ void lease_move_txn(const struct lease_move *move, const struct lease *lease, st
     /* L8: must not overwrite the record of a fencing suspension. */
     txn_expect(txn, TXN_HOLDER, TXN_MOD_REVISION, move->holder_revision);
     txn_put(txn, TXN_LEADER, move->lease_id);
-    txn_put_holder(txn, move->lease_id, TXN_UNMARKED);
+    txn_put_holder(txn, move->lease_id, TXN_NO_FLAG);
 }
 
-bool lease_move_seen(const struct lease_move *move, const struct lease *lease,
-                     const struct lease_renewal *renewal)
+bool lease_move_was_applied(const struct lease_move *move, const struct lease *lease,
+                            const struct lease_renewal *renewal)
 {
     return renewal->complete && lease->owns_key && move->lease_id != 0 && renewal->key_exists &&
            renewal->key_lease == move->lease_id &&

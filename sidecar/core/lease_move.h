@@ -31,7 +31,7 @@ bool lease_move_granted(struct lease_move *move, const struct lease *lease, int6
 /* Adds the move to an empty transaction. */
 void lease_move_txn(const struct lease_move *move, const struct lease *lease, struct txn *txn);
 /* Does this renewal show that a move whose reply was lost has applied? */
-bool lease_move_seen(const struct lease_move *move, const struct lease *lease,
-                     const struct lease_renewal *renewal);
+bool lease_move_was_applied(const struct lease_move *move, const struct lease *lease,
+                            const struct lease_renewal *renewal);
 /* Updates the lease and ends the move, after the key has moved at `revision`. */
 void lease_move_finish(struct lease_move *move, struct lease *lease, int64_t revision);

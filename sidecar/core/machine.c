@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "sidecar/core/cascade.h"
-#include "sidecar/core/preempt.h"
 #include "sidecar/core/pause.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/replay_stall.h"
@@ -42,10 +42,10 @@ static void detect_time_jump(struct machine *machine, int64_t wall_offset_ms,
     struct view *view = machine->view;
     int64_t gap_ms = mono_diff(view->now, machine->observed_at);
     bool jumped = llabs(wall_offset_ms - machine->wall_offset_ms) > CLOCK_JUMP_MS;
-    bool process_stalled = machine->observed_at.ms != 0 && gap_ms > 3 * CYCLE_CALM_MS;
+    bool process_stalled = machine->observed_at.ms != 0 && gap_ms > 3 * CYCLE_IDLE_MS;
     machine->wall_offset_ms = wall_offset_ms;
     machine->observed_at = view->now;
-    view->clear_head = !jumped && !process_stalled;
+    view->no_time_jump = !jumped && !process_stalled;
     if (process_stalled)
         effects->stalled_ms = gap_ms;
 }
@@ -53,8 +53,8 @@ static void detect_time_jump(struct machine *machine, int64_t wall_offset_ms,
 static void update_memory(struct machine *machine)
 {
     struct view *view = machine->view;
-    if (view->store.leader_create_revision != machine->leader_seen) {
-        machine->leader_seen = view->store.leader_create_revision;
+    if (view->dcs.leader_create_revision != machine->leader_seen) {
+        machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
     }
     if (view->pg.streaming)
@@ -72,19 +72,19 @@ static void update_memory(struct machine *machine)
 
 static void update_requests(struct view *view, struct effects *effects)
 {
-    struct orders *orders = &view->orders;
+    struct admin_requests *requests = &view->requests;
     /* A member that becomes leader drops its reinit request. Otherwise the old request would delete
      * its data when it is a standby again. */
-    if (orders->reinit && view->lease.owns_key && !view->policy.standby_cluster) {
-        orders->reinit = false;
+    if (requests->reinit && view->lease.owns_key && !view->policy.standby_cluster) {
+        requests->reinit = false;
         effects->reinit_canceled = true;
     }
-    if (view->store.initialize != 0)
-        orders->claim = false;
-    if (orders->start_timeout_ms != 0)
-        view->policy.primary_start_timeout_ms = orders->start_timeout_ms;
-    if (!orders->restart && view->pg.state == PG_UP) /* the timeout applies to one start only */
-        orders->start_timeout_ms = 0;
+    if (view->dcs.initialize != 0)
+        requests->claim = false;
+    if (requests->start_timeout_ms != 0)
+        view->policy.primary_start_timeout_ms = requests->start_timeout_ms;
+    if (!requests->restart && view->pg.state == PG_UP) /* the timeout applies to one start only */
+        requests->start_timeout_ms = 0;
 }
 
 static void observe_and_decide(struct machine *machine, const struct machine_event *event,
@@ -92,11 +92,11 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
 {
     struct view *view = machine->view;
     detect_time_jump(machine, event->observed.wall_offset_ms, effects);
-    guard_watch_judge(&machine->guard, view, event->observed.guard, run_action(&machine->run),
-                      effects);
-    if (remote_founds_cluster(view) && machine->record.read && !machine->record.broken)
+    guard_watch_update(&machine->guard, view, event->observed.guard, run_action(&machine->run),
+                       effects);
+    if (remote_bootstraps_cluster(view) && machine->record.read && !machine->record.broken)
         view->accept_restored = true;
-    effects->write_record = record_judge(&machine->record, view, event->observed.store);
+    effects->write_record = record_check_identity(&machine->record, view, event->observed.dcs);
     update_memory(machine);
     update_requests(view, effects);
     effects->cycle_now |= promotion_observe(view);
@@ -109,27 +109,28 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
 
 /* A member that would refuse to lead (S6) publishes nofailover, so that no other member hands the
  * key over to it or waits for it. A failure to save only the member list is no reason for that. */
-void machine_show(const struct machine *machine, struct member *member)
+void machine_fill_member(const struct machine *machine, struct member *member)
 {
     const struct view *view = machine->view;
     member->tags = view->tags;
-    if (view_distrusts_store(view) ||
-        (view->store.recording && record_is_failing(&machine->record)))
+    if (view_distrusts_dcs(view) || (view->dcs.recording && record_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
-    if (view_pre_promote_failed(view) || view->guard.watchdog_failed || replay_bars_promotion(view))
+    if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
+        replay_blocks_promotion(view))
         tags_forbid_failover(&member->tags);
-    stall_show(view, member);
-    replay_show(view, member);
+    stall_fill_member(view, member);
+    replay_adjust_member(view, member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
      * publishes this state (sync_awaits_clone). */
-    if (run_action(&machine->run) == ACT_RECLONE && run_step(&machine->run)->kind == STEP_AWAIT_OUT)
+    if (run_action(&machine->run) == ACT_RECLONE &&
+        run_step(&machine->run)->kind == STEP_AWAIT_SYNC_REMOVAL)
         member->state = MEMBER_CREATING_REPLICA;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A requested checkpoint completes the running one and adds another, which also removes WAL. A
      * member that rewinds must wait for both (STEP_AWAIT_CHECKPOINT). */
-    bool checkpoint_running =
-        run_action(&machine->run) == ACT_SETTLE && run_step(&machine->run)->kind == STEP_CHECKPOINT;
+    bool checkpoint_running = run_action(&machine->run) == ACT_POST_PROMOTION &&
+                              run_step(&machine->run)->kind == STEP_CHECKPOINT;
     member->checkpoint_pending =
         view_is_primary(view) && (!view->pg.checkpointed || checkpoint_running);
 }
@@ -138,7 +139,7 @@ void machine_show(const struct machine *machine, struct member *member)
 
 static bool is_urgent(enum action action)
 {
-    return action == ACT_FENCE || action == ACT_DEMOTE || action == ACT_TAKE ||
+    return action == ACT_FENCE || action == ACT_DEMOTE || action == ACT_ACQUIRE ||
            action == ACT_PROMOTE || action == ACT_RELEASE;
 }
 
@@ -159,18 +160,18 @@ static bool satisfies_restart_request(enum action action)
 
 static void record_plan_success(struct view *view, enum action action)
 {
-    pause_learn(view, action);
+    pause_note_plan_success(view, action);
     if (action == ACT_RELOAD)
-        view->orders.reload = false;
+        view->requests.reload = false;
     if (action == ACT_RECLONE)
-        view->orders.reinit = false;
+        view->requests.reinit = false;
     if (action == ACT_CLONE || action == ACT_RECLONE)
         view->memory.clone_unproven = true;
     if (action == ACT_CLONE || action == ACT_RECLONE || action == ACT_REWIND) {
         view->memory.replay = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
         view->memory.rewinds = action == ACT_REWIND ? view->memory.rewinds + 1 : 0;
     }
-    if (action == ACT_TAKE || action == ACT_PROMOTE)
+    if (action == ACT_ACQUIRE || action == ACT_PROMOTE)
         view->memory.promoted_at = view->now;
     if (action == ACT_STOPPED)
         view->memory.handed_over = true;
@@ -196,7 +197,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan == OUTCOME_FAILED)
         back_off(&machine->retry, end->action, view->now);
     if (end->plan != OUTCOME_INTERRUPTED && satisfies_restart_request(end->action))
-        view->orders.restart = false;
+        view->requests.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(&view->memory, end);
     if (end->action == ACT_READ_WAL)
@@ -205,9 +206,9 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan == OUTCOME_FAILED && end->kind == STEP_PRE_PROMOTE &&
         end->failure.code != ERR_REFUSED)
         view->memory.pre_promote_failed_at = view->now;
-    if (end->action == ACT_SYNC_GROW)
-        sync_note_growth(&view->memory, view, &machine->run.plan.steps[machine->run.at],
-                         end->plan == OUTCOME_COMPLETED);
+    if (end->action == ACT_SYNC_ADD)
+        sync_note_add_result(&view->memory, view, &machine->run.plan.steps[machine->run.at],
+                             end->plan == OUTCOME_COMPLETED);
     effects->withdraw_nosync = !view->guard.stop_requested;
     effects->cycle_now = true;
 }
@@ -218,7 +219,7 @@ bool machine_defers_decision(const struct machine *machine)
 {
     const struct run *run = &machine->run;
     return run->running && !decision_preempts(&machine->decision, run->plan.action) &&
-           !plan_gives_way(run->plan.action, run_step(run)->kind, machine->decision.action);
+           !plan_is_preempted(run->plan.action, run_step(run)->kind, machine->decision.action);
 }
 
 static void plan_next_action(struct machine *machine, struct effects *effects)
@@ -258,9 +259,9 @@ static void advance_plan(struct machine *machine, struct effects *effects)
     if (effects->ended.plan != OUTCOME_NONE)
         handle_plan_end(machine, effects);
     if (is_handing_over(run))
-        effects->ask_peers_ms = CYCLE_HANDOVER_MS;
-    else if (machine->decision.ask_peers || stall_of_leader(machine->view))
-        effects->ask_peers_ms = machine->view->store.sync.quorum > 0 ? VOTE_POLL_MS : RACE_POLL_MS;
+        effects->poll_peers_ms = CYCLE_HANDOVER_MS;
+    else if (machine->decision.poll_peers || stall_leader_is_stalled(machine->view))
+        effects->poll_peers_ms = machine->view->dcs.sync.quorum > 0 ? VOTE_POLL_MS : RACE_POLL_MS;
 }
 
 /* --- the next cycle --- */
@@ -268,38 +269,40 @@ static void advance_plan(struct machine *machine, struct effects *effects)
 static bool is_busy(const struct machine *machine)
 {
     const struct view *view = machine->view;
-    return machine->run.running || view->pg.waiters > 0 || !view->store.leader_exists ||
+    return machine->run.running || view->pg.waiters > 0 || !view->dcs.leader_exists ||
            view->guard.stop_requested || machine->retry.action != ACT_WAIT ||
            view->pg.state == PG_STARTING || view->pg.state == PG_STOPPING ||
            guard_watch_is_waiting(&machine->guard) || sync_expects_joiner(view);
 }
 
-static void schedule_no_later_than(struct pace *pace, int64_t due_in_ms)
+static void schedule_no_later_than(struct cycle_timing *timing, int64_t due_in_ms)
 {
-    if (due_in_ms > pace->in_ms + pace->slack_ms)
+    if (due_in_ms > timing->in_ms + timing->slack_ms)
         return;
-    pace->in_ms = due_in_ms;
-    pace->slack_ms = 0;
+    timing->in_ms = due_in_ms;
+    timing->slack_ms = 0;
 }
 
 /* The next cycle comes sooner while the member is busy, and in time for the step's deadline and for
  * the demotion of L2. */
-struct pace machine_pace(const struct machine *machine)
+struct cycle_timing machine_next_cycle(const struct machine *machine)
 {
     const struct view *view = machine->view;
     const struct run *run = &machine->run;
-    struct pace pace = { false, CYCLE_CALM_MS, CYCLE_SLACK_MS };
+    struct cycle_timing timing = { false, CYCLE_IDLE_MS, CYCLE_SLACK_MS };
     if (is_busy(machine))
-        pace = (struct pace){ true, is_handing_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS, 0 };
+        timing =
+            (struct cycle_timing){ true, is_handing_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS,
+                                   0 };
     if (run->running && run->deadline.ms != MONO_NEVER.ms)
-        schedule_no_later_than(&pace, mono_diff(run->deadline, view->now));
-    if (view_fresh_primary(view)) /* then create the former primary's slot */
-        schedule_no_later_than(&pace, view_fresh_for_ms(view));
+        schedule_no_later_than(&timing, mono_diff(run->deadline, view->now));
+    if (view_just_promoted(view)) /* then create the former primary's slot */
+        schedule_no_later_than(&timing, view_just_promoted_left_ms(view));
     int64_t spare_ms = lease_left_ms(&view->lease, view->now) -
                        lease_demote_ms(&view->lease, view->policy.cpu_limited);
     if (view_is_primary(view) && spare_ms >= 0)
-        schedule_no_later_than(&pace, spare_ms + 1);
-    return pace;
+        schedule_no_later_than(&timing, spare_ms + 1);
+    return timing;
 }
 
 /* --- events --- */
@@ -318,7 +321,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     case MACHINE_ACT:
         advance_plan(machine, &effects);
         break;
-    case MACHINE_WITNESSED:
+    case MACHINE_WITNESS_CYCLE:
         machine->decision = (struct decision){
             .action = ACT_WAIT,
             .rule = "witness",
@@ -332,26 +335,26 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         run_no_operation(&machine->run, &effects);
         break;
     case MACHINE_RESTART:
-        view->orders.restart = effects.cycle_now = true;
-        view->orders.start_timeout_ms = event->restart.timeout_ms;
+        view->requests.restart = effects.cycle_now = true;
+        view->requests.start_timeout_ms = event->restart.timeout_ms;
         break;
     case MACHINE_RELOAD:
-        view->orders.reload = effects.cycle_now = true;
+        view->requests.reload = effects.cycle_now = true;
         break;
     case MACHINE_REINIT:
-        view->orders.reinit = effects.cycle_now = true;
-        view->orders.from_leader = event->reinit.from_leader;
+        view->requests.reinit = effects.cycle_now = true;
+        view->requests.from_leader = event->reinit.from_leader;
         break;
     case MACHINE_ACCEPT_LOSS:
-        view->orders.accept_loss = effects.cycle_now = true;
+        view->requests.accept_loss = effects.cycle_now = true;
         break;
     case MACHINE_ACCEPT: /* if etcd has no cluster, this member initializes it from its data */
         view->accept_restored = effects.cycle_now = true;
-        view->orders.claim = view->store.initialize == 0;
+        view->requests.claim = view->dcs.initialize == 0;
         break;
-    case MACHINE_PROMISED:
-        failsafe_promise(&view->memory, event->promised.at, event->promised.ask,
-                         view->policy.ttl_ms);
+    case MACHINE_FAILSAFE_ACKED:
+        failsafe_record_ack(&view->memory, event->failsafe_acked.at, event->failsafe_acked.request,
+                            view->policy.ttl_ms);
         break;
     case MACHINE_RECORD_LOADED:
         record_loaded(&machine->record, event->loaded.file);

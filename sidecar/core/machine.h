@@ -3,10 +3,10 @@
  * the simulation both run it. A cycle is:
  *
  * observe the caller fills the view decide MACHINE_OBSERVED publish the caller writes the member
- * key (machine_show) plan MACHINE_PLAN act MACHINE_ACT
+ * key (machine_fill_member) plan MACHINE_PLAN act MACHINE_ACT
  *
  * The other events may come at any time between these. Callers read the machine but never write it.
- * The same holds for the parts of the view that last from cycle to cycle: memory, orders and
+ * The same holds for the parts of the view that last from cycle to cycle: memory, requests and
  * accept_restored. */
 #include <stdbool.h>
 #include <stdint.h>
@@ -19,10 +19,10 @@
 #include "sidecar/core/run.h"
 
 enum {
-    CYCLE_PACE_MS = 20,     /* the minimum interval, unless an immediate cycle is requested */
+    CYCLE_MIN_MS = 20,      /* the minimum interval, unless an immediate cycle is requested */
     CYCLE_HANDOVER_MS = 15, /* the interval while a handover waits for the successor's position */
     CYCLE_BUSY_MS = 100,    /* the maximum interval while the member is busy */
-    CYCLE_CALM_MS = 1000,   /* the interval while it is idle */
+    CYCLE_IDLE_MS = 1000,   /* the interval while it is idle */
     CYCLE_SLACK_MS = 350,   /* an idle cycle may be this much later, to share another wake-up */
 };
 
@@ -46,20 +46,20 @@ struct machine {
 };
 
 enum machine_event_kind {
-    MACHINE_OBSERVED,  /* the view is updated: update the memory and decide */
-    MACHINE_PLAN,      /* interrupt a less urgent plan; if none runs, build the next one */
-    MACHINE_ACT,       /* begin that plan, or advance the running one */
-    MACHINE_WITNESSED, /* the whole cycle of a witness, which has nothing to decide */
+    MACHINE_OBSERVED,      /* the view is updated: update the memory and decide */
+    MACHINE_PLAN,          /* interrupt a less urgent plan; if none runs, build the next one */
+    MACHINE_ACT,           /* begin that plan, or advance the running one */
+    MACHINE_WITNESS_CYCLE, /* the whole cycle of a witness, which has nothing to decide */
     MACHINE_OPERATION_ENDED,
     MACHINE_NO_OPERATION, /* the step has no operation to start, only a condition */
     MACHINE_RESTART,      /* this and the next three are an administrator's requests */
     MACHINE_RELOAD,
     MACHINE_REINIT,
     MACHINE_ACCEPT_LOSS,
-    MACHINE_ACCEPT,        /* S6: trust this etcd although it does not match the state file */
-    MACHINE_PROMISED,      /* L6: a primary's POST /failsafe was acknowledged */
-    MACHINE_RECORD_LOADED, /* S6: the state file was read */
-    MACHINE_RECORDED,      /* S6: a write of the state file has ended */
+    MACHINE_ACCEPT,         /* S6: trust this etcd although it does not match the state file */
+    MACHINE_FAILSAFE_ACKED, /* L6: a primary's POST /failsafe was acknowledged */
+    MACHINE_RECORD_LOADED,  /* S6: the state file was read */
+    MACHINE_RECORDED,       /* S6: a write of the state file has ended */
 };
 
 struct machine_event {
@@ -67,7 +67,7 @@ struct machine_event {
     union {
         struct {
             int64_t wall_offset_ms; /* the wall clock minus the monotonic one */
-            struct store_identity store;
+            struct dcs_identity dcs;
             struct guard_facts guard;
         } observed;
         struct {
@@ -82,10 +82,10 @@ struct machine_event {
         } reinit;
         struct {
             struct mono at;
-            const struct failsafe_ask *ask;
-        } promised;
+            const struct failsafe_request *request;
+        } failsafe_acked;
         struct {
-            const struct store_memory *file; /* NULL: unreadable */
+            const struct dcs_memory *file; /* NULL: unreadable */
         } loaded;
         struct {
             struct mono at;
@@ -106,11 +106,11 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
 bool machine_defers_decision(const struct machine *machine);
 /* Sets the fields of the member key that depend on the machine, such as tags, pause and
  * checkpoint_pending. */
-void machine_show(const struct machine *machine, struct member *member);
+void machine_fill_member(const struct machine *machine, struct member *member);
 
-struct pace {
+struct cycle_timing {
     bool busy; /* a plan, a state change or a wait is in progress */
     int64_t in_ms, slack_ms;
 };
 /* Returns when the next cycle is due if no event comes first. Call it after MACHINE_ACT. */
-struct pace machine_pace(const struct machine *machine);
+struct cycle_timing machine_next_cycle(const struct machine *machine);

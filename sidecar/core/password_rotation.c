@@ -1,6 +1,6 @@
 #include "sidecar/core/password_rotation.h"
 
-enum password_move password_move(const struct password_facts *facts)
+enum password_action password_action(const struct password_facts *facts)
 {
     if (facts->in_force)
         return PASSWORD_ACCEPT;
@@ -10,5 +10,5 @@ enum password_move password_move(const struct password_facts *facts)
         return PASSWORD_SET;
     if (!facts->from_file || facts->foreign)
         return PASSWORD_LEAVE;
-    return facts->differs_ms >= PASSWORD_PATIENCE_MS ? PASSWORD_SET : PASSWORD_WAIT;
+    return facts->differs_ms >= PASSWORD_PROPAGATION_MS ? PASSWORD_SET : PASSWORD_WAIT;
 }

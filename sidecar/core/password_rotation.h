@@ -7,7 +7,7 @@
 #include <stdint.h>
 
 /* Longer than a kubelet takes to update a Secret volume. */
-enum { PASSWORD_PATIENCE_MS = 180000 };
+enum { PASSWORD_PROPAGATION_MS = 180000 };
 
 struct password_facts {
     bool leads;        /* this member is the primary of an initialized cluster */
@@ -20,7 +20,7 @@ struct password_facts {
     int64_t differs_ms; /* how long this member has seen the mismatch as the primary */
 };
 
-enum password_move {
+enum password_action {
     PASSWORD_ACCEPT, /* the configured password becomes the accepted one */
     PASSWORD_SET,    /* set the configured password with ALTER ROLE */
     PASSWORD_FOLLOW, /* leave the decision to the primary */
@@ -28,4 +28,4 @@ enum password_move {
     PASSWORD_LEAVE,  /* the password is managed by hand */
 };
 
-enum password_move password_move(const struct password_facts *facts);
+enum password_action password_action(const struct password_facts *facts);

@@ -31,7 +31,7 @@ static bool has_handed_over(const struct view *view)
 {
     if (view->memory.pause.stays_down || unmanaged_server_seen(view))
         return false;
-    if (view_failover_due(view) && is_self(view, view->store.failover.leader))
+    if (view_failover_due(view) && is_self(view, view->dcs.failover.leader))
         return true;
     return view->pg.was_primary && view->pg.clean_stop && view_other_leads(view) &&
            history_against_leader(view) == HISTORY_SAME;
@@ -40,24 +40,24 @@ static bool has_handed_over(const struct view *view)
 /* An unmanaged candidate has to receive the leader's last WAL before it is restarted. */
 static bool is_next_leader(const struct view *view)
 {
-    return view_failover_due(view) && is_self(view, view->store.failover.candidate) &&
+    return view_failover_due(view) && is_self(view, view->dcs.failover.candidate) &&
            !(unmanaged_server_seen(view) && view_other_leads(view));
 }
 
 bool pause_start_is_requested(const struct view *view)
 {
-    return view->orders.restart || view->orders.reinit || view->pg.fallback_due ||
+    return view->requests.restart || view->requests.reinit || view->pg.fallback_due ||
            is_next_leader(view) || has_handed_over(view);
 }
 
 /* G1: returns true if a later rule would release the leader key or revoke its lease. */
 static bool is_giving_up_key(const struct view *view)
 {
-    const struct lease_holder *holder = &view->store.holder;
+    const struct lease_holder *holder = &view->dcs.holder;
     /* A stopping node sends the release even if etcd has not responded lately. */
     if (view->guard.stop_requested && view->lease.owns_key)
         return true;
-    if (!view->store.reachable || !holder->exists || holder->released ||
+    if (!view->dcs.reachable || !holder->exists || holder->released ||
         holder->lease_id != view->lease.id)
         return false;
     return !view_self_leads(view) || !view_holds_lease(view) || view_failover_due(view);
@@ -67,8 +67,9 @@ static bool is_giving_up_key(const struct view *view)
  * other members out of the leader race. */
 static bool has_own_suspension_flag(const struct view *view)
 {
-    const struct lease_holder *holder = &view->store.holder;
-    return holder->exists && holder->lifted && !holder->released && is_self(view, holder->name);
+    const struct lease_holder *holder = &view->dcs.holder;
+    return holder->exists && holder->fencing_suspended && !holder->released &&
+           is_self(view, holder->name);
 }
 
 /* The flag may be set if this member is or was the last leader, or if it runs an unmanaged primary
@@ -76,8 +77,8 @@ static bool has_own_suspension_flag(const struct view *view)
  * process's lease: that lease would have to be revoked again, which clears the flag. */
 static bool may_set_suspension_flag(const struct view *view)
 {
-    const struct store_view *store = &view->store;
-    const struct lease_holder *holder = &store->holder;
+    const struct dcs_view *dcs = &view->dcs;
+    const struct lease_holder *holder = &dcs->holder;
     if (view_self_leads(view))
         return true;
     if (!holder->exists || holder->lease_id == view->lease.id || view_other_leads(view) ||
@@ -86,15 +87,15 @@ static bool may_set_suspension_flag(const struct view *view)
     if (is_self(view, holder->name))
         return true;
     return holder->released && unmanaged_primary_seen(view) &&
-           (!sync_in_force(&store->sync) || is_self(view, store->sync.leader));
+           (!sync_in_force(&dcs->sync) || is_self(view, dcs->sync.leader));
 }
 
 /* Without a holder record, pgvigil has never led: the server is one that a paused Patroni left
  * running. */
 static bool may_run_as_primary(const struct view *view)
 {
-    return !view->store.holder.exists || has_own_suspension_flag(view) ||
-           (view->store.reachable && may_set_suspension_flag(view));
+    return !view->dcs.holder.exists || has_own_suspension_flag(view) ||
+           (view->dcs.reachable && may_set_suspension_flag(view));
 }
 
 /* Returns the reason why an unmanaged server must not run any longer, or NULL if it may. */
@@ -119,7 +120,7 @@ static bool no_unmanaged_server_runs(const struct view *view)
     return view->pg.unmanaged == FACT_FALSE && (memory->checked || !memory->exposed);
 }
 
-bool pause_may_clear_mark(const struct view *view)
+bool pause_may_clear_suspension(const struct view *view)
 {
     return !view->guard.tree_alive && no_unmanaged_server_runs(view) &&
            (!view->policy.pause || pause_start_is_requested(view));
@@ -131,7 +132,7 @@ static bool unmanaged_needs_stop(const struct view *view)
 {
     if (view->memory.pause.exposed)
         return !no_unmanaged_server_runs(view);
-    return view->pg.unmanaged_primary != FACT_UNKNOWN && view->store.holder.exists;
+    return view->pg.unmanaged_primary != FACT_UNKNOWN && view->dcs.holder.exists;
 }
 
 /* I1: this rule precedes those that release the key, clear the fencing suspension flag or touch the
@@ -142,13 +143,13 @@ bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
     if (view->guard.tree_alive || why == NULL || !unmanaged_needs_stop(view))
         return false;
     if (view->guard.connected)
-        return say(decision, ACT_STOP_UNMANAGED, "%s; %s", why,
-                   unmanaged_server_seen(view)
-                       ? "the server that was started by hand must be stopped"
-                       : "checking that no server was started by hand");
+        return set_decision(decision, ACT_STOP_UNMANAGED, "%s; %s", why,
+                            unmanaged_server_seen(view)
+                                ? "the server that was started by hand must be stopped"
+                                : "checking that no server was started by hand");
     if (view_failover_due(view) && !unmanaged_server_seen(view))
         return false;
-    return say(
+    return set_decision(
         decision, ACT_WAIT,
         "a server may have been started by hand, which cannot be checked without the guard; "
         "start the guard, or make sure that PostgreSQL is down and run \"pgvigilctl failover\"");
@@ -170,24 +171,25 @@ bool rule_pause(const struct view *view, struct decision *decision)
     if (!view->policy.pause || view->pg.state == PG_UP || pause_start_is_requested(view))
         return false;
     if (needs_suspension_flag(view))
-        return say(decision, ACT_LIFT,
-                   "a primary that is started by hand in pause has no fencing deadline");
+        return set_decision(decision, ACT_SUSPEND_FENCING,
+                            "a primary that is started by hand in pause has no fencing deadline");
     if (unmanaged_server_seen(view))
-        return say(decision, ACT_WAIT,
-                   "the cluster is paused, and PostgreSQL was started by hand; it is not managed "
-                   "or fenced until \"pgvigilctl restart %s\" or \"pgvigilctl resume\" restarts it",
-                   view->self);
-    return say(decision, ACT_WAIT,
-               "the cluster is paused, so PostgreSQL is not started automatically; run "
-               "\"pgvigilctl resume\" or \"pgvigilctl restart %s\"",
-               view->self);
+        return set_decision(
+            decision, ACT_WAIT,
+            "the cluster is paused, and PostgreSQL was started by hand; it is not managed "
+            "or fenced until \"pgvigilctl restart %s\" or \"pgvigilctl resume\" restarts it",
+            view->self);
+    return set_decision(decision, ACT_WAIT,
+                        "the cluster is paused, so PostgreSQL is not started automatically; run "
+                        "\"pgvigilctl resume\" or \"pgvigilctl restart %s\"",
+                        view->self);
 }
 
 /* A leader stops its server before it releases the key, and the guard kills the server when the
  * lease ends. A server that still streams to this member was therefore started by hand. */
 bool pause_last_leader_runs(const struct view *view)
 {
-    const struct lease_holder *holder = &view->store.holder;
+    const struct lease_holder *holder = &view->dcs.holder;
     const struct peer *last = view_peer(view, holder->name);
     return (holder->released || view->memory.pause.leaderless) && view->pg.streaming &&
            holder->name[0] != '\0' && strcmp(view->pg.upstream, holder->name) == 0 &&
@@ -198,34 +200,37 @@ static bool can_take_over(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nofailover)
         return false;
-    return !sync_in_force(&view->store.sync) ||
-           names_has(&view->store.sync.standbys, peer->member.name);
+    return !sync_in_force(&view->dcs.sync) ||
+           names_has(&view->dcs.sync.standbys, peer->member.name);
 }
 
 bool pause_answer_failover(const struct view *view, struct decision *decision)
 {
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     if (!view_failover_due(view) || is_self(view, request->candidate))
         return false;
-    if (request->mod_revision < view->store.leader_create_revision ||
+    if (request->mod_revision < view->dcs.leader_create_revision ||
         (request->leader[0] != '\0' && !is_self(view, request->leader)))
-        return say(decision, ACT_CLEAR_FAILOVER, "the failover request concerns another leader");
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "the failover request concerns another leader");
     if (!can_take_over(view, view_peer(view, request->candidate)))
-        return say(decision, ACT_CLEAR_FAILOVER,
-                   "failover is not possible: the candidate is not running, is tagged nofailover "
-                   "or is not a synchronous standby");
+        return set_decision(
+            decision, ACT_CLEAR_FAILOVER,
+            "failover is not possible: the candidate is not running, is tagged nofailover "
+            "or is not a synchronous standby");
     if (!vote_can_elect(view)) /* S9 */
-        return say(decision, ACT_CLEAR_FAILOVER,
-                   "failover is not possible: too few voters in /sync are running");
-    text_into(decision->peer, request->candidate);
-    return say(decision, ACT_RELEASE, "PostgreSQL is down and a failover to %s was requested",
-               request->candidate);
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "failover is not possible: too few voters in /sync are running");
+    copy_member_name(decision->peer, request->candidate);
+    return set_decision(decision, ACT_RELEASE,
+                        "PostgreSQL is down and a failover to %s was requested",
+                        request->candidate);
 }
 
 /* No other member has led since this one did, so its data has every commit. */
 static bool restarts_as_last_leader(const struct view *view)
 {
-    return view->orders.restart && view->pg.was_primary && is_self(view, view->store.holder.name);
+    return view->requests.restart && view->pg.was_primary && is_self(view, view->dcs.holder.name);
 }
 
 void pause_observe(struct view *view)
@@ -235,17 +240,17 @@ void pause_observe(struct view *view)
     memory->exposed = view->pg.state != PG_UP &&
                       (memory->exposed || (down && (paused || has_own_suspension_flag(view))));
     memory->checked &= down && reason_to_stop_unmanaged(view) != NULL;
-    memory->leaderless = !view->store.leader_exists && (memory->leaderless || paused);
+    memory->leaderless = !view->dcs.leader_exists && (memory->leaderless || paused);
     memory->stays_down &= paused && down;
     memory->reclaims =
-        paused && !view->store.leader_exists && (memory->reclaims || restarts_as_last_leader(view));
+        paused && !view->dcs.leader_exists && (memory->reclaims || restarts_as_last_leader(view));
     if (unmanaged_primary_seen(view))
         memory->restart_until = mono_add(view->now, RESTART_IN_PLACE_MS);
     else if (!down)
         memory->restart_until = (struct mono){ 0 };
 }
 
-void pause_learn(struct view *view, enum action action)
+void pause_note_plan_success(struct view *view, enum action action)
 {
     struct pause_memory *memory = &view->memory.pause;
     if (action == ACT_RELEASE)

@@ -12,7 +12,7 @@ bool pause_start_is_requested(const struct view *view);
 
 /* L8, I2: may the fencing suspension flag be cleared? It may if no server runs on this data
  * directory and an administrator is no longer free to start one. */
-bool pause_may_clear_mark(const struct view *view);
+bool pause_may_clear_suspension(const struct view *view);
 
 /* Returns true if this standby streams from the last leader while that leader's sidecar is down,
  * which means that the server was started by hand. */
@@ -25,4 +25,4 @@ bool pause_answer_failover(const struct view *view, struct decision *decision);
 /* Called in every cycle before the decision: updates view->memory.pause. */
 void pause_observe(struct view *view);
 /* Updates view->memory.pause after a plan for `action` has succeeded. */
-void pause_learn(struct view *view, enum action action);
+void pause_note_plan_success(struct view *view, enum action action);

@@ -30,7 +30,7 @@ static void add_urgent_stop(struct plan *plan, const struct names *standbys)
 {
     struct step *stop = &plan->steps[plan->n];
     add_stop(plan, STOP_MS);
-    stop->hurry = true;
+    stop->urgent = true;
     stop->names = *standbys;
 }
 
@@ -47,7 +47,7 @@ static void add_start_primary(struct plan *plan, const struct view *view,
                               const struct names *standbys)
 {
     add_names(plan, STEP_START_PRIMARY, QUICK_MS, standbys);
-    plan->steps[plan->n - 1].ssn = sync_ssn_for(view, standbys);
+    plan->steps[plan->n - 1].sync_names = sync_names_kind_for(view, standbys);
 }
 
 /* S4: the last step before pg_promote writes /sync with this member as leader and no standbys. An
@@ -55,26 +55,27 @@ static void add_start_primary(struct plan *plan, const struct view *view,
 static void add_promotion(struct plan *plan, const struct view *view)
 {
     const struct names no_standbys = { .n = 0 };
-    add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms); /* L4 */
-    add_optional(plan, STEP_END_BLOCKERS, QUICK_MS);
+    add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms); /* L4 */
+    add_optional(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS);
     /* A member lacks the confirmed position here only after an accepted loss. The position is then
      * deleted, or it would block every later leader. It is also deleted in an asynchronous cluster,
      * where no leader updates it and it would age with each promotion. */
-    bool synchronous = view->policy.sync_on || sync_in_force(&view->store.sync);
-    if (!view_has_confirmed(view) || (!synchronous && view->store.confirmed_exists))
-        add(plan, STEP_DROP_CONFIRMED, QUICK_MS);
+    bool synchronous = view->policy.sync_on || sync_in_force(&view->dcs.sync);
+    if (!view_has_confirmed(view) || (!synchronous && view->dcs.confirmed_exists))
+        add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
     if (view->policy.sync_on && view->policy.sync_strict)
-        add_ssn(plan, SSN_NOBODY, &no_standbys); /* strict: the first commits must wait too */
+        add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER,
+                           &no_standbys); /* strict: the first commits must wait too */
     if (synchronous)
         add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
-    add(plan, STEP_PROMOTE, QUICK_MS);
-    add(plan, STEP_AWAIT_PRIMARY, view->policy.primary_start_timeout_ms);
+    add_step(plan, STEP_PROMOTE, QUICK_MS);
+    add_step(plan, STEP_AWAIT_PRIMARY, view->policy.primary_start_timeout_ms);
     add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */
 }
 
 static void plan_acquire_key(struct plan *plan, const struct view *view)
 {
-    add(plan, STEP_TAKE_KEY, QUICK_MS);
+    add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
     add_promotion(plan, view);
 }
 
@@ -83,35 +84,35 @@ static void plan_acquire_key(struct plan *plan, const struct view *view)
  * moves the deadline. */
 static void plan_reacquire_key(struct plan *plan, const struct view *view)
 {
-    add(plan, STEP_TAKE_KEY, QUICK_MS);
-    if (view->guard.lifted)
-        add(plan, STEP_GUARD_LIFT, QUICK_MS);
+    add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
+    if (view->guard.fencing_suspended)
+        add_step(plan, STEP_SUSPEND_FENCING, QUICK_MS);
     else
-        add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
+        add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
 }
 
 /* L8: the suspension flag is written even if it is already set. Otherwise a delayed request that
  * ends an earlier suspension could clear it. */
 static void plan_suspend_fencing(struct plan *plan, const struct view *view)
 {
-    add(plan, STEP_MARK_LIFTED, QUICK_MS);
+    add_step(plan, STEP_RECORD_SUSPENSION, QUICK_MS);
     if (view->guard.tree_alive)
-        add(plan, STEP_GUARD_LIFT, QUICK_MS);
+        add_step(plan, STEP_SUSPEND_FENCING, QUICK_MS);
 }
 
 /* L8: the guard has its deadline again before the flag is cleared and other members rely on it. */
 static void plan_resume_fencing(struct plan *plan, const struct view *view)
 {
-    if (view->guard.lifted)
-        add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
-    add(plan, STEP_CLEAR_LIFTED, QUICK_MS);
+    if (view->guard.fencing_suspended)
+        add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
+    add_step(plan, STEP_CLEAR_SUSPENSION, QUICK_MS);
 }
 
 static void plan_reacquire_or_fencing_change(struct plan *plan, const struct view *view)
 {
-    if (plan->action == ACT_RETAKE)
+    if (plan->action == ACT_REACQUIRE)
         plan_reacquire_key(plan, view);
-    else if (plan->action == ACT_LIFT)
+    else if (plan->action == ACT_SUSPEND_FENCING)
         plan_suspend_fencing(plan, view);
     else
         plan_resume_fencing(plan, view);
@@ -134,32 +135,32 @@ static void plan_demote(struct plan *plan, const struct view *view)
 static void plan_bootstrap(struct plan *plan, const struct view *view)
 {
     const struct names no_standbys = { .n = 0 };
-    if (view->store.initialize == 0) {
-        add(plan, STEP_CREATE_INITIALIZE, QUICK_MS);
-        add(plan, STEP_INITDB, UNBOUNDED);
-        add(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
+    if (view->dcs.initialize == 0) {
+        add_step(plan, STEP_CREATE_INITIALIZE, QUICK_MS);
+        add_step(plan, STEP_INITDB, UNBOUNDED);
+        add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
     }
-    add(plan, STEP_ADOPT_NEW, QUICK_MS);
-    add(plan, STEP_TAKE_KEY, QUICK_MS);
-    add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
+    add_step(plan, STEP_INSTALL_NEW_CLUSTER, QUICK_MS);
+    add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
+    add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on)
         add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
     add_start_primary(plan, view, &no_standbys);
-    add(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
-    add(plan, STEP_CREATE_ROLES, ROLES_MS);
-    add(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
-    add(plan, STEP_WRITE_CONFIG, QUICK_MS);
+    add_step(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
+    add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
+    add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
+    add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
 static void plan_finish_bootstrap(struct plan *plan, const struct view *view)
 {
-    add(plan, STEP_CREATE_ROLES, ROLES_MS);
-    if (view->store.initialize == 0)
-        add(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
-    if (view->store.config_exists)
+    add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
+    if (view->dcs.initialize == 0)
+        add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
+    if (view->dcs.config_exists)
         return;
-    add(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
-    add(plan, STEP_WRITE_CONFIG, QUICK_MS);
+    add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
+    add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
 /* /sync is written even if it does not change. Otherwise a delayed write that adds a standby could
@@ -167,14 +168,14 @@ static void plan_finish_bootstrap(struct plan *plan, const struct view *view)
  * If /sync names another leader, this write is the transaction of S4. */
 static void plan_start_primary(struct plan *plan, const struct view *view)
 {
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     struct names standbys = { .n = 0 };
     int any = 0;
     if (strcmp(sync->leader, view->self) == 0 && sync_rule(sync).needed > 0) {
         standbys = sync->standbys;
         any = quorum_any_in_sync(view);
     }
-    add(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
+    add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on || sync_in_force(sync))
         add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys, any);
     add_start_primary(plan, view, &standbys);
@@ -188,14 +189,14 @@ static void plan_release(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
     if (!view->guard.gone)
-        add(plan, STEP_KILL_TREE, KILL_MS)->until_inert = true;
+        add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
 }
 
 static void plan_abandon_lease(struct plan *plan)
 {
-    add(plan, STEP_KILL_TREE, KILL_MS); /* G1, as before a release */
-    add(plan, STEP_REVOKE_LEASE, QUICK_MS);
+    add_step(plan, STEP_KILL_TREE, KILL_MS); /* G1, as before a release */
+    add_step(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
 
 /* A promotion first replays all received WAL, so the successor should catch up while clients can
@@ -220,13 +221,13 @@ static void add_handover_to_successor(struct plan *plan, const struct view *view
     add_urgent_stop(plan, &successor);
     /* The control file of a server that has not answered a query yet may describe the previous
      * shutdown. An asynchronous standby has every commit only once its WAL sender has exited. */
-    stop[0].until_inert = stop[1].until_inert =
-        view->pg.state == PG_UP && !view->guard.lifted && sync_in_force(&view->store.sync);
-    struct step *received = add(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
+    stop[0].until_no_commits = stop[1].until_no_commits =
+        view->pg.state == PG_UP && !view->guard.fencing_suspended && sync_in_force(&view->dcs.sync);
+    struct step *received = add_step(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
     received->optional = true;
-    received->names = view->store.sync.standbys;
+    received->names = view->dcs.sync.standbys;
     (void)text_copy(received->name, LIMIT_NAME, decision->peer);
-    if (view->store.sync.quorum > 0) /* S9: the successor then needs no votes */
+    if (view->dcs.sync.quorum > 0) /* S9: the successor then needs no votes */
         add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
     add_urgent_stop(plan, &successor);
@@ -256,10 +257,11 @@ static void plan_handover(struct plan *plan, const struct view *view,
  * plan. */
 static void add_leave_sync(struct plan *plan, const struct view *view, bool required)
 {
-    if (!names_has(&view->store.sync.standbys, view->self))
+    if (!names_has(&view->dcs.sync.standbys, view->self))
         return;
-    add(plan, STEP_ASK_OUT, QUICK_MS)->optional = !required;
-    add(plan, STEP_AWAIT_OUT, required ? view->policy.ttl_ms : OUT_MS)->optional = !required;
+    add_step(plan, STEP_REQUEST_SYNC_REMOVAL, QUICK_MS)->optional = !required;
+    add_step(plan, STEP_AWAIT_SYNC_REMOVAL, required ? view->policy.ttl_ms : SYNC_REMOVAL_MS)
+        ->optional = !required;
 }
 
 static void plan_stop_standby(struct plan *plan, const struct view *view)
@@ -278,14 +280,14 @@ static void add_rejoin(struct plan *plan, const struct view *view, const struct 
 static void add_clone(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     add_named(plan, STEP_BASE_BACKUP, UNBOUNDED,
-              remote_is_named(decision->peer) ? REMOTE_NAME : view_clone_source(view));
+              remote_is_remote_name(decision->peer) ? REMOTE_NAME : view_clone_source(view));
     add_rejoin(plan, view, decision);
 }
 
 /* S2: a member clones only while /sync does not name it, and writes a new data ID first. */
 static void plan_clone(struct plan *plan, const struct view *view, const struct decision *decision)
 {
-    add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     add_clone(plan, view, decision);
 }
 
@@ -300,18 +302,18 @@ static void plan_reclone(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
     /* In strict mode commits may block from here on, so the clone must be able to start. */
-    if (view->policy.sync_strict && names_has(&view->store.sync.standbys, view->self))
+    if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
         add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
     add_leave_sync(plan, view, true);
     if (!remote_is_source(view) || view->policy.remote_streams)
         add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
     if (decision->keeps_data)
-        add_named(plan, STEP_CHECK_ROOM, MEASURE_MS, decision->peer);
+        add_named(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS, decision->peer);
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
     add_archive_wal(plan, view, decision);
-    add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    add(plan, decision->keeps_data ? STEP_SET_ASIDE : STEP_REMOVE_DATA, UNBOUNDED);
+    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    add_step(plan, decision->keeps_data ? STEP_SET_ASIDE : STEP_REMOVE_DATA, UNBOUNDED);
     add_clone(plan, view, decision);
 }
 
@@ -320,9 +322,9 @@ static void plan_reclone(struct plan *plan, const struct view *view,
 static void plan_read_wal(struct plan *plan, const struct view *view)
 {
     if (view->lease.owns_key)
-        add(plan, STEP_READ_WAL, READ_WAL_MS);
+        add_step(plan, STEP_READ_WAL, READ_WAL_MS);
     else
-        add(plan, STEP_SEEK_END, READ_WAL_MS)->lsn = history_fork(view);
+        add_step(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn = history_fork(view);
 }
 
 /* Crash recovery makes a standby diverge. It also marks a rewound directory as clean before it is
@@ -345,7 +347,7 @@ static void plan_rewind(struct plan *plan, const struct view *view, const struct
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
     add_archive_wal(plan, view, decision);
-    add(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     if (!view->guard.tree_alive && view->pg.was_primary && !view->pg.clean_stop) {
         add_named(plan, STEP_RECOVER, UNBOUNDED, decision->peer);
         plan->steps[plan->n - 1].optional = true; /* pg_rewind tries again, and reports the cause */
@@ -366,7 +368,7 @@ static void plan_trim_wal(struct plan *plan, const struct view *view,
     if (view->guard.tree_alive)
         add_stop(plan, STOP_MS);
     else
-        add(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork(view);
+        add_step(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork(view);
 }
 
 static void plan_rejoin(struct plan *plan, const struct view *view, const struct decision *decision)
@@ -385,7 +387,7 @@ static void plan_restart(struct plan *plan, const struct view *view,
                          const struct decision *decision)
 {
     if (decision->action == ACT_BYPASS_ARCHIVE) {
-        add(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
+        add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
         add_stop(plan, STOP_MS);
         return;
     }
@@ -403,19 +405,19 @@ static void plan_restart(struct plan *plan, const struct view *view,
 
 static void plan_reload(struct plan *plan)
 {
-    add(plan, STEP_WRITE_CONF, QUICK_MS);
-    add(plan, STEP_RELOAD, QUICK_MS);
+    add_step(plan, STEP_WRITE_CONF, QUICK_MS);
+    add_step(plan, STEP_RELOAD, QUICK_MS);
 }
 
 static void plan_post_promotion(struct plan *plan, const struct view *view)
 {
     if (view->pg.slots_differ)
-        add(plan, STEP_SLOTS, QUICK_MS);
+        add_step(plan, STEP_SLOTS, QUICK_MS);
     if (!view->pg.checkpointed || remote_history_is_due(view))
-        add(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
+        add_step(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
             view->pg.slots_differ || checkpoint_is_due(view);
     if (checkpoint_is_due(view))
-        add(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+        add_step(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
 }
 
 static void plan_one_step(struct plan *plan, const struct decision *decision)
@@ -474,12 +476,12 @@ static void plan_normal_cluster(struct plan *plan, const struct view *view,
     case ACT_RELEASE:
         plan_release(plan, view, decision);
         break;
-    case ACT_TAKE:
+    case ACT_ACQUIRE:
         plan_acquire_key(plan, view);
         break;
-    case ACT_RETAKE:
-    case ACT_LIFT:
-    case ACT_UNLIFT:
+    case ACT_REACQUIRE:
+    case ACT_SUSPEND_FENCING:
+    case ACT_RESUME_FENCING:
         plan_reacquire_or_fencing_change(plan, view);
         break;
     case ACT_PROMOTE:
@@ -497,8 +499,8 @@ static void plan_normal_cluster(struct plan *plan, const struct view *view,
     case ACT_RECLONE:
         plan_rejoin(plan, view, decision);
         break;
-    case ACT_SYNC_SHRINK:
-    case ACT_SYNC_GROW:
+    case ACT_SYNC_REMOVE:
+    case ACT_SYNC_ADD:
     case ACT_SYNC_WAKE:
     case ACT_SYNC_OFF:
         plan_sync(plan, view, decision);
@@ -510,7 +512,7 @@ static void plan_normal_cluster(struct plan *plan, const struct view *view,
     case ACT_RELOAD:
         plan_reload(plan);
         break;
-    case ACT_SETTLE:
+    case ACT_POST_PROMOTION:
         plan_post_promotion(plan, view);
         break;
     }

@@ -22,12 +22,12 @@
     X(CLAIM, "claim the cluster")                                                                  \
     X(WRITE_CONFIG, "write config") /* CAS on absence: creates /config */                          \
     /* L6 to L8: CAS that creates the leader key and writes the holder record */                   \
-    X(TAKE_KEY, "acquire key")                                                                     \
+    X(ACQUIRE_KEY, "acquire key")                                                                  \
     X(ADOPT_KEY, "adopt key") /* L7: CAS on the create_revision in the guard's cookie */           \
     /* L8: CAS on the leader key, the holder record and /config: sets the suspension flag */       \
-    X(MARK_LIFTED, "record fencing suspension")                                                    \
+    X(RECORD_SUSPENSION, "record fencing suspension")                                              \
     /* L8: CAS on the leader key and the holder record: clears the flag */                         \
-    X(CLEAR_LIFTED, "clear fencing suspension")                                                    \
+    X(CLEAR_SUSPENSION, "clear fencing suspension")                                                \
     /* L7: CAS that deletes the leader key, marks the holder record as released, and */            \
     /* names step.name, if set, in /failover. Leadership ends when it is sent. */                  \
     X(RELEASE_KEY, "release key")                                                                  \
@@ -39,8 +39,9 @@
     X(DROP_CONFIRMED, "drop confirmed") /* S7: CAS that deletes the confirmed position */          \
     X(CLEAR_FAILOVER, "clear failover") /* CAS: sets /failover to {} */                            \
     X(WRITE_DATA_ID, "write data id")   /* S2: writes a new ID for this member's data */           \
-    X(ASK_OUT, "ask to leave /sync")    /* publishes nosync in our member key */                   \
-    X(AWAIT_OUT, "await leaving /sync") /* waits until /sync no longer names this member */        \
+    X(REQUEST_SYNC_REMOVAL, "ask to leave /sync") /* publishes nosync in our member key */         \
+    X(AWAIT_SYNC_REMOVAL,                                                                          \
+      "await leaving /sync") /* waits until /sync no longer names this member */                   \
     X(WRITE_HISTORY, "write history")                                                              \
     /* --- poolers --- */                                                                          \
     X(PAUSE_POOLERS, "pause poolers") /* waits until every registered pooler has paused */         \
@@ -51,7 +52,7 @@
     /* L4: waits until the guard acknowledges a live deadline for this leader key */               \
     X(GUARD_DEADLINE, "guard deadline")                                                            \
     /* L8: sends this key's cookie, and waits until the guard confirms the suspension */           \
-    X(GUARD_LIFT, "suspend guard deadline")                                                        \
+    X(SUSPEND_FENCING, "suspend guard deadline")                                                   \
     /* requests a fast shutdown, and waits until all processes have exited (G1) */                 \
     X(STOP_FAST, "fast stop")                                                                      \
     X(KILL_TREE, "kill") /* kills all of PostgreSQL's processes, and waits until they exit (G1) */ \
@@ -62,11 +63,12 @@
     /* writes the step's synchronous standbys to disk, and starts under this key's cookie */       \
     X(START_PRIMARY, "start primary")                                                              \
     /* --- PostgreSQL --- */                                                                       \
-    X(READ_WAL, "read local WAL")  /* from the latest checkpoint to the confirmed position */      \
-    X(SEEK_END, "find end of WAL") /* searches for a record at or after step.lsn */                \
-    X(TRIM_WAL, "trim WAL")        /* removes all records at or after step.lsn */                  \
+    X(READ_WAL, "read local WAL") /* from the latest checkpoint to the confirmed position */       \
+    X(CHECK_WAL_PAST_FORK, "find end of WAL") /* searches for a record at or after step.lsn */     \
+    X(TRIM_WAL, "trim WAL")                   /* removes all records at or after step.lsn */       \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \
-    X(ADOPT_NEW, "move initdb into place") /* by a rename, or by removing the marker file */       \
+    X(INSTALL_NEW_CLUSTER,                                                                         \
+      "move initdb into place") /* by a rename, or by removing the marker file */                  \
     X(CREATE_ROLES, "create roles")                                                                \
     X(POST_BOOTSTRAP, "post_bootstrap") /* runs the user's command once, after initdb */           \
     /* checks that step.name responds as a primary, because its keys may outlive it */             \
@@ -74,7 +76,7 @@
     X(BASE_BACKUP, "base backup") /* from step.name; "": with a no_leader method */                \
     X(REMOVE_DATA, "remove data") /* only if a setting or an administrator allows it */            \
     /* checks that a clone of step.name fits beside the old data */                                \
-    X(CHECK_ROOM, "check free space")                                                              \
+    X(CHECK_DISK_SPACE, "check free space")                                                        \
     X(SET_ASIDE, "move data aside")                                                                \
     X(ARCHIVE_WAL, "archive pending WAL") /* unarchived files are saved for a retry */             \
     /* marks the segment with the shutdown checkpoint as ready for archiving */                    \
@@ -86,17 +88,17 @@
     X(AWAIT_CHECKPOINT, "await leader's checkpoint")                                               \
     X(REWIND, "pg_rewind")            /* from step.name; also succeeds if no rewind is needed */   \
     X(FOLLOW, "set primary_conninfo") /* to step.name ("": none), with a reload */                 \
-    X(END_BLOCKERS, "end blocking sessions") /* also sets max_standby_*_delay to 0 */              \
-    X(PROMOTE, "pg_promote")                 /* only sends the request */                          \
-    X(AWAIT_PRIMARY, "await primary")        /* waits until the server has left recovery */        \
+    X(END_REPLAY_BLOCKERS, "end blocking sessions") /* also sets max_standby_*_delay to 0 */       \
+    X(PROMOTE, "pg_promote")                        /* only sends the request */                   \
+    X(AWAIT_PRIMARY, "await primary")               /* waits until the server has left recovery */ \
     X(CHECKPOINT, "checkpoint")                                                                    \
     /* S2: a probe commit at synchronous_commit = on returns */                                    \
-    X(PROBE_FREE, "verify commits do not wait")                                                    \
+    X(VERIFY_COMMIT_COMPLETES, "verify commits do not wait")                                       \
     /* writes and fsyncs the step's synchronous_standby_names, and sends a reload */               \
-    X(SET_SSN, "set synchronous names")                                                            \
-    X(AWAIT_SSN_SHOWN, "await synchronous names") /* a new session shows the value */              \
+    X(SET_SYNC_NAMES, "set synchronous names")                                                     \
+    X(AWAIT_SYNC_NAMES, "await synchronous names") /* a new session shows the value */             \
     /* S2: a probe commit waits for SyncRep, and every WAL sender has sync_priority 0 */           \
-    X(PROBE_WAITS, "verify commits wait")                                                          \
+    X(VERIFY_COMMIT_WAITS, "verify commits wait")                                                  \
     X(READ_FLUSH, "read flush position") /* the LSN is saved for this plan's AWAIT_SYNC */         \
     /* S2: waits until the named standbys are synchronous and have flushed that position */        \
     X(AWAIT_SYNC, "await sync")                                                                    \
@@ -119,14 +121,15 @@ struct step {
     bool optional;       /* a failure is logged and the plan continues */
     /* STOP_FAST: wait for no WAL consumer except the standbys in `names`. CHECKPOINT: repeat the
      * checkpoint, because clients will wait for the stop that follows. */
-    bool hurry;
-    /* STOP_FAST, KILL_TREE: the step may end as soon as no process can commit (view_is_inert). */
-    bool until_inert;
+    bool urgent;
+    /* STOP_FAST, KILL_TREE: the step may end as soon as no process can commit
+     * (view_cannot_commit). */
+    bool until_no_commits;
     bool recovers; /* REWIND: pg_rewind may run crash recovery, which writes WAL */
-    lsn_t lsn;     /* SEEK_END, TRIM_WAL */
+    lsn_t lsn;     /* CHECK_WAL_PAST_FORK, TRIM_WAL */
     char name[LIMIT_NAME];
-    enum ssn_kind ssn;  /* SET_SSN, AWAIT_SSN_SHOWN, START_PRIMARY */
-    struct names names; /* WRITE_SYNC, SET_SSN, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */
+    enum sync_names_kind sync_names; /* SET_SYNC_NAMES, AWAIT_SYNC_NAMES, START_PRIMARY */
+    struct names names; /* WRITE_SYNC, SET_SYNC_NAMES, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */
     int any;            /* the k of "ANY k": how many of `names` must confirm a commit; 0: all */
 };
 

@@ -7,10 +7,10 @@
  * remote primary may discard some that this cluster acknowledged earlier. */
 static void add_delete_sync_keys(struct plan *plan, const struct view *view)
 {
-    if (view->store.confirmed_exists)
-        add(plan, STEP_DROP_CONFIRMED, QUICK_MS);
-    if (view->store.sync.exists)
-        add(plan, STEP_DELETE_SYNC, QUICK_MS);
+    if (view->dcs.confirmed_exists)
+        add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
+    if (view->dcs.sync.exists)
+        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
 }
 
 /* R1: after a clean stop every connected standby has all WAL, and the archive gets the rest. */
@@ -28,19 +28,19 @@ static void plan_start_demoted(struct plan *plan, const struct view *view)
  * the leader race, as in any cluster (S1). */
 static void plan_claim_standby(struct plan *plan, const struct view *view)
 {
-    add(plan, STEP_WRITE_CONFIG, QUICK_MS);
-    add(plan, view->pg.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
+    add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
+    add_step(plan, view->pg.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
 }
 
 static void plan_standby_leader_upkeep(struct plan *plan, const struct view *view)
 {
     add_delete_sync_keys(plan, view);
-    if (!view->store.config_exists)
-        add(plan, STEP_WRITE_CONFIG, QUICK_MS);
+    if (!view->dcs.config_exists)
+        add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
     if (remote_history_is_due(view))
-        add(plan, STEP_WRITE_HISTORY, QUICK_MS);
+        add_step(plan, STEP_WRITE_HISTORY, QUICK_MS);
     if (view->pg.slots_differ)
-        add(plan, STEP_SLOTS, QUICK_MS);
+        add_step(plan, STEP_SLOTS, QUICK_MS);
 }
 
 /* R2: a server without a fencing deadline cannot have been promoted. It keeps running when the
@@ -53,7 +53,7 @@ static bool plan_release_without_stop(struct plan *plan, const struct view *view
     if (plan->action == ACT_RELEASE || plan->action == ACT_HANDOVER)
         add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
     if (plan->action == ACT_ABANDON)
-        add(plan, STEP_REVOKE_LEASE, QUICK_MS);
+        add_step(plan, STEP_REVOKE_LEASE, QUICK_MS);
     return plan->n > 0;
 }
 
@@ -67,15 +67,16 @@ bool plan_standby_cluster(struct plan *plan, const struct view *view,
         add_stop(plan, REMOTE_DEMOTION_MS);
     } else if (action == ACT_START_STANDBY && demoted) {
         plan_start_demoted(plan, view);
-    } else if (action == ACT_BOOTSTRAP && view->store.initialize == 0) {
-        add(plan, STEP_CREATE_INITIALIZE, QUICK_MS); /* rule_claim continues after the backup */
+    } else if (action == ACT_BOOTSTRAP && view->dcs.initialize == 0) {
+        add_step(plan, STEP_CREATE_INITIALIZE,
+                 QUICK_MS); /* rule_claim continues after the backup */
         add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, REMOTE_NAME);
     } else if (action == ACT_CLAIM) {
         plan_claim_standby(plan, view);
-    } else if (action == ACT_TAKE) {
-        add(plan, STEP_TAKE_KEY, QUICK_MS);
+    } else if (action == ACT_ACQUIRE) {
+        add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
         add_delete_sync_keys(plan, view);
-    } else if (action == ACT_SETTLE && view->pg.in_recovery) {
+    } else if (action == ACT_POST_PROMOTION && view->pg.in_recovery) {
         plan_standby_leader_upkeep(plan, view);
     } else if (action == ACT_HANDOVER && view->pg.in_recovery && !remote_is_unfenced(view)) {
         add_stop(plan, STOP_MS);

@@ -53,7 +53,7 @@ static void add_before_stop(struct plan *plan, const struct view *view)
  * whose pre_promote script has just failed. */
 static void add_clear_failover_request(struct plan *plan, const struct view *view)
 {
-    if (plan->action == ACT_RELEASE && view->store.failover.exists && view_pre_promote_failed(view))
+    if (plan->action == ACT_RELEASE && view->dcs.failover.exists && view_pre_promote_failed(view))
         insert_step(plan, 0,
                     (struct step){ .kind = STEP_CLEAR_FAILOVER,
                                    .deadline_ms = view->policy.ttl_ms / 4,

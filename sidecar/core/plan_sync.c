@@ -24,11 +24,12 @@ static void plan_sync_remove(struct plan *plan, const struct view *view,
 {
     add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
     if (decision->names.n > 1) {
-        add_ssn(plan, SSN_NOBODY, &decision->names);
-        add(plan, STEP_PROBE_WAITS, PROBE_MS);
+        add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &decision->names);
+        add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
     }
-    add_ssn(plan, sync_ssn_for(view, &decision->names), &decision->names);
-    add(plan, STEP_AWAIT_SSN_SHOWN, QUICK_MS)->ssn = sync_ssn_for(view, &decision->names);
+    add_set_sync_names(plan, sync_names_kind_for(view, &decision->names), &decision->names);
+    add_step(plan, STEP_AWAIT_SYNC_NAMES, QUICK_MS)->sync_names =
+        sync_names_kind_for(view, &decision->names);
     plan->steps[plan->n - 1].names = decision->names;
     if (decision->names.n > 0)
         add_wake_waiters(plan, &decision->names);
@@ -43,12 +44,12 @@ static void plan_sync_add(struct plan *plan, const struct view *view,
                           const struct decision *decision)
 {
     const struct names no_standbys = { .n = 0 };
-    if (view->pg.ssn == SSN_EMPTY)
-        add(plan, STEP_PROBE_FREE, PROBE_MS);
-    add_ssn(plan, SSN_NOBODY, &no_standbys);
-    add(plan, STEP_PROBE_WAITS, PROBE_MS);
-    add(plan, STEP_READ_FLUSH, QUICK_MS);
-    add_ssn(plan, SSN_NAMES, &decision->names);
+    if (view->pg.sync_names == SYNC_NAMES_EMPTY)
+        add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
+    add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &no_standbys);
+    add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
+    add_step(plan, STEP_READ_FLUSH, QUICK_MS);
+    add_set_sync_names(plan, SYNC_NAMES_LIST, &decision->names);
     add_names(plan, STEP_AWAIT_SYNC, SYNC_MS, &decision->names);
     add_wake_waiters(plan, &decision->names);
     add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
@@ -60,19 +61,20 @@ static void plan_sync_add(struct plan *plan, const struct view *view,
 static void plan_quorum(struct plan *plan, const struct view *view, const struct decision *decision)
 {
     const struct names *voters = &decision->names;
-    const struct commit_rule target = ssn_rule(voters, decision->any);
+    const struct commit_rule target = sync_names_rule(voters, decision->any);
     const struct commit_rule interim = quorum_interim(view, &target);
     bool guarantees_more = !commit_rule_equal(&interim, &target);
     add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &interim.names, interim.needed);
-    if (view->pg.ssn == SSN_EMPTY)
-        add(plan, STEP_PROBE_FREE, PROBE_MS);
-    add_ssn(plan, SSN_NOBODY, voters);
-    add(plan, STEP_PROBE_WAITS, PROBE_MS);
+    if (view->pg.sync_names == SYNC_NAMES_EMPTY)
+        add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
+    add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, voters);
+    add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
     if (guarantees_more)
-        add(plan, STEP_READ_FLUSH, QUICK_MS);
-    add_rule(plan, STEP_SET_SSN, QUICK_MS, voters, decision->any)->ssn = SSN_NAMES;
-    enum step_kind await = guarantees_more ? STEP_AWAIT_SYNC : STEP_AWAIT_SSN_SHOWN;
-    add_rule(plan, await, SYNC_MS, voters, decision->any)->ssn = SSN_NAMES;
+        add_step(plan, STEP_READ_FLUSH, QUICK_MS);
+    add_rule(plan, STEP_SET_SYNC_NAMES, QUICK_MS, voters, decision->any)->sync_names =
+        SYNC_NAMES_LIST;
+    enum step_kind await = guarantees_more ? STEP_AWAIT_SYNC : STEP_AWAIT_SYNC_NAMES;
+    add_rule(plan, await, SYNC_MS, voters, decision->any)->sync_names = SYNC_NAMES_LIST;
     add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, voters, decision->any)->optional = true;
     if (guarantees_more)
         add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
@@ -81,19 +83,19 @@ static void plan_quorum(struct plan *plan, const struct view *view, const struct
 static void plan_sync_off(struct plan *plan, const struct view *view)
 {
     const struct names no_standbys = { .n = 0 };
-    if (view->store.sync.exists)
-        add(plan, STEP_DELETE_SYNC, QUICK_MS);
-    add_ssn(plan, SSN_EMPTY, &no_standbys);
+    if (view->dcs.sync.exists)
+        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
+    add_set_sync_names(plan, SYNC_NAMES_EMPTY, &no_standbys);
 }
 
 void plan_sync(struct plan *plan, const struct view *view, const struct decision *decision)
 {
-    bool changes_set = decision->action == ACT_SYNC_SHRINK || decision->action == ACT_SYNC_GROW;
+    bool changes_set = decision->action == ACT_SYNC_REMOVE || decision->action == ACT_SYNC_ADD;
     if (changes_set && decision->names.n > 0 && quorum_in_use(view))
         plan_quorum(plan, view, decision);
-    else if (decision->action == ACT_SYNC_SHRINK)
+    else if (decision->action == ACT_SYNC_REMOVE)
         plan_sync_remove(plan, view, decision);
-    else if (decision->action == ACT_SYNC_GROW)
+    else if (decision->action == ACT_SYNC_ADD)
         plan_sync_add(plan, view, decision);
     else if (decision->action == ACT_SYNC_WAKE)
         add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, &decision->names, decision->any);

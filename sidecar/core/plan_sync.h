@@ -3,5 +3,5 @@
  * replication"). Only plan_make uses it. */
 #include "sidecar/core/plan.h"
 
-/* For ACT_SYNC_SHRINK, ACT_SYNC_GROW, ACT_SYNC_WAKE and ACT_SYNC_OFF. */
+/* For ACT_SYNC_REMOVE, ACT_SYNC_ADD, ACT_SYNC_WAKE and ACT_SYNC_OFF. */
 void plan_sync(struct plan *plan, const struct view *view, const struct decision *decision);

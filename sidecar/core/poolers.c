@@ -40,7 +40,7 @@ void poolers_remove(struct pooler_roster *roster, const char *name)
 struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono now)
 {
     for (size_t i = roster->n; i > 0; i--)
-        if (mono_diff(now, roster->entries[i - 1].polled_at) > POOLER_FRESH_MS)
+        if (mono_diff(now, roster->entries[i - 1].polled_at) > POOLER_VALID_MS)
             roster->entries[i - 1] = roster->entries[--roster->n];
     struct poolers_view view = { .registered = (unsigned)roster->n };
     for (size_t i = 0; i < roster->n; i++)

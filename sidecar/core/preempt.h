@@ -5,4 +5,4 @@
 
 #include "sidecar/core/plan.h"
 
-bool plan_gives_way(enum action running, enum step_kind current_step, enum action wanted);
+bool plan_is_preempted(enum action running, enum step_kind current_step, enum action wanted);

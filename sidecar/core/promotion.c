@@ -58,8 +58,8 @@ static const char *archive_obstacle(const struct view *view)
 
 static const struct member *member_ahead(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         const struct member *member = &peer->member;
         lsn_t end = member->receive_lsn > member->xlog_location ? member->receive_lsn
                                                                 : member->xlog_location;
@@ -81,26 +81,28 @@ static bool promotion_is_waiting_for_wal(const struct view *view)
     return view->policy.promoting && remote_self_leads(view);
 }
 
-bool promotion_wait(const struct view *view, struct decision *decision)
+bool promotion_decide_wait(const struct view *view, struct decision *decision)
 {
     const char *obstacle = source_obstacle(view);
     const struct member *ahead = member_ahead(view);
     if (obstacle != NULL)
-        return say(decision, ACT_WAIT, "standby leader; the promotion waits: %s", obstacle);
+        return set_decision(decision, ACT_WAIT, "standby leader; the promotion waits: %s",
+                            obstacle);
     if (ahead != NULL)
-        return say(decision, ACT_WAIT, "standby leader; the promotion waits: %s has more WAL",
-                   ahead->name);
-    return say(decision, ACT_WAIT, "standby leader; all WAL has arrived for the promotion");
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; the promotion waits: %s has more WAL", ahead->name);
+    return set_decision(decision, ACT_WAIT,
+                        "standby leader; all WAL has arrived for the promotion");
 }
 
-bool promotion_is_cleared(const struct view *view)
+bool promotion_wait_is_over(const struct view *view)
 {
     return view->memory.promotion.cleared_for != 0;
 }
 
 bool promotion_is_done(const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->store.leader);
+    const struct peer *leader = view_peer(view, view->dcs.leader);
     if (view_leader_is_primary(view))
         return leader->member.role == MEMBER_ROLE_PRIMARY;
     return view_self_leads(view) && view->pg.state == PG_UP && !view->pg.in_recovery;
@@ -118,10 +120,10 @@ bool promotion_is_pending(const struct view *view)
  * failover promotes a member that lacks the confirmed position (S7). */
 static bool sync_guarantees_commits(const struct view *view)
 {
-    const struct store_view *store = &view->store;
-    bool overrules = store->failover.exists && store->failover.leader[0] == '\0' &&
-                     strcmp(store->failover.candidate, view->self) == 0;
-    return sync_in_force(&store->sync) && sync_names(&store->sync, view->self) &&
+    const struct dcs_view *dcs = &view->dcs;
+    bool overrules = dcs->failover.exists && dcs->failover.leader[0] == '\0' &&
+                     strcmp(dcs->failover.candidate, view->self) == 0;
+    return sync_in_force(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
            (!overrules || view_has_confirmed(view));
 }
 
@@ -129,9 +131,10 @@ bool promotion_await_archive(const struct view *view, struct decision *decision)
 {
     if (view->pg.state != PG_UP || !view->pg.archive_skipped || !promotion_needs_archive(view))
         return false;
-    return say(decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
-               "enabling restore_command, because the archive may have commits that this member "
-               "lacks");
+    return set_decision(
+        decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
+        "enabling restore_command, because the archive may have commits that this member "
+        "lacks");
 }
 
 /* --- both kinds of cluster --- */
@@ -139,22 +142,23 @@ bool promotion_await_archive(const struct view *view, struct decision *decision)
 bool promotion_observe(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
-    view->orders.accept_loss &= promotion_is_pending(view);
-    if (!view->store.leader_exists && !view->lease.owns_key) /* S4 rewrites /sync later */
+    view->requests.accept_loss &= promotion_is_pending(view);
+    if (!view->dcs.leader_exists && !view->lease.owns_key) /* S4 rewrites /sync later */
         memory->outside_sync = !sync_guarantees_commits(view);
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;
-    if (!promotion_is_waiting_for_wal(view) || !view->clear_head || promotion_is_cleared(view))
+    if (!promotion_is_waiting_for_wal(view) || !view->no_time_jump || promotion_wait_is_over(view))
         return false;
-    if (!view->orders.accept_loss && (source_obstacle(view) != NULL || member_ahead(view) != NULL))
+    if (!view->requests.accept_loss &&
+        (source_obstacle(view) != NULL || member_ahead(view) != NULL))
         return false;
     memory->cleared_for = view->lease.create_revision;
     memory->complete = view->policy.remote_archive || remote_has_answered(view);
     return true;
 }
 
-void promotion_alarm(struct alarms *alarms, const struct view *view)
+void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
 {
     static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
     if (view->lease.owns_key && promotion_needs_archive(view) &&

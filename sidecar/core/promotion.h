@@ -16,7 +16,7 @@
  * request that no longer applies. Returns true if the wait for WAL has just ended. */
 bool promotion_observe(struct view *view);
 /* Returns true once the wait for WAL has ended, so that pgvigil/remote no longer applies here. */
-bool promotion_is_cleared(const struct view *view);
+bool promotion_wait_is_over(const struct view *view);
 /* The cluster has a running primary. */
 bool promotion_is_done(const struct view *view);
 /* This member is about to be promoted, so an --accept-loss request applies to it. */
@@ -25,10 +25,10 @@ bool promotion_is_pending(const struct view *view);
 /* The standby leader has the WAL that the remote had, or the remote is down. */
 bool promotion_has_remote_wal(const struct view *view);
 /* Makes the standby leader's decision while its promotion waits for WAL. Always returns true. */
-bool promotion_wait(const struct view *view, struct decision *decision);
+bool promotion_decide_wait(const struct view *view, struct decision *decision);
 
 /* Delays the leader race and the promotion while the server runs without a restore_command that it
  * needs. Returns false if there is nothing to wait for. */
 bool promotion_await_archive(const struct view *view, struct decision *decision);
 
-void promotion_alarm(struct alarms *alarms, const struct view *view);
+void promotion_raise_alarm(struct alarms *alarms, const struct view *view);

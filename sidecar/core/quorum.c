@@ -11,8 +11,8 @@ static int min_int(int a, int b)
 
 bool quorum_in_use(const struct view *view)
 {
-    return view->policy.sync_quorum || view->store.sync.quorum > 0 || view->pg.ssn_any > 0 ||
-           view->pg.ssn_disk_any > 0;
+    return view->policy.sync_quorum || view->dcs.sync.quorum > 0 || view->pg.sync_names_any > 0 ||
+           view->pg.sync_names_disk_any > 0;
 }
 
 /* ---- choosing the voters ---- */
@@ -42,7 +42,7 @@ static lsn_t peer_flush_lsn(const struct view *view, const struct peer *peer)
 static bool is_better_extra_voter(const struct view *view, const struct peer *a,
                                   const struct peer *b)
 {
-    const struct names *voters = &view->store.sync.standbys;
+    const struct names *voters = &view->dcs.sync.standbys;
     if (sync_lags(view, a) != sync_lags(view, b))
         return sync_lags(view, b);
     if (can_lead(a) != can_lead(b))
@@ -83,9 +83,9 @@ static struct names choose_voters(const struct view *view, const struct names *p
     return chosen;
 }
 
-struct names quorum_keep(const struct view *view, char ret_why[LIMIT_REASON])
+struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_REASON])
 {
-    const struct names *voters = &view->store.sync.standbys;
+    const struct names *voters = &view->dcs.sync.standbys;
     struct names working = { .n = 0 };
     for (size_t i = 0; i < voters->n; i++)
         if (sync_fault(view, voters->name[i]) == NULL)
@@ -112,22 +112,22 @@ int quorum_any_for(const struct view *view, const struct names *kept)
     if (!view->policy.sync_quorum)
         return 0;
     return min_int(min_int(view->policy.sync_count, (int)kept->n),
-                   sync_rule(&view->store.sync).needed);
+                   sync_rule(&view->dcs.sync).needed);
 }
 
 int quorum_any_in_sync(const struct view *view)
 {
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     return view->policy.sync_quorum || sync->quorum > 0 ? sync_rule(sync).needed : 0;
 }
 
-bool quorum_grown(const struct view *view, struct commit_rule *ret_rule)
+bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule)
 {
     char why[LIMIT_REASON];
-    struct names pool = quorum_keep(view, why);
+    struct names pool = quorum_voters_to_keep(view, why);
     bool too_few = (int)preferred_voters(view, &pool).n < view->policy.sync_count;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         const char *name = peer->member.name;
         if (sync_may_join(view, peer) && sync_fault(view, name) == NULL &&
             (too_few || !sync_on_probation(view, name)))
@@ -141,7 +141,7 @@ bool quorum_grown(const struct view *view, struct commit_rule *ret_rule)
     expanded.needed = quorum_any_for(view, &expanded.names);
     if (caught_up > expanded.needed)
         expanded.needed = min_int(caught_up, view->policy.sync_count);
-    const struct commit_rule present = sync_rule(&view->store.sync);
+    const struct commit_rule present = sync_rule(&view->dcs.sync);
     if (expanded.names.n == 0 || commit_rule_equal(&expanded, &present))
         return false;
     *ret_rule = expanded;
@@ -152,7 +152,7 @@ bool quorum_grown(const struct view *view, struct commit_rule *ret_rule)
 
 struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target)
 {
-    struct commit_rule interim = sync_rule(&view->store.sync);
+    struct commit_rule interim = sync_rule(&view->dcs.sync);
     if (commit_rule_implies(target, &interim))
         return interim;
     if (commit_rule_implies(&interim, target))

@@ -12,7 +12,7 @@
 bool quorum_in_use(const struct view *view);
 
 /* Returns the voters that stay. `ret_why` gets the reason why one is removed, or "". */
-struct names quorum_keep(const struct view *view, char ret_why[LIMIT_REASON]);
+struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_REASON]);
 
 /* The k of "ANY k" for the standbys that stay, at most the k in /sync. 0 in mode "on". */
 int quorum_any_for(const struct view *view, const struct names *kept);
@@ -24,7 +24,7 @@ int quorum_any_in_sync(const struct view *view);
  * Computes the rule after adding the standbys that may join now, with k raised as far as voters
  * have caught up. Returns false if /sync has that rule already, or there are no voters.
  */
-bool quorum_grown(const struct view *view, struct commit_rule *ret_rule);
+bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule);
 
 /*
  * Returns the rule for /sync while synchronous_standby_names changes to `target`. Every commit that

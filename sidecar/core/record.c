@@ -4,7 +4,7 @@
 
 enum { RETRY_MS = 1000 };
 
-void record_loaded(struct record *record, const struct store_memory *file)
+void record_loaded(struct record *record, const struct dcs_memory *file)
 {
     record->read = true;
     record->broken = file == NULL;
@@ -43,7 +43,7 @@ static bool has_api_url(const struct peer *peer)
     return peer->has_key && peer->member.api_url[0] != '\0';
 }
 
-void record_add_present(const struct store_view *dcs, struct known_members *list)
+void record_add_live_peers(const struct dcs_view *dcs, struct known_members *list)
 {
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (has_api_url(&dcs->peers[i]))
@@ -51,7 +51,7 @@ void record_add_present(const struct store_view *dcs, struct known_members *list
 }
 
 /* Only a new member causes a write. Departed members are dropped when /sync next changes. */
-static bool has_new_member(const struct record *record, const struct store_view *dcs)
+static bool has_new_member(const struct record *record, const struct dcs_view *dcs)
 {
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (has_api_url(&dcs->peers[i]) &&
@@ -65,31 +65,31 @@ static bool has_new_member(const struct record *record, const struct store_view 
  * members that may still lead. Once /sync has changed, a member without a key is dropped unless
  * /sync or /failsafe names it.
  */
-static bool begin_write(struct record *record, const struct view *view, struct store_identity dcs)
+static bool begin_write(struct record *record, const struct view *view, struct dcs_identity dcs)
 {
-    const struct store_memory *known = &record->known;
+    const struct dcs_memory *known = &record->known;
     if (record->busy || mono_before(view->now, record->retry_at))
         return false;
     record->busy = true;
-    record->writing = (struct store_memory){ .exists = true,
-                                             .etcd_cluster_id = dcs.cluster_id,
-                                             .sync_revision = dcs.sync_revision };
-    record_add_present(&view->store, &record->writing.members);
+    record->writing = (struct dcs_memory){ .exists = true,
+                                           .etcd_cluster_id = dcs.cluster_id,
+                                           .sync_revision = dcs.sync_revision };
+    record_add_live_peers(&view->dcs, &record->writing.members);
     for (size_t i = 0; i < known->members.n; i++) {
         const struct known_member *member = &known->members.member[i];
         if (known->sync_revision == dcs.sync_revision ||
-            sync_names(&view->store.sync, member->name) ||
-            names_has(&view->store.failsafe, member->name))
+            sync_lists_member(&view->dcs.sync, member->name) ||
+            names_has(&view->dcs.failsafe, member->name))
             known_members_add(&record->writing.members, member->name, member->api_url);
     }
     return true;
 }
 
-bool record_judge(struct record *record, struct view *view, struct store_identity dcs)
+bool record_check_identity(struct record *record, struct view *view, struct dcs_identity dcs)
 {
-    const struct store_memory *known = &record->known;
-    view->store.same_cluster = view->store.recording = false;
-    if (!view->store.loaded || record->broken)
+    const struct dcs_memory *known = &record->known;
+    view->dcs.same_cluster = view->dcs.recording = false;
+    if (!view->dcs.loaded || record->broken)
         return false;
     bool other = known->exists && (known->etcd_cluster_id != dcs.cluster_id ||
                                    known->sync_revision > dcs.sync_revision);
@@ -97,12 +97,11 @@ bool record_judge(struct record *record, struct view *view, struct store_identit
         return false;
     if (known->exists && !other && known->sync_revision == dcs.sync_revision) {
         view->accept_restored = false; /* "accept" applies to this etcd only */
-        view->store.same_cluster = true;
-        return has_new_member(record, &view->store) && begin_write(record, view, dcs);
+        view->dcs.same_cluster = true;
+        return has_new_member(record, &view->dcs) && begin_write(record, view, dcs);
     }
     /* A leader that has just written /sync itself need not wait for the state file. */
-    view->store.same_cluster =
-        view->store.leader_exists && strcmp(view->store.leader, view->self) == 0;
-    view->store.recording = !view->store.same_cluster;
+    view->dcs.same_cluster = view->dcs.leader_exists && strcmp(view->dcs.leader, view->self) == 0;
+    view->dcs.recording = !view->dcs.same_cluster;
     return record->read && begin_write(record, view, dcs);
 }

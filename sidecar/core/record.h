@@ -10,14 +10,14 @@
 #include "sidecar/core/accept.h"
 #include "sidecar/core/view.h"
 
-struct store_memory {
+struct dcs_memory {
     bool exists;                  /* false: no file yet (first start, or a new volume) */
     uint64_t etcd_cluster_id;     /* from etcd's response header */
     int64_t sync_revision;        /* highest mod_revision at which /sync was seen */
     struct known_members members; /* the other members; empty in a file of an older version */
 };
 
-struct store_identity {
+struct dcs_identity {
     uint64_t cluster_id;
     /* The mod_revision of /sync or, if it is absent, the revision at which it was seen absent. */
     int64_t sync_revision;
@@ -25,23 +25,23 @@ struct store_identity {
 
 struct record {
     bool read;
-    bool broken;                 /* the file cannot be read: no etcd is trusted */
-    struct store_memory known;   /* the contents on disk */
-    struct store_memory writing; /* the contents being written, while busy */
+    bool broken;               /* the file cannot be read: no etcd is trusted */
+    struct dcs_memory known;   /* the contents on disk */
+    struct dcs_memory writing; /* the contents being written, while busy */
     bool busy;
     struct mono retry_at; /* after a failed write; 0: the last write succeeded */
 };
 
 /* `file` is NULL if the state file could not be read. */
-void record_loaded(struct record *record, const struct store_memory *file);
+void record_loaded(struct record *record, const struct dcs_memory *file);
 /*
  * Compares etcd with the state file, and sets same_cluster and recording in the view. Clears
  * accept_restored once the accepted etcd is recorded. Returns true if the caller must write
  * record->writing.
  */
-bool record_judge(struct record *record, struct view *view, struct store_identity dcs);
+bool record_check_identity(struct record *record, struct view *view, struct dcs_identity dcs);
 void record_written(struct record *record, struct mono now, bool succeeded);
 bool record_is_failing(const struct record *record);
 
 /* Adds the peers that have a member key with a REST URL. */
-void record_add_present(const struct store_view *dcs, struct known_members *list);
+void record_add_live_peers(const struct dcs_view *dcs, struct known_members *list);

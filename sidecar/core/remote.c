@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-bool remote_is_named(const char *name)
+bool remote_is_remote_name(const char *name)
 {
     return strcmp(name, REMOTE_NAME) == 0;
 }
@@ -25,8 +25,8 @@ bool remote_self_leads(const struct view *view)
 /* Once the guard has a deadline, it lasts until the server exits and must be renewed. */
 bool remote_needs_no_deadline(const struct view *view)
 {
-    return view->policy.standby_cluster && !view->guard.has_deadline && !view->guard.lifted &&
-           !view_is_primary(view);
+    return view->policy.standby_cluster && !view->guard.has_deadline &&
+           !view->guard.fencing_suspended && !view_is_primary(view);
 }
 
 bool remote_is_unfenced(const struct view *view)
@@ -41,21 +41,21 @@ bool remote_demotes(const struct view *view)
            (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
 }
 
-bool remote_is_wanted(const struct view *view)
+bool remote_history_is_needed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!remote_is_source(view) || !view->policy.remote_streams)
         return false;
     if (pg->state == PG_DOWN)
         return pg->start_failures > 0;
-    return pg->follow_stuck && remote_is_named(pg->upstream);
+    return pg->follow_stuck && remote_is_remote_name(pg->upstream);
 }
 
 bool remote_has_diverged(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct remote_view *remote = &view->remote;
-    if (!remote_is_wanted(view) || remote->timeline.tli == 0 || pg->timeline.tli == 0 ||
+    if (!remote_history_is_needed(view) || remote->timeline.tli == 0 || pg->timeline.tli == 0 ||
         remote->system_id != pg->system_id ||
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
@@ -68,15 +68,15 @@ bool remote_history_is_due(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
     if (own->n == 0) /* a rewind can lead back to the first timeline */
-        return view->store.history_end.tli != 0;
+        return view->dcs.history_end.tli != 0;
     const struct timeline_entry *last = &own->entries[own->n - 1],
-                                *published = &view->store.history_end;
+                                *published = &view->dcs.history_end;
     return last->tli != published->tli || last->switch_at != published->switch_at;
 }
 
-bool remote_founds_cluster(const struct view *view)
+bool remote_bootstraps_cluster(const struct view *view)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     return view->policy.standby_cluster && dcs->reachable && !dcs->initialize_exists &&
            !dcs->config_exists && view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
 }

@@ -13,7 +13,7 @@
 /* R1: the shutdown of a demoted primary waits this long for its WAL senders and its archiver. */
 enum { REMOTE_DEMOTION_MS = 300000 };
 
-bool remote_is_named(const char *name);
+bool remote_is_remote_name(const char *name);
 /*
  * This member gets its WAL and its data from the remote: no other member leads the standby cluster.
  */
@@ -27,7 +27,7 @@ bool remote_is_unfenced(const struct view *view);
 /* A primary is shutting down because the cluster was demoted. */
 bool remote_demotes(const struct view *view);
 /* The server cannot start or stream, so the remote must be asked for its timeline history. */
-bool remote_is_wanted(const struct view *view);
+bool remote_history_is_needed(const struct view *view);
 /* The local WAL has records that the remote primary lacks. False while that is not known. */
 bool remote_has_diverged(const struct view *view);
 /* The last entry of /history differs from that of the local timeline history. */
@@ -36,4 +36,4 @@ bool remote_history_is_due(const struct view *view);
  * A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
  * so S6 does not apply.
  */
-bool remote_founds_cluster(const struct view *view);
+bool remote_bootstraps_cluster(const struct view *view);

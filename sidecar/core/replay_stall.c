@@ -39,11 +39,10 @@ static bool leader_active_since_overdue(struct replay_memory *memory, const stru
 {
     if (!memory->overdue) {
         memory->overdue = true;
-        memory->renewal = view->store.renewed_mod_revision;
-        memory->optime = view->store.optime;
+        memory->renewal = view->dcs.renewed_mod_revision;
+        memory->optime = view->dcs.optime;
     }
-    return memory->renewal != view->store.renewed_mod_revision ||
-           memory->optime != view->store.optime;
+    return memory->renewal != view->dcs.renewed_mod_revision || memory->optime != view->dcs.optime;
 }
 
 static bool lacks_wal(struct replay_memory *memory, const struct view *view, int64_t for_ms)
@@ -55,10 +54,10 @@ static bool lacks_wal(struct replay_memory *memory, const struct view *view, int
      * This member is ahead of the standby leader and waits for it to catch up. Its position must
      * stay visible for a promotion.
      */
-    if (view->policy.standby_cluster && pg->position > view->store.optime)
+    if (view->policy.standby_cluster && pg->position > view->dcs.optime)
         return false;
     if (view->tags.nostream)
-        return view->store.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= LONG_STALL_MS;
+        return view->dcs.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= LONG_STALL_MS;
     return for_ms >= NO_WAL_MS && leader_active_since_overdue(memory, view);
 }
 
@@ -99,7 +98,7 @@ static bool is_left_behind(const struct replay_memory *memory, const struct view
 
 static bool has_diverged(const struct view *view)
 {
-    return view_leader_is_primary(view) && view->store.same_cluster &&
+    return view_leader_is_primary(view) && view->dcs.same_cluster &&
            history_against_leader(view) == HISTORY_DIVERGED;
 }
 
@@ -108,8 +107,9 @@ static bool has_recovered(const struct replay_memory *memory, const struct view 
 {
     const struct pg_view *pg = &view->pg;
     if (memory->stall == REPLAY_STALL_DIVERGED)
-        return remote_self_leads(view) ? pg->replayed != memory->stalled_at || replay_streams(view)
-                                       : view_leader_is_primary(view) && history_is_told(view);
+        return remote_self_leads(view)
+                   ? pg->replayed != memory->stalled_at || replay_streams(view)
+                   : view_leader_is_primary(view) && history_of_leader_is_known(view);
     if (memory->stall == REPLAY_STALL_HELD)
         return pg->replay_wait != REPLAY_PAUSED && pg->replay_wait != REPLAY_BLOCKED;
     return pg->replayed > memory->stalled_at || (replay_streams(view) && !memory->has_record);
@@ -175,28 +175,28 @@ bool replay_is_broken(const struct view *view)
 }
 
 /* S1: a member of /sync has every acknowledged commit, even if no more WAL reaches it. */
-bool replay_bars_promotion(const struct view *view)
+bool replay_blocks_promotion(const struct view *view)
 {
     const struct replay_memory *memory = &view->memory.replay;
     if (memory->stall == REPLAY_STALL_HUNG)
         return true;
     return (memory->stall == REPLAY_STALL_DIVERGED || memory->left_behind) &&
-           !sync_names(&view->store.sync, view->self);
+           !sync_lists_member(&view->dcs.sync, view->self);
 }
 
 /* H1: a stalled leader sends no WAL, and a failover is the way to replace it. */
 static bool leader_can_send(const struct view *view)
 {
-    return view_leader_is_primary(view) && !view_peer(view, view->store.leader)->member.stalled;
+    return view_leader_is_primary(view) && !view_peer(view, view->dcs.leader)->member.stalled;
 }
 
-bool replay_bars_handover(const struct view *view)
+bool replay_blocks_handover(const struct view *view)
 {
-    return replay_bars_promotion(view) || (replay_is_broken(view) && leader_can_send(view) &&
-                                           !sync_names(&view->store.sync, view->self));
+    return replay_blocks_promotion(view) || (replay_is_broken(view) && leader_can_send(view) &&
+                                             !sync_lists_member(&view->dcs.sync, view->self));
 }
 
-void replay_show(const struct view *view, struct member *member)
+void replay_adjust_member(const struct view *view, struct member *member)
 {
     enum replay_stall stall = view->memory.replay.stall;
     if (stall == REPLAY_STALL_NONE || member->role != MEMBER_ROLE_REPLICA)
@@ -205,7 +205,7 @@ void replay_show(const struct view *view, struct member *member)
     if (stall == REPLAY_STALL_NO_WAL && !view->memory.replay.left_behind &&
         !view_leader_is_primary(view))
         return;
-    if (stall == REPLAY_STALL_DIVERGED || member->replay_lsn >= view->store.optime)
+    if (stall == REPLAY_STALL_DIVERGED || member->replay_lsn >= view->dcs.optime)
         member->replay_lsn = LSN_NONE;
     member->xlog_location = member->replay_lsn;
     if (stall == REPLAY_STALL_DIVERGED || stall == REPLAY_STALL_NO_WAL) {
@@ -218,7 +218,8 @@ void replay_show(const struct view *view, struct member *member)
 static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, const char *at)
 {
     const struct pg_view *pg = &view->pg;
-    const char *upstream = remote_is_named(pg->upstream) ? "the remote primary" : pg->upstream;
+    const char *upstream =
+        remote_is_remote_name(pg->upstream) ? "the remote primary" : pg->upstream;
     if (pg->upstream_check == UPSTREAM_REFUSES)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "cannot stream from %s: %s. Correct that; streaming then resumes by itself",
@@ -280,7 +281,8 @@ static void raise_stall_alarm(struct alarms *alarms, const struct view *view,
     }
 }
 
-void replay_alarm(struct alarms *alarms, const struct view *view, const struct decision *decision)
+void replay_raise_alarm(struct alarms *alarms, const struct view *view,
+                        const struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
     if (decision->needs_reinit || !pg->in_recovery)

@@ -12,14 +12,15 @@ bool replay_streams(const struct view *view);
 /* Replay is stalled, and neither a promotion nor a superuser's command would resume it. */
 bool replay_is_broken(const struct view *view);
 /* A replay stall prevents this member from being a failover candidate. */
-bool replay_bars_promotion(const struct view *view);
+bool replay_blocks_promotion(const struct view *view);
 /*
  * A replay stall prevents this member from being a switchover candidate. Being cut off is enough,
  * because the primary's last WAL would not reach it.
  */
-bool replay_bars_handover(const struct view *view);
+bool replay_blocks_handover(const struct view *view);
 
 /* Lowers or clears the positions in `member` that would make a stalled standby look current. */
-void replay_show(const struct view *view, struct member *member);
+void replay_adjust_member(const struct view *view, struct member *member);
 /* Raises replay-stalled, unless the decision repairs the member or reports it already. */
-void replay_alarm(struct alarms *alarms, const struct view *view, const struct decision *decision);
+void replay_raise_alarm(struct alarms *alarms, const struct view *view,
+                        const struct decision *decision);

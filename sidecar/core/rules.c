@@ -3,7 +3,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-bool say(struct decision *decision, enum action action, const char *format, ...)
+bool set_decision(struct decision *decision, enum action action, const char *format, ...)
 {
     va_list args;
     va_start(args, format);

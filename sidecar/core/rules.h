@@ -13,17 +13,17 @@ typedef bool rule_fn(const struct view *view, struct decision *decision);
 /*
  * Sets the action and the reason of a decision. Returns true, so that a rule can return the call.
  */
-bool say(struct decision *decision, enum action action, const char *format, ...)
+bool set_decision(struct decision *decision, enum action action, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* Safety: fencing and ownership of the leader key (rules_safety.c). */
 rule_fn rule_guard_dead;
 rule_fn rule_adopt;
-rule_fn rule_retake;
+rule_fn rule_reacquire;
 rule_fn rule_primary_without_key;
 rule_fn rule_demote_before_expiry;
 rule_fn rule_key_vanished;
-rule_fn rule_holding_ran_out;
+rule_fn rule_ownership_expired;
 
 /* A stop that the guard reported (rules_stop.c). */
 rule_fn rule_stop_primary;
@@ -32,12 +32,12 @@ rule_fn rule_stop_release;
 rule_fn rule_stopped;
 
 /* Mostly reasons to wait (rules_wait.c). */
-rule_fn rule_dizzy;
-rule_fn rule_guard_away;
-rule_fn rule_store_unread;
-rule_fn rule_store_away;
-rule_fn rule_lift;
-rule_fn rule_lift_over;
+rule_fn rule_time_jump;
+rule_fn rule_guard_unreachable;
+rule_fn rule_dcs_not_loaded;
+rule_fn rule_dcs_unreachable;
+rule_fn rule_suspend_fencing;
+rule_fn rule_resume_fencing;
 rule_fn rule_foreign_system;
 rule_fn rule_stopping;
 rule_fn rule_starting;
@@ -60,10 +60,10 @@ rule_fn rule_data_broken;
 rule_fn rule_claim; /* also applies to a running standby after "pgvigilctl accept" */
 rule_fn rule_bootstrap;
 rule_fn rule_clone;
-rule_fn rule_empty_waits;
+rule_fn rule_empty_data_wait;
 rule_fn rule_reinit;
 rule_fn rule_rewind_stopped;
-rule_fn rule_successor_comes;
+rule_fn rule_await_successor;
 rule_fn rule_start_standby;
 
 /* PostgreSQL makes no progress (rules_stall.c). */
@@ -75,9 +75,9 @@ rule_fn rule_watchdog_failed;
 /* A running standby (rules_standby.c). */
 rule_fn rule_restore_stalled;
 rule_fn rule_promote;
-rule_fn rule_not_fit_to_lead;
+rule_fn rule_not_eligible;
 rule_fn rule_race;
-rule_fn reload_for_upstream; /* not in the list; called by rules that wait */
+rule_fn decide_upstream_reload; /* not in the list; called by rules that wait */
 rule_fn rule_rewind_running;
 rule_fn rule_follow;
 rule_fn rule_restart;
@@ -93,7 +93,7 @@ rule_fn rule_finish_bootstrap;
 rule_fn rule_switchover;
 rule_fn rule_failover_request_done;
 rule_fn rule_sync_off;
-rule_fn rule_sync_shrink;
+rule_fn rule_sync_remove;
 rule_fn rule_sync_wake;
-rule_fn rule_sync_grow;
-rule_fn rule_settle;
+rule_fn rule_sync_add;
+rule_fn rule_post_promotion;

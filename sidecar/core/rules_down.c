@@ -37,7 +37,7 @@ static bool down_without_key(const struct view *view)
  */
 static bool prefers_restart_in_place(const struct view *view)
 {
-    bool preferred = !sync_in_force(&view->store.sync) && view->policy.primary_start_timeout_ms > 0;
+    bool preferred = !sync_in_force(&view->dcs.sync) && view->policy.primary_start_timeout_ms > 0;
     /* R1: a demoted primary stays the leader. */
     return (preferred || remote_demotes(view)) && view->pg.start_failures == 0 &&
            mono_diff(view->now, view->pg.state_since) < RESTART_MS;
@@ -46,7 +46,7 @@ static bool prefers_restart_in_place(const struct view *view)
 /* If the primary's postmaster has died and a standby is ready, release the key at once. */
 bool rule_release_to_successor(const struct view *view, struct decision *decision)
 {
-    bool ended = is_down(view) || view_is_inert(view);
+    bool ended = is_down(view) || view_cannot_commit(view);
     if (!ended || !view->lease.owns_key)
         return false;
     if (view->policy.pause)
@@ -57,8 +57,8 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL || !vote_can_elect(view))
         return false;
-    return say(decision, ACT_RELEASE, "PostgreSQL is down and %s is ready to take over",
-               successor->member.name);
+    return set_decision(decision, ACT_RELEASE, "PostgreSQL is down and %s is ready to take over",
+                        successor->member.name);
 }
 
 /*
@@ -67,7 +67,7 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
  */
 bool rule_release_without_guard(const struct view *view, struct decision *decision)
 {
-    return view->guard.gone && view->clear_head && view->store.loaded && view->store.reachable &&
+    return view->guard.gone && view->no_time_jump && view->dcs.loaded && view->dcs.reachable &&
            rule_release_to_successor(view, decision);
 }
 
@@ -86,9 +86,10 @@ bool rule_read_wal(const struct view *view, struct decision *decision)
 {
     if (!down_with_key(view) || !may_start(view) || !view_may_have_confirmed(view))
         return false;
-    return say(decision, ACT_READ_WAL,
-               "checking that the local WAL reaches the cluster's confirmed position before a "
-               "restart in place");
+    return set_decision(
+        decision, ACT_READ_WAL,
+        "checking that the local WAL reaches the cluster's confirmed position before a "
+        "restart in place");
 }
 
 bool rule_release_without_data(const struct view *view, struct decision *decision)
@@ -98,12 +99,14 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
     if (may_start(view) && view_has_confirmed(view))
         return false;
     if (view->pg.dir != DATA_DIR_VALID || view->pg.rewinding)
-        return say(decision, ACT_RELEASE,
-                   "this member holds the leader key but has no usable data directory");
+        return set_decision(decision, ACT_RELEASE,
+                            "this member holds the leader key but has no usable data directory");
     if (!view_has_confirmed(view))
-        return say(decision, ACT_RELEASE, "this member lacks WAL that the cluster has confirmed");
-    return say(decision, ACT_RELEASE, "PostgreSQL did not start in %u consecutive attempts",
-               view->pg.start_failures);
+        return set_decision(decision, ACT_RELEASE,
+                            "this member lacks WAL that the cluster has confirmed");
+    return set_decision(decision, ACT_RELEASE,
+                        "PostgreSQL did not start in %u consecutive attempts",
+                        view->pg.start_failures);
 }
 
 /* The postmaster has died and no other member takes over: restart it and keep the leader key. */
@@ -112,21 +115,23 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
     if (!down_with_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
     if (view->policy.standby_cluster) {
-        text_into(decision->peer, REMOTE_NAME);
-        return say(decision, ACT_START_STANDBY,
-                   "PostgreSQL is down, and this member leads a standby cluster");
+        copy_member_name(decision->peer, REMOTE_NAME);
+        return set_decision(decision, ACT_START_STANDBY,
+                            "PostgreSQL is down, and this member leads a standby cluster");
     }
     /*
      * With standby.signal, the last WAL segment of a demoted primary may be in the archive already.
      */
     if ((!view->pg.was_primary && !view->pg.restoring) || view->pg.in_recovery)
-        return say(decision, ACT_START_STANDBY,
-                   "this member holds the leader key but has not been promoted yet");
+        return set_decision(decision, ACT_START_STANDBY,
+                            "this member holds the leader key but has not been promoted yet");
     const struct peer *other = view_ready_successor(view);
     if (other != NULL)
-        return say(decision, ACT_START_PRIMARY,
-                   "PostgreSQL is down, and %s may lack acknowledged commits", other->member.name);
-    return say(decision, ACT_START_PRIMARY, "PostgreSQL is down and no other member can take over");
+        return set_decision(decision, ACT_START_PRIMARY,
+                            "PostgreSQL is down, and %s may lack acknowledged commits",
+                            other->member.name);
+    return set_decision(decision, ACT_START_PRIMARY,
+                        "PostgreSQL is down and no other member can take over");
 }
 
 bool rule_data_broken(const struct view *view, struct decision *decision)
@@ -134,19 +139,21 @@ bool rule_data_broken(const struct view *view, struct decision *decision)
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_BROKEN)
         return false;
     if (view->pg.wrong_version)
-        return say(decision, ACT_WAIT,
-                   "the data directory is of another major version than the PostgreSQL programs, "
-                   "so PostgreSQL is not started; restore the previous image or packages");
+        return set_decision(
+            decision, ACT_WAIT,
+            "the data directory is of another major version than the PostgreSQL programs, "
+            "so PostgreSQL is not started; restore the previous image or packages");
     decision->needs_reinit = true;
-    return say(decision, ACT_WAIT,
-               "the data directory is not usable, so PostgreSQL is not started; fix the cause "
-               "shown in the log or, if the data is damaged, run \"pgvigilctl reinit %s\" to "
-               "replace it",
-               view->self);
+    return set_decision(
+        decision, ACT_WAIT,
+        "the data directory is not usable, so PostgreSQL is not started; fix the cause "
+        "shown in the log or, if the data is damaged, run \"pgvigilctl reinit %s\" to "
+        "replace it",
+        view->self);
 }
 
 /* Returns another member that reports having last run as primary, or NULL. */
-static const char *find_other_former_primary(const struct store_view *dcs)
+static const char *find_other_former_primary(const struct dcs_view *dcs)
 {
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (dcs->peers[i].has_key && dcs->peers[i].member.role == MEMBER_ROLE_DEMOTED)
@@ -162,63 +169,68 @@ static const char *find_other_former_primary(const struct store_view *dcs)
  */
 bool rule_claim(const struct view *view, struct decision *decision)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     bool usable = view->pg.dir == DATA_DIR_VALID && !view->pg.rewinding && view->pg.system_id != 0;
     /*
      * Exclude data prepared as a standby: a copy of a running primary also shows "in production".
      */
     bool was_primary = down_without_key(view) && view->pg.was_primary && !view->pg.in_recovery;
     if (dcs->initialize != 0 || dcs->leader_exists || view->lease.owns_key || !usable ||
-        !(was_primary || view->orders.claim || view->policy.standby_cluster))
+        !(was_primary || view->requests.claim || view->policy.standby_cluster))
         return false;
     if (dcs->recording)
-        return say(decision, ACT_WAIT,
-                   "the cluster is not initialized in etcd; waiting for the etcd cluster ID to be "
-                   "saved to the state file");
-    if (view_distrusts_store(view))
+        return set_decision(
+            decision, ACT_WAIT,
+            "the cluster is not initialized in etcd; waiting for the etcd cluster ID to be "
+            "saved to the state file");
+    if (view_distrusts_dcs(view))
         return false; /* S6 */
     if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
-        return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
-    const char *other = view->orders.claim ? NULL : find_other_former_primary(dcs);
+        return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
+    const char *other = view->requests.claim ? NULL : find_other_former_primary(dcs);
     if (other != NULL)
-        return say(decision, ACT_WAIT,
-                   "the cluster is not initialized in etcd, and both this member and %s last ran "
-                   "as primary; run \"pgvigilctl accept MEMBER\" for the member whose data should "
-                   "be kept",
-                   other);
+        return set_decision(
+            decision, ACT_WAIT,
+            "the cluster is not initialized in etcd, and both this member and %s last ran "
+            "as primary; run \"pgvigilctl accept MEMBER\" for the member whose data should "
+            "be kept",
+            other);
     if (view->policy.standby_cluster)
-        return say(decision, ACT_CLAIM,
-                   "the standby cluster is not initialized in etcd, and this member has data");
-    return say(decision, ACT_CLAIM, "the cluster is not initialized in etcd, and %s",
-               was_primary ? "this member last ran as primary"
-                           : "an administrator ran pgvigilctl accept for this member");
+        return set_decision(
+            decision, ACT_CLAIM,
+            "the standby cluster is not initialized in etcd, and this member has data");
+    return set_decision(decision, ACT_CLAIM, "the cluster is not initialized in etcd, and %s",
+                        was_primary ? "this member last ran as primary"
+                                    : "an administrator ran pgvigilctl accept for this member");
 }
 
 static bool is_empty_without_key(const struct view *view)
 {
     return down_without_key(view) &&
-           (view->pg.dir == DATA_DIR_EMPTY || view->pg.dir == DATA_DIR_FRESH);
+           (view->pg.dir == DATA_DIR_EMPTY || view->pg.dir == DATA_DIR_STAGED);
 }
 
 /* E4: do not bootstrap a second cluster while another member has, or may have, data. */
 static bool wait_for_member_with_data(const struct view *view, struct decision *decision)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     const char *member_name = dcs->with_data;
     for (size_t i = 0; i < dcs->n_peers && member_name[0] == '\0'; i++)
         if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
             member_name = dcs->peers[i].member.name;
     if (member_name[0] != '\0')
-        return say(decision, ACT_WAIT,
-                   "the cluster is not initialized in etcd, but %s has a data directory; waiting "
-                   "for it to become leader",
-                   member_name);
-    if (dcs->unsaid[0] == '\0' || view->orders.claim)
+        return set_decision(
+            decision, ACT_WAIT,
+            "the cluster is not initialized in etcd, but %s has a data directory; waiting "
+            "for it to become leader",
+            member_name);
+    if (dcs->unreported[0] == '\0' || view->requests.claim)
         return false;
-    return say(decision, ACT_WAIT,
-               "the cluster is not initialized in etcd; waiting for %s to report whether it "
-               "has data",
-               dcs->unsaid);
+    return set_decision(
+        decision, ACT_WAIT,
+        "the cluster is not initialized in etcd; waiting for %s to report whether it "
+        "has data",
+        dcs->unreported);
 }
 
 /*
@@ -227,11 +239,11 @@ static bool wait_for_member_with_data(const struct view *view, struct decision *
  */
 static bool bootstrap_is_unfinished(const struct view *view)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     bool begun =
-        view->pg.dir == DATA_DIR_FRESH || (view->pg.dir == DATA_DIR_VALID && view->pg.restoring);
+        view->pg.dir == DATA_DIR_STAGED || (view->pg.dir == DATA_DIR_VALID && view->pg.restoring);
     return begun && view->pg.system_id == dcs->initialize &&
-           lease_may_take(&dcs->holder, view->lease.id) && !dcs->holder.lifted;
+           lease_may_acquire(&dcs->holder, view->lease.id) && !dcs->holder.fencing_suspended;
 }
 
 /*
@@ -241,34 +253,36 @@ static bool bootstrap_is_unfinished(const struct view *view)
  */
 bool rule_bootstrap(const struct view *view, struct decision *decision)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     if (!down_without_key(view) || dcs->leader_exists || !view->policy.may_bootstrap ||
         view->policy.pause)
         return false;
     bool chosen = dcs->initialize_exists && dcs->initialize != 0;
     if (chosen && bootstrap_is_unfinished(view))
-        return say(decision, ACT_BOOTSTRAP,
-                   "resuming an interrupted bootstrap: the new data directory is not in place yet");
+        return set_decision(
+            decision, ACT_BOOTSTRAP,
+            "resuming an interrupted bootstrap: the new data directory is not in place yet");
     if (chosen || !is_empty_without_key(view))
         return false;
     if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
-        return say(decision, ACT_WAIT, "another member is bootstrapping the cluster");
+        return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     /* A standby cluster writes /config before /initialize. */
     bool existed = dcs->sync.exists || (dcs->config_exists && !view->policy.standby_cluster);
     if (existed || view->lease.id == 0 || (!dcs->same_cluster && !view->accept_restored))
         return false;
     if (!dcs->initialize_exists && wait_for_member_with_data(view, decision))
         return true;
-    return say(decision, ACT_BOOTSTRAP, "the cluster is empty");
+    return set_decision(decision, ACT_BOOTSTRAP, "the cluster is empty");
 }
 
 /* S2: a member clones only while /sync does not name it. */
 static bool wait_for_removal_from_sync(const struct view *view, struct decision *decision)
 {
-    if (!sync_names(&view->store.sync, view->self))
+    if (!sync_lists_member(&view->dcs.sync, view->self))
         return false;
-    return say(decision, ACT_WAIT,
-               "/sync still names this member; waiting for the leader to remove it before cloning");
+    return set_decision(
+        decision, ACT_WAIT,
+        "/sync still names this member; waiting for the leader to remove it before cloning");
 }
 
 /*
@@ -276,47 +290,50 @@ static bool wait_for_removal_from_sync(const struct view *view, struct decision 
  */
 static bool clone_without_leader(const struct view *view, struct decision *decision)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     bool bootstraps = dcs->initialize_exists ? dcs->initialize == 0 || !dcs->config_exists
                                              : view->policy.may_bootstrap;
     if (!view->policy.clone_without_leader || !is_empty_without_key(view) || view->policy.pause ||
         bootstraps)
         return false;
-    if (sync_names(&dcs->sync, view->self)) /* S2 */
-        return say(decision, ACT_WAIT,
-                   "/sync names this member, so a backup must not take its place; start another "
-                   "member of /sync or, if all are lost, restore under a new member name");
-    return say(decision, ACT_CLONE,
-               "the data directory is empty and there is no leader; using a replica method "
-               "with no_leader");
+    if (sync_lists_member(&dcs->sync, view->self)) /* S2 */
+        return set_decision(
+            decision, ACT_WAIT,
+            "/sync names this member, so a backup must not take its place; start another "
+            "member of /sync or, if all are lost, restore under a new member name");
+    return set_decision(
+        decision, ACT_CLONE,
+        "the data directory is empty and there is no leader; using a replica method "
+        "with no_leader");
 }
 
 bool rule_clone(const struct view *view, struct decision *decision)
 {
-    if (!view->store.leader_exists)
+    if (!view->dcs.leader_exists)
         return clone_without_leader(view, decision);
     if (!is_empty_without_key(view) || !view_leader_is_primary(view) || view->policy.pause ||
-        !view->store.config_exists) /* the bootstrap writes it after creating the roles */
+        !view->dcs.config_exists) /* the bootstrap writes it after creating the roles */
         return false;
     if (wait_for_removal_from_sync(view, decision))
         return true;
-    text_into(decision->peer, view->store.leader);
-    return say(decision, ACT_CLONE, "the data directory is empty and %s is the leader",
-               view->store.leader);
+    copy_member_name(decision->peer, view->dcs.leader);
+    return set_decision(decision, ACT_CLONE, "the data directory is empty and %s is the leader",
+                        view->dcs.leader);
 }
 
-bool rule_empty_waits(const struct view *view, struct decision *decision)
+bool rule_empty_data_wait(const struct view *view, struct decision *decision)
 {
     if (!is_empty_without_key(view))
         return false;
-    if (view->store.leader_exists)
-        return say(decision, ACT_WAIT,
-                   "the data directory is empty; waiting until %s accepts "
-                   "connections",
-                   view->store.leader);
-    return say(decision, ACT_WAIT,
-               "the data directory is empty and there is no leader; waiting for a member that "
-               "has the cluster's data");
+    if (view->dcs.leader_exists)
+        return set_decision(decision, ACT_WAIT,
+                            "the data directory is empty; waiting until %s accepts "
+                            "connections",
+                            view->dcs.leader);
+    return set_decision(
+        decision, ACT_WAIT,
+        "the data directory is empty and there is no leader; waiting for a member that "
+        "has the cluster's data");
 }
 
 /*
@@ -325,10 +342,10 @@ bool rule_empty_waits(const struct view *view, struct decision *decision)
  */
 bool rule_reinit(const struct view *view, struct decision *decision)
 {
-    if (!view->orders.reinit || view->lease.owns_key || !view_leader_is_primary(view))
+    if (!view->requests.reinit || view->lease.owns_key || !view_leader_is_primary(view))
         return false;
-    text_into(decision->peer, view->store.leader);
-    return say(decision, ACT_RECLONE, "reinitialization was requested");
+    copy_member_name(decision->peer, view->dcs.leader);
+    return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
 }
 
 /*
@@ -352,37 +369,37 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view_other_leads(view))
         return false;
     if (view->pg.was_primary && !view_leader_is_primary(view))
-        return say(
+        return set_decision(
             decision, ACT_WAIT,
             "this member was primary; waiting for %s to be promoted before comparing timelines",
-            view->store.leader);
+            view->dcs.leader);
     if (history_needs_search(view))
-        return say(decision, ACT_READ_WAL, "checking whether this member has WAL that %s lacks",
-                   view->store.leader);
+        return set_decision(decision, ACT_READ_WAL,
+                            "checking whether this member has WAL that %s lacks", view->dcs.leader);
     enum history_verdict verdict = history_against_leader(view);
     if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && prefers_start_to_rewind(view)))
         return false;
-    if (verdict == HISTORY_UNKNOWN && !history_is_told(view) &&
+    if (verdict == HISTORY_UNKNOWN && !history_of_leader_is_known(view) &&
         mono_diff(view->now, view->pg.state_since) < HISTORY_MS)
-        return say(decision, ACT_WAIT, "waiting for the timeline history of %s",
-                   view->store.leader);
-    return history_mend(view, decision, verdict);
+        return set_decision(decision, ACT_WAIT, "waiting for the timeline history of %s",
+                            view->dcs.leader);
+    return history_decide_repair(view, decision, verdict);
 }
 
 /*
  * A successor is about to be promoted. Wait for it, so that the histories are compared before this
  * former primary starts, and so that the start does not slow the takeover.
  */
-bool rule_successor_comes(const struct view *view, struct decision *decision)
+bool rule_await_successor(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view->pg.was_primary ||
-        view->store.leader_exists || mono_diff(view->now, view->pg.state_since) >= SUCCESSOR_MS)
+        view->dcs.leader_exists || mono_diff(view->now, view->pg.state_since) >= SUCCESSOR_MS)
         return false;
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)
         return false;
-    return say(decision, ACT_WAIT, "this member was primary; %s is about to take over",
-               successor->member.name);
+    return set_decision(decision, ACT_WAIT, "this member was primary; %s is about to take over",
+                        successor->member.name);
 }
 
 /*
@@ -393,13 +410,15 @@ static bool wait_to_resume_restore(const struct view *view, struct decision *dec
 {
     if (!view->pg.restoring || view_other_leads(view))
         return false;
-    if (view->store.initialize == 0)
-        return say(decision, ACT_WAIT,
-                   "a restore was interrupted and the cluster is not initialized in etcd; run "
-                   "\"pgvigilctl accept %s\" to resume it",
-                   view->self);
-    return say(decision, ACT_WAIT,
-               "a restore was interrupted; it resumes when the previous leader lease has expired");
+    if (view->dcs.initialize == 0)
+        return set_decision(
+            decision, ACT_WAIT,
+            "a restore was interrupted and the cluster is not initialized in etcd; run "
+            "\"pgvigilctl accept %s\" to resume it",
+            view->self);
+    return set_decision(
+        decision, ACT_WAIT,
+        "a restore was interrupted; it resumes when the previous leader lease has expired");
 }
 
 bool rule_start_standby(const struct view *view, struct decision *decision)
@@ -409,19 +428,21 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
     if (wait_to_resume_restore(view, decision))
         return true;
     if (view->pg.rewinding)
-        return say(decision, ACT_WAIT,
-                   "pg_rewind was interrupted, so PostgreSQL cannot start from this data "
-                   "directory; waiting for a leader to clone from");
+        return set_decision(decision, ACT_WAIT,
+                            "pg_rewind was interrupted, so PostgreSQL cannot start from this data "
+                            "directory; waiting for a leader to clone from");
     if (view->pg.start_failures >= START_FAILURES_MAX &&
         mono_diff(view->now, view->pg.state_since) < view->policy.ttl_ms)
-        return say(decision, ACT_WAIT,
-                   "PostgreSQL did not start in %u consecutive attempts; waiting before the next "
-                   "one. See the server log for the cause",
-                   view->pg.start_failures);
-    text_into(decision->peer, cascade_own_upstream(view));
+        return set_decision(
+            decision, ACT_WAIT,
+            "PostgreSQL did not start in %u consecutive attempts; waiting before the next "
+            "one. See the server log for the cause",
+            view->pg.start_failures);
+    copy_member_name(decision->peer, cascade_own_upstream(view));
     if (view_other_leads(view) && decision->peer[0] == '\0')
-        return say(decision, ACT_START_STANDBY,
-                   "PostgreSQL is down; recovering from the archive (nostream)");
-    return say(decision, ACT_START_STANDBY, "PostgreSQL is down; %s%s",
-               decision->peer[0] != '\0' ? "following " : "there is no leader", decision->peer);
+        return set_decision(decision, ACT_START_STANDBY,
+                            "PostgreSQL is down; recovering from the archive (nostream)");
+    return set_decision(decision, ACT_START_STANDBY, "PostgreSQL is down; %s%s",
+                        decision->peer[0] != '\0' ? "following " : "there is no leader",
+                        decision->peer);
 }

@@ -22,15 +22,15 @@ static bool may_hand_over(const struct view *view)
 {
     bool promoting = view->pg.in_recovery && !view->policy.standby_cluster;
     return is_leading_primary(view) || remote_self_leads(view) ||
-           (view_self_leads(view) && stall_of_leader(view) && !promoting);
+           (view_self_leads(view) && stall_leader_is_stalled(view) && !promoting);
 }
 
 bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
 {
-    if (!is_leading_primary(view) || (view->store.config_exists && view->store.initialize != 0))
+    if (!is_leading_primary(view) || (view->dcs.config_exists && view->dcs.initialize != 0))
         return false;
-    return say(decision, ACT_FINISH_BOOTSTRAP, "the /%s key does not exist in etcd yet",
-               view->store.config_exists ? "initialize" : "config");
+    return set_decision(decision, ACT_FINISH_BOOTSTRAP, "the /%s key does not exist in etcd yet",
+                        view->dcs.config_exists ? "initialize" : "config");
 }
 
 /*
@@ -39,19 +39,21 @@ bool rule_finish_bootstrap(const struct view *view, struct decision *decision)
  */
 bool rule_failover_request_done(const struct view *view, struct decision *decision)
 {
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     if (!may_hand_over(view) || !request->exists)
         return false;
-    if (request->mod_revision < view->store.leader_create_revision)
-        return say(decision, ACT_CLEAR_FAILOVER,
-                   "the failover request predates the current leader");
+    if (request->mod_revision < view->dcs.leader_create_revision)
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "the failover request predates the current leader");
     if (strcmp(request->candidate, view->self) == 0)
-        return say(decision, ACT_CLEAR_FAILOVER,
-                   "the failover request names the leader as candidate");
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "the failover request names the leader as candidate");
     if (request->leader[0] != '\0' && strcmp(request->leader, view->self) != 0)
-        return say(decision, ACT_CLEAR_FAILOVER, "the failover request names another leader");
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "the failover request names another leader");
     if (request->stale)
-        return say(decision, ACT_CLEAR_FAILOVER, "the time of the scheduled switchover has passed");
+        return set_decision(decision, ACT_CLEAR_FAILOVER,
+                            "the time of the scheduled switchover has passed");
     return false;
 }
 
@@ -75,20 +77,20 @@ enum { CONNECT_MS = 8000 };
 static bool awaits_candidate(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nostream ||
-        sync_in_force(&view->store.sync))
+        sync_in_force(&view->dcs.sync))
         return false;
     const struct walsender *sender = view_walsender(view, peer->member.name);
     return (sender == NULL || !sender->streaming || sender->flush == LSN_NONE) &&
-           view->store.failover.age_ms < CONNECT_MS;
+           view->dcs.failover.age_ms < CONNECT_MS;
 }
 
 /* A standby's member key reports streaming a moment after streaming has begun. */
 static bool awaits_any_candidate(const struct view *view)
 {
-    if (sync_in_force(&view->store.sync) || view->store.failover.age_ms >= CONNECT_MS)
+    if (sync_in_force(&view->dcs.sync) || view->dcs.failover.age_ms >= CONNECT_MS)
         return false;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct member *member = &view->store.peers[i].member;
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
         if (member->state == MEMBER_RUNNING && !member->streaming && !member->tags.nostream &&
             !member->tags.nofailover)
             return true;
@@ -104,10 +106,9 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
         return "is not running";
     if (peer->member.tags.nofailover)
         return "is tagged nofailover";
-    if (sync_in_force(&view->store.sync) &&
-        !names_has(&view->store.sync.standbys, peer->member.name))
+    if (sync_in_force(&view->dcs.sync) && !names_has(&view->dcs.sync.standbys, peer->member.name))
         return "is not a synchronous standby";
-    bool may_lag = !sync_in_force(&view->store.sync) || view->store.sync.quorum > 0;
+    bool may_lag = !sync_in_force(&view->dcs.sync) || view->dcs.sync.quorum > 0;
     if (may_lag && is_behind(view, peer->member.name))
         return "is not streaming or lags more than maximum_lag_on_failover";
     return NULL;
@@ -119,26 +120,26 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
  */
 bool rule_switchover(const struct view *view, struct decision *decision)
 {
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     if (!may_hand_over(view) || !view_failover_due(view))
         return false;
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
         if (successor == NULL)
             return !awaits_any_candidate(view) &&
-                   say(decision, ACT_CLEAR_FAILOVER,
-                       "switchover is not possible: no standby is ready");
-        text_into(decision->peer, successor->member.name);
+                   set_decision(decision, ACT_CLEAR_FAILOVER,
+                                "switchover is not possible: no standby is ready");
+        copy_member_name(decision->peer, successor->member.name);
     } else if (awaits_candidate(view, view_peer(view, request->candidate))) {
         return false;
     } else {
         const char *why = switchover_obstacle(view, view_peer(view, request->candidate));
         if (why != NULL)
-            return say(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s %s",
-                       request->candidate, why);
-        text_into(decision->peer, request->candidate);
+            return set_decision(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s %s",
+                                request->candidate, why);
+        copy_member_name(decision->peer, request->candidate);
     }
-    return say(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
+    return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
 }
 
 /*
@@ -150,17 +151,18 @@ bool rule_sync_off(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || view->policy.sync_on)
         return false;
-    bool ours = view->pg.ssn_disk == SSN_NAMES || view->pg.ssn_disk == SSN_NOBODY ||
-                view->pg.ssn == SSN_NOBODY;
-    if (!view->store.sync.exists && !ours)
+    bool ours = view->pg.sync_names_disk == SYNC_NAMES_LIST ||
+                view->pg.sync_names_disk == SYNC_NAMES_PLACEHOLDER ||
+                view->pg.sync_names == SYNC_NAMES_PLACEHOLDER;
+    if (!view->dcs.sync.exists && !ours)
         return false;
-    return say(decision, ACT_SYNC_OFF, "synchronous_mode is off");
+    return set_decision(decision, ACT_SYNC_OFF, "synchronous_mode is off");
 }
 
-static bool names_match(enum ssn_kind kind, const struct names *names, enum ssn_kind want,
-                        const struct names *wanted)
+static bool names_match(enum sync_names_kind kind, const struct names *names,
+                        enum sync_names_kind want, const struct names *wanted)
 {
-    return kind == want && (kind != SSN_NAMES || names_equal(names, wanted));
+    return kind == want && (kind != SYNC_NAMES_LIST || names_equal(names, wanted));
 }
 
 /*
@@ -170,12 +172,13 @@ static bool names_match(enum ssn_kind kind, const struct names *names, enum ssn_
 static bool sync_names_match_sync_key(const struct view *view, int any)
 {
     const struct pg_view *pg = &view->pg;
-    const struct sync_state *sync = &view->store.sync;
-    enum ssn_kind want = sync_ssn_for(view, &sync->standbys);
-    return names_match(pg->ssn, &pg->ssn_names, want, &sync->standbys) && pg->ssn_any == any &&
-           names_match(pg->ssn_disk, &pg->ssn_disk_names, want, &sync->standbys) &&
-           pg->ssn_disk_any == any &&
-           sync_rule(sync).needed == ssn_rule(&sync->standbys, any).needed;
+    const struct sync_state *sync = &view->dcs.sync;
+    enum sync_names_kind want = sync_names_kind_for(view, &sync->standbys);
+    return names_match(pg->sync_names, &pg->sync_names_list, want, &sync->standbys) &&
+           pg->sync_names_any == any &&
+           names_match(pg->sync_names_disk, &pg->sync_names_disk_list, want, &sync->standbys) &&
+           pg->sync_names_disk_any == any &&
+           sync_rule(sync).needed == sync_names_rule(&sync->standbys, any).needed;
 }
 
 /*
@@ -183,21 +186,22 @@ static bool sync_names_match_sync_key(const struct view *view, int any)
  * plan makes the parameter match /sync after an interrupted change. It also empties /sync at once
  * if the parameter has a value that pgvigil did not set.
  */
-bool rule_sync_shrink(const struct view *view, struct decision *decision)
+bool rule_sync_remove(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || !view->policy.sync_on)
         return false;
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     if (!sync->exists || strcmp(sync->leader, view->self) != 0)
-        return say(decision, ACT_SYNC_SHRINK, "/sync does not name this leader");
+        return set_decision(decision, ACT_SYNC_REMOVE, "/sync does not name this leader");
     if (!sync_is_covered(view))
-        return say(decision, ACT_SYNC_SHRINK,
-                   "synchronous_standby_names does not include all standbys in /sync");
+        return set_decision(decision, ACT_SYNC_REMOVE,
+                            "synchronous_standby_names does not include all standbys in /sync");
     /* H1: the fault may be on this primary, and the standby is then needed as its successor. */
     if (stall_is_suspected(view))
         return false;
     char why[LIMIT_REASON];
-    struct names keep = view->policy.sync_quorum ? quorum_keep(view, why) : sync_keep(view, why);
+    struct names keep = view->policy.sync_quorum ? quorum_voters_to_keep(view, why)
+                                                 : sync_standbys_to_keep(view, why);
     /*
      * Strict mode keeps the last standby and blocks commits (S5), unless another can replace it or
      * it needs a clone. Commits also block while the set is empty.
@@ -208,14 +212,15 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;
         decision->any = any;
-        return say(decision, ACT_SYNC_SHRINK, "%s", why);
+        return set_decision(decision, ACT_SYNC_REMOVE, "%s", why);
     }
     if (sync_names_match_sync_key(view, any))
         return false;
     decision->names = sync->standbys;
     decision->any = any;
-    return say(decision, ACT_SYNC_SHRINK, "synchronous_standby_names does not match /sync%s",
-               quorum_in_use(view) ? " or the settings" : "");
+    return set_decision(decision, ACT_SYNC_REMOVE,
+                        "synchronous_standby_names does not match /sync%s",
+                        quorum_in_use(view) ? " or the settings" : "");
 }
 
 /*
@@ -226,61 +231,64 @@ bool rule_sync_shrink(const struct view *view, struct decision *decision)
  */
 bool rule_sync_wake(const struct view *view, struct decision *decision)
 {
-    if (!is_leading_primary(view) || !sync_overlooked(view))
+    if (!is_leading_primary(view) || !sync_commits_need_wakeup(view))
         return false;
-    const struct commit_rule recorded = sync_rule(&view->store.sync);
-    const struct commit_rule enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any);
-    if (view->pg.ssn != SSN_NAMES || !commit_rule_equal(&recorded, &enforced))
-        return false; /* The two sets differ, which rule_sync_shrink repairs. */
-    decision->names = view->store.sync.standbys;
-    decision->any = view->pg.ssn_any;
+    const struct commit_rule recorded = sync_rule(&view->dcs.sync);
+    const struct commit_rule enforced =
+        sync_names_rule(&view->pg.sync_names_list, view->pg.sync_names_any);
+    if (view->pg.sync_names != SYNC_NAMES_LIST || !commit_rule_equal(&recorded, &enforced))
+        return false; /* The two sets differ, which rule_sync_remove repairs. */
+    decision->names = view->dcs.sync.standbys;
+    decision->any = view->pg.sync_names_any;
     char list[LIMIT_REASON / 2];
-    return say(decision, ACT_SYNC_WAKE, "commits are waiting for WAL that %s already confirmed",
-               names_join(&decision->names, list, sizeof(list)));
+    return set_decision(decision, ACT_SYNC_WAKE,
+                        "commits are waiting for WAL that %s already confirmed",
+                        names_join(&decision->names, list, sizeof(list)));
 }
 
 static bool decide_quorum_add(const struct view *view, struct decision *decision)
 {
     struct commit_rule expanded;
     char list[LIMIT_REASON / 2];
-    if (!quorum_grown(view, &expanded))
+    if (!quorum_with_joiners(view, &expanded))
         return false;
     decision->names = expanded.names;
     decision->any = expanded.needed;
-    return say(decision, ACT_SYNC_GROW, "commits can wait for any %d of %s", expanded.needed,
-               names_join(&expanded.names, list, sizeof(list)));
+    return set_decision(decision, ACT_SYNC_ADD, "commits can wait for any %d of %s",
+                        expanded.needed, names_join(&expanded.names, list, sizeof(list)));
 }
 
 /*
  * S2: a standby is added to synchronous_standby_names first, by way of the placeholder, and to
  * /sync second.
  */
-bool rule_sync_grow(const struct view *view, struct decision *decision)
+bool rule_sync_add(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || !view->policy.sync_on || stall_is_suspected(view))
         return false;
-    if (mono_diff(view->now, view->memory.grow_failed_at) < SYNC_GROW_RETRY_MS)
+    if (mono_diff(view->now, view->memory.sync_add_failed_at) < SYNC_ADD_RETRY_MS)
         return false;
     if (view->policy.sync_quorum)
         return decide_quorum_add(view, decision);
-    struct names expanded = sync_grown(view);
-    if (expanded.n <= view->store.sync.standbys.n)
+    struct names expanded = sync_with_joiners(view);
+    if (expanded.n <= view->dcs.sync.standbys.n)
         return false;
     decision->names = expanded;
     char list[LIMIT_REASON / 2];
-    return say(decision, ACT_SYNC_GROW, "caught up and streaming: %s",
-               names_join(&expanded, list, sizeof(list)));
+    return set_decision(decision, ACT_SYNC_ADD, "caught up and streaming: %s",
+                        names_join(&expanded, list, sizeof(list)));
 }
 
-bool rule_settle(const struct view *view, struct decision *decision)
+bool rule_post_promotion(const struct view *view, struct decision *decision)
 {
-    if (!is_leading_primary(view) || view_fresh_primary(view))
+    if (!is_leading_primary(view) || view_just_promoted(view))
         return false;
     /* Without /history, the other members cannot tell whether they have diverged (I2). */
     if (!checkpoint_is_due(view) && !view->pg.slots_differ)
         return view->pg.timeline.n > 0 && remote_history_is_due(view) &&
-               say(decision, ACT_SETTLE, "/history does not end with this primary's timeline");
-    return say(decision, ACT_SETTLE, "%s",
-               view->pg.slots_differ ? "replication slots need updating"
-                                     : "no checkpoint since the promotion");
+               set_decision(decision, ACT_POST_PROMOTION,
+                            "/history does not end with this primary's timeline");
+    return set_decision(decision, ACT_POST_PROMOTION, "%s",
+                        view->pg.slots_differ ? "replication slots need updating"
+                                              : "no checkpoint since the promotion");
 }

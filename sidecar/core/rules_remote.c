@@ -12,14 +12,14 @@ bool rule_demote_cluster(const struct view *view, struct decision *decision)
     if (!view->policy.standby_cluster || view->policy.promoting || view->policy.pause ||
         !view_is_primary(view))
         return false;
-    return say(decision, ACT_DEMOTE_CLUSTER, "standby_cluster is set");
+    return set_decision(decision, ACT_DEMOTE_CLUSTER, "standby_cluster is set");
 }
 
 /* --- rewinding and cloning --- */
 
 static bool lacks_wal(const struct view *view)
 {
-    return view->pg.wal_missing && remote_is_named(view->pg.upstream);
+    return view->pg.wal_missing && remote_is_remote_name(view->pg.upstream);
 }
 
 static bool repair_divergence(const struct view *view, struct decision *decision)
@@ -27,15 +27,16 @@ static bool repair_divergence(const struct view *view, struct decision *decision
     const struct policy *policy = &view->policy;
     bool failed = history_rewind_failed(view);
     if (!failed && policy->use_rewind)
-        return say(decision, ACT_REWIND,
-                   "the local timeline has diverged from that of the remote primary");
+        return set_decision(decision, ACT_REWIND,
+                            "the local timeline has diverged from that of the remote primary");
     bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
     if (!removes && !(failed && history_may_set_aside(view)))
         return false;
     decision->keeps_data = !removes;
-    return say(decision, ACT_RECLONE,
-               "the local timeline has diverged from that of the remote primary and cannot be "
-               "rewound; the configuration allows a clone");
+    return set_decision(
+        decision, ACT_RECLONE,
+        "the local timeline has diverged from that of the remote primary and cannot be "
+        "rewound; the configuration allows a clone");
 }
 
 static bool repair_missing_wal(const struct view *view, struct decision *decision)
@@ -46,9 +47,9 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
     if (!removes && !history_may_set_aside(view))
         return false;
     decision->keeps_data = !removes;
-    return say(decision, ACT_RECLONE,
-               "the remote primary no longer has the WAL that this member needs, and the "
-               "configuration allows a clone");
+    return set_decision(decision, ACT_RECLONE,
+                        "the remote primary no longer has the WAL that this member needs, and the "
+                        "configuration allows a clone");
 }
 
 /*
@@ -56,17 +57,17 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
  */
 static bool may_repair(const struct view *view)
 {
-    bool stranded = !view->store.leader_exists && view->pg.state != PG_UP;
+    bool stranded = !view->dcs.leader_exists && view->pg.state != PG_UP;
     return (stranded || view_self_leads(view)) && !view_is_primary(view) &&
-           !sync_names(&view->store.sync, view->self) && !view_distrusts_store(view);
+           !sync_lists_member(&view->dcs.sync, view->self) && !view_distrusts_dcs(view);
 }
 
 static bool decide_repair(const struct view *view, struct decision *decision)
 {
     if (!may_repair(view))
         return false;
-    if (view->orders.reinit)
-        return say(decision, ACT_RECLONE, "reinitialization was requested");
+    if (view->requests.reinit)
+        return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
     if (view->pg.rewinding || remote_has_diverged(view))
@@ -76,7 +77,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
 
 static bool no_member_has_data(const struct view *view)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     if (view->pg.dir != DATA_DIR_EMPTY || dcs->leader_exists || dcs->initialize == 0 ||
         view->policy.pause || sync_in_force(&dcs->sync))
         return false;
@@ -99,8 +100,8 @@ static bool needs_remote(const struct view *view)
         return mono_diff(view->now, pg->state_since) > STARTING_MS;
     if (view_self_leads(view))
         return true;
-    return !sync_in_force(&view->store.sync) &&
-           pg->position + (lsn_t)view->policy.max_lag_on_failover < view->store.optime;
+    return !sync_in_force(&view->dcs.sync) &&
+           pg->position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
 }
 
 bool rule_follow_remote(const struct view *view, struct decision *decision)
@@ -111,13 +112,13 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     bool runs = view->guard.tree_alive && pg->in_recovery;
     bool applies = decide_repair(view, decision);
     if (!applies && no_member_has_data(view))
-        applies = say(decision, ACT_CLONE, "no member of the standby cluster has data");
-    if (!applies && runs && !remote_is_named(pg->upstream) && needs_remote(view))
-        applies = say(decision, ACT_FOLLOW, "%s",
-                      view_self_leads(view) ? "this member is the standby leader"
-                                            : "the standby cluster has no leader");
+        applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");
+    if (!applies && runs && !remote_is_remote_name(pg->upstream) && needs_remote(view))
+        applies = set_decision(decision, ACT_FOLLOW, "%s",
+                               view_self_leads(view) ? "this member is the standby leader"
+                                                     : "the standby cluster has no leader");
     if (applies)
-        text_into(decision->peer, REMOTE_NAME);
+        copy_member_name(decision->peer, REMOTE_NAME);
     return applies;
 }
 
@@ -125,9 +126,9 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
 
 static const char *maintenance_reason(const struct view *view)
 {
-    if (view->store.sync.exists || view->store.confirmed_exists)
+    if (view->dcs.sync.exists || view->dcs.confirmed_exists)
         return "a standby cluster has no synchronous replication";
-    if (!view->store.config_exists)
+    if (!view->dcs.config_exists)
         return "the /config key does not exist in etcd yet";
     if (view->pg.slots_differ)
         return "replication slots need updating";
@@ -138,8 +139,8 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
                                 const char *what)
 {
     decision->needs_reinit = true;
-    return say(decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s\"", what,
-               history_room_note(view), view->self);
+    return set_decision(decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s\"",
+                        what, history_no_space_text(view), view->self);
 }
 
 bool rule_standby_leader(const struct view *view, struct decision *decision)
@@ -148,11 +149,12 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
         return false;
     const char *due = maintenance_reason(view);
     if (due != NULL)
-        return say(decision, ACT_SETTLE, "%s", due);
+        return set_decision(decision, ACT_POST_PROMOTION, "%s", due);
     if (view->policy.promoting)
-        return promotion_wait(view, decision);
+        return promotion_decide_wait(view, decision);
     if (view->pg.streaming)
-        return say(decision, ACT_WAIT, "standby leader; streaming from the remote primary");
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; streaming from the remote primary");
     if (remote_has_diverged(view))
         return decide_needs_reinit(
             view, decision,
@@ -162,12 +164,12 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
         return decide_needs_reinit(
             view, decision, "the remote primary no longer has the WAL that this member needs");
     if (view->remote.system_id != 0 && view->remote.system_id != view->pg.system_id)
-        return say(decision, ACT_WAIT,
-                   "standby leader; the remote primary belongs to another cluster (system "
-                   "identifier %llu, expected %llu); correct standby_cluster.host",
-                   (unsigned long long)view->remote.system_id,
-                   (unsigned long long)view->pg.system_id);
-    return say(decision, ACT_WAIT, "standby leader; %s",
-               view->policy.remote_streams ? "not streaming from the remote primary"
-                                           : "recovering from the archive");
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; the remote primary belongs to another cluster (system "
+                            "identifier %llu, expected %llu); correct standby_cluster.host",
+                            (unsigned long long)view->remote.system_id,
+                            (unsigned long long)view->pg.system_id);
+    return set_decision(decision, ACT_WAIT, "standby leader; %s",
+                        view->policy.remote_streams ? "not streaming from the remote primary"
+                                                    : "recovering from the archive");
 }

@@ -14,17 +14,17 @@ bool rule_guard_dead(const struct view *view, struct decision *decision)
 {
     if (!view->guard.dead || !view->guard.tree_alive)
         return false;
-    return say(decision, ACT_FENCE,
-               "the guard has exited; its PostgreSQL processes must be killed");
+    return set_decision(decision, ACT_FENCE,
+                        "the guard has exited; its PostgreSQL processes must be killed");
 }
 
 /* The leader key matches the guard's cookie, so a previous sidecar of this member acquired it. */
 static bool cookie_matches_key(const struct view *view)
 {
-    return view->guard.lease_id != 0 && view->store.leader_exists &&
-           strcmp(view->store.leader, view->self) == 0 &&
-           view->store.leader_lease == view->guard.lease_id &&
-           view->store.leader_create_revision == view->guard.create_revision;
+    return view->guard.lease_id != 0 && view->dcs.leader_exists &&
+           strcmp(view->dcs.leader, view->self) == 0 &&
+           view->dcs.leader_lease == view->guard.lease_id &&
+           view->dcs.leader_create_revision == view->guard.create_revision;
 }
 
 static bool guard_deadline_is_ahead(const struct view *view)
@@ -39,43 +39,46 @@ static bool guard_deadline_is_ahead(const struct view *view)
 bool rule_adopt(const struct view *view, struct decision *decision)
 {
     if (view->lease.owns_key || !view->guard.tree_alive ||
-        !(view->guard.lifted || guard_deadline_is_ahead(view)))
+        !(view->guard.fencing_suspended || guard_deadline_is_ahead(view)))
         return false;
-    if (!view->store.loaded) {
+    if (!view->dcs.loaded) {
         if (!view_is_primary(view))
             return false;
-        return say(decision, ACT_WAIT,
-                   "the primary is still running after a sidecar restart; waiting for the cluster "
-                   "state from etcd");
+        return set_decision(
+            decision, ACT_WAIT,
+            "the primary is still running after a sidecar restart; waiting for the cluster "
+            "state from etcd");
     }
     if (!cookie_matches_key(view))
         return false;
-    return say(decision, ACT_ADOPT, "the guard is running PostgreSQL under the current leader key");
+    return set_decision(decision, ACT_ADOPT,
+                        "the guard is running PostgreSQL under the current leader key");
 }
 
 /*
  * L6, L8: the lease, and with it the leader key, may expire during an etcd outage. If no other
  * member may acquire the key, the primary keeps running and reacquires it.
  */
-bool rule_retake(const struct view *view, struct decision *decision)
+bool rule_reacquire(const struct view *view, struct decision *decision)
 {
-    if (!view->guard.connected || !view->store.loaded || !view->store.reachable ||
-        !view_may_retake(view))
+    if (!view->guard.connected || !view->dcs.loaded || !view->dcs.reachable ||
+        !view_may_reacquire(view))
         return false;
     if (view->lease.id == 0)
-        return say(decision, ACT_WAIT,
-                   "the leader key no longer exists; waiting for a lease to reacquire it");
-    return say(decision, ACT_RETAKE,
-               "the leader key no longer exists and no other member may acquire it: %s",
-               view->guard.lifted ? "fencing was suspended by a pause"
-                                  : "every member in /failsafe has acknowledged this primary");
+        return set_decision(decision, ACT_WAIT,
+                            "the leader key no longer exists; waiting for a lease to reacquire it");
+    return set_decision(decision, ACT_REACQUIRE,
+                        "the leader key no longer exists and no other member may acquire it: %s",
+                        view->guard.fencing_suspended
+                            ? "fencing was suspended by a pause"
+                            : "every member in /failsafe has acknowledged this primary");
 }
 
 /* The watch may show our key before the reply to the acquiring transaction arrives. */
 static bool key_has_attempted_lease(const struct view *view)
 {
-    return view->store.leader_exists && view->lease.tried != 0 &&
-           view->store.leader_lease == view->lease.tried;
+    return view->dcs.leader_exists && view->lease.acquire_attempt_id != 0 &&
+           view->dcs.leader_lease == view->lease.acquire_attempt_id;
 }
 
 /*
@@ -84,11 +87,11 @@ static bool key_has_attempted_lease(const struct view *view)
  */
 static bool was_replaced(const struct view *view)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     if (view->lease.owns_key || !dcs->loaded)
         return false;
     if (!dcs->leader_exists)
-        return dcs->reachable && !view_may_retake(view);
+        return dcs->reachable && !view_may_reacquire(view);
     return view_other_leads(view) || (dcs->reachable && !key_has_attempted_lease(view));
 }
 
@@ -100,7 +103,7 @@ static bool was_replaced(const struct view *view)
 static bool never_had_a_deadline(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
-    return view->pg.state != PG_UP && !guard->has_deadline && !guard->lifted;
+    return view->pg.state != PG_UP && !guard->has_deadline && !guard->fencing_suspended;
 }
 
 /*
@@ -114,10 +117,11 @@ bool rule_primary_without_key(const struct view *view, struct decision *decision
     if (view_holds_lease(view) && !was_replaced(view))
         return false;
     if (view->guard.lease_id == 0)
-        return say(decision, ACT_FENCE,
-                   "PostgreSQL was promoted by hand, without the leader key; promote a member with "
-                   "\"pgvigilctl failover --candidate MEMBER\" instead");
-    return say(decision, ACT_FENCE, "running as primary without a valid leader lease");
+        return set_decision(
+            decision, ACT_FENCE,
+            "PostgreSQL was promoted by hand, without the leader key; promote a member with "
+            "\"pgvigilctl failover --candidate MEMBER\" instead");
+    return set_decision(decision, ACT_FENCE, "running as primary without a valid leader lease");
 }
 
 /*
@@ -131,8 +135,8 @@ bool rule_demote_before_expiry(const struct view *view, struct decision *decisio
     int64_t left_ms = lease_left_ms(&view->lease, view->now);
     if (left_ms >= lease_demote_ms(&view->lease, view->policy.cpu_limited))
         return false;
-    return say(decision, ACT_DEMOTE, "could not renew the leader lease, which expires in %d ms",
-               (int)left_ms);
+    return set_decision(decision, ACT_DEMOTE,
+                        "could not renew the leader lease, which expires in %d ms", (int)left_ms);
 }
 
 /*
@@ -142,7 +146,7 @@ bool rule_demote_before_expiry(const struct view *view, struct decision *decisio
  */
 static bool lease_blocks_other_members(const struct view *view)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     if (view->lease.id == 0)
         return false;
     if (dcs->leader_exists)
@@ -159,31 +163,32 @@ static bool lease_blocks_other_members(const struct view *view)
 bool rule_key_vanished(const struct view *view, struct decision *decision)
 {
     bool lost = view->lease.owns_key ? !view_self_leads(view) : lease_blocks_other_members(view);
-    if (!lost || view_may_retake(view) || !view->store.loaded || !view->store.reachable)
+    if (!lost || view_may_reacquire(view) || !view->dcs.loaded || !view->dcs.reachable)
         return false;
-    if ((view->lease.keyless || view->lease.lifted) && key_has_attempted_lease(view))
-        return say(decision, ACT_ABANDON,
-                   "the leader key was reacquired, but etcd's confirmation did not arrive");
-    bool runs = view->guard.tree_alive && !view_is_inert(view);
+    if ((view->lease.keyless || view->lease.fencing_suspended) && key_has_attempted_lease(view))
+        return set_decision(
+            decision, ACT_ABANDON,
+            "the leader key was reacquired, but etcd's confirmation did not arrive");
+    bool runs = view->guard.tree_alive && !view_cannot_commit(view);
     bool may_write = view_is_primary(view) || (runs && view->guard.has_deadline);
     if (may_write && !view->guard.connected)
         return false; /* A demotion needs the guard; its deadline fences the server anyway. */
     if (may_write)
-        return say(decision, ACT_DEMOTE, "this member no longer holds the leader key");
-    return say(decision, ACT_ABANDON,
-               "this member no longer holds the leader key and PostgreSQL %s",
-               runs ? "is a standby" : "is down");
+        return set_decision(decision, ACT_DEMOTE, "this member no longer holds the leader key");
+    return set_decision(decision, ACT_ABANDON,
+                        "this member no longer holds the leader key and PostgreSQL %s",
+                        runs ? "is a standby" : "is down");
 }
 
 /*
  * L1: a renewal is confirmed only if the previous one was still valid, so an expired ownership
  * cannot be renewed. The key is released, and any eligible member may acquire it.
  */
-bool rule_holding_ran_out(const struct view *view, struct decision *decision)
+bool rule_ownership_expired(const struct view *view, struct decision *decision)
 {
     if (!view->lease.owns_key || !view->lease.held_once || view_holds_lease(view))
         return false;
-    if (view_is_primary(view) || !view->store.reachable)
+    if (view_is_primary(view) || !view->dcs.reachable)
         return false;
-    return say(decision, ACT_RELEASE, "the leader lease was not renewed in time");
+    return set_decision(decision, ACT_RELEASE, "the leader lease was not renewed in time");
 }

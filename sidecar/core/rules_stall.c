@@ -9,9 +9,9 @@
 static bool cannot_stop_cleanly(const struct view *view, struct stall_verdict stall)
 {
     return stall.blocks ||
-           mono_is_so_for(stall.since, view->now, stall_patience_ms(view, stall.cause)) ||
-           mono_is_so_for(view->pg.stall.checkpoint_ignored_since, view->now,
-                          view->policy.ttl_ms / 2);
+           mono_true_for(stall.since, view->now, stall_replace_after_ms(view, stall.cause)) ||
+           mono_true_for(view->pg.stall.checkpoint_ignored_since, view->now,
+                         view->policy.ttl_ms / 2);
 }
 
 /*
@@ -32,7 +32,8 @@ static bool decide_release(struct decision *decision, struct stall_verdict stall
                            const char *successor)
 {
     decision->preempts = true;
-    return say(decision, ACT_RELEASE, "%s; %s %s", stall_text(stall.cause), why, successor);
+    return set_decision(decision, ACT_RELEASE, "%s; %s %s", stall_text(stall.cause), why,
+                        successor);
 }
 
 /* A request that names no leader is a failover, which accepts the loss of asynchronous commits. */
@@ -42,7 +43,7 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
     struct decision answer = *decision;
     if (!rule_failover_request_done(view, &answer) && !rule_switchover(view, &answer))
         return false;
-    bool accepts_loss = view->store.failover.leader[0] == '\0' && stall.blocks;
+    bool accepts_loss = view->dcs.failover.leader[0] == '\0' && stall.blocks;
     bool possible = answer.action == ACT_HANDOVER && vote_can_elect(view);
     if (possible && (accepts_loss || kill_loses_nothing(view, stall, answer.peer))) {
         *decision = answer;
@@ -54,11 +55,12 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
     decision->preempts = true;
     if (answer.action != ACT_HANDOVER)
         return true;
-    return say(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s, and %s",
-               stall_text(stall.cause),
-               possible ? "the candidate may lack acknowledged commits; to accept that, run "
-                          "\"pgvigilctl failover\""
-                        : "too few voters in /sync are running");
+    return set_decision(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s, and %s",
+                        stall_text(stall.cause),
+                        possible
+                            ? "the candidate may lack acknowledged commits; to accept that, run "
+                              "\"pgvigilctl failover\""
+                            : "too few voters in /sync are running");
 }
 
 static bool decide_for_stalled_leader(const struct view *view, struct stall_verdict stall,
@@ -72,7 +74,7 @@ static bool decide_for_stalled_leader(const struct view *view, struct stall_verd
     if (handle_failover_request(view, stall, decision))
         return true;
     if (!stall.blocks || working == NULL ||
-        !mono_is_so_for(stall.since, view->now, stall_patience_ms(view, stall.cause)))
+        !mono_true_for(stall.since, view->now, stall_replace_after_ms(view, stall.cause)))
         return false;
     return decide_release(decision, stall, "ready to take over:", working->member.name);
 }
@@ -80,26 +82,28 @@ static bool decide_for_stalled_leader(const struct view *view, struct stall_verd
 /* A smart shutdown cannot be canceled, and waits for every session, including the sidecar's. */
 static bool end_smart_shutdown(const struct view *view, struct decision *decision)
 {
-    bool may_start = view->pg.in_recovery || (view->store.reachable && view_self_leads(view));
+    bool may_start = view->pg.in_recovery || (view->dcs.reachable && view_self_leads(view));
     if (view->policy.pause || view->guard.stop_requested || !may_start)
         return false;
-    text_into(decision->peer, cascade_own_upstream(view));
-    return say(decision, ACT_RESTART, "%s", stall_text(STALL_SHUTDOWN));
+    copy_member_name(decision->peer, cascade_own_upstream(view));
+    return set_decision(decision, ACT_RESTART, "%s", stall_text(STALL_SHUTDOWN));
 }
 
 /* After the kill for a restart, the rules for a crash apply. */
 bool rule_stalled(const struct view *view, struct decision *decision)
 {
     struct stall_verdict stall = stall_find(view);
-    if (!view->guard.tree_alive || view_is_inert(view) || view->pg.stall.killed_since.ms != 0 ||
-        !view->clear_head || !cannot_stop_cleanly(view, stall))
+    if (!view->guard.tree_alive || view_cannot_commit(view) ||
+        view->pg.stall.killed_since.ms != 0 || !view->no_time_jump ||
+        !cannot_stop_cleanly(view, stall))
         return false;
     if (stall.cause == STALL_SHUTDOWN && end_smart_shutdown(view, decision))
         return true;
-    if (view->store.reachable && view_self_leads(view) &&
+    if (view->dcs.reachable && view_self_leads(view) &&
         decide_for_stalled_leader(view, stall, decision))
         return true;
-    if (!view->orders.restart || view->guard.stop_requested)
+    if (!view->requests.restart || view->guard.stop_requested)
         return false;
-    return say(decision, ACT_FENCE, "a restart was requested, and %s", stall_text(stall.cause));
+    return set_decision(decision, ACT_FENCE, "a restart was requested, and %s",
+                        stall_text(stall.cause));
 }

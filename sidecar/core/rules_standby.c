@@ -20,21 +20,22 @@ bool rule_promote(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
     if (!standby_up(view) || !view_self_leads(view) || view->policy.standby_cluster ||
-        !candidate_fit(view, why))
+        !candidate_is_eligible(view, why))
         return false;
-    return say(decision, ACT_PROMOTE, "this member holds the leader key and is still a standby");
+    return set_decision(decision, ACT_PROMOTE,
+                        "this member holds the leader key and is still a standby");
 }
 
-bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
+bool rule_not_eligible(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
     /* A standby leader is checked only against the commits acknowledged before the demotion. */
     bool exempt =
-        view->policy.standby_cluster && !view->store.sync.exists && !view->store.confirmed_exists;
-    if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_fit(view, why))
+        view->policy.standby_cluster && !view->dcs.sync.exists && !view->dcs.confirmed_exists;
+    if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_is_eligible(view, why))
         return false;
-    return say(decision, ACT_RELEASE, "this member holds the leader key but cannot be promoted: %s",
-               why);
+    return set_decision(decision, ACT_RELEASE,
+                        "this member holds the leader key but cannot be promoted: %s", why);
 }
 
 /*
@@ -42,25 +43,25 @@ bool rule_not_fit_to_lead(const struct view *view, struct decision *decision)
  * leader or etcd is unreachable. Requiring follow_stuck avoids a reload during an ordinary
  * failover.
  */
-bool reload_for_upstream(const struct view *view, struct decision *decision)
+bool decide_upstream_reload(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
     if (!pg->follow_stuck || !pg->pending_reload || pg->upstream[0] == '\0')
         return false;
-    return say(decision, ACT_RELOAD, "not streaming from %s, and the configuration has changed",
-               pg->upstream);
+    return set_decision(decision, ACT_RELOAD,
+                        "not streaming from %s, and the configuration has changed", pg->upstream);
 }
 
 /* A standby whose recovery is paused until a restart cannot be promoted, so it restarts first. */
 bool rule_race(const struct view *view, struct decision *decision)
 {
-    if (!standby_up(view) || view->pg.replay_held || view->store.leader_exists ||
+    if (!standby_up(view) || view->pg.replay_held || view->dcs.leader_exists ||
         view->lease.owns_key)
         return false;
     (void)candidate_decide(view, decision);
     candidate_prepare_vote(view, decision);
     if (decision->action == ACT_WAIT)
-        (void)reload_for_upstream(view, decision);
+        (void)decide_upstream_reload(view, decision);
     return true;
 }
 
@@ -69,37 +70,37 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
     if (!standby_up(view) || !view_other_leads(view) || view->policy.pause)
         return false;
     enum history_verdict verdict = history_against_leader(view);
-    if (verdict == HISTORY_DIVERGED || verdict == HISTORY_SURPLUS)
-        return history_mend(view, decision, verdict);
-    if (history_wal_missing(view, decision))
+    if (verdict == HISTORY_DIVERGED || verdict == HISTORY_DIVERGED_UNREPLAYED)
+        return history_decide_repair(view, decision, verdict);
+    if (history_decide_wal_missing(view, decision))
         return true;
     /* A refusal by another standby is no evidence about the leader's history. */
     bool cascades =
-        view->tags.replicatefrom[0] != '\0' && strcmp(view->pg.upstream, view->store.leader) != 0;
+        view->tags.replicatefrom[0] != '\0' && strcmp(view->pg.upstream, view->dcs.leader) != 0;
     bool refused = view->pg.starved && view->pg.upstream_check == UPSTREAM_SERVES;
     if (verdict == HISTORY_UNKNOWN && refused && !cascades)
-        return history_mend(view, decision, verdict);
+        return history_decide_repair(view, decision, verdict);
     return false;
 }
 
 /* A standby changes its upstream by reloading primary_conninfo, without a restart. */
 bool rule_follow(const struct view *view, struct decision *decision)
 {
-    const char *upstream = cascade_own_upstream(view), *leader = view->store.leader;
+    const char *upstream = cascade_own_upstream(view), *leader = view->dcs.leader;
     if (!standby_up(view) || !view_other_leads(view) || strcmp(view->pg.upstream, upstream) == 0)
         return false;
     if (upstream[0] == '\0')
-        return say(decision, ACT_FOLLOW, "this member is tagged nostream");
+        return set_decision(decision, ACT_FOLLOW, "this member is tagged nostream");
     if (view_peer(view, upstream) == NULL)
-        return say(decision, ACT_WAIT, "%s is the leader, but its member key does not exist yet",
-                   leader);
-    text_into(decision->peer, upstream);
+        return set_decision(decision, ACT_WAIT,
+                            "%s is the leader, but its member key does not exist yet", leader);
+    copy_member_name(decision->peer, upstream);
     if (strcmp(upstream, leader) != 0)
-        return say(decision, ACT_FOLLOW, "the tag replicatefrom names %s", upstream);
+        return set_decision(decision, ACT_FOLLOW, "the tag replicatefrom names %s", upstream);
     if (strcmp(view->pg.upstream, view->tags.replicatefrom) == 0 && view->pg.upstream[0] != '\0')
-        return say(decision, ACT_FOLLOW, "cannot stream from %s now, and %s is the leader",
-                   view->pg.upstream, leader);
-    return say(decision, ACT_FOLLOW, "%s is the leader", leader);
+        return set_decision(decision, ACT_FOLLOW, "cannot stream from %s now, and %s is the leader",
+                            view->pg.upstream, leader);
+    return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
 /*
@@ -110,27 +111,28 @@ bool rule_restart(const struct view *view, struct decision *decision)
 {
     bool held = standby_up(view) && view->pg.replay_held && !view->policy.pause;
     bool slots = view->pg.slot_files_due && view_other_leads(view) && !view->policy.pause;
-    if (!(view->orders.restart || held || slots) || view->pg.state != PG_UP)
+    if (!(view->requests.restart || held || slots) || view->pg.state != PG_UP)
         return false;
-    text_into(decision->peer, cascade_own_upstream(view));
+    copy_member_name(decision->peer, cascade_own_upstream(view));
     if (slots)
-        return say(decision, ACT_RESTART,
-                   "PostgreSQL reads copied replication slots only at start");
-    if (!view->orders.restart)
-        return say(decision, ACT_RESTART,
-                   "recovery is paused because parameter settings are lower than on the primary");
-    return say(decision, ACT_RESTART, "a restart of PostgreSQL was requested");
+        return set_decision(decision, ACT_RESTART,
+                            "PostgreSQL reads copied replication slots only at start");
+    if (!view->requests.restart)
+        return set_decision(
+            decision, ACT_RESTART,
+            "recovery is paused because parameter settings are lower than on the primary");
+    return set_decision(decision, ACT_RESTART, "a restart of PostgreSQL was requested");
 }
 
 bool rule_reload(const struct view *view, struct decision *decision)
 {
-    bool pending = view->pg.pending_reload && !view_fresh_primary(view);
-    if (view->pg.state != PG_UP || !(view->orders.reload || pending))
+    bool pending = view->pg.pending_reload && !view_just_promoted(view);
+    if (view->pg.state != PG_UP || !(view->requests.reload || pending))
         return false;
-    return say(decision, ACT_RELOAD, "%s",
-               view->orders.reload
-                   ? "a reload was requested"
-                   : "the configuration files do not match the current settings and role");
+    return set_decision(decision, ACT_RELOAD, "%s",
+                        view->requests.reload
+                            ? "a reload was requested"
+                            : "the configuration files do not match the current settings and role");
 }
 
 /* The rules for a stopped server start it again, and S7 is checked again before a promotion. */
@@ -138,6 +140,7 @@ bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
     if (!view_restore_stalled(view))
         return promotion_await_archive(view, decision);
-    return say(decision, ACT_BYPASS_ARCHIVE, "restore_command has blocked recovery for %d ms",
-               (int)view->pg.restore_stalled_ms);
+    return set_decision(decision, ACT_BYPASS_ARCHIVE,
+                        "restore_command has blocked recovery for %d ms",
+                        (int)view->pg.restore_stalled_ms);
 }

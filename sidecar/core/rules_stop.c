@@ -15,9 +15,10 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
     if (rule_sync_wake(view, decision))
         return true;
     const struct peer *successor = view_ready_successor(view);
-    return say(decision, ACT_HANDOVER, "shutdown was requested; %s%s",
-               successor != NULL ? "ready to take over: " : "no standby is ready to take over",
-               successor != NULL ? successor->member.name : "");
+    return set_decision(decision, ACT_HANDOVER, "shutdown was requested; %s%s",
+                        successor != NULL ? "ready to take over: "
+                                          : "no standby is ready to take over",
+                        successor != NULL ? successor->member.name : "");
 }
 
 /* S5: a synchronous standby asks to be removed from /sync before a clean shutdown. */
@@ -25,14 +26,14 @@ bool rule_stop_standby(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->guard.tree_alive)
         return false;
-    return say(decision, ACT_LEAVE, "shutdown was requested");
+    return set_decision(decision, ACT_LEAVE, "shutdown was requested");
 }
 
 bool rule_stop_release(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->lease.owns_key)
         return false;
-    return say(decision, ACT_RELEASE, "shutdown was requested and PostgreSQL is down");
+    return set_decision(decision, ACT_RELEASE, "shutdown was requested and PostgreSQL is down");
 }
 
 /*
@@ -45,7 +46,7 @@ static bool takeover_is_recent(const struct view *view)
 {
     bool may_have_led = view->pg.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;
     return may_have_led && mono_diff(view->now, view->pg.state_since) < EXIT_DELAY_MS &&
-           (view->store.leader_exists || view_ready_successor(view) != NULL);
+           (view->dcs.leader_exists || view_ready_successor(view) != NULL);
 }
 
 bool rule_stopped(const struct view *view, struct decision *decision)
@@ -53,10 +54,11 @@ bool rule_stopped(const struct view *view, struct decision *decision)
     if (!view->guard.stop_requested)
         return false;
     if (view->memory.handed_over)
-        return say(decision, ACT_WAIT, "stopped");
+        return set_decision(decision, ACT_WAIT, "stopped");
     if (takeover_is_recent(view))
-        return say(decision, ACT_WAIT,
-                   "PostgreSQL is down; delaying exit while clients may still be routed here");
-    return say(decision, ACT_STOPPED,
-               "PostgreSQL is down and this member does not hold the leader key");
+        return set_decision(
+            decision, ACT_WAIT,
+            "PostgreSQL is down; delaying exit while clients may still be routed here");
+    return set_decision(decision, ACT_STOPPED,
+                        "PostgreSQL is down and this member does not hold the leader key");
 }

@@ -21,76 +21,82 @@ enum { STARTING_FOLLOW_MS = 1000 };
 enum { CRASH_RESTART_MS = 2000 };
 
 /* After a process stall or clock jump, observe for one cycle and start nothing new. */
-bool rule_dizzy(const struct view *view, struct decision *decision)
+bool rule_time_jump(const struct view *view, struct decision *decision)
 {
-    if (view->clear_head)
+    if (view->no_time_jump)
         return false;
-    return say(decision, ACT_WAIT,
-               "a process stall or clock jump was detected; refreshing state before acting");
+    return set_decision(
+        decision, ACT_WAIT,
+        "a process stall or clock jump was detected; refreshing state before acting");
 }
 
-bool rule_guard_away(const struct view *view, struct decision *decision)
+bool rule_guard_unreachable(const struct view *view, struct decision *decision)
 {
     if (view->guard.connected)
         return false;
-    return say(decision, ACT_WAIT,
-               "not connected to the guard; PostgreSQL cannot be started or stopped until it "
-               "responds");
+    return set_decision(
+        decision, ACT_WAIT,
+        "not connected to the guard; PostgreSQL cannot be started or stopped until it "
+        "responds");
 }
 
-bool rule_store_unread(const struct view *view, struct decision *decision)
+bool rule_dcs_not_loaded(const struct view *view, struct decision *decision)
 {
-    if (view->store.loaded)
+    if (view->dcs.loaded)
         return false;
-    return say(decision, ACT_WAIT, "no response from etcd; the cluster state is unknown");
+    return set_decision(decision, ACT_WAIT, "no response from etcd; the cluster state is unknown");
 }
 
-bool rule_store_away(const struct view *view, struct decision *decision)
+bool rule_dcs_unreachable(const struct view *view, struct decision *decision)
 {
-    if (view->store.reachable)
+    if (view->dcs.reachable)
         return false;
-    if (reload_for_upstream(view, decision))
+    if (decide_upstream_reload(view, decision))
         return true;
-    if (view_is_primary(view) && view->guard.lifted)
-        return say(decision, ACT_WAIT,
-                   "etcd is unreachable; remaining primary because the cluster is paused and "
-                   "fencing is suspended");
-    if (view_is_primary(view) && mono_before(view->now, view->lease.promised_until))
-        return say(decision, ACT_WAIT,
-                   "etcd is unreachable; remaining primary while every member in /failsafe "
-                   "acknowledges it");
+    if (view_is_primary(view) && view->guard.fencing_suspended)
+        return set_decision(
+            decision, ACT_WAIT,
+            "etcd is unreachable; remaining primary because the cluster is paused and "
+            "fencing is suspended");
+    if (view_is_primary(view) && mono_before(view->now, view->lease.failsafe_until))
+        return set_decision(
+            decision, ACT_WAIT,
+            "etcd is unreachable; remaining primary while every member in /failsafe "
+            "acknowledges it");
     if (view_is_primary(view))
-        return say(
+        return set_decision(
             decision, ACT_WAIT,
             "etcd is unreachable; remaining primary only while the lease is valid (%d ms left)",
             (int)lease_left_ms(&view->lease, view->now));
-    return say(decision, ACT_WAIT,
-               "etcd is unreachable or has no quorum; this member cannot be promoted until it "
-               "responds");
+    return set_decision(
+        decision, ACT_WAIT,
+        "etcd is unreachable or has no quorum; this member cannot be promoted until it "
+        "responds");
 }
 
 static bool all_members_show_pause(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (view->store.peers[i].has_key && !view->store.peers[i].member.pause)
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].has_key && !view->dcs.peers[i].member.pause)
             return false;
-    return view->store.self_paused;
+    return view->dcs.self_paused;
 }
 
 /*
  * L8: the guard's deadline is suspended only after every member key shows `pause: true`. The
  * suspension is first written to the holder record, which outlives the leader key.
  */
-bool rule_lift(const struct view *view, struct decision *decision)
+bool rule_suspend_fencing(const struct view *view, struct decision *decision)
 {
     if (!view->policy.pause || !view_is_primary(view) || view->pg.state != PG_UP ||
         !view_self_leads(view) || !view_holds_lease(view))
         return false;
-    if (view->guard.lifted || !all_members_show_pause(view))
+    if (view->guard.fencing_suspended || !all_members_show_pause(view))
         return false;
-    return say(decision, ACT_LIFT,
-               "every member has acknowledged the pause; the primary will keep running even "
-               "if etcd fails");
+    return set_decision(
+        decision, ACT_SUSPEND_FENCING,
+        "every member has acknowledged the pause; the primary will keep running even "
+        "if etcd fails");
 }
 
 /*
@@ -99,11 +105,12 @@ bool rule_lift(const struct view *view, struct decision *decision)
  */
 static bool suspended_primary_stopped_here(const struct view *view)
 {
-    const struct lease_holder *holder = &view->store.holder;
-    if (!pause_may_clear_mark(view) || view_other_leads(view))
+    const struct lease_holder *holder = &view->dcs.holder;
+    if (!pause_may_clear_suspension(view) || view_other_leads(view))
         return false;
-    bool same_process = holder->lease_id != 0 && (holder->lease_id == view->lease.id ||
-                                                  holder->lease_id == view->lease.tried);
+    bool same_process =
+        holder->lease_id != 0 &&
+        (holder->lease_id == view->lease.id || holder->lease_id == view->lease.acquire_attempt_id);
     return same_process || (strcmp(holder->name, view->self) == 0 && view->pg.was_primary &&
                             view->pg.dir == DATA_DIR_VALID);
 }
@@ -113,34 +120,36 @@ static bool suspended_primary_stopped_here(const struct view *view)
  * is down, the flag in the holder record is cleared before the next start, which would change the
  * role in the control file.
  */
-bool rule_lift_over(const struct view *view, struct decision *decision)
+bool rule_resume_fencing(const struct view *view, struct decision *decision)
 {
-    const struct lease_holder *holder = &view->store.holder;
-    if (!holder->exists || !holder->lifted || holder->released)
+    const struct lease_holder *holder = &view->dcs.holder;
+    if (!holder->exists || !holder->fencing_suspended || holder->released)
         return false;
     if (suspended_primary_stopped_here(view))
-        return say(decision, ACT_UNLIFT, "the primary whose fencing was suspended is down");
+        return set_decision(decision, ACT_RESUME_FENCING,
+                            "the primary whose fencing was suspended is down");
     if (view->policy.pause || !view_self_leads(view))
         return false;
-    return say(decision, ACT_UNLIFT,
-               "the pause has ended; the primary requires a valid lease again");
+    return set_decision(decision, ACT_RESUME_FENCING,
+                        "the pause has ended; the primary requires a valid lease again");
 }
 
 /* A member with the wrong system identifier does not join. It reports why and keeps its data. */
 bool rule_foreign_system(const struct view *view, struct decision *decision)
 {
-    if (view->store.initialize == 0 || view->pg.system_id == 0 ||
-        view->pg.system_id == view->store.initialize)
+    if (view->dcs.initialize == 0 || view->pg.system_id == 0 ||
+        view->pg.system_id == view->dcs.initialize)
         return false;
-    if (view->pg.dir == DATA_DIR_FRESH)
+    if (view->pg.dir == DATA_DIR_STAGED)
         return false;
     decision->needs_reinit = true;
-    return say(decision, ACT_WAIT,
-               "the data directory belongs to another cluster (system identifier %llu, "
-               "expected %llu), so this member cannot join; run \"pgvigilctl reinit %s\" to "
-               "replace its data",
-               (unsigned long long)view->pg.system_id, (unsigned long long)view->store.initialize,
-               view->self);
+    return set_decision(
+        decision, ACT_WAIT,
+        "the data directory belongs to another cluster (system identifier %llu, "
+        "expected %llu), so this member cannot join; run \"pgvigilctl reinit %s\" to "
+        "replace its data",
+        (unsigned long long)view->pg.system_id, (unsigned long long)view->dcs.initialize,
+        view->self);
 }
 
 /* G1: while PostgreSQL is stopping, wait until the guard reports that all processes are gone. */
@@ -151,17 +160,18 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
     int64_t max_ms = remote_demotes(view) ? REMOTE_DEMOTION_MS : STOPPING_MAX_MS;
     if (for_ms > max_ms + view->policy.primary_stop_timeout_ms)
-        return say(decision, ACT_FENCE,
-                   "PostgreSQL has been stopping for %d s and its processes have not exited",
-                   (int)(for_ms / 1000));
-    return say(decision, ACT_WAIT, "PostgreSQL is stopping");
+        return set_decision(
+            decision, ACT_FENCE,
+            "PostgreSQL has been stopping for %d s and its processes have not exited",
+            (int)(for_ms / 1000));
+    return set_decision(decision, ACT_WAIT, "PostgreSQL is stopping");
 }
 
 /* A standby that is not consistent yet needs WAL that only the current leader may have. */
 static bool starts_with_wrong_upstream(const struct view *view)
 {
     return view->pg.in_recovery && !view->lease.owns_key && view_other_leads(view) &&
-           view_peer(view, view->store.leader) != NULL &&
+           view_peer(view, view->dcs.leader) != NULL &&
            strcmp(view->pg.upstream, cascade_own_upstream(view)) != 0;
 }
 
@@ -171,15 +181,16 @@ static bool report_missing_wal(const struct view *view, struct decision *decisio
         return false;
     decision->needs_reinit = true;
     if (view->memory.clone_unproven)
-        return say(decision, ACT_WAIT,
-                   "%s has removed WAL that this member's new clone needs; raise "
-                   "max_slot_wal_keep_size or enlarge its volume, then run "
-                   "\"pgvigilctl reinit %s\"",
-                   view->store.leader, view->self);
-    return say(decision, ACT_WAIT,
-               "%s no longer has the WAL that this member needs%s%s; run \"pgvigilctl reinit %s\"",
-               view->store.leader, view->pg.archive ? ", nor does the archive" : "",
-               history_room_note(view), view->self);
+        return set_decision(decision, ACT_WAIT,
+                            "%s has removed WAL that this member's new clone needs; raise "
+                            "max_slot_wal_keep_size or enlarge its volume, then run "
+                            "\"pgvigilctl reinit %s\"",
+                            view->dcs.leader, view->self);
+    return set_decision(
+        decision, ACT_WAIT,
+        "%s no longer has the WAL that this member needs%s%s; run \"pgvigilctl reinit %s\"",
+        view->dcs.leader, view->pg.archive ? ", nor does the archive" : "",
+        history_no_space_text(view), view->self);
 }
 
 /*
@@ -191,8 +202,8 @@ static bool handle_hopeless_start(const struct view *view, struct decision *deci
     bool may_repair = view_other_leads(view) && !view->policy.pause;
     if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
         history_against_leader(view) == HISTORY_DIVERGED)
-        return history_mend(view, decision, HISTORY_DIVERGED);
-    return (may_repair && history_wal_missing(view, decision)) ||
+        return history_decide_repair(view, decision, HISTORY_DIVERGED);
+    return (may_repair && history_decide_wal_missing(view, decision)) ||
            report_missing_wal(view, decision);
 }
 
@@ -203,14 +214,14 @@ static bool handle_hopeless_start(const struct view *view, struct decision *deci
  */
 static bool reloads_without_session(const struct view *view)
 {
-    return view->pg.pending_reload && (view->pg.in_recovery || view->store.sync.standbys.n == 0 ||
-                                       view->pg.ssn_disk == SSN_NAMES);
+    return view->pg.pending_reload && (view->pg.in_recovery || view->dcs.sync.standbys.n == 0 ||
+                                       view->pg.sync_names_disk == SYNC_NAMES_LIST);
 }
 
 static int64_t start_timeout_ms(const struct view *view)
 {
     int64_t timeout_ms = view->policy.primary_start_timeout_ms;
-    bool replaceable = view->pg.crashed && sync_in_force(&view->store.sync) && !view->policy.pause;
+    bool replaceable = view->pg.crashed && sync_in_force(&view->dcs.sync) && !view->policy.pause;
     return replaceable && CRASH_RESTART_MS < timeout_ms ? CRASH_RESTART_MS : timeout_ms;
 }
 
@@ -225,27 +236,28 @@ bool rule_starting(const struct view *view, struct decision *decision)
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
     if (view->lease.owns_key && !view->pg.in_recovery && for_ms > start_timeout_ms(view) &&
         view_ready_successor(view) != NULL && vote_can_elect(view))
-        return say(decision, ACT_RELEASE, "the primary has been starting for %d s and %s is ready",
-                   (int)(for_ms / 1000), view_ready_successor(view)->member.name);
+        return set_decision(decision, ACT_RELEASE,
+                            "the primary has been starting for %d s and %s is ready",
+                            (int)(for_ms / 1000), view_ready_successor(view)->member.name);
     if (starts_with_wrong_upstream(view) && for_ms > STARTING_FOLLOW_MS) {
-        text_into(decision->peer, cascade_own_upstream(view));
-        return say(decision, ACT_FOLLOW,
-                   "the standby is starting but is not configured to follow leader %s",
-                   view->store.leader);
+        copy_member_name(decision->peer, cascade_own_upstream(view));
+        return set_decision(decision, ACT_FOLLOW,
+                            "the standby is starting but is not configured to follow leader %s",
+                            view->dcs.leader);
     }
     if (reloads_without_session(view))
-        return say(decision, ACT_RELOAD,
-                   "the configuration changed while PostgreSQL cannot be queried");
+        return set_decision(decision, ACT_RELOAD,
+                            "the configuration changed while PostgreSQL cannot be queried");
     if (handle_hopeless_start(view, decision))
         return true;
-    return say(decision, ACT_WAIT, "PostgreSQL is starting");
+    return set_decision(decision, ACT_WAIT, "PostgreSQL is starting");
 }
 
 bool rule_data_unknown(const struct view *view, struct decision *decision)
 {
     if (view->guard.tree_alive || view->pg.dir != DATA_DIR_UNKNOWN)
         return false;
-    return say(decision, ACT_WAIT, "PostgreSQL is down; inspecting the data directory");
+    return set_decision(decision, ACT_WAIT, "PostgreSQL is down; inspecting the data directory");
 }
 
 /*
@@ -254,24 +266,25 @@ bool rule_data_unknown(const struct view *view, struct decision *decision)
 static bool report_primary_status(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (view->pg.ssn == SSN_NOBODY)
-        return say(decision, ACT_WAIT,
-                   "leading; no commit is acknowledged until a standby is "
-                   "synchronous (synchronous_mode_strict)");
-    const struct late *late = sync_late(view);
-    if (view->pg.ssn != SSN_NAMES && late != NULL)
-        return say(decision, ACT_WAIT,
-                   "leading with no synchronous standby: %s is streaming but did not confirm WAL "
-                   "in time (%u in a row); retrying when it has flushed, or after a delay",
-                   late->name, late->times);
-    if (view->pg.ssn != SSN_NAMES)
-        return say(decision, ACT_WAIT, "leading with no synchronous standby");
-    if (sync_keep(view, why).n == 0 && view->store.sync.standbys.n > 0)
-        return say(decision, ACT_WAIT,
-                   "leading; no commit is acknowledged "
-                   "(synchronous_mode_strict): %s",
-                   why);
-    return say(decision, ACT_WAIT, "leading");
+    if (view->pg.sync_names == SYNC_NAMES_PLACEHOLDER)
+        return set_decision(decision, ACT_WAIT,
+                            "leading; no commit is acknowledged until a standby is "
+                            "synchronous (synchronous_mode_strict)");
+    const struct sync_backoff *backoff = sync_find_backoff(view);
+    if (view->pg.sync_names != SYNC_NAMES_LIST && backoff != NULL)
+        return set_decision(
+            decision, ACT_WAIT,
+            "leading with no synchronous standby: %s is streaming but did not confirm WAL "
+            "in time (%u in a row); retrying when it has flushed, or after a delay",
+            backoff->name, backoff->times);
+    if (view->pg.sync_names != SYNC_NAMES_LIST)
+        return set_decision(decision, ACT_WAIT, "leading with no synchronous standby");
+    if (sync_standbys_to_keep(view, why).n == 0 && view->dcs.sync.standbys.n > 0)
+        return set_decision(decision, ACT_WAIT,
+                            "leading; no commit is acknowledged "
+                            "(synchronous_mode_strict): %s",
+                            why);
+    return set_decision(decision, ACT_WAIT, "leading");
 }
 
 /* The last rule always applies. */
@@ -283,17 +296,20 @@ bool rule_idle(const struct view *view, struct decision *decision)
         return true;
     const char *upstream = cascade_own_upstream(view);
     if (upstream[0] != '\0' && !view->pg.streaming && view->pg.replay_wait == REPLAY_DELAYED)
-        return say(decision, ACT_WAIT,
-                   "replaying local WAL with recovery_min_apply_delay; streaming from %s resumes "
-                   "at its end",
-                   upstream);
+        return set_decision(
+            decision, ACT_WAIT,
+            "replaying local WAL with recovery_min_apply_delay; streaming from %s resumes "
+            "at its end",
+            upstream);
     if (upstream[0] != '\0')
-        return say(decision, ACT_WAIT,
-                   view->pg.streaming ? "streaming from %s" : "not streaming from %s", upstream);
+        return set_decision(decision, ACT_WAIT,
+                            view->pg.streaming ? "streaming from %s" : "not streaming from %s",
+                            upstream);
     if (view_other_leads(view))
-        return say(decision, ACT_WAIT, "%s",
-                   view->pg.archive ? "recovering from the archive (nostream)"
-                                    : "receiving no WAL: this member is tagged nostream and has "
-                                      "no restore_command; set one, or remove the tag");
-    return say(decision, ACT_WAIT, "nothing to do");
+        return set_decision(decision, ACT_WAIT, "%s",
+                            view->pg.archive
+                                ? "recovering from the archive (nostream)"
+                                : "receiving no WAL: this member is tagged nostream and has "
+                                  "no restore_command; set one, or remove the tag");
+    return set_decision(decision, ACT_WAIT, "nothing to do");
 }

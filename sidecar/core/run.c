@@ -34,7 +34,7 @@ void run_begin(struct run *run, const struct view *view, struct effects *effects
     run->running = true;
     run->at = 0;
     run->plan_began = view->now;
-    run->memory = (struct plan_memory){ .config_mod_revision = view->store.config_mod_revision };
+    run->memory = (struct plan_memory){ .config_mod_revision = view->dcs.config_mod_revision };
     effects->plan_began = true;
     begin_step(run, view, effects);
 }

@@ -20,7 +20,7 @@ int64_t stall_test_interval_ms(const struct policy *policy)
 static void consider_stall(struct stall_verdict *found, const struct view *view,
                            struct stall_verdict stall, int64_t after_ms)
 {
-    if (!mono_is_so_for(stall.since, view->now, after_ms))
+    if (!mono_true_for(stall.since, view->now, after_ms))
         return;
     bool older = stall.blocks == found->blocks && mono_before(stall.since, found->since);
     if (found->cause == STALL_NONE || older || (stall.blocks && !found->blocks))
@@ -51,7 +51,7 @@ static int64_t fsync_limit_ms(const struct view *view)
 {
     bool is_next =
         stall_wants_verification(view) || (view->pg.in_recovery && view->guard.has_deadline);
-    return is_next ? view->policy.ttl_ms / 2 : stall_patience_ms(view, STALL_WAL);
+    return is_next ? view->policy.ttl_ms / 2 : stall_replace_after_ms(view, STALL_WAL);
 }
 
 /* Each threshold is one ttl minus the time that it takes to notice that cause. */
@@ -83,16 +83,16 @@ struct stall_verdict stall_find(const struct view *view)
 bool stall_is_suspected(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
-    return mono_is_so_for(facts->wal_since, view->now, STALL_SUSPECT_MS) ||
-           mono_is_so_for(facts->connect_since, view->now, STALL_SUSPECT_MS) ||
-           mono_is_so_for(facts->disk_since, view->now, STALL_SUSPECT_MS) ||
+    return mono_true_for(facts->wal_since, view->now, STALL_SUSPECT_MS) ||
+           mono_true_for(facts->connect_since, view->now, STALL_SUSPECT_MS) ||
+           mono_true_for(facts->disk_since, view->now, STALL_SUSPECT_MS) ||
            (facts->clients_since.ms != 0 &&
-            mono_is_so_for(facts->fsync_since, view->now, STALL_SUSPECT_MS));
+            mono_true_for(facts->fsync_since, view->now, STALL_SUSPECT_MS));
 }
 
 /* If the processes cannot be killed, the lease has to expire (G1), and that
  * must also fit in primary_stall_timeout. */
-int64_t stall_patience_ms(const struct view *view, enum stall_cause cause)
+int64_t stall_replace_after_ms(const struct view *view, enum stall_cause cause)
 {
     const struct policy *policy = &view->policy;
     int64_t unnoticed_ms = cause == STALL_WAL ? 0 : stall_test_interval_ms(policy);
@@ -102,14 +102,14 @@ int64_t stall_patience_ms(const struct view *view, enum stall_cause cause)
 
 /* ---- standbys ---- */
 
-bool stall_of_leader(const struct view *view)
+bool stall_leader_is_stalled(const struct view *view)
 {
     return view->lease.owns_key && view->guard.tree_alive && stall_find(view).blocks;
 }
 
 bool stall_wants_verification(const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->store.leader);
+    const struct peer *leader = view_peer(view, view->dcs.leader);
     return view->pg.state == PG_UP && view->pg.in_recovery && view_other_leads(view) &&
            leader != NULL && leader->member.stalled;
 }
@@ -123,23 +123,23 @@ bool stall_is_verified(const struct view *view)
     const struct stall_facts *facts = &view->pg.stall;
     bool passed =
         facts->verified_at.ms != 0 && mono_diff(view->now, facts->verified_at) < VERIFIED_MS;
-    bool steady = facts->stalled_at.ms == 0 ||
-                  mono_diff(view->now, facts->stalled_at) >= stall_patience_ms(view, STALL_WAL);
+    bool steady = facts->stalled_at.ms == 0 || mono_diff(view->now, facts->stalled_at) >=
+                                                   stall_replace_after_ms(view, STALL_WAL);
     return stall_wants_verification(view) && passed && steady && !stall_is_suspected(view);
 }
 
 /* S4: once the promotion has reset /sync, no other member could be promoted. */
-bool stall_bars_promotion(const struct view *view)
+bool stall_blocks_promotion(const struct view *view)
 {
     return view->pg.in_recovery && stall_find(view).blocks &&
            (!view->lease.owns_key || view_ready_successor(view) != NULL);
 }
 
-void stall_show(const struct view *view, struct member *member)
+void stall_fill_member(const struct view *view, struct member *member)
 {
-    member->stalled = stall_of_leader(view);
+    member->stalled = stall_leader_is_stalled(view);
     member->verified = stall_is_verified(view);
-    if (stall_bars_promotion(view))
+    if (stall_blocks_promotion(view))
         tags_forbid_failover(&member->tags);
 }
 
@@ -157,7 +157,7 @@ static bool peer_is_verified(const struct peer *peer)
  */
 bool stall_standbys_have_all(const struct view *view)
 {
-    if (!sync_in_force(&view->store.sync))
+    if (!sync_in_force(&view->dcs.sync))
         return view->pg.in_recovery && (view->pg.state == PG_UP || !view->guard.has_deadline);
     return view->pg.state != PG_UP || view->pg.in_recovery || sync_is_covered(view);
 }
@@ -165,10 +165,10 @@ bool stall_standbys_have_all(const struct view *view)
 /* S9: a voter has to write its configuration in order to vote. */
 static bool enough_voters_verified(const struct view *view)
 {
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     int working = 0;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         working += peer_is_verified(peer) && names_has(&sync->standbys, peer->member.name);
     }
     return sync->quorum == 0 || working > sync->quorum;
@@ -176,10 +176,9 @@ static bool enough_voters_verified(const struct view *view)
 
 static const struct peer *verified_successor(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (peer_is_verified(&view->store.peers[i]) &&
-            view_peer_is_ready(view, &view->store.peers[i]))
-            return &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (peer_is_verified(&view->dcs.peers[i]) && view_peer_is_ready(view, &view->dcs.peers[i]))
+            return &view->dcs.peers[i];
     return NULL;
 }
 
@@ -193,7 +192,7 @@ static const char *replacement_obstacle(const struct view *view)
     if (!stall_standbys_have_all(view))
         return "the standbys may lack acknowledged commits; to accept that, run \"pgvigilctl "
                "failover\"";
-    if (sync_in_force(&view->store.sync) && view->store.sync.standbys.n == 0)
+    if (sync_in_force(&view->dcs.sync) && view->dcs.sync.standbys.n == 0)
         return "there is no synchronous standby; to accept the loss of commits, stop this member "
                "and run \"pgvigilctl failover\"";
     if (verified_successor(view) == NULL || !enough_voters_verified(view))
@@ -227,7 +226,7 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
     if (stall.cause == STALL_SHUTDOWN) {
         (void)snprintf(outlook, sizeof(outlook), "%s",
                        "Run \"pg_ctl stop -m fast\" or \"pgvigilctl restart\"");
-    } else if (stall.cause != STALL_KILLED && stall_of_leader(view)) {
+    } else if (stall.cause != STALL_KILLED && stall_leader_is_stalled(view)) {
         const char *why = replacement_obstacle(view);
         (void)snprintf(outlook, sizeof(outlook), "This leader %s%s",
                        why != NULL ? "is not replaced: " : "is replaced unless it recovers",

@@ -38,25 +38,25 @@ struct stall_verdict stall_find(const struct view *view);
 bool stall_is_suspected(const struct view *view);
 
 /* This member leads and is stalled. Its member key reports it, so the standbys test themselves. */
-bool stall_of_leader(const struct view *view);
+bool stall_leader_is_stalled(const struct view *view);
 /* This member is a standby, and the stalled leader asks for a self-test. */
 bool stall_wants_verification(const struct view *view);
 /* This standby has just passed the self-test, and has not been stalled itself recently. */
 bool stall_is_verified(const struct view *view);
 
 /* This member is stalled, and must leave a promotion to others. */
-bool stall_bars_promotion(const struct view *view);
+bool stall_blocks_promotion(const struct view *view);
 
 /* S1: killing this leader loses no acknowledged commit. */
 bool stall_standbys_have_all(const struct view *view);
 /* The standby that can replace this stalled leader without a request; NULL: the leader stays. */
 const struct peer *stall_successor(const struct view *view);
 /* How long a stall must last before the leader is replaced. */
-int64_t stall_patience_ms(const struct view *view, enum stall_cause cause);
+int64_t stall_replace_after_ms(const struct view *view, enum stall_cause cause);
 
 const char *stall_text(enum stall_cause cause);
 /* Sets the stalled and verified flags in the member key, and nofailover on a stalled standby. */
-void stall_show(const struct view *view, struct member *member);
+void stall_fill_member(const struct view *view, struct member *member);
 void stall_raise_alarm(struct alarms *alarms, const struct view *view);
 
 /* The interval between two test connections, and between two test writes. */

@@ -12,9 +12,9 @@ static void track_stream(struct stall_tracker *tracker, struct stall_facts *fact
                          const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
 {
     bool same = sample->stream != 0 && sample->stream == tracker->last.stream;
-    mono_keep_since(&tracker->stream_since, same && sample->stream_timeout_ms > 0, at);
+    mono_track_since(&tracker->stream_since, same && sample->stream_timeout_ms > 0, at);
     bool outlived =
-        mono_is_so_for(tracker->stream_since, at, sample->stream_timeout_ms + ttl_ms / 2);
+        mono_true_for(tracker->stream_since, at, sample->stream_timeout_ms + ttl_ms / 2);
     facts->stream_since = outlived ? tracker->stream_since : (struct mono){ 0 };
 }
 
@@ -22,12 +22,12 @@ void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
                  const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
 {
     bool unchanged = sample->position == tracker->last.position;
-    mono_keep_since(&facts->wal_since, unchanged && sample->wal_waits, at);
-    mono_keep_since(&facts->clients_since, unchanged && sample->clients_wait, at);
-    mono_keep_since(&tracker->io_since, unchanged && sample->io_waits, at);
-    mono_keep_since(&facts->checkpoint_ignored_since, sample->checkpoint_ignored, at);
-    mono_keep_since(&tracker->sync_since, sample->checkpoint_syncs, at);
-    mono_keep_since(&facts->shutdown_since, sample->shuts_down, at);
+    mono_track_since(&facts->wal_since, unchanged && sample->wal_waits, at);
+    mono_track_since(&facts->clients_since, unchanged && sample->clients_wait, at);
+    mono_track_since(&tracker->io_since, unchanged && sample->io_waits, at);
+    mono_track_since(&facts->checkpoint_ignored_since, sample->checkpoint_ignored, at);
+    mono_track_since(&tracker->sync_since, sample->checkpoint_syncs, at);
+    mono_track_since(&facts->shutdown_since, sample->shuts_down, at);
     track_stream(tracker, facts, sample, at, ttl_ms);
     facts->sampled_at = at;
     tracker->last = *sample;
@@ -39,7 +39,7 @@ void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts)
     stall_track(tracker, facts, &nothing, (struct mono){ 0 }, 0);
 }
 
-void stall_facts_discount(struct stall_facts *facts, struct mono resumed_at)
+void stall_facts_restart_timing(struct stall_facts *facts, struct mono resumed_at)
 {
     struct mono *const waits[] = {
         &facts->wal_since,

@@ -38,4 +38,4 @@ void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts)
  * not have seen a test finish. A suspected stall stays suspected, which keeps the leader from
  * removing its synchronous standby.
  */
-void stall_facts_discount(struct stall_facts *facts, struct mono resumed_at);
+void stall_facts_restart_timing(struct stall_facts *facts, struct mono resumed_at);

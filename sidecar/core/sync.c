@@ -7,7 +7,7 @@
 #include "sidecar/core/cascade.h"
 
 static const struct peer *best_joiner(const struct view *view, const struct names *present);
-static const struct late *find_backoff(const struct memory *memory, const char *name);
+static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name);
 
 /*
  * S5: commits wait, and the position that they wait for (flush, or replay with remote_apply) has
@@ -48,14 +48,14 @@ static bool cannot_lead(const struct peer *peer)
  */
 static bool yields_to_candidate(const struct view *view, const struct peer *peer)
 {
-    const struct names *present = &view->store.sync.standbys;
+    const struct names *present = &view->dcs.sync.standbys;
     if (!cannot_lead(peer) || (int)present->n < view->policy.sync_count)
         return false;
     const struct peer *joiner = best_joiner(view, present);
     if (joiner == NULL || cannot_lead(joiner))
         return false;
-    const struct late *late = find_backoff(&view->memory, joiner->member.name);
-    if (late != NULL && mono_diff(view->now, late->retry_at) < SYNC_LATE_MAX_MS)
+    const struct sync_backoff *backoff = find_backoff(&view->memory, joiner->member.name);
+    if (backoff != NULL && mono_diff(view->now, backoff->retry_at) < SYNC_BACKOFF_MAX_MS)
         return false;
     size_t first = 0;
     while (!cannot_lead(view_peer(view, present->name[first])))
@@ -115,9 +115,9 @@ static const struct peer *lowest_ranked(const struct view *view, const struct na
     return lowest;
 }
 
-struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON])
+struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_REASON])
 {
-    const struct names *now = &view->store.sync.standbys;
+    const struct names *now = &view->dcs.sync.standbys;
     struct names keep = { .n = 0 };
     ret_why[0] = '\0';
     for (size_t i = 0; i < now->n; i++) {
@@ -145,10 +145,10 @@ static int64_t catch_up_limit(const struct view *view)
 
 static struct mono retry_time(struct mono now, unsigned times)
 {
-    int64_t pause_ms = SYNC_GROW_RETRY_MS;
-    for (unsigned i = 1; i < times && pause_ms < SYNC_LATE_MAX_MS; i++)
+    int64_t pause_ms = SYNC_ADD_RETRY_MS;
+    for (unsigned i = 1; i < times && pause_ms < SYNC_BACKOFF_MAX_MS; i++)
         pause_ms *= 2;
-    return mono_add(now, pause_ms < SYNC_LATE_MAX_MS ? pause_ms : SYNC_LATE_MAX_MS);
+    return mono_add(now, pause_ms < SYNC_BACKOFF_MAX_MS ? pause_ms : SYNC_BACKOFF_MAX_MS);
 }
 
 bool sync_on_probation(const struct view *view, const char *name)
@@ -167,21 +167,21 @@ static void note_failure(struct memory *memory, struct mono now, const char *nam
         at++;
     if (at == LIMIT_MEMBERS)
         at = memory->n_failed = 0; /* The table is full of former members' names. */
-    struct late *failed = &memory->failed[at];
+    struct sync_backoff *failed = &memory->failed[at];
     if (at == memory->n_failed) {
         memory->n_failed++;
-        *failed = (struct late){ .retry_at = now };
+        *failed = (struct sync_backoff){ .retry_at = now };
         (void)text_copy(failed->name, LIMIT_NAME, name);
     }
     if (mono_before(now, failed->retry_at))
         return;
-    failed->times = mono_diff(now, failed->retry_at) > SYNC_LATE_MAX_MS ? 1 : failed->times + 1;
+    failed->times = mono_diff(now, failed->retry_at) > SYNC_BACKOFF_MAX_MS ? 1 : failed->times + 1;
     failed->retry_at = retry_time(now, failed->times);
 }
 
 void sync_note_failures(struct view *view)
 {
-    const struct names *standbys = &view->store.sync.standbys;
+    const struct names *standbys = &view->dcs.sync.standbys;
     if (view->pg.state != PG_UP || view->pg.in_recovery)
         return;
     for (size_t i = 0; i < standbys->n; i++) {
@@ -193,35 +193,35 @@ void sync_note_failures(struct view *view)
 
 /* ---- members that did not confirm in time ---- */
 
-static const struct late *find_backoff(const struct memory *memory, const char *name)
+static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name)
 {
-    for (size_t i = 0; i < memory->n_late; i++)
-        if (strcmp(memory->late[i].name, name) == 0)
-            return &memory->late[i];
+    for (size_t i = 0; i < memory->n_backoffs; i++)
+        if (strcmp(memory->backoffs[i].name, name) == 0)
+            return &memory->backoffs[i];
     return NULL;
 }
 
 static void clear_backoff(struct memory *memory, const char *name)
 {
-    for (size_t i = 0; i < memory->n_late; i++)
-        if (strcmp(memory->late[i].name, name) == 0)
-            memory->late[i] = memory->late[--memory->n_late];
+    for (size_t i = 0; i < memory->n_backoffs; i++)
+        if (strcmp(memory->backoffs[i].name, name) == 0)
+            memory->backoffs[i] = memory->backoffs[--memory->n_backoffs];
 }
 
-static bool is_below_goal(const struct late *late, const struct walsender *sender)
+static bool is_below_goal(const struct sync_backoff *backoff, const struct walsender *sender)
 {
-    return late != NULL && sender->flush < late->goal;
+    return backoff != NULL && sender->flush < backoff->goal;
 }
 
 static bool is_in_backoff(const struct view *view, const struct walsender *sender)
 {
-    const struct late *late = find_backoff(&view->memory, sender->name);
-    bool commits_wait_anyway = view->policy.sync_strict && view->store.sync.standbys.n == 0;
-    return is_below_goal(late, sender) && mono_before(view->now, late->retry_at) &&
+    const struct sync_backoff *backoff = find_backoff(&view->memory, sender->name);
+    bool commits_wait_anyway = view->policy.sync_strict && view->dcs.sync.standbys.n == 0;
+    return is_below_goal(backoff, sender) && mono_before(view->now, backoff->retry_at) &&
            !commits_wait_anyway;
 }
 
-const struct late *sync_late(const struct view *view)
+const struct sync_backoff *sync_find_backoff(const struct view *view)
 {
     for (size_t i = 0; i < view->pg.n_walsenders; i++)
         if (is_in_backoff(view, &view->pg.walsenders[i]))
@@ -233,26 +233,25 @@ const struct late *sync_late(const struct view *view)
 static void start_backoff(struct memory *memory, const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
-    if (sender == NULL ||
-        (names_has(&view->store.sync.standbys, name) && !view->policy.sync_quorum))
+    if (sender == NULL || (names_has(&view->dcs.sync.standbys, name) && !view->policy.sync_quorum))
         return;
-    const struct late *former = find_backoff(memory, name);
-    struct late late = { .times = 1, .goal = view->pg.position };
+    const struct sync_backoff *former = find_backoff(memory, name);
+    struct sync_backoff backoff = { .times = 1, .goal = view->pg.position };
     if (is_below_goal(former, sender))
-        late.times = former->times + 1;
-    late.retry_at = retry_time(view->now, late.times);
+        backoff.times = former->times + 1;
+    backoff.retry_at = retry_time(view->now, backoff.times);
     note_failure(memory, view->now, name);
-    (void)text_copy(late.name, LIMIT_NAME, name);
+    (void)text_copy(backoff.name, LIMIT_NAME, name);
     clear_backoff(memory, name);
-    if (memory->n_late < LIMIT_MEMBERS)
-        memory->late[memory->n_late++] = late;
+    if (memory->n_backoffs < LIMIT_MEMBERS)
+        memory->backoffs[memory->n_backoffs++] = backoff;
 }
 
-void sync_note_growth(struct memory *memory, const struct view *view, const struct step *step,
-                      bool completed)
+void sync_note_add_result(struct memory *memory, const struct view *view, const struct step *step,
+                          bool completed)
 {
     if (!completed)
-        memory->grow_failed_at = view->now;
+        memory->sync_add_failed_at = view->now;
     for (size_t i = 0; i < step->names.n; i++) {
         if (completed)
             clear_backoff(memory, step->names.name[i]);
@@ -271,7 +270,7 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     if (!cascade_is_direct(view, peer->member.name))
         return false;
     /* L6: a member must be in /failsafe before it joins /sync, which allows it to race. */
-    if (view->policy.failsafe && !names_has(&view->store.failsafe, peer->member.name))
+    if (view->policy.failsafe && !names_has(&view->dcs.failsafe, peer->member.name))
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
         return false;
@@ -298,8 +297,8 @@ static bool is_better_joiner(const struct view *view, const struct peer *a, cons
 static const struct peer *best_joiner(const struct view *view, const struct names *present)
 {
     const struct peer *best = NULL;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         if (names_has(present, peer->member.name) || !sync_may_join(view, peer))
             continue;
         if (best == NULL || is_better_joiner(view, peer, best))
@@ -310,33 +309,34 @@ static const struct peer *best_joiner(const struct view *view, const struct name
 
 bool sync_has_joiner(const struct view *view)
 {
-    return best_joiner(view, &view->store.sync.standbys) != NULL;
+    return best_joiner(view, &view->dcs.sync.standbys) != NULL;
 }
 
 bool sync_expects_joiner(const struct view *view)
 {
-    if (!view->policy.sync_on || view->store.sync.standbys.n > 0 ||
+    if (!view->policy.sync_on || view->dcs.sync.standbys.n > 0 ||
         mono_diff(view->now, view->memory.promoted_at) >= SYNC_EXPECTED_MS)
         return false;
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (view->store.peers[i].member.state == MEMBER_RUNNING)
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].member.state == MEMBER_RUNNING)
             return true;
     return false;
 }
 
 /*
- * A member with a higher sync_priority joins a full set, and sync_keep then removes the lowest
- * ranked. In that order, no commit is acknowledged with fewer copies than synchronous_node_count.
+ * A member with a higher sync_priority joins a full set, and sync_standbys_to_keep then removes the
+ * lowest ranked. In that order, no commit is acknowledged with fewer copies than
+ * synchronous_node_count.
  */
 static void add_preferred(const struct view *view, struct names *expanded)
 {
     char why[LIMIT_REASON];
     struct names passed_over = *expanded;
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (sync_on_probation(view, view->store.peers[i].member.name))
-            names_add(&passed_over, view->store.peers[i].member.name);
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (sync_on_probation(view, view->dcs.peers[i].member.name))
+            names_add(&passed_over, view->dcs.peers[i].member.name);
     const struct peer *joiner = best_joiner(view, &passed_over);
-    if (joiner == NULL || sync_keep(view, why).n != expanded->n)
+    if (joiner == NULL || sync_standbys_to_keep(view, why).n != expanded->n)
         return;
     const struct peer *lowest = lowest_ranked(view, expanded);
     if (outranks(joiner, lowest) &&
@@ -344,9 +344,9 @@ static void add_preferred(const struct view *view, struct names *expanded)
         names_add(expanded, joiner->member.name);
 }
 
-struct names sync_grown(const struct view *view)
+struct names sync_with_joiners(const struct view *view)
 {
-    struct names expanded = view->store.sync.standbys;
+    struct names expanded = view->dcs.sync.standbys;
     if ((int)expanded.n == view->policy.sync_count)
         add_preferred(view, &expanded);
     while ((int)expanded.n < view->policy.sync_count && !names_full(&expanded)) {
@@ -358,21 +358,23 @@ struct names sync_grown(const struct view *view)
     return expanded;
 }
 
-enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys)
+enum sync_names_kind sync_names_kind_for(const struct view *view, const struct names *standbys)
 {
     if (standbys->n > 0)
-        return SSN_NAMES;
-    return view->policy.sync_strict && view->policy.sync_on ? SSN_NOBODY : SSN_EMPTY;
+        return SYNC_NAMES_LIST;
+    return view->policy.sync_strict && view->policy.sync_on ? SYNC_NAMES_PLACEHOLDER
+                                                            : SYNC_NAMES_EMPTY;
 }
 
 bool sync_is_covered(const struct view *view)
 {
-    const struct commit_rule recorded = sync_rule(&view->store.sync);
-    const struct commit_rule enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any);
+    const struct commit_rule recorded = sync_rule(&view->dcs.sync);
+    const struct commit_rule enforced =
+        sync_names_rule(&view->pg.sync_names_list, view->pg.sync_names_any);
     if (recorded.needed == 0)
         return recorded.names.n == 0;
-    return view->pg.ssn == SSN_NOBODY ||
-           (view->pg.ssn == SSN_NAMES && commit_rule_implies(&enforced, &recorded));
+    return view->pg.sync_names == SYNC_NAMES_PLACEHOLDER ||
+           (view->pg.sync_names == SYNC_NAMES_LIST && commit_rule_implies(&enforced, &recorded));
 }
 
 /*
@@ -382,15 +384,15 @@ bool sync_is_covered(const struct view *view)
 static lsn_t confirmed_flush_lsn(const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
-    bool counts = sender != NULL && (sender->sync || view->store.sync.quorum == 0);
+    bool counts = sender != NULL && (sender->sync || view->dcs.sync.quorum == 0);
     return counts ? sender->flush : LSN_NONE;
 }
 
 lsn_t sync_confirmed(const struct view *view)
 {
-    struct commit_rule rule = sync_rule(&view->store.sync);
-    int enforced = ssn_rule(&view->pg.ssn_names, view->pg.ssn_any).needed;
-    if (view->store.sync.quorum > 0 && enforced > rule.needed)
+    struct commit_rule rule = sync_rule(&view->dcs.sync);
+    int enforced = sync_names_rule(&view->pg.sync_names_list, view->pg.sync_names_any).needed;
+    if (view->dcs.sync.quorum > 0 && enforced > rule.needed)
         rule.needed = enforced;
     lsn_t confirmed = LSN_NONE;
     for (size_t i = 0; i < rule.names.n; i++) {
@@ -404,32 +406,32 @@ lsn_t sync_confirmed(const struct view *view)
     return confirmed;
 }
 
-bool sync_overlooked(const struct view *view)
+bool sync_commits_need_wakeup(const struct view *view)
 {
-    const struct commit_rule rule = sync_rule(&view->store.sync);
+    const struct commit_rule rule = sync_rule(&view->dcs.sync);
     int complete = 0;
     for (size_t i = 0; i < rule.names.n; i++) {
         const struct walsender *sender = view_walsender(view, rule.names.name[i]);
         complete += sender != NULL && sender->sync && sender->replay >= view->pg.position;
     }
-    return rule.needed > 0 && complete >= rule.needed && view->pg.stalled_ms >= SYNC_OVERLOOKED_MS;
+    return rule.needed > 0 && complete >= rule.needed && view->pg.stalled_ms >= SYNC_WAKEUP_MS;
 }
 
 static bool is_stuck(const struct view *view, const struct peer *peer)
 {
-    return names_has(&view->store.sync.standbys, peer->member.name) && view->pg.waiters > 0 &&
+    return names_has(&view->dcs.sync.standbys, peer->member.name) && view->pg.waiters > 0 &&
            mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
 }
 
 const struct peer *sync_stalled(const struct view *view)
 {
     int stuck = 0;
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        stuck += is_stuck(view, &view->store.peers[i]);
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
-        bool blocks = stuck > view->store.sync.quorum && is_stuck(view, peer);
-        if (names_has(&view->store.sync.standbys, peer->member.name) ? blocks : peer->replay_owed)
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        stuck += is_stuck(view, &view->dcs.peers[i]);
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        bool blocks = stuck > view->dcs.sync.quorum && is_stuck(view, peer);
+        if (names_has(&view->dcs.sync.standbys, peer->member.name) ? blocks : peer->replay_owed)
             return peer;
     }
     return NULL;
@@ -438,12 +440,12 @@ const struct peer *sync_stalled(const struct view *view)
 /* A standby that shuts down also asks to leave, but it is still connected then. */
 bool sync_awaits_clone(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         bool asks = peer->member.tags.nosync &&
                     (peer->member.state == MEMBER_CREATING_REPLICA ||
                      mono_diff(view->now, peer->walsender_gone) > view->policy.ttl_ms);
-        if (peer->has_key && names_has(&view->store.sync.standbys, peer->member.name) &&
+        if (peer->has_key && names_has(&view->dcs.sync.standbys, peer->member.name) &&
             (asks || peer->member.role == MEMBER_ROLE_UNINITIALIZED))
             return true;
     }

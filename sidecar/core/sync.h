@@ -9,10 +9,10 @@
 enum {
     SYNC_RETURN_MS = 500, /* S5: time for a disconnected standby to reconnect */
     /* Spans several probes, because a single one is not an atomic snapshot. */
-    SYNC_OVERLOOKED_MS = 80,
-    SYNC_GROW_RETRY_MS = 2000, /* Delay after a failed attempt to add a standby. */
+    SYNC_WAKEUP_MS = 80,
+    SYNC_ADD_RETRY_MS = 2000, /* Delay after a failed attempt to add a standby. */
     /* For a standby that does not confirm in time, the delay doubles up to this. */
-    SYNC_LATE_MAX_MS = 300000,
+    SYNC_BACKOFF_MAX_MS = 300000,
     SYNC_EXPECTED_MS = 15000, /* after a promotion, the former primary is normally back by then */
     SYNC_CATCH_UP_BYTES = 16 << 20, /* a member further behind would stall commits while it joins */
 };
@@ -38,13 +38,13 @@ void sync_note_failures(struct view *view);
 bool sync_on_probation(const struct view *view, const char *name);
 
 /* Returns the standbys that stay in /sync. `ret_why` gets the reason why one is removed, or "". */
-struct names sync_keep(const struct view *view, char ret_why[LIMIT_REASON]);
+struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_REASON]);
 
 /*
  * Returns the standbys of /sync and those that may join them now: at most synchronous_node_count,
  * or one more if that one is to replace a member with a lower sync_priority.
  */
-struct names sync_grown(const struct view *view);
+struct names sync_with_joiners(const struct view *view);
 
 /* The peer streams from its slot and has caught up, so commits could wait for it now. */
 bool sync_may_join(const struct view *view, const struct peer *peer);
@@ -62,17 +62,17 @@ bool sync_expects_joiner(const struct view *view);
  * in time is retried with a growing delay, because commits wait during each attempt. It is retried
  * at once when it has flushed the position that it missed.
  */
-void sync_note_growth(struct memory *memory, const struct view *view, const struct step *step,
-                      bool completed);
+void sync_note_add_result(struct memory *memory, const struct view *view, const struct step *step,
+                          bool completed);
 
 /* Returns the backoff of a connected standby that is not retried yet, or NULL. */
-const struct late *sync_late(const struct view *view);
+const struct sync_backoff *sync_find_backoff(const struct view *view);
 
 /*
  * The kind of synchronous_standby_names that matches a /sync with these standbys. For an empty set,
  * it is the placeholder in strict mode and empty otherwise.
  */
-enum ssn_kind sync_ssn_for(const struct view *view, const struct names *standbys);
+enum sync_names_kind sync_names_kind_for(const struct view *view, const struct names *standbys);
 
 /* S2: does synchronous_standby_names enforce at least the rule in /sync? */
 bool sync_is_covered(const struct view *view);
@@ -84,7 +84,7 @@ bool sync_is_covered(const struct view *view);
 lsn_t sync_confirmed(const struct view *view);
 
 /* S5: do commits wait although enough standbys of /sync have replayed all WAL? */
-bool sync_overlooked(const struct view *view);
+bool sync_commits_need_wakeup(const struct view *view);
 
 /*
  * On the primary: returns a standby that delays commits, or was removed from the set because its

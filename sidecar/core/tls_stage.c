@@ -57,7 +57,7 @@ static enum tls_stage next_stage(const struct tls_state *state, const struct tls
     if (view->external && (starts_with_tls(view) || tls_may_switch(state, view)))
         return TLS_STAGE_ON;
     if (state->stage == TLS_STAGE_VERIFIED || any_reached(view, TLS_STAGE_VERIFIED) ||
-        view->in_settings || mono_is_so_for(state->offered_since, view->now, TLS_STEADY_MS))
+        view->in_settings || mono_true_for(state->offered_since, view->now, TLS_STEADY_MS))
         return TLS_STAGE_VERIFIED;
     return is_ready(view) ? TLS_STAGE_OFFERED : TLS_STAGE_PLAIN;
 }
@@ -87,21 +87,21 @@ static enum tls_rest next_rest(const struct tls_state *state, const struct tls_v
     if (state->rest == TLS_REST_UNKNOWN && never_plain)
         return TLS_REST_CLOSED;
     if (state->rest == TLS_REST_HTTPS)
-        return mono_is_so_for(state->https_since, view->now, TLS_STEADY_MS) ? TLS_REST_CLOSED
-                                                                            : TLS_REST_HTTPS;
+        return mono_true_for(state->https_since, view->now, TLS_STEADY_MS) ? TLS_REST_CLOSED
+                                                                           : TLS_REST_HTTPS;
     bool ready = all_able && view->absent == NULL && state->stage >= TLS_STAGE_VERIFIED;
     return ready || count.https > 0 ? TLS_REST_HTTPS : TLS_REST_HTTP;
 }
 
 struct tls_state tls_step(struct tls_state state, const struct tls_view *view)
 {
-    mono_keep_since(&state.offered_since,
-                    is_ready(view) && all_reached(view, TLS_STAGE_OFFERED) &&
-                        first_with_other_ca(view) == NULL,
-                    view->now);
-    mono_keep_since(&state.https_since,
-                    state.rest == TLS_REST_HTTPS && count_rest(view).https == view->n_others,
-                    view->now);
+    mono_track_since(&state.offered_since,
+                     is_ready(view) && all_reached(view, TLS_STAGE_OFFERED) &&
+                         first_with_other_ca(view) == NULL,
+                     view->now);
+    mono_track_since(&state.https_since,
+                     state.rest == TLS_REST_HTTPS && count_rest(view).https == view->n_others,
+                     view->now);
     state.stage = next_stage(&state, view);
     state.rest = view->rest ? next_rest(&state, view) : TLS_REST_UNKNOWN;
     return state;

@@ -37,19 +37,19 @@ void txn_delete(struct txn *txn, enum txn_key key)
     add_write(txn, (struct txn_write){ .key = key, .deletes = true });
 }
 
-void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark flag)
+void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_holder_flag flag)
 {
     txn->holder = (struct lease_holder){ .lease_id = lease_id,
                                          .released = flag == TXN_RELEASED,
-                                         .lifted = flag == TXN_LIFTED };
+                                         .fencing_suspended = flag == TXN_SUSPENDED };
     (void)text_copy(txn->holder.name, sizeof(txn->holder.name), txn->self);
     txn_put(txn, TXN_HOLDER, 0);
 }
 
-void txn_put_trace(struct txn *txn, const struct lease *lease, struct mono now)
+void txn_put_renewal_record(struct txn *txn, const struct lease *lease, struct mono now)
 {
-    txn->trace.lease = *lease;
-    txn->trace.at = now;
+    txn->renewal_record.lease = *lease;
+    txn->renewal_record.at = now;
     txn_put(txn, TXN_RENEWED, 0);
 }
 
@@ -57,7 +57,7 @@ void txn_renew(struct txn *txn, const struct lease *lease, struct mono now)
 {
     txn_expect(txn, TXN_LEADER, TXN_CREATE_REVISION, lease->create_revision);
     txn_expect(txn, TXN_LEADER, TXN_LEASE, lease->id);
-    txn_put_trace(txn, lease, now);
+    txn_put_renewal_record(txn, lease, now);
 }
 
 void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision)
@@ -67,7 +67,7 @@ void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revis
     txn_put(txn, TXN_CONFIRMED, 0);
 }
 
-void txn_name_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision)
+void txn_put_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision)
 {
     txn_expect(txn, TXN_LEADER, TXN_CREATE_REVISION, lease->create_revision);
     txn_expect(txn, TXN_FAILSAFE, TXN_MOD_REVISION, failsafe_revision);

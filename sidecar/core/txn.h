@@ -57,7 +57,7 @@ struct txn {
     struct {
         struct lease lease;
         struct mono at;
-    } trace; /* the arguments of lease_trace_s */
+    } renewal_record; /* the arguments of lease_renewal_record_ttl_s */
     struct names standbys;
     int quorum;
     uint64_t system_id;
@@ -72,9 +72,9 @@ void txn_expect(struct txn *txn, enum txn_key key, enum txn_field field, int64_t
 void txn_put(struct txn *txn, enum txn_key key, int64_t lease);
 void txn_delete(struct txn *txn, enum txn_key key);
 
-enum txn_mark { TXN_UNMARKED, TXN_RELEASED, TXN_LIFTED };
+enum txn_holder_flag { TXN_NO_FLAG, TXN_RELEASED, TXN_SUSPENDED };
 /* L7, L8: adds a write of the holder record, with this member's name and `lease_id`. */
-void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark flag);
+void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_holder_flag flag);
 /*
  * I1: adds a write of the renewal record. Every renewal writes it, and the other members see it
  * before the leader key can disappear. A lease may end early: a raft leader that was frozen for
@@ -82,7 +82,7 @@ void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_mark flag);
  * 3.5.16). A member that finds the key gone therefore waits until ttl after the record last
  * changed. After a normal expiry, that time has already passed.
  */
-void txn_put_trace(struct txn *txn, const struct lease *lease, struct mono now);
+void txn_put_renewal_record(struct txn *txn, const struct lease *lease, struct mono now);
 
 /* Adds the last request of a renewal (L1) by the holder of the leader key. */
 void txn_renew(struct txn *txn, const struct lease *lease, struct mono now);
@@ -93,4 +93,4 @@ void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revis
  * L6: adds the leader's write of /failsafe over `failsafe_revision`. A delayed request must not
  * undo a later one, nor apply after another process has adopted the key (L7).
  */
-void txn_name_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision);
+void txn_put_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision);

@@ -9,7 +9,7 @@ enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
 void memory_forget_leader(struct memory *memory)
 {
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
-    memory->n_late = memory->n_failed = 0;
+    memory->n_backoffs = memory->n_failed = 0;
     memory->rewinds = 0;
     /* Keep a known stall, but time a new one from now. */
     memory->replay.since = (struct mono){ 0 };
@@ -17,68 +17,69 @@ void memory_forget_leader(struct memory *memory)
 
 bool view_holds_lease(const struct view *view)
 {
-    return lease_holds(&view->lease, view->now);
+    return lease_is_held(&view->lease, view->now);
 }
 
-bool view_may_retake(const struct view *view)
+bool view_may_reacquire(const struct view *view)
 {
-    const struct lease_holder *holder = &view->store.holder;
-    if (!view_is_primary(view) || view->store.leader_exists || !view_holds_lease(view) ||
+    const struct lease_holder *holder = &view->dcs.holder;
+    if (!view_is_primary(view) || view->dcs.leader_exists || !view_holds_lease(view) ||
         !holder->exists || holder->released)
         return false;
-    if (!view->guard.lifted)
-        return mono_before(view->now, view->lease.promised_until);
-    return holder->lifted && (holder->lease_id == view->guard.lease_id ||
-                              (view->lease.tried != 0 && holder->lease_id == view->lease.tried));
+    if (!view->guard.fencing_suspended)
+        return mono_before(view->now, view->lease.failsafe_until);
+    return holder->fencing_suspended && (holder->lease_id == view->guard.lease_id ||
+                                         (view->lease.acquire_attempt_id != 0 &&
+                                          holder->lease_id == view->lease.acquire_attempt_id));
 }
 
 /*
  * L8: a suspension of the deadline ends only with the last process, and must not outlast the key.
  */
-bool view_is_inert(const struct view *view)
+bool view_cannot_commit(const struct view *view)
 {
-    return view->guard.tree_alive && !view->guard.lifted &&
+    return view->guard.tree_alive && !view->guard.fencing_suspended &&
            (view->guard.exiting || view->pg.shutdown_at != LSN_NONE);
 }
 
 bool view_is_primary(const struct view *view)
 {
     return view->guard.tree_alive && view->pg.state != PG_DOWN && !view->pg.in_recovery &&
-           !view_is_inert(view);
+           !view_cannot_commit(view);
 }
 
 bool view_failover_due(const struct view *view)
 {
-    const struct failover_request *request = &view->store.failover;
+    const struct failover_request *request = &view->dcs.failover;
     return request->exists && request->due && !(request->scheduled && view->policy.pause);
 }
 
 bool view_self_leads(const struct view *view)
 {
-    return view->lease.owns_key && view->store.leader_exists &&
-           view->store.leader_create_revision == view->lease.create_revision;
+    return view->lease.owns_key && view->dcs.leader_exists &&
+           view->dcs.leader_create_revision == view->lease.create_revision;
 }
 
 bool view_other_leads(const struct view *view)
 {
-    return view->store.leader_exists && strcmp(view->store.leader, view->self) != 0;
+    return view->dcs.leader_exists && strcmp(view->dcs.leader, view->self) != 0;
 }
 
 const struct peer *view_peer(const struct view *view, const char *name)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (strcmp(view->store.peers[i].member.name, name) == 0)
-            return &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (strcmp(view->dcs.peers[i].member.name, name) == 0)
+            return &view->dcs.peers[i];
     return NULL;
 }
 
 const char *view_clone_source(const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->store.leader), *best = NULL;
-    if (view->orders.reinit && view->orders.from_leader)
-        return view->store.leader;
-    for (size_t i = 0; leader != NULL && i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    const struct peer *leader = view_peer(view, view->dcs.leader), *best = NULL;
+    if (view->requests.reinit && view->requests.from_leader)
+        return view->dcs.leader;
+    for (size_t i = 0; leader != NULL && i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         const struct member *member = &peer->member;
         bool serves = peer->has_key && member->tags.clonefrom && member->streaming &&
                       member->state == MEMBER_RUNNING && member->role == MEMBER_ROLE_REPLICA &&
@@ -88,7 +89,7 @@ const char *view_clone_source(const struct view *view)
         if (serves && (best == NULL || member->receive_lsn > best->member.receive_lsn))
             best = peer;
     }
-    return best != NULL ? best->member.name : view->store.leader;
+    return best != NULL ? best->member.name : view->dcs.leader;
 }
 
 const struct walsender *view_walsender(const struct view *view, const char *name)
@@ -99,9 +100,9 @@ const struct walsender *view_walsender(const struct view *view, const char *name
     return NULL;
 }
 
-bool view_distrusts_store(const struct view *view)
+bool view_distrusts_dcs(const struct view *view)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     return dcs->loaded && !dcs->same_cluster && !dcs->recording && !view->accept_restored;
 }
 
@@ -113,7 +114,7 @@ bool view_distrusts_store(const struct view *view)
 static bool confirmed_precedes_history(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     if (own->n < LIMIT_TIMELINES || dcs->confirmed.tli == 0 ||
         dcs->confirmed.tli > own->entries[0].tli || dcs->confirmed_lsn > own->entries[0].switch_at)
         return false;
@@ -126,8 +127,7 @@ static bool confirmed_precedes_history(const struct view *view)
 
 static bool history_contains_confirmed(const struct view *view)
 {
-    return timeline_contains(&view->pg.timeline, &view->store.confirmed,
-                             view->store.confirmed_lsn) ||
+    return timeline_contains(&view->pg.timeline, &view->dcs.confirmed, view->dcs.confirmed_lsn) ||
            confirmed_precedes_history(view);
 }
 
@@ -135,10 +135,11 @@ static bool history_contains_confirmed(const struct view *view)
 bool view_has_confirmed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (!view->store.confirmed_exists)
+    if (!view->dcs.confirmed_exists)
         return true;
-    lsn_t end = pg->state == PG_DOWN && pg->wal_whole > pg->position ? pg->wal_whole : pg->position;
-    return end >= view->store.confirmed_lsn && history_contains_confirmed(view);
+    lsn_t end = pg->state == PG_DOWN && pg->wal_verified_to > pg->position ? pg->wal_verified_to
+                                                                           : pg->position;
+    return end >= view->dcs.confirmed_lsn && history_contains_confirmed(view);
 }
 
 bool view_may_have_confirmed(const struct view *view)
@@ -150,7 +151,7 @@ bool view_may_have_confirmed(const struct view *view)
 
 bool view_leader_is_primary(const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->store.leader);
+    const struct peer *leader = view_peer(view, view->dcs.leader);
     return view_other_leads(view) && leader != NULL && leader->has_key &&
            member_role_leads(leader->member.role) && leader->member.state == MEMBER_RUNNING;
 }
@@ -161,16 +162,16 @@ bool view_pre_promote_failed(const struct view *view)
     return failed_at.ms != 0 && mono_diff(view->now, failed_at) < view->policy.ttl_ms;
 }
 
-int64_t view_fresh_for_ms(const struct view *view)
+int64_t view_just_promoted_left_ms(const struct view *view)
 {
     int64_t left_ms = JUST_PROMOTED_MS - mono_diff(view->now, view->memory.promoted_at);
     bool promoted = view->pg.state == PG_UP && !view->pg.in_recovery && !view->pg.checkpointed;
     return promoted && left_ms > 0 ? left_ms : 0;
 }
 
-bool view_fresh_primary(const struct view *view)
+bool view_just_promoted(const struct view *view)
 {
-    return view_fresh_for_ms(view) > 0;
+    return view_just_promoted_left_ms(view) > 0;
 }
 
 bool view_peer_is_ready(const struct view *view, const struct peer *peer)
@@ -180,16 +181,16 @@ bool view_peer_is_ready(const struct view *view, const struct peer *peer)
         return false;
     if (member->tags.nofailover || member->tags.nostream || member->pause)
         return false;
-    if (sync_in_force(&view->store.sync))
-        return names_has(&view->store.sync.standbys, member->name);
+    if (sync_in_force(&view->dcs.sync))
+        return names_has(&view->dcs.sync.standbys, member->name);
     /*
      * A handover must lose no commits. Streaming is not required while the primary is starting,
      * because it is impossible then.
      */
     if (view_is_primary(view) && view->pg.state != PG_STARTING && !member->streaming)
         return false;
-    return view->store.optime == LSN_NONE ||
-           member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->store.optime;
+    return view->dcs.optime == LSN_NONE ||
+           member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->dcs.optime;
 }
 
 static int successor_priority(const struct peer *peer)
@@ -201,7 +202,7 @@ static int successor_priority(const struct peer *peer)
 static bool is_lagging_voter(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    return view->store.sync.quorum > 0 &&
+    return view->dcs.sync.quorum > 0 &&
            (sender == NULL ||
             sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position);
 }
@@ -223,8 +224,8 @@ static bool is_better_successor(const struct view *view, const struct peer *a, c
 const struct peer *view_ready_successor(const struct view *view)
 {
     const struct peer *best = NULL;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         if (!view_peer_is_ready(view, peer))
             continue;
         if (best == NULL || is_better_successor(view, peer, best))

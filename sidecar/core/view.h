@@ -12,9 +12,9 @@
 #include "base/limits.h"
 #include "cluster/lease.h"
 #include "cluster/tags.h"
+#include "sidecar/core/view_dcs.h"
 #include "sidecar/core/view_drain.h"
 #include "sidecar/core/view_pg.h"
-#include "sidecar/core/view_dcs.h"
 
 struct guard_view {
     bool connected;
@@ -28,8 +28,8 @@ struct guard_view {
     bool gone;    /* not connected: the guard and all its processes exited with their container */
     bool has_deadline;
     struct mono deadline;
-    bool lifted;      /* L8: the deadline is suspended until the sidecar sets a new one */
-    int64_t lease_id; /* with create_revision, the guard's cookie (L7); 0: none */
+    bool fencing_suspended; /* L8: the deadline is suspended until the sidecar sets a new one */
+    int64_t lease_id;       /* with create_revision, the guard's cookie (L7); 0: none */
     int64_t create_revision;
     bool stop_requested;   /* G2, or SIGTERM to a sidecar that started its own guards */
     bool watchdog_failed;  /* G4: the watchdog is required and does not work */
@@ -79,7 +79,7 @@ struct poolers_view {
 };
 
 /* Requests that an administrator made through the REST API. Each is kept until it is done. */
-struct orders {
+struct admin_requests {
     bool restart; /* also starts PostgreSQL if it is down */
     /* Time allowed for that start before a failover; 0: use primary_start_timeout. */
     int64_t start_timeout_ms;
@@ -95,7 +95,7 @@ struct orders {
  * Retry backoff for a standby that did not confirm WAL in time while it was joining /sync, or that
  * failed as a member of /sync. Commits wait during each attempt to add it.
  */
-struct late {
+struct sync_backoff {
     char name[LIMIT_NAME];
     unsigned times;       /* consecutive failures */
     lsn_t goal;           /* retry at once when the standby has flushed this position */
@@ -157,33 +157,34 @@ struct memory {
     struct promotion_memory promotion;
     struct mono started_at; /* start time of this process */
     /* L6: a failsafe acknowledgement bars this member from the leader race until then; 0: none. */
-    struct mono promised_until;
-    char promised_to[LIMIT_NAME];
+    struct mono failsafe_ack_until;
+    char failsafe_ack_to[LIMIT_NAME];
     struct mono promoted_at;           /* this member's last promotion; 0: none */
     struct mono wal_searched_at;       /* the end of the last ACT_READ_WAL; 0: none */
     struct mono pre_promote_failed_at; /* 0: never */
-    struct mono grow_failed_at;        /* when adding a synchronous standby last failed */
-    size_t n_late;
-    struct late late[LIMIT_MEMBERS];
+    struct mono sync_add_failed_at;    /* when adding a synchronous standby last failed */
+    size_t n_backoffs;
+    struct sync_backoff backoffs[LIMIT_MEMBERS];
     size_t n_failed;
-    struct late failed[LIMIT_MEMBERS]; /* on probation until retry_at (sync_note_failures) */
+    /* on probation until retry_at (sync_note_failures) */
+    struct sync_backoff failed[LIMIT_MEMBERS];
 };
 
 struct view {
     struct mono now;
-    bool clear_head; /* the event loop ran on time and no clock jumped */
+    bool no_time_jump; /* the event loop ran on time and no clock jumped */
     char self[LIMIT_NAME];
     struct tags tags;
     bool accept_restored; /* S6: an administrator accepted a replaced or restored etcd */
     struct pg_view pg;
     struct guard_view guard;
     struct lease lease;
-    struct store_view store;
+    struct dcs_view dcs;
     struct poolers_view poolers;
     struct remote_view remote;
     struct drain_view drain;
     struct policy policy;
-    struct orders orders;
+    struct admin_requests requests;
     struct memory memory;
 };
 
@@ -201,7 +202,7 @@ bool view_other_leads(const struct view *view);
  * G1: processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint
  * is written. That is enough to release the key, and not enough to touch the data directory.
  */
-bool view_is_inert(const struct view *view);
+bool view_cannot_commit(const struct view *view);
 /*
  * A /failover request exists and is due. As in Patroni, a scheduled request is not carried out
  * while the cluster is paused.
@@ -212,7 +213,7 @@ bool view_failover_due(const struct view *view);
  * /failsafe has acknowledged this primary (L6), or fencing is suspended and the holder record
  * belongs to that suspension (L8).
  */
-bool view_may_retake(const struct view *view);
+bool view_may_reacquire(const struct view *view);
 const struct peer *view_peer(const struct view *view, const char *name); /* NULL when unknown */
 /* Another member holds the leader key and runs as primary or standby leader. */
 bool view_leader_is_primary(const struct view *view);
@@ -227,7 +228,7 @@ const struct walsender *view_walsender(const struct view *view, const char *name
  * S6: etcd does not match the state file, or that file cannot be read. This member must not lead
  * until an administrator has accepted the etcd cluster.
  */
-bool view_distrusts_store(const struct view *view);
+bool view_distrusts_dcs(const struct view *view);
 /* S7: the local timeline history contains the confirmed position, and local WAL reaches it. */
 bool view_has_confirmed(const struct view *view);
 /*
@@ -242,9 +243,9 @@ bool view_pre_promote_failed(const struct view *view);
  * This member was just promoted. Work that is not urgent must not compete with the first commits
  * for the disk.
  */
-bool view_fresh_primary(const struct view *view);
-/* Milliseconds until view_fresh_primary() turns false; 0 if it is false already. */
-int64_t view_fresh_for_ms(const struct view *view);
+bool view_just_promoted(const struct view *view);
+/* Milliseconds until view_just_promoted() turns false; 0 if it is false already. */
+int64_t view_just_promoted_left_ms(const struct view *view);
 /* The peer appears able to take over at once. In synchronous mode, it must be in /sync. */
 bool view_peer_is_ready(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);

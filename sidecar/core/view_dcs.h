@@ -55,7 +55,7 @@ struct failover_request {
     bool after_leader_loss; /* written after the leader key disappeared */
 };
 
-struct store_view {
+struct dcs_view {
     bool reachable;    /* a linearizable answer came within ttl/2 */
     bool loaded;       /* the keys below were read at least once */
     bool same_cluster; /* S6: etcd's cluster ID and the revision of /sync match the state file */
@@ -104,7 +104,7 @@ struct store_view {
      * data directory, and a member that has not reported. "" if there is none.
      */
     char with_data[LIMIT_NAME];
-    char unsaid[LIMIT_NAME];
+    char unreported[LIMIT_NAME];
 
     size_t n_peers; /* all members except this one */
     struct peer peers[LIMIT_MEMBERS];

@@ -17,7 +17,7 @@ enum data_dir {
     DATA_DIR_UNKNOWN, /* not inspected yet */
     DATA_DIR_EMPTY,   /* empty or missing */
     /* Empty, and the staging directory holds a completed initdb with pgvigil's marker file. */
-    DATA_DIR_FRESH,
+    DATA_DIR_STAGED,
     DATA_DIR_VALID,
     DATA_DIR_BROKEN, /* not empty and not usable; it must be left alone */
 };
@@ -75,8 +75,8 @@ struct pg_view {
     bool clean_stop;  /* PG_DOWN: the control file shows "shut down" or "shut down in recovery" */
     bool was_primary; /* PG_DOWN: the control file shows that it last ran as primary */
     bool wal_read;    /* PG_DOWN: local WAL was read to check the confirmed position (S7) */
-    lsn_t wal_whole;  /* local WAL is complete up to here; LSN_NONE: unknown */
-    bool end_sought;  /* PG_DOWN: local WAL was searched for records past the leader's fork */
+    lsn_t wal_verified_to; /* local WAL is complete up to here; LSN_NONE: unknown */
+    bool fork_checked;     /* PG_DOWN: local WAL was searched for records past the leader's fork */
     /* The search found no record from here on; LSN_NONE: it found one, or had no result. */
     lsn_t ends_by;
     /* The search found a record here or later; LSN_NONE: it found none, or had no result. */
@@ -117,19 +117,20 @@ struct pg_view {
     char upstream_fault[LIMIT_REASON]; /* the reason for UPSTREAM_REFUSES */
     bool wal_missing; /* standby: the upstream no longer has the WAL that comes next */
     bool archive;     /* a standby that does not stream reads WAL from an archive */
-    bool
-        archive_skipped; /* standby: the server runs without the restore_command that it may need */
+    /* standby: the server runs without the restore_command that it may need */
+    bool archive_skipped;
     int64_t restore_stalled_ms; /* standby: restore_command has blocked recovery for this long */
     bool crashed; /* PG_STARTING: this postmaster accepted connections before, and no longer does */
-    bool no_room; /* a recent check found no space for a clone beside the old data */
+    bool no_space; /* a recent check found no space for a clone beside the old data */
 
     /* Synchronous replication, primary only. */
-    enum ssn_kind ssn;      /* the value that backends currently use */
-    struct names ssn_names; /* with SSN_NAMES */
-    enum ssn_kind ssn_disk; /* the value in the file, which applies at the next start */
-    struct names ssn_disk_names;
-    int ssn_any, ssn_disk_any; /* the k of "ANY k"; 0: commits wait for all names */
-    unsigned waiters;          /* backends that wait for SyncRep */
+    enum sync_names_kind sync_names; /* the value that backends currently use */
+    struct names sync_names_list;    /* with SYNC_NAMES_LIST */
+    /* the value in the file, which applies at the next start */
+    enum sync_names_kind sync_names_disk;
+    struct names sync_names_disk_list;
+    int sync_names_any, sync_names_disk_any; /* the k of "ANY k"; 0: commits wait for all names */
+    unsigned waiters;                        /* backends that wait for SyncRep */
     int64_t stalled_ms; /* time for which every probe has found waiters and the same position */
     /*
      * Upper bound of the oldest waiting commit's LSN; LSN_NONE: no commit was seen waiting twice.

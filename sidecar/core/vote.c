@@ -6,7 +6,7 @@
  * Identifies a leader race. Acquiring the key or changing the voters changes this number, and the
  * acquiring transaction compares both revisions, so a vote cannot be used after its race.
  */
-static int64_t race_revision(const struct store_view *dcs)
+static int64_t race_revision(const struct dcs_view *dcs)
 {
     int64_t holder = dcs->holder.mod_revision;
     return holder > dcs->sync.mod_revision ? holder : dcs->sync.mod_revision;
@@ -14,24 +14,24 @@ static int64_t race_revision(const struct store_view *dcs)
 
 bool vote_is_wanted(const struct view *view)
 {
-    return view->store.sync.quorum > 0 && sync_names(&view->store.sync, view->self);
+    return view->dcs.sync.quorum > 0 && sync_lists_member(&view->dcs.sync, view->self);
 }
 
 /* A voter that still streamed could confirm a commit of a former primary that was only frozen. */
 struct vote vote_cast(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (!vote_is_wanted(view) || view->store.leader_exists || pg->state != PG_UP ||
+    if (!vote_is_wanted(view) || view->dcs.leader_exists || pg->state != PG_UP ||
         pg->upstream[0] != '\0')
         return (struct vote){ .position = LSN_NONE };
-    return (struct vote){ .revision = race_revision(&view->store), .position = pg->final_position };
+    return (struct vote){ .revision = race_revision(&view->dcs), .position = pg->final_position };
 }
 
 static bool vote_supports_self(const struct view *view, const struct peer *peer)
 {
     const struct vote *vote = &peer->vote;
     bool of_this_race =
-        vote->revision == race_revision(&view->store) || vote->revision == VOTE_OF_PATRONI;
+        vote->revision == race_revision(&view->dcs) || vote->revision == VOTE_OF_PATRONI;
     return peer->answered && of_this_race && vote->position != LSN_NONE &&
            vote->position <= view->pg.position;
 }
@@ -39,12 +39,12 @@ static bool vote_supports_self(const struct view *view, const struct peer *peer)
 /* S1: one of any quorum + 1 voters has every acknowledged commit, and so has the last leader. */
 int vote_missing(const struct view *view)
 {
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     if (!vote_is_wanted(view) || strcmp(sync->leader, view->self) == 0)
         return 0;
     int missing = sync->quorum;
-    for (size_t i = 0; i < view->store.n_peers && missing > 0; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers && missing > 0; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         if (!vote_supports_self(view, peer))
             continue;
         if (strcmp(sync->leader, peer->member.name) == 0)
@@ -56,21 +56,21 @@ int vote_missing(const struct view *view)
 
 bool vote_is_out_of_reach(const struct view *view)
 {
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     int reachable = 0;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
-        reachable += sync_names(sync, peer->member.name) && (!peer->asked || peer->answered);
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        reachable += sync_lists_member(sync, peer->member.name) && (!peer->asked || peer->answered);
     }
     return reachable < sync->quorum;
 }
 
 bool vote_can_elect(const struct view *view)
 {
-    const struct sync_state *sync = &view->store.sync;
+    const struct sync_state *sync = &view->dcs.sync;
     int running = 0;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         running += names_has(&sync->standbys, peer->member.name) && peer->has_key &&
                    peer->member.state == MEMBER_RUNNING;
     }

@@ -18,15 +18,16 @@ int watchdog_slack_ms(const struct policy *policy)
 
 /*
  * A primary without a successor keeps running, because the guard still fences it (L3). Standbys are
- * handled by candidate_fit.
+ * handled by candidate_is_eligible.
  */
 static bool hand_over(const struct view *view, struct decision *decision)
 {
     const struct peer *successor = view_ready_successor(view);
     if (view->policy.pause || successor == NULL)
         return false;
-    return say(decision, ACT_HANDOVER, "the required watchdog does not work, and %s is ready",
-               successor->member.name);
+    return set_decision(decision, ACT_HANDOVER,
+                        "the required watchdog does not work, and %s is ready",
+                        successor->member.name);
 }
 
 bool rule_watchdog_failed(const struct view *view, struct decision *decision)
@@ -36,11 +37,11 @@ bool rule_watchdog_failed(const struct view *view, struct decision *decision)
     if (view->guard.tree_alive)
         return view_is_primary(view) && hand_over(view, decision);
     if (view->lease.owns_key)
-        return say(decision, ACT_RELEASE,
-                   "PostgreSQL is down and the required watchdog does not work");
-    if (view->pg.dir == DATA_DIR_VALID || view->store.initialize != 0)
+        return set_decision(decision, ACT_RELEASE,
+                            "PostgreSQL is down and the required watchdog does not work");
+    if (view->pg.dir == DATA_DIR_VALID || view->dcs.initialize != 0)
         return false;
-    return say(
+    return set_decision(
         decision, ACT_WAIT,
         "the required watchdog does not work, so this member does not bootstrap the cluster");
 }

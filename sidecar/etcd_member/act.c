@@ -15,9 +15,9 @@ enum {
     SUCCESSOR_LAG_MAX = 200, /* raft log entries that a new raft leader may lack */
 };
 
-static struct etcd_how via_local_member(const struct membership *membership, int64_t timeout_ms)
+static struct etcd_options via_local_member(const struct membership *membership, int64_t timeout_ms)
 {
-    return (struct etcd_how){ timeout_ms, membership->endpoint };
+    return (struct etcd_options){ timeout_ms, membership->endpoint };
 }
 
 /* --- completing an operation --- */
@@ -55,7 +55,7 @@ static void finish_operation(struct membership *membership, const struct etcd_ou
     }
     operation->action = MEMBER_WAIT;
     operation->call = etcd_call_free(operation->call); /* This also frees the error text. */
-    membership_soon(membership);
+    membership_request_cycle(membership);
 }
 
 static void on_members(void *arg, const struct etcd_members_result *result)
@@ -116,7 +116,7 @@ static void on_successor_status(void *arg, const struct etcd_status_result *resu
 {
     struct membership *membership = arg;
     struct operation *operation = &membership->operation;
-    const struct etcd_status_result *us = &membership->status.is;
+    const struct etcd_status_result *us = &membership->status.result;
     struct etcd_outcome outcome = result->outcome;
     if (outcome.code == ERR_OK &&
         (result->learner || outcome.header.member_id != operation->target ||
@@ -139,11 +139,11 @@ static struct etcd_call *check_successor(struct membership *membership, uint64_t
 {
     membership->moved_at = loop_now(membership->spec.loop);
     int endpoint = endpoint_of(membership, target);
-    return etcd_status(membership->spec.etcd, (struct etcd_how){ MOVE_MS, endpoint },
+    return etcd_status(membership->spec.etcd, (struct etcd_options){ MOVE_MS, endpoint },
                        on_successor_status, membership);
 }
 
-bool act_resign(struct membership *membership)
+bool act_give_up_raft_leadership(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     uint64_t target = 0;
@@ -152,8 +152,8 @@ bool act_resign(struct membership *membership)
         for (size_t peer = 0; peer < view->n; peer++) {
             bool fit = strcmp(view->peers[peer].peer_url, listed->peer_url) == 0 &&
                        peer != view->self && view->peers[peer].answered &&
-                       view->peers[peer].word.voter && !listed->learner;
-            if (fit && (target == 0 || view->peers[peer].word.witness))
+                       view->peers[peer].status.voter && !listed->learner;
+            if (fit && (target == 0 || view->peers[peer].status.witness))
                 target = listed->id;
         }
     }
@@ -213,30 +213,31 @@ static void start_new_cluster(struct membership *membership, enum etcd_begin beg
 {
     start_etcd(membership, begin, NULL);
     forget_list(membership);
-    membership->recovery.order = MEMBER_ORDER_NONE;
+    membership->recovery.request = MEMBER_REQUEST_NONE;
 }
 
 /* --- running an action --- */
 
 static void act_local(struct membership *membership, enum member_action action)
 {
-    if (action == MEMBER_FOUND)
+    if (action == MEMBER_BOOTSTRAP)
         start_new_cluster(membership, ETCD_BEGIN_NEW);
     else if (action == MEMBER_FORCE)
         start_new_cluster(membership, ETCD_BEGIN_FORCE);
     else if (action == MEMBER_JOIN)
         start_as_learner(membership);
     else if (action == MEMBER_START)
-        start_etcd(membership, ETCD_BEGIN_AGAIN, NULL);
+        start_etcd(membership, ETCD_BEGIN_EXISTING, NULL);
     else if (action == MEMBER_END)
-        etcd_child_end(membership->child, membership->decision.at_once);
+        etcd_child_signal_stop(membership->child, membership->decision.at_once);
     else if (action == MEMBER_SET_ASIDE)
         member_disk_run(membership->disk, MEMBER_DISK_SET_ASIDE, NULL);
-    else if (action == MEMBER_FORGET)
-        member_disk_run(membership->disk, MEMBER_DISK_FORGET, NULL);
-    else if (action == MEMBER_REMEMBER || action == MEMBER_ENTER || action == MEMBER_NOTE) {
-        const struct member_mark marker = member_mark(&membership->view, action);
-        member_disk_run(membership->disk, MEMBER_DISK_MARK, &marker);
+    else if (action == MEMBER_REMOVE_MARKER)
+        member_disk_run(membership->disk, MEMBER_DISK_REMOVE_MARKER, NULL);
+    else if (action == MEMBER_WRITE_MARKER || action == MEMBER_WRITE_JOIN_MARKER ||
+             action == MEMBER_RECORD_REQUEST) {
+        const struct member_marker marker = member_marker(&membership->view, action);
+        member_disk_run(membership->disk, MEMBER_DISK_WRITE_MARKER, &marker);
     }
 }
 
@@ -247,7 +248,7 @@ static void record_defrag_turn(struct membership *membership, uint64_t id)
     for (size_t at = 0; at < view->n && view->me.no_space; at++) {
         struct peer_watch *watch = &membership->peers[at];
         if ((at == view->self ? view->me.id : watch->id) == id)
-            watch->shrunk_at = view->now;
+            watch->defragged_at = view->now;
     }
 }
 
@@ -256,19 +257,19 @@ static struct etcd_call *act_remote(struct membership *membership)
     const struct member_view *view = &membership->view;
     const struct member_decision *decision = &membership->decision;
     struct etcd *etcd = membership->spec.etcd;
-    struct etcd_how how = via_local_member(membership, OPERATION_MS);
+    struct etcd_options options = via_local_member(membership, OPERATION_MS);
     if (decision->action == MEMBER_ADD)
-        return etcd_member_add(etcd, view->peers[decision->peer].peer_url, how, on_members,
+        return etcd_member_add(etcd, view->peers[decision->peer].peer_url, options, on_members,
                                membership);
     if (decision->action == MEMBER_REMOVE)
-        return etcd_member_remove(etcd, decision->target, how, on_members, membership);
+        return etcd_member_remove(etcd, decision->target, options, on_members, membership);
     if (decision->action == MEMBER_PROMOTE)
-        return etcd_member_promote(etcd, decision->target, how, on_members, membership);
+        return etcd_member_promote(etcd, decision->target, options, on_members, membership);
     if (decision->action == MEMBER_UPDATE || decision->action == MEMBER_SECURE) {
         const char *url = decision->action == MEMBER_UPDATE
                               ? view->peers[view->self].peer_url
                               : membership->spec.config->managed.members[view->self].peer_url;
-        return etcd_member_update(etcd, (struct etcd_member_change){ view->me.id, url }, how,
+        return etcd_member_update(etcd, (struct etcd_member_change){ view->me.id, url }, options,
                                   on_members, membership);
     }
     if (decision->action == MEMBER_MOVE) {
@@ -276,17 +277,17 @@ static struct etcd_call *act_remote(struct membership *membership)
         return check_successor(membership, decision->target);
     }
     if (decision->action == MEMBER_DISARM)
-        return etcd_alarm_list(etcd, how, on_alarm_list, membership);
+        return etcd_alarm_list(etcd, options, on_alarm_list, membership);
     if (decision->action == MEMBER_COMPACT) {
         membership->compacted_at = view->now;
-        return etcd_compact(etcd, view->me.revision, how, on_outcome, membership);
+        return etcd_compact(etcd, view->me.revision, options, on_outcome, membership);
     }
     membership->defragged_at = view->now;
     record_defrag_turn(membership, decision->target);
-    how = (struct etcd_how){ DEFRAG_MS, endpoint_of(membership, decision->target) };
+    options = (struct etcd_options){ DEFRAG_MS, endpoint_of(membership, decision->target) };
     for (size_t at = 0; at < view->n; at++) /* the known sizes become obsolete */
         membership->peers[at].status_at = membership->peers[at].status_asked = MONO_NEVER;
-    return etcd_defragment(etcd, how, on_outcome, membership);
+    return etcd_defragment(etcd, options, on_outcome, membership);
 }
 
 static bool is_remote(enum member_action action)

@@ -48,8 +48,8 @@ __attribute__((format(printf, 2, 3))) static void add_arg(struct etcd_argv *argv
     va_start(args, format);
     text_vaddf(&arg, format, args);
     va_end(args);
-    argv->word[argv->n++] = text_take(&arg);
-    argv->word[argv->n] = NULL;
+    argv->args[argv->n++] = text_take(&arg);
+    argv->args[argv->n] = NULL;
 }
 
 static void add_urls(struct etcd_argv *argv, const struct config_member *self,
@@ -147,7 +147,7 @@ void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_ar
 void etcd_argv_done(struct etcd_argv *argv)
 {
     for (size_t at = 0; at < argv->n; at++)
-        free(argv->word[at]);
+        free(argv->args[at]);
     *argv = (struct etcd_argv){ 0 };
 }
 

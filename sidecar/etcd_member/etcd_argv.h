@@ -5,10 +5,10 @@
 #include "sidecar/core/membership/member_core.h"
 
 enum etcd_begin {
-    ETCD_BEGIN_AGAIN, /* restart with existing data (E2) */
-    ETCD_BEGIN_NEW,   /* bootstrap a cluster (E1) */
-    ETCD_BEGIN_JOIN,  /* start as a learner that was added (E1, E3) */
-    ETCD_BEGIN_FORCE, /* restart with existing data, as the only member (E4) */
+    ETCD_BEGIN_EXISTING, /* restart with existing data (E2) */
+    ETCD_BEGIN_NEW,      /* bootstrap a cluster (E1) */
+    ETCD_BEGIN_JOIN,     /* start as a learner that was added (E1, E3) */
+    ETCD_BEGIN_FORCE,    /* restart with existing data, as the only member (E4) */
 };
 
 enum { ETCD_ENV_MAX = 250, ETCD_QUOTA_BYTES = 256 << 20 };
@@ -27,7 +27,7 @@ struct etcd_argv_spec {
 /* A NULL-terminated argument vector that owns its strings. */
 struct etcd_argv {
     size_t n;
-    char *word[LIMIT_ARGV + 1];
+    char *args[LIMIT_ARGV + 1];
 };
 /* Returns this node's entry among the configured members, or NULL if there is none. */
 const struct config_member *etcd_argv_self(const struct config_managed_etcd *managed);

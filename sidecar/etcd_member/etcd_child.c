@@ -170,8 +170,9 @@ static void check_own_guard(void *arg)
     if (!status->connected && !status->fenced && lost && !child->stop_sent)
         spawn_start(child, false);
     else
-        source_arm_loosely(child->guard_timer, status->connected ? GUARD_WAIT_MS : GUARD_CHECK_MS,
-                           status->connected ? GUARD_SLACK_MS : 0);
+        source_arm_with_slack(child->guard_timer,
+                              status->connected ? GUARD_WAIT_MS : GUARD_CHECK_MS,
+                              status->connected ? GUARD_SLACK_MS : 0);
 }
 
 /* --- finding the etcd program and its version --- */
@@ -358,16 +359,16 @@ void etcd_child_fill(const struct etcd_child *child, struct member_guard *ret_gu
     const struct guard_status *status = guard_client_status(child->guard);
     *ret_guard = (struct member_guard){
         .connected = status->connected,
-        .away_ms = mono_diff(loop_now(child->spec.loop), child->disconnected_since),
+        .disconnected_ms = mono_diff(loop_now(child->spec.loop), child->disconnected_since),
         .alive = status->child != GUARD_CHILD_NONE || child->starting,
         .running = status->child == GUARD_CHILD_RUNNING || child->starting,
         .program_known = child->known,
         .failures = child->failures,
         .data_failures = child->data_failures,
-        .retired = child->clean_exits,
+        .clean_exits = child->clean_exits,
         .start_at = child->start_at,
     };
-    (void)text_copy(ret_guard->trouble, sizeof(ret_guard->trouble), child->last_error);
+    (void)text_copy(ret_guard->last_error, sizeof(ret_guard->last_error), child->last_error);
 }
 
 uint64_t etcd_child_changes(const struct etcd_child *child)
@@ -375,7 +376,7 @@ uint64_t etcd_child_changes(const struct etcd_child *child)
     return child->changes;
 }
 
-void etcd_child_answers(struct etcd_child *child)
+void etcd_child_note_response(struct etcd_child *child)
 {
     struct mono now = loop_now(child->spec.loop);
     if (child->answering_since.ms == INT64_MAX)
@@ -437,18 +438,18 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
         log_warn("etcd-member: etcd inherits only the first %d environment variables; remove "
                  "those that it does not need",
                  ETCD_ENV_MAX);
-    if (begin != ETCD_BEGIN_AGAIN)
+    if (begin != ETCD_BEGIN_EXISTING)
         child->data_failures = child->clean_exits = 0;
     child->starting = true;
     child->answering_since = MONO_NEVER;
     guard_start(
         child->guard,
-        &(struct guard_start){ .argv = (const char *const *)argv.word, .env = env, .cwd = "/" },
+        &(struct guard_start){ .argv = (const char *const *)argv.args, .env = env, .cwd = "/" },
         start_done, child);
     etcd_argv_done(&argv);
 }
 
-void etcd_child_end(struct etcd_child *child, bool at_once)
+void etcd_child_signal_stop(struct etcd_child *child, bool at_once)
 {
     child->stopping = true;
     guard_signal(child->guard, at_once ? SIGKILL : SIGTERM, NULL, NULL);

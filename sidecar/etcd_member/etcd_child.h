@@ -37,9 +37,9 @@ uint64_t etcd_child_changes(const struct etcd_child *child);
 void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum member_listens listens,
                       const char *initial_cluster);
 /* Signals etcd to stop. Call repeatedly until it is down; its guard kills it after a timeout. */
-void etcd_child_end(struct etcd_child *child, bool at_once);
+void etcd_child_signal_stop(struct etcd_child *child, bool at_once);
 /* Reports that etcd has responded. Its failures are cleared once it has done so for a while. */
-void etcd_child_answers(struct etcd_child *child);
+void etcd_child_note_response(struct etcd_child *child);
 
 /* Stops etcd through its guard when the node shuts down. Call repeatedly until it returns true. */
 bool etcd_child_stop(struct etcd_child *child);

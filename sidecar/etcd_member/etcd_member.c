@@ -35,10 +35,10 @@ const struct etcd_member_status *etcd_member_status(const struct etcd_member *me
     return membership_status(member->membership);
 }
 
-void etcd_member_leader_is(struct etcd_member *member, const char *leader, bool may_move)
+void etcd_member_set_leader(struct etcd_member *member, const char *leader, bool may_move)
 {
     bool ours = leader != NULL && strcmp(leader, member->name) == 0;
-    membership_leads_postgres(member->membership, ours && may_move);
+    membership_set_postgres_leader(member->membership, ours && may_move);
 }
 
 void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls)
@@ -51,7 +51,8 @@ bool etcd_member_stop(struct etcd_member *member)
     return membership_stop(member->membership);
 }
 
-static void on_recover(void *arg, const struct api_order *request, struct api_pending *pending)
+static void on_recover(void *arg, const struct api_control_request *request,
+                       struct api_pending *pending)
 {
     struct etcd_member *member = arg;
     auto_text struct text body = text_new(LIMIT_LOG_LINE * 4);

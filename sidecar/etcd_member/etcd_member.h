@@ -35,16 +35,16 @@ struct etcd_member *etcd_member_free(struct etcd_member *member);
 struct etcd_member_status {
     bool voter; /* a started voter of the quorum */
     /* The JSON of GET /pgvigil/etcd. Never NULL; valid until control returns to the loop. */
-    const char *formation;
+    const char *peer_status;
     /* A warning for the administrator (E4, E5), or what the bootstrap waits for; NULL if none. */
-    const char *trouble;
+    const char *warning;
     bool no_space; /* E5: etcd has a NOSPACE alarm, so a failover is impossible */
     /*
      * E1: another member that reports a data directory, and one that has not reported and may have
      * one; "" if there is none. Never NULL, and valid as long as the JSON above.
      */
     const char *with_data;
-    const char *unsaid;
+    const char *unreported;
     int voters; /* number of voters, as last seen */
     int64_t db_bytes;
     bool accepts_tls; /* our etcd has accepted our own certificate, or is started for TLS alone */
@@ -57,13 +57,13 @@ const struct etcd_member_status *etcd_member_status(const struct etcd_member *me
  * moved now, which needs a recently renewed lease and no running plan. Call in every cycle of the
  * sidecar.
  */
-void etcd_member_leader_is(struct etcd_member *member, const char *leader, bool may_move);
+void etcd_member_set_leader(struct etcd_member *member, const char *leader, bool may_move);
 
 /* The TLS stage (E6) that the sidecar's cycle has decided. */
 struct etcd_member_tls {
-    bool valid;      /* the certificates are fit for use */
-    bool may_switch; /* every member verifies the others */
-    bool settled;    /* never start without TLS */
+    bool valid;       /* the certificates are fit for use */
+    bool may_switch;  /* every member verifies the others */
+    bool established; /* never start without TLS */
 };
 void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls);
 

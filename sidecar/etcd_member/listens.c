@@ -20,7 +20,7 @@ enum member_listens listens_choose(struct membership *membership)
     bool secure = !view->tls.negotiates || member_url_is_secure(view->peers[view->self].peer_url);
     http_call_free(membership->listens.call);
     membership->listens =
-        (struct listens_watch){ .is = secure ? MEMBER_LISTENS_TLS : MEMBER_LISTENS_UNKNOWN };
+        (struct listens_watch){ .mode = secure ? MEMBER_LISTENS_TLS : MEMBER_LISTENS_UNKNOWN };
     if (secure)
         return MEMBER_LISTENS_TLS;
     return membership->tls.valid ? MEMBER_LISTENS_BOTH : MEMBER_LISTENS_PLAIN;
@@ -36,7 +36,7 @@ static void probe_client_port(struct membership *membership, bool secure, http_d
     const struct http_request request = { .url = url,
                                           .timeout_ms = PROBE_MS,
                                           .tls = membership->spec.etcd_tls,
-                                          .fresh = true,
+                                          .new_connection = true,
                                           .tls_only = true };
     http_call_free(membership->listens.call);
     membership->listens.asked = loop_now(membership->spec.loop);
@@ -47,9 +47,9 @@ static void record_probe_result(struct membership *membership, enum member_liste
 {
     struct listens_watch *watch = &membership->listens;
     watch->call = http_call_free(watch->call);
-    watch->is = is;
+    watch->mode = is;
     watch->next = mono_add(watch->asked, is == MEMBER_LISTENS_PLAIN ? PLAIN_AGAIN_MS : AGAIN_MS);
-    membership_soon(membership);
+    membership_request_cycle(membership);
 }
 
 static void on_plain(void *arg, const struct http_result *result)
@@ -75,12 +75,12 @@ static void on_secure(void *arg, const struct http_result *result)
     probe_client_port(membership, false, on_plain);
 }
 
-void listens_ask(struct membership *membership)
+void listens_probe(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     const struct listens_watch *watch = &membership->listens;
-    bool due = watch->is == MEMBER_LISTENS_UNKNOWN ||
-               (watch->is == MEMBER_LISTENS_PLAIN && membership->tls.valid);
+    bool due = watch->mode == MEMBER_LISTENS_UNKNOWN ||
+               (watch->mode == MEMBER_LISTENS_PLAIN && membership->tls.valid);
     if (view->tls.negotiates && view->me.answers && due && watch->call == NULL &&
         !mono_before(view->now, watch->next))
         probe_client_port(membership, true, on_secure);
@@ -92,10 +92,10 @@ void listens_fill(const struct membership *membership, struct member_view *view)
     view->tls = (struct member_tls){
         .negotiates = membership->spec.config->tls.mode != CONFIG_TLS_OFF,
         .may_switch = membership->tls.may_switch,
-        .settled = membership->tls.settled,
+        .established = membership->tls.established,
         .data_plain = facts != NULL && facts->plain,
-        .listens = membership->listens.is,
+        .listens = membership->listens.mode,
     };
     member_tls_set_schemes(view);
-    view->peers[view->self].word.plaintext = member_tls_is_open(view);
+    view->peers[view->self].status.plaintext = member_tls_accepts_plaintext(view);
 }

@@ -19,7 +19,7 @@
 #include "sidecar/etcd_member/stored_scheme.h"
 #include "json/json.h"
 
-enum { MARKER_BYTES = 512, MARKER_DIRS = 2, PATH_ROOM = LIMIT_PATH - 64, KEPT_ASIDE = 2 };
+enum { MARKER_BYTES = 512, MARKER_DIRS = 2, DIR_PATH_MAX = LIMIT_PATH - 64, KEPT_ASIDE = 2 };
 
 static const char aside_prefix[] = "member.old-"; /* followed by the time in seconds */
 
@@ -33,7 +33,7 @@ struct paths {
 
 struct job {
     enum member_disk_job kind;
-    struct member_mark marker;
+    struct member_marker marker;
     struct paths paths;
     struct member_disk_facts facts;
     struct err err;
@@ -56,32 +56,32 @@ static void find_paths(const struct config *config, struct paths *paths)
     const char *data_dir = config->managed.data_dir;
     if (config->tls.mode != CONFIG_TLS_OFF)
         (void)text_copy(paths->peer_url, LIMIT_URL, etcd_argv_self(&config->managed)->peer_url);
-    (void)snprintf(paths->etcd_data, LIMIT_PATH, "%.*s", PATH_ROOM, data_dir);
+    (void)snprintf(paths->etcd_data, LIMIT_PATH, "%.*s", DIR_PATH_MAX, data_dir);
     size_t len = strlen(paths->etcd_data);
     while (len > 1 && paths->etcd_data[len - 1] == '/')
         paths->etcd_data[--len] = '\0';
     const char *slash = strrchr(paths->etcd_data, '/');
     int parent = slash == NULL ? 0 : (int)(slash - paths->etcd_data);
     (void)snprintf(paths->dir[0], LIMIT_PATH, "%.*s/pgvigil", parent, paths->etcd_data);
-    if (config->managed.mark_dir != NULL)
-        (void)snprintf(paths->dir[0], LIMIT_PATH, "%.*s", PATH_ROOM, config->managed.mark_dir);
+    if (config->managed.marker_dir != NULL)
+        (void)snprintf(paths->dir[0], LIMIT_PATH, "%.*s", DIR_PATH_MAX, config->managed.marker_dir);
     if (config->postgresql.data_dir == NULL)
         return;
-    (void)snprintf(paths->pgdata, LIMIT_PATH, "%.*s", PATH_ROOM, config->postgresql.data_dir);
-    (void)snprintf(paths->dir[1], LIMIT_PATH, "%.*s", PATH_ROOM, config->state_dir);
+    (void)snprintf(paths->pgdata, LIMIT_PATH, "%.*s", DIR_PATH_MAX, config->postgresql.data_dir);
+    (void)snprintf(paths->dir[1], LIMIT_PATH, "%.*s", DIR_PATH_MAX, config->state_dir);
     paths->n = strcmp(paths->dir[0], paths->dir[1]) == 0 ? 1 : 2;
 }
 
 static const char *marker_path(char path[LIMIT_PATH], const char *dir, const char *suffix)
 {
-    (void)snprintf(path, LIMIT_PATH, "%.*s/mark.json%s", PATH_ROOM, dir, suffix);
+    (void)snprintf(path, LIMIT_PATH, "%.*s/mark.json%s", DIR_PATH_MAX, dir, suffix);
     return path;
 }
 
 /* --- scanning --- */
 
 /* Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_PROTOCOL. */
-static enum err_code read_marker(const char *dir, struct member_mark *ret_marker, struct err *err)
+static enum err_code read_marker(const char *dir, struct member_marker *ret_marker, struct err *err)
 {
     char path[LIMIT_PATH];
     char content[MARKER_BYTES];
@@ -95,7 +95,7 @@ static enum err_code read_marker(const char *dir, struct member_mark *ret_marker
     enum err_code code = json_parse(content, (size_t)len, path, &json, err);
     const char *cluster = NULL;
     const char *member = NULL;
-    struct member_mark marker = { 0 };
+    struct member_marker marker = { 0 };
     struct json_reader reader = { json, path };
     if (code == ERR_OK)
         code = json_get_string(reader, "cluster", &cluster, err);
@@ -104,7 +104,7 @@ static enum err_code read_marker(const char *dir, struct member_mark *ret_marker
     if (code == ERR_OK)
         code = json_opt_int(reader, "generation", 0, &marker.generation, err);
     if (code == ERR_OK)
-        code = json_opt_int(reader, "ordered", 0, &marker.ordered, err);
+        code = json_opt_int(reader, "ordered", 0, &marker.requested, err);
     if (code != ERR_OK)
         return code;
     marker.cluster_id = strtoull(cluster, NULL, 16);
@@ -113,10 +113,10 @@ static enum err_code read_marker(const char *dir, struct member_mark *ret_marker
     return ERR_OK;
 }
 
-static bool same_marker(const struct member_mark *a, const struct member_mark *b)
+static bool same_marker(const struct member_marker *a, const struct member_marker *b)
 {
     return a->cluster_id == b->cluster_id && a->member_id == b->member_id &&
-           a->generation == b->generation && a->ordered == b->ordered;
+           a->generation == b->generation && a->requested == b->requested;
 }
 
 /* An unreadable marker file counts as present, because it still shows that there was a cluster. */
@@ -125,18 +125,18 @@ static void scan_markers(const struct paths *paths, struct member_disk_facts *fa
     size_t readable = 0;
     facts->complete = true;
     for (size_t at = 0; at < paths->n; at++) {
-        struct member_mark marker;
+        struct member_marker marker;
         struct err err;
         enum err_code code = read_marker(paths->dir[at], &marker, &err);
-        facts->mark = facts->mark || code != ERR_NOT_FOUND;
+        facts->marker = facts->marker || code != ERR_NOT_FOUND;
         facts->complete = facts->complete && code == ERR_OK;
         if (code == ERR_SYSTEM)
-            (void)text_copy(facts->trouble, sizeof(facts->trouble), err.text);
+            (void)text_copy(facts->last_error, sizeof(facts->last_error), err.text);
         if (code != ERR_OK)
             continue;
         if (readable++ == 0)
-            facts->is = marker;
-        else if (!same_marker(&facts->is, &marker))
+            facts->contents = marker;
+        else if (!same_marker(&facts->contents, &marker))
             facts->complete = false;
     }
 }
@@ -148,12 +148,13 @@ static void scan_markers(const struct paths *paths, struct member_disk_facts *fa
 static bool has_wal(const struct paths *paths, struct member_disk_facts *facts)
 {
     char path[LIMIT_PATH];
-    (void)snprintf(path, sizeof(path), "%.*s/member/wal", PATH_ROOM, paths->etcd_data);
+    (void)snprintf(path, sizeof(path), "%.*s/member/wal", DIR_PATH_MAX, paths->etcd_data);
     DIR *dir = opendir(path);
     if (dir == NULL) {
         if (errno == ENOENT || errno == ENOTDIR)
             return false;
-        (void)snprintf(facts->trouble, sizeof(facts->trouble), "%.100s: %s", path, strerror(errno));
+        (void)snprintf(facts->last_error, sizeof(facts->last_error), "%.100s: %s", path,
+                       strerror(errno));
         return true;
     }
     bool found = false;
@@ -165,7 +166,8 @@ static bool has_wal(const struct paths *paths, struct member_disk_facts *facts)
     }
     bool failed = !found && errno != 0;
     if (failed)
-        (void)snprintf(facts->trouble, sizeof(facts->trouble), "%.100s: %s", path, strerror(errno));
+        (void)snprintf(facts->last_error, sizeof(facts->last_error), "%.100s: %s", path,
+                       strerror(errno));
     closedir(dir);
     return found || failed;
 }
@@ -181,13 +183,13 @@ static bool has_pgdata(const struct paths *paths)
     if (paths->pgdata[0] == '\0')
         return false;
     /* The marker of an unfinished clone or bootstrap (sidecar/postgres/datadir/marker.h). */
-    (void)snprintf(path, sizeof(path), "%.*s/incomplete", PATH_ROOM, paths->dir[1]);
+    (void)snprintf(path, sizeof(path), "%.*s/incomplete", DIR_PATH_MAX, paths->dir[1]);
     if (access(path, F_OK) == 0)
         return false;
-    (void)snprintf(path, sizeof(path), "%.*s/PG_VERSION", PATH_ROOM, paths->pgdata);
+    (void)snprintf(path, sizeof(path), "%.*s/PG_VERSION", DIR_PATH_MAX, paths->pgdata);
     if (may_exist(path))
         return true;
-    (void)snprintf(path, sizeof(path), "%.*s/global/pg_control", PATH_ROOM, paths->pgdata);
+    (void)snprintf(path, sizeof(path), "%.*s/global/pg_control", DIR_PATH_MAX, paths->pgdata);
     return may_exist(path);
 }
 
@@ -198,7 +200,7 @@ static void scan(const struct paths *paths, struct member_disk_facts *facts)
     struct err err;
     if (facts->data && paths->peer_url[0] != '\0' &&
         stored_scheme_is_plain(paths->etcd_data, paths->peer_url, &facts->plain, &err) != ERR_OK)
-        (void)text_copy(facts->trouble, sizeof(facts->trouble), err.text);
+        (void)text_copy(facts->last_error, sizeof(facts->last_error), err.text);
     facts->pgdata = has_pgdata(paths);
     scan_markers(paths, facts);
 }
@@ -232,17 +234,18 @@ static void make_dirs(const char *path)
     (void)mkdir(part, 0700);
 }
 
-static enum err_code write_marker(const char *dir, const struct member_mark *marker,
+static enum err_code write_marker(const char *dir, const struct member_marker *marker,
                                   struct err *err)
 {
     char path[LIMIT_PATH];
     char temp_path[LIMIT_PATH];
     char content[MARKER_BYTES];
     make_dirs(dir);
-    int len = snprintf(content, sizeof(content),
-                       "{\"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64
-                       "\", \"generation\": %" PRId64 ", \"ordered\": %" PRId64 "}\n",
-                       marker->cluster_id, marker->member_id, marker->generation, marker->ordered);
+    int len =
+        snprintf(content, sizeof(content),
+                 "{\"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64
+                 "\", \"generation\": %" PRId64 ", \"ordered\": %" PRId64 "}\n",
+                 marker->cluster_id, marker->member_id, marker->generation, marker->requested);
     auto_close int fd =
         open(marker_path(temp_path, dir, ".tmp"), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
     if (fd < 0 || write(fd, content, (size_t)len) != len || fsync(fd) != 0)
@@ -252,7 +255,7 @@ static enum err_code write_marker(const char *dir, const struct member_mark *mar
     return sync_dir(dir, err);
 }
 
-static enum err_code write_markers(const struct paths *paths, const struct member_mark *marker,
+static enum err_code write_markers(const struct paths *paths, const struct member_marker *marker,
                                    struct err *err)
 {
     for (size_t at = 0; at < paths->n; at++) {
@@ -289,7 +292,7 @@ static void remove_oldest(const char *dir, const char *newest)
     for (int at = 0, excess = n - KEPT_ASIDE; at < n; at++) {
         char path[LIMIT_PATH];
         struct err err;
-        (void)snprintf(path, sizeof(path), "%.*s/%.60s", PATH_ROOM, dir, entries[at]->d_name);
+        (void)snprintf(path, sizeof(path), "%.*s/%.60s", DIR_PATH_MAX, dir, entries[at]->d_name);
         if (strcmp(path, newest) != 0 && excess-- > 0 && file_remove_tree(path, &err) != ERR_OK)
             log_debug("etcd-member: %s; ignored", err.text);
         free(entries[at]);
@@ -302,8 +305,8 @@ static enum err_code set_aside(const struct paths *paths, struct err *err)
 {
     char from[LIMIT_PATH];
     char to[LIMIT_PATH];
-    (void)snprintf(from, sizeof(from), "%.*s/member", PATH_ROOM, paths->etcd_data);
-    (void)snprintf(to, sizeof(to), "%.*s/%s%lld", PATH_ROOM, paths->etcd_data, aside_prefix,
+    (void)snprintf(from, sizeof(from), "%.*s/member", DIR_PATH_MAX, paths->etcd_data);
+    (void)snprintf(to, sizeof(to), "%.*s/%s%lld", DIR_PATH_MAX, paths->etcd_data, aside_prefix,
                    (long long)(clock_wall().ms / 1000));
     if (rename(from, to) != 0)
         return err_errno(err, errno, "could not rename %s", from);
@@ -312,12 +315,12 @@ static enum err_code set_aside(const struct paths *paths, struct err *err)
     return sync_dir(paths->etcd_data, err);
 }
 
-enum err_code member_disk_give_up(const struct config *config, struct err *err)
+enum err_code member_disk_discard(const struct config *config, struct err *err)
 {
     struct paths paths;
     char path[LIMIT_PATH];
     find_paths(config, &paths);
-    (void)snprintf(path, sizeof(path), "%.*s/member", PATH_ROOM, paths.etcd_data);
+    (void)snprintf(path, sizeof(path), "%.*s/member", DIR_PATH_MAX, paths.etcd_data);
     enum err_code code = may_exist(path) ? set_aside(&paths, err) : ERR_OK;
     return code == ERR_OK ? remove_markers(&paths, err) : code;
 }
@@ -330,10 +333,10 @@ static void job_work(void *arg)
     switch (job->kind) {
     case MEMBER_DISK_SCAN:
         break;
-    case MEMBER_DISK_MARK:
+    case MEMBER_DISK_WRITE_MARKER:
         (void)write_markers(&job->paths, &job->marker, &job->err);
         break;
-    case MEMBER_DISK_FORGET:
+    case MEMBER_DISK_REMOVE_MARKER:
         (void)remove_markers(&job->paths, &job->err);
         break;
     case MEMBER_DISK_SET_ASIDE:
@@ -351,13 +354,13 @@ static void job_done(void *arg)
     disk->known = true;
     disk->facts = job->facts;
     if (job->err.code != ERR_OK)
-        (void)text_copy(disk->facts.trouble, sizeof(disk->facts.trouble), job->err.text);
+        (void)text_copy(disk->facts.last_error, sizeof(disk->facts.last_error), job->err.text);
     free(job);
     disk->changed(disk->arg);
 }
 
 void member_disk_run(struct member_disk *disk, enum member_disk_job kind,
-                     const struct member_mark *marker)
+                     const struct member_marker *marker)
 {
     if (disk->work != NULL)
         return;

@@ -19,17 +19,18 @@ struct member_disk_facts {
     bool data;  /* etcd has a write-ahead log, or that cannot be ruled out; likewise pgdata */
     bool plain; /* with pgvigil.tls: the data belongs to a member without TLS */
     bool pgdata;
-    bool mark;             /* a marker file exists on some volume, readable or not */
-    bool complete;         /* every volume has the same marker file */
-    struct member_mark is; /* The first readable marker; etcd's volume comes before PostgreSQL's. */
-    char trouble[LIMIT_REASON]; /* "": none */
+    bool marker;   /* a marker file exists on some volume, readable or not */
+    bool complete; /* every volume has the same marker file */
+    /* The first readable marker; etcd's volume comes before PostgreSQL's. */
+    struct member_marker contents;
+    char last_error[LIMIT_REASON]; /* "": none */
 };
 
 enum member_disk_job {
     MEMBER_DISK_SCAN,
-    MEMBER_DISK_MARK,      /* writes the marker file on every volume */
-    MEMBER_DISK_FORGET,    /* removes the marker files */
-    MEMBER_DISK_SET_ASIDE, /* renames etcd's data; the last two copies are kept */
+    MEMBER_DISK_WRITE_MARKER,  /* writes the marker file on every volume */
+    MEMBER_DISK_REMOVE_MARKER, /* removes the marker files */
+    MEMBER_DISK_SET_ASIDE,     /* renames etcd's data; the last two copies are kept */
 };
 
 struct member_disk;
@@ -42,10 +43,10 @@ struct member_disk *member_disk_free(struct member_disk *disk);
 bool member_disk_busy(const struct member_disk *disk);
 /* NULL before the first scan. */
 const struct member_disk_facts *member_disk_facts(const struct member_disk *disk);
-/* Does nothing while busy. `marker` is used only with MEMBER_DISK_MARK. */
+/* Does nothing while busy. `marker` is used only with MEMBER_DISK_WRITE_MARKER. */
 void member_disk_run(struct member_disk *disk, enum member_disk_job kind,
-                     const struct member_mark *marker);
+                     const struct member_marker *marker);
 /* E7: moves etcd's data aside, if there is any, and removes the marker files. Blocks. */
-enum err_code member_disk_give_up(const struct config *config, struct err *err);
+enum err_code member_disk_discard(const struct config *config, struct err *err);
 /* For tests: scans on the calling thread. */
 void member_disk_scan(const struct config *config, struct member_disk_facts *ret_facts);

@@ -23,12 +23,12 @@ static void publish_peer_status(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     const struct member_peer *us = &view->peers[view->self];
-    auto_text struct text json = text_new(FORMATION_MAX);
+    auto_text struct text json = text_new(PEER_STATUS_MAX);
     if (view->disk_known || (view->guard.alive && member_disk_facts(membership->disk) != NULL))
-        formation_write(&json, us->name, &us->word, membership->decision.reason);
+        peer_status_write(&json, us->name, &us->status, membership->decision.reason);
     else
-        formation_write_starting(&json, us->name);
-    (void)text_copy(membership->formation, sizeof(membership->formation), text_str(&json));
+        peer_status_write_starting(&json, us->name);
+    (void)text_copy(membership->peer_status, sizeof(membership->peer_status), text_str(&json));
 }
 
 static int count_voters(const struct member_view *view)
@@ -48,7 +48,7 @@ static const char *first_peer(const struct member_view *view, bool with_data)
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         bool fits =
-            peer->answered ? with_data && peer->word.pgdata : !with_data && !peer->word.witness;
+            peer->answered ? with_data && peer->status.pgdata : !with_data && !peer->status.witness;
         if (at != view->self && fits)
             return peer->name;
     }
@@ -59,30 +59,30 @@ static void publish_status(struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     const struct member_decision *decision = &membership->decision;
-    struct etcd_member_status *shown = &membership->shown;
-    bool voter = view->peers[view->self].word.voter;
-    const char *warning = decision->trouble ? decision->reason : "";
+    struct etcd_member_status *shown = &membership->published;
+    bool voter = view->peers[view->self].status.voter;
+    const char *warning = decision->is_warning ? decision->reason : "";
     if (voter != shown->voter)
         log_info("etcd-member: this member %s",
                  voter ? "is a voter" : "is no longer a voter in a quorum");
-    if (!decision->trouble && voter && decision->action == MEMBER_WAIT && !act_busy(membership))
-        membership->last_trouble[0] = '\0'; /* Log the warning again if it recurs. */
+    if (!decision->is_warning && voter && decision->action == MEMBER_WAIT && !act_busy(membership))
+        membership->last_warning[0] = '\0'; /* Log the warning again if it recurs. */
     bool secure = view->tls.negotiates && member_tls_is_complete(view);
     bool changed = voter != shown->voter || secure != shown->secure ||
-                   decision->trouble != (shown->trouble != NULL) ||
+                   decision->is_warning != (shown->warning != NULL) ||
                    view->me.no_space != shown->no_space ||
-                   strcmp(warning, membership->trouble) != 0;
-    (void)text_copy(membership->trouble, sizeof(membership->trouble), warning);
+                   strcmp(warning, membership->warning) != 0;
+    (void)text_copy(membership->warning, sizeof(membership->warning), warning);
     publish_peer_status(membership);
     *shown = (struct etcd_member_status){
         .voter = voter,
-        .formation = membership->formation,
-        .trouble = decision->trouble ? membership->trouble : NULL,
+        .peer_status = membership->peer_status,
+        .warning = decision->is_warning ? membership->warning : NULL,
         .no_space = view->me.no_space,
         .with_data = first_peer(view, true),
-        .unsaid = first_peer(view, false),
+        .unreported = first_peer(view, false),
         .voters = count_voters(view),
-        .db_bytes = membership->status.is.db_bytes,
+        .db_bytes = membership->status.result.db_bytes,
         .accepts_tls =
             view->tls.listens == MEMBER_LISTENS_BOTH || view->tls.listens == MEMBER_LISTENS_TLS,
         .secure = secure,
@@ -93,7 +93,7 @@ static void publish_status(struct membership *membership)
 
 const struct etcd_member_status *membership_status(const struct membership *membership)
 {
-    return &membership->shown;
+    return &membership->published;
 }
 
 /* --- the cycle --- */
@@ -112,20 +112,20 @@ static void log_decision(struct membership *membership)
     const struct member_decision *decision = &membership->decision;
     bool acts = decision->action != MEMBER_WAIT;
     bool same_rule = membership->last_rule == decision->rule;
-    bool already_warned = same_rule && membership->was_trouble;
+    bool already_warned = same_rule && membership->was_warning;
     membership->last_rule = decision->rule;
-    membership->was_trouble = decision->trouble;
+    membership->was_warning = decision->is_warning;
     if (acts || !same_rule)
-        membership->hurry_until = mono_add(membership->view.now, URGENT_MS);
+        membership->urgent_until = mono_add(membership->view.now, URGENT_MS);
     const struct log_fields fields = { .rule = decision->rule,
                                        .action = member_action_name(decision->action) };
     if (acts && update_if_changed(membership->last_act, decision->reason))
         log_with(LOG_LEVEL_INFO, fields, "etcd-member: %s: %s (action: %s)", fields.rule,
                  decision->reason, fields.action);
-    if (!decision->trouble)
+    if (!decision->is_warning)
         return;
     /* Do not repeat a warning whose text differs only in a growing number. */
-    if (update_if_changed(membership->last_trouble, decision->reason) && !already_warned)
+    if (update_if_changed(membership->last_warning, decision->reason) && !already_warned)
         log_with(LOG_LEVEL_WARN, fields, "etcd-member: %s: %s", fields.rule, decision->reason);
 }
 
@@ -134,33 +134,33 @@ static bool is_changing(const struct membership *membership)
 {
     const struct member_view *view = &membership->view;
     bool stopping = membership->stop_asked.ms != MONO_NEVER.ms;
-    if (!view->peers[view->self].word.voter || stopping || observe_somebody_asks(membership) ||
-        view->me.no_space)
+    if (!view->peers[view->self].status.voter || stopping ||
+        observe_peer_wants_to_join(membership) || view->me.no_space)
         return true;
     for (size_t at = 0; at < view->list.n; at++) {
         if (view->list.members[at].learner)
             return true;
     }
-    return view->list.n < view->n || !view->list.fresh;
+    return view->list.n < view->n || !view->list.current;
 }
 
 /* A request to join the others is complete once no data or marker of the former cluster is left. */
 static void end_recovery(struct membership *membership)
 {
     struct member_view *view = &membership->view;
-    const struct member_word *us = &view->peers[view->self].word;
-    if (view->order == MEMBER_ORDER_JOIN && !view->guard.alive && view->disk_known && !us->data &&
-        !us->mark)
-        membership->recovery.order = view->order = MEMBER_ORDER_NONE;
+    const struct member_peer_status *us = &view->peers[view->self].status;
+    if (view->request == MEMBER_REQUEST_JOIN && !view->guard.alive && view->disk_known &&
+        !us->data && !us->marker)
+        membership->recovery.request = view->request = MEMBER_REQUEST_NONE;
 }
 
 static int64_t cycle_interval_ms(const struct membership *membership)
 {
-    bool urgent = mono_before(membership->view.now, membership->hurry_until);
+    bool urgent = mono_before(membership->view.now, membership->urgent_until);
     if (act_busy(membership))
         return QUICK_MS;
     if (!is_changing(membership))
-        return MEMBERSHIP_CALM_MS;
+        return MEMBERSHIP_IDLE_MS;
     return urgent ? QUICK_MS : WAITING_MS;
 }
 
@@ -170,15 +170,15 @@ static void cycle(void *arg)
     source_disarm(membership->timer);
     observe_fill(membership, &membership->view);
     end_recovery(membership);
-    membership_agree(membership);
+    membership_check_rebuild(membership);
     membership->decision = member_decide(&membership->view);
     log_decision(membership);
     act_begin(membership);
-    membership->pace_ms = cycle_interval_ms(membership);
-    observe_ask(membership, membership->pace_ms);
+    membership->interval_ms = cycle_interval_ms(membership);
+    observe_send_requests(membership, membership->interval_ms);
     publish_status(membership);
-    source_arm_loosely(membership->timer, membership->pace_ms,
-                       membership->pace_ms == MEMBERSHIP_CALM_MS ? SLACK_MS : 0);
+    source_arm_with_slack(membership->timer, membership->interval_ms,
+                          membership->interval_ms == MEMBERSHIP_IDLE_MS ? SLACK_MS : 0);
 }
 
 /* --- stopping --- */
@@ -188,7 +188,7 @@ static void begin_to_stop(struct membership *membership, struct mono now)
     if (membership->stop_asked.ms != MONO_NEVER.ms)
         return;
     membership->stop_asked = membership->needed_at = now;
-    membership_soon(membership);
+    membership_request_cycle(membership);
 }
 
 /*
@@ -198,23 +198,23 @@ static void begin_to_stop(struct membership *membership, struct mono now)
  */
 static bool must_delay_stop(struct membership *membership, struct mono now)
 {
-    int64_t timeout_ms = membership->spec.config->managed.stop_patience_s * 1000;
+    int64_t timeout_ms = membership->spec.config->managed.stop_timeout_s * 1000;
     begin_to_stop(membership, now);
     int64_t for_ms = mono_diff(now, membership->stop_asked);
     if (for_ms >= timeout_ms)
         return false;
     if (for_ms <= MEMBER_ANSWER_MS)
         return true;
-    enum member_vote vote = member_vote(&membership->view);
+    enum member_vote_need vote = member_vote_need(&membership->view);
     if (vote == MEMBER_VOTE_NEEDED) {
         membership->needed_at = now;
-        if (!membership->stop_said)
+        if (!membership->stop_logged)
             log_warn(
                 "etcd-member: delaying shutdown because etcd would lose its quorum; waiting for another voter for up to %d s",
                 (int)(timeout_ms / 1000));
-        membership->stop_said = true;
+        membership->stop_logged = true;
     }
-    return vote != MEMBER_VOTE_SPARE && mono_diff(now, membership->needed_at) < MEMBER_UNHEARD_MS;
+    return vote != MEMBER_VOTE_SPARE && mono_diff(now, membership->needed_at) < MEMBER_SILENCE_MS;
 }
 
 bool membership_stop(struct membership *membership)
@@ -224,27 +224,28 @@ bool membership_stop(struct membership *membership)
         return false;
     if (!membership->stopping) {
         membership->stopping = true;
-        membership_soon(membership);
+        membership_request_cycle(membership);
         membership->stop_since = now;
-        (void)act_resign(membership);
+        (void)act_give_up_raft_leadership(membership);
     }
     bool moving = membership->operation.action == MEMBER_MOVE &&
                   mono_diff(now, membership->stop_since) < RESIGN_MS;
     return !moving && etcd_child_stop(membership->child);
 }
 
-void membership_leads_postgres(struct membership *membership, bool leads)
+void membership_set_postgres_leader(struct membership *membership, bool leads)
 {
     if (leads && !membership->postgres_leader_here)
-        membership_soon(membership);
+        membership_request_cycle(membership);
     membership->postgres_leader_here = leads;
 }
 
 void membership_set_tls(struct membership *membership, struct etcd_member_tls tls)
 {
-    if (tls.may_switch != membership->tls.may_switch || tls.settled != membership->tls.settled) {
+    if (tls.may_switch != membership->tls.may_switch ||
+        tls.established != membership->tls.established) {
         membership->list.wanted = true;
-        membership_soon(membership);
+        membership_request_cycle(membership);
     }
     membership->tls = tls;
 }
@@ -255,32 +256,33 @@ struct membership *membership_new(const struct etcd_member_spec *spec)
 {
     struct membership *membership = mem_struct(struct membership);
     membership->spec = *spec;
-    membership->soon = loop_defer(spec->loop, cycle, membership);
+    membership->cycle_soon = loop_defer(spec->loop, cycle, membership);
     membership->timer = loop_timer(spec->loop, cycle, membership);
     membership->began = loop_now(spec->loop);
-    membership->hurry_until = mono_add(membership->began, URGENT_MS);
-    membership->pace_ms = QUICK_MS;
-    membership->recovery.founding_since = MONO_NEVER;
+    membership->urgent_until = mono_add(membership->began, URGENT_MS);
+    membership->interval_ms = QUICK_MS;
+    membership->recovery.rebuild_since = MONO_NEVER;
     membership->stop_asked = MONO_NEVER;
     membership->moved_at = MONO_NEVER;
     membership->compacted_at = MONO_NEVER;
     membership->defragged_at = MONO_NEVER;
     observe_init(membership);
-    membership->disk = member_disk_new(spec->loop, spec->config, membership_soon, membership);
+    membership->disk =
+        member_disk_new(spec->loop, spec->config, membership_request_cycle, membership);
     membership->child = etcd_child_new(&(struct etcd_child_spec){
         .loop = spec->loop,
         .config = spec->config,
         .guard_path = spec->guard_path,
         .ttl_ms = spec->ttl_ms,
-        .changed = membership_soon,
+        .changed = membership_request_cycle,
         .arg = membership,
     });
-    etcd_on_sign(spec->etcd, observe_sign, membership);
+    etcd_on_health_hint(spec->etcd, observe_on_problem, membership);
     publish_peer_status(membership);
-    membership->shown.formation = membership->formation;
-    membership->shown.with_data = "";
-    membership->shown.unsaid = first_peer(&membership->view, false);
-    membership_soon(membership);
+    membership->published.peer_status = membership->peer_status;
+    membership->published.with_data = "";
+    membership->published.unreported = first_peer(&membership->view, false);
+    membership_request_cycle(membership);
     return membership;
 }
 
@@ -288,9 +290,9 @@ struct membership *membership_free(struct membership *membership)
 {
     if (membership == NULL)
         return NULL;
-    etcd_on_sign(membership->spec.etcd, NULL, NULL);
+    etcd_on_health_hint(membership->spec.etcd, NULL, NULL);
     source_free(membership->timer);
-    source_free(membership->soon);
+    source_free(membership->cycle_soon);
     observe_done(membership);
     etcd_call_free(membership->operation.call);
     etcd_child_free(membership->child);

@@ -12,7 +12,7 @@ struct membership *membership_new(const struct etcd_member_spec *spec);
 struct membership *membership_free(struct membership *membership);
 const struct etcd_member_status *membership_status(const struct membership *membership);
 /* Reports whether this node is the PostgreSQL leader, with a recently renewed lease. */
-void membership_leads_postgres(struct membership *membership, bool leads);
+void membership_set_postgres_leader(struct membership *membership, bool leads);
 void membership_set_tls(struct membership *membership, struct etcd_member_tls tls);
 bool membership_stop(struct membership *membership);
 

@@ -11,11 +11,11 @@
 #include "settings/config.h"
 #include "sidecar/core/membership/member_core.h"
 #include "sidecar/etcd_member/etcd_child.h"
-#include "sidecar/etcd_member/peer_status.h"
 #include "sidecar/etcd_member/member_disk.h"
 #include "sidecar/etcd_member/membership.h"
+#include "sidecar/etcd_member/peer_status.h"
 
-enum { MEMBERSHIP_CALM_MS = 2000 }; /* cycle interval while nothing changes */
+enum { MEMBERSHIP_IDLE_MS = 2000 }; /* cycle interval while nothing changes */
 
 /* The polling state for another member's sidecar and its etcd endpoint. */
 struct peer_watch {
@@ -25,9 +25,9 @@ struct peer_watch {
     int endpoint; /* of its etcd */
     struct http_call *call;
     struct mono asked;
-    struct mono heard; /* when the last valid status was requested; MONO_NEVER: never */
-    int chances;       /* responses left to report a valid status before we proceed without one */
-    struct member_word word;
+    struct mono reported_at; /* when the last valid status was requested; MONO_NEVER: never */
+    int attempts_left; /* responses left to report a valid status before we proceed without one */
+    struct member_peer_status reported;
     struct etcd_call *status;
     struct mono status_asked;
     struct mono status_at; /* last successful status response; MONO_NEVER: none */
@@ -38,24 +38,24 @@ struct peer_watch {
      * When it was last defragmented under NOSPACE. For this member: when leadership was moved for
      * it.
      */
-    struct mono shrunk_at;
+    struct mono defragged_at;
 };
 
 /* When our etcd last heard from each peer (E3). Tracked only while a member asks to join. */
-struct heard_watch {
+struct traffic_watch {
     struct http_call *call;
     struct mono asked;
     struct mono sampled; /* when the last successful sample was requested */
     size_t n;
     struct {
-        struct heard_sample sample;
+        struct traffic_sample sample;
         struct mono at;
     } seen[LIMIT_MEMBERS];
 };
 
 /* What our etcd's ports accept (E6). */
 struct listens_watch {
-    enum member_listens is;
+    enum member_listens mode;
     bool has_tls; /* the last request with TLS succeeded */
     struct http_call *call;
     struct mono next;
@@ -77,16 +77,16 @@ struct membership {
     struct etcd_child *child;
     struct member_disk *disk;
     struct source *timer;
-    struct source *soon;
-    struct mono hurry_until;
+    struct source *cycle_soon;
+    struct mono urgent_until;
     struct mono began;
-    int64_t pace_ms; /* interval of the cycle and of polling */
+    int64_t interval_ms; /* interval of the cycle and of polling */
     uint64_t child_changes;
     struct mono scanned;
     bool scan_wanted;
 
     struct peer_watch peers[LIMIT_MEMBERS];
-    struct heard_watch heard;
+    struct traffic_watch traffic;
     struct listens_watch listens;
     struct etcd_member_tls tls;
     int endpoint; /* of our own etcd */
@@ -94,13 +94,13 @@ struct membership {
         struct etcd_call *call;
         struct mono asked;
         bool wanted;               /* there are signs of a problem, so poll soon */
-        bool calm;                 /* there were no such signs at the last poll */
+        bool idle;                 /* there were no such signs at the last poll */
         struct mono answered;      /* MONO_NEVER: never */
         struct mono failing_since; /* MONO_NEVER: not failing */
         struct mono silent_since;
         uint64_t changes; /* etcd_child_changes() at the last poll */
         struct mono leaderless_since;
-        struct etcd_status_result is;
+        struct etcd_status_result result;
     } status;
     struct {
         struct etcd_call *call;
@@ -109,7 +109,7 @@ struct membership {
         bool wanted;       /* something changed, so read the list again */
         bool linearizable; /* the request in progress is linearizable */
         bool known;
-        int chances; /* failed reads left before we proceed without the list */
+        int attempts_left; /* failed reads left before we proceed without the list */
         bool is_quorum;
         uint64_t cluster_id;
         size_t n;
@@ -123,57 +123,57 @@ struct membership {
     struct mono compacted_at;
     struct mono defragged_at;
     struct {
-        enum member_order order;
-        int64_t generation;         /* generation of the quorum that is to be rebuilt */
-        struct mono founding_since; /* when the rebuild was requested; MONO_NEVER: it was not */
-        bool agreed;                /* the peers were checked for a competing request */
+        enum member_request request;
+        int64_t generation;        /* generation of the quorum that is to be rebuilt */
+        struct mono rebuild_since; /* when the rebuild was requested; MONO_NEVER: it was not */
+        bool agreed;               /* the peers were checked for a competing request */
     } recovery;
     bool postgres_leader_here;
     struct mono stop_asked, needed_at; /* MONO_NEVER: no stop was requested */
-    bool stop_said, stopping;
+    bool stop_logged, stopping;
     struct mono stop_since;
 
     struct member_view view;
     struct member_decision decision;
     char last_act[LIMIT_REASON];
-    char last_trouble[LIMIT_REASON];
+    char last_warning[LIMIT_REASON];
     const char *last_rule;
     /* The previous decision was a warning. A rule can begin without a warning and add one later. */
-    bool was_trouble;
+    bool was_warning;
 
     /* The result of etcd_member_status. It is updated in place, so borrowers see the latest. */
-    struct etcd_member_status shown;
-    char formation[FORMATION_MAX + 1];
-    char trouble[LIMIT_REASON];
+    struct etcd_member_status published;
+    char peer_status[PEER_STATUS_MAX + 1];
+    char warning[LIMIT_REASON];
 };
 
 /* Schedules the cycle for the next iteration of the event loop. */
-static inline void membership_soon(void *arg)
+static inline void membership_request_cycle(void *arg)
 {
     struct membership *membership = arg;
-    source_trigger(membership->soon);
+    source_trigger(membership->cycle_soon);
 }
 
 /* observe.c */
-/* The callback for etcd_on_sign: the etcd client has seen a sign of a problem. */
-void observe_sign(void *arg);
+/* The callback for etcd_on_health_hint: the etcd client has seen a sign of a problem. */
+void observe_on_problem(void *arg);
 void observe_init(struct membership *membership);
 void observe_done(struct membership *membership);
-/* Sends the requests that are due, given that the cycle runs every `pace_ms`. */
-void observe_ask(struct membership *membership, int64_t pace_ms);
+/* Sends the requests that are due, given that the cycle runs every `interval_ms`. */
+void observe_send_requests(struct membership *membership, int64_t interval_ms);
 void observe_fill(struct membership *membership, struct member_view *view);
 /* Polls all peers again; a rebuild waits for their new responses (E4). */
-void observe_anew(struct membership *membership);
-bool observe_somebody_asks(const struct membership *membership);
+void observe_repoll_peers(struct membership *membership);
+bool observe_peer_wants_to_join(const struct membership *membership);
 /*
  * recover.c: cancels a rebuild request if other members have a quorum or are rebuilding one (E4).
  * Called in each cycle.
  */
-void membership_agree(struct membership *membership);
+void membership_check_rebuild(struct membership *membership);
 /* listens.c */
 /* Chooses the protocols for the next start of etcd, and assumes that it is started with them. */
 enum member_listens listens_choose(struct membership *membership);
-void listens_ask(struct membership *membership);
+void listens_probe(struct membership *membership);
 void listens_fill(const struct membership *membership, struct member_view *view);
 /* act.c */
 void act_begin(struct membership *membership);
@@ -182,4 +182,4 @@ bool act_busy(const struct membership *membership);
  * For a shutdown: moves raft leadership to a healthy voter, preferably a witness. Returns false if
  * this member is not the raft leader or there is no such voter.
  */
-bool act_resign(struct membership *membership);
+bool act_give_up_raft_leadership(struct membership *membership);

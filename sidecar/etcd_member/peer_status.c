@@ -14,44 +14,44 @@ static void add_flag(struct text *to, const char *key, bool value)
     text_addf(to, ", \"%s\": %s", key, value ? "true" : "false");
 }
 
-static void add_heard(struct text *to, const struct member_word *status)
+static void add_contacts(struct text *to, const struct member_peer_status *status)
 {
-    if (status->n_heard == 0)
+    if (status->n_contacts == 0)
         return;
     text_add(to, ", \"heard\": {");
-    for (size_t at = 0; at < status->n_heard; at++)
-        text_addf(to, "%s\"%" PRIx64 "\": %" PRId64, at > 0 ? ", " : "", status->heard[at].id,
-                  status->heard[at].ago_ms);
+    for (size_t at = 0; at < status->n_contacts; at++)
+        text_addf(to, "%s\"%" PRIx64 "\": %" PRId64, at > 0 ? ", " : "", status->contacts[at].id,
+                  status->contacts[at].ago_ms);
     text_add(to, "}");
 }
 
-void formation_write(struct text *to, const char *name, const struct member_word *status,
-                     const char *reason)
+void peer_status_write(struct text *to, const char *name, const struct member_peer_status *status,
+                       const char *reason)
 {
     text_add(to, "{\"name\": ");
     json_write_string(to, name);
     add_flag(to, "data", status->data);
     add_flag(to, "pgdata", status->pgdata);
-    add_flag(to, "mark", status->mark);
+    add_flag(to, "mark", status->marker);
     text_addf(to, ", \"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64 "\"", status->cluster_id,
               status->member_id);
     text_addf(to, ", \"generation\": %" PRId64 ", \"wants\": %s, \"tries\": %" PRId64,
-              status->generation, status->wants ? "\"join\"" : "null", status->tries);
+              status->generation, status->wants_to_join ? "\"join\"" : "null", status->tries);
     add_flag(to, "running", status->running);
     add_flag(to, "voter", status->voter);
     text_addf(to, ", \"leader\": \"%" PRIx64 "\"", status->leader);
     add_flag(to, "witness", status->witness);
-    if (status->founds)
+    if (status->rebuilding)
         add_flag(to, "founds", true);
     if (status->plaintext)
         add_flag(to, "plaintext", true);
-    add_heard(to, status);
+    add_contacts(to, status);
     text_add(to, ", \"says\": ");
     json_write_string(to, reason);
     text_add(to, "}");
 }
 
-void formation_write_starting(struct text *to, const char *name)
+void peer_status_write_starting(struct text *to, const char *name)
 {
     text_add(to, "{\"name\": ");
     json_write_string(to, name);
@@ -70,29 +70,29 @@ static enum err_code parse_id(struct json_reader reader, const char *key, uint64
     return code;
 }
 
-static void parse_heard(const json_t *object, struct member_word *status)
+static void parse_contacts(const json_t *object, struct member_peer_status *status)
 {
     const char *key = NULL;
     json_t *value = NULL;
     void *at = json_object_iter((json_t *)(uintptr_t)object);
-    for (; at != NULL && status->n_heard < LIMIT_MEMBERS;
+    for (; at != NULL && status->n_contacts < LIMIT_MEMBERS;
          at = json_object_iter_next((json_t *)(uintptr_t)object, at)) {
         key = json_object_iter_key(at);
         value = json_object_iter_value(at);
         if (json_is_integer(value))
-            status->heard[status->n_heard++] =
-                (struct member_heard){ strtoull(key, NULL, 16), json_integer_value(value) };
+            status->contacts[status->n_contacts++] =
+                (struct member_contact){ strtoull(key, NULL, 16), json_integer_value(value) };
     }
 }
 
-static enum err_code parse_flags(struct json_reader reader, struct member_word *status,
+static enum err_code parse_flags(struct json_reader reader, struct member_peer_status *status,
                                  struct err *err)
 {
     enum err_code code = json_get_bool(reader, "data", &status->data, err);
     if (code == ERR_OK)
         code = json_get_bool(reader, "pgdata", &status->pgdata, err);
     if (code == ERR_OK)
-        code = json_get_bool(reader, "mark", &status->mark, err);
+        code = json_get_bool(reader, "mark", &status->marker, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "running", false, &status->running, err);
     if (code == ERR_OK)
@@ -100,13 +100,13 @@ static enum err_code parse_flags(struct json_reader reader, struct member_word *
     if (code == ERR_OK)
         code = json_opt_bool(reader, "witness", false, &status->witness, err);
     if (code == ERR_OK)
-        code = json_opt_bool(reader, "founds", false, &status->founds, err);
+        code = json_opt_bool(reader, "founds", false, &status->rebuilding, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "plaintext", false, &status->plaintext, err);
     return code;
 }
 
-static enum err_code parse_status(struct json_reader reader, struct member_word *status,
+static enum err_code parse_status(struct json_reader reader, struct member_peer_status *status,
                                   struct err *err)
 {
     const char *wants = NULL;
@@ -125,17 +125,17 @@ static enum err_code parse_status(struct json_reader reader, struct member_word 
         code = json_opt_string(reader, "wants", "", &wants, err);
     if (code != ERR_OK)
         return code;
-    status->wants = strcmp(wants, "join") == 0;
-    parse_heard(json_object_get(reader.object, "heard"), status);
+    status->wants_to_join = strcmp(wants, "join") == 0;
+    parse_contacts(json_object_get(reader.object, "heard"), status);
     return ERR_OK;
 }
 
-enum err_code formation_parse(const char *body, size_t len, const char *name,
-                              struct member_word *ret_status, struct err *err)
+enum err_code peer_status_parse(const char *body, size_t len, const char *name,
+                                struct member_peer_status *ret_status, struct err *err)
 {
     auto_json json_t *json = NULL;
     const char *sender = NULL;
-    struct member_word status = { 0 };
+    struct member_peer_status status = { 0 };
     enum err_code code = json_parse(body, len, name, &json, err);
     if (code != ERR_OK)
         return code;
@@ -152,7 +152,7 @@ enum err_code formation_parse(const char *body, size_t len, const char *name,
 
 /* --- traffic from peers --- */
 
-size_t heard_parse(const char *metrics, struct heard_sample *ret_samples, size_t max)
+size_t peer_traffic_parse(const char *metrics, struct traffic_sample *ret_samples, size_t max)
 {
     static const char received[] = "etcd_network_peer_received_bytes_total{From=\"";
     size_t n = 0;
@@ -161,7 +161,7 @@ size_t heard_parse(const char *metrics, struct heard_sample *ret_samples, size_t
             char *end;
             uint64_t id = strtoull(line + sizeof(received) - 1, &end, 16);
             if (id != 0 && text_starts_with(end, "\"}"))
-                ret_samples[n++] = (struct heard_sample){ id, strtod(end + 2, NULL) };
+                ret_samples[n++] = (struct traffic_sample){ id, strtod(end + 2, NULL) };
         }
         line = strchr(line, '\n');
         line = line == NULL ? NULL : line + 1;

@@ -17,7 +17,7 @@ static const struct member_peer *find_peer_with_data(const struct member_view *v
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (at != view->self && peer->answered && (peer->word.data || peer->word.running))
+        if (at != view->self && peer->answered && (peer->status.data || peer->status.running))
             return peer;
     }
     return NULL;
@@ -28,7 +28,7 @@ static const struct member_peer *find_rebuilding_peer(const struct member_view *
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (at != view->self && peer->answered && peer->word.founds)
+        if (at != view->self && peer->answered && peer->status.rebuilding)
             return peer;
     }
     return NULL;
@@ -38,13 +38,13 @@ static const struct member_peer *find_rebuilding_peer(const struct member_view *
 static void explain_refusal(const struct member_view *view,
                             const struct membership_recover *request, struct text *why)
 {
-    const struct member_word *us = &view->peers[view->self].word;
+    const struct member_peer_status *us = &view->peers[view->self].status;
     bool quorum = member_others_vote(view);
     const struct member_peer *rebuilder = find_rebuilding_peer(view);
     /* If there are two quorums, a member of one may leave it for the other. */
-    bool ours =
-        view->me.answers && view->me.leader != 0 && !(request->join && member_beside(view) != NULL);
-    bool joins = view->list.fresh && !us->data &&
+    bool ours = view->me.answers && view->me.leader != 0 &&
+                !(request->join && member_in_other_quorum(view) != NULL);
+    bool joins = view->list.current && !us->data &&
                  (us->cluster_id == 0 || us->cluster_id == view->list.cluster_id);
     if (ours)
         text_add(why, "this member is part of a quorum; there is nothing to recover");
@@ -78,9 +78,9 @@ static void add_member(struct text *to, const struct member_view *view, size_t a
         text_addf(to,
                   ", \"data\": %s, \"pgdata\": %s, \"mark\": %s, \"running\": %s, "
                   "\"generation\": %" PRId64,
-                  peer->word.data ? "true" : "false", peer->word.pgdata ? "true" : "false",
-                  peer->word.mark ? "true" : "false", peer->word.running ? "true" : "false",
-                  peer->word.generation);
+                  peer->status.data ? "true" : "false", peer->status.pgdata ? "true" : "false",
+                  peer->status.marker ? "true" : "false", peer->status.running ? "true" : "false",
+                  peer->status.generation);
     text_add(to, "}");
 }
 
@@ -105,12 +105,12 @@ static void add_facts(struct text *to, const struct member_view *view, const str
  */
 static int64_t next_generation(const struct member_view *view)
 {
-    const struct member_word *us = &view->peers[view->self].word;
-    int64_t highest = us->ordered > us->generation ? us->ordered : us->generation;
+    const struct member_peer_status *us = &view->peers[view->self].status;
+    int64_t highest = us->requested > us->generation ? us->requested : us->generation;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (peer->answered && peer->word.generation > highest)
-            highest = peer->word.generation;
+        if (peer->answered && peer->status.generation > highest)
+            highest = peer->status.generation;
     }
     int64_t now_ms = clock_wall().ms;
     return highest < now_ms ? now_ms : highest + 1;
@@ -141,14 +141,14 @@ int membership_recover(struct membership *membership, struct membership_recover 
             ? "its etcd data will be moved aside and it will join the other members as a learner"
             : "etcd will restart as the only member");
     log_warn("etcd-member: quorum recovery requested: %s", text_str(ret_body));
-    membership->recovery.order = request.join ? MEMBER_ORDER_JOIN : MEMBER_ORDER_FOUND;
+    membership->recovery.request = request.join ? MEMBER_REQUEST_JOIN : MEMBER_REQUEST_REBUILD;
     membership->recovery.generation = request.join ? 0 : next_generation(view);
-    membership->recovery.founding_since =
+    membership->recovery.rebuild_since =
         request.join ? MONO_NEVER : loop_now(membership->spec.loop);
     membership->recovery.agreed = false;
     if (!request.join)
-        observe_anew(membership);
-    membership_soon(membership);
+        observe_repoll_peers(membership);
+    membership_request_cycle(membership);
     return 202;
 }
 
@@ -158,10 +158,10 @@ int membership_recover(struct membership *membership, struct membership_recover 
  * The check for a quorum is repeated in every cycle, because one may return while etcd is being
  * stopped and the marker is written.
  */
-void membership_agree(struct membership *membership)
+void membership_check_rebuild(struct membership *membership)
 {
     struct member_view *view = &membership->view;
-    if (view->order != MEMBER_ORDER_FOUND || view->unasked)
+    if (view->request != MEMBER_REQUEST_REBUILD || view->awaits_peers)
         return;
     const struct member_peer *rebuilder =
         membership->recovery.agreed ? NULL : find_rebuilding_peer(view);
@@ -171,6 +171,6 @@ void membership_agree(struct membership *membership)
         return;
     log_warn("etcd-member: request to rebuild the quorum cancelled: %s takes precedence",
              quorum ? "the existing quorum" : rebuilder->name);
-    membership->recovery.order = view->order = MEMBER_ORDER_NONE;
-    membership->recovery.founding_since = MONO_NEVER;
+    membership->recovery.request = view->request = MEMBER_REQUEST_NONE;
+    membership->recovery.rebuild_since = MONO_NEVER;
 }

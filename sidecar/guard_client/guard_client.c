@@ -23,23 +23,23 @@ static void client_readable(void *arg, int events);
 static void client_run_callback(void *arg)
 {
     struct guard_client *client = arg;
-    if (client->changed_waits) {
-        client->changed_waits = false;
-        source_trigger(client->tell);
+    if (client->change_pending) {
+        client->change_pending = false;
+        source_trigger(client->dispatch);
         client->changed(client->arg);
         return;
     }
-    auto_free struct request *ended = requests_take_ended(&client->requests);
+    auto_free struct request *ended = requests_pop_completed(&client->requests);
     if (ended == NULL)
         return;
-    source_trigger(client->tell);
-    requests_call(ended);
+    source_trigger(client->dispatch);
+    request_run_callback(ended);
 }
 
 void client_changed(struct guard_client *client)
 {
-    client->changed_waits = true;
-    source_trigger(client->tell);
+    client->change_pending = true;
+    source_trigger(client->dispatch);
 }
 
 static void client_fail_pending_requests(struct guard_client *client)
@@ -56,7 +56,7 @@ static void client_fail_pending_requests(struct guard_client *client)
             request_end(request, ERR_TIMEOUT,
                         "lost the connection to the guard before it responded");
     }
-    source_trigger(client->tell);
+    source_trigger(client->dispatch);
 }
 
 void client_disconnect(struct guard_client *client, const char *why)
@@ -69,8 +69,8 @@ void client_disconnect(struct guard_client *client, const char *why)
     client->fd = -1;
     client->version = 0;
     client->status.connected = false;
-    client->status.dead = client->guard_ended;
-    client->status.losses++;
+    client->status.dead = client->guard_exited;
+    client->status.disconnect_count++;
     client_fail_pending_requests(client);
     client_changed(client);
     client_arm_timeout(client);
@@ -82,10 +82,11 @@ static void client_timeout(void *arg)
 {
     struct guard_client *client = arg;
     struct mono now = loop_now(client->loop);
-    if (client->fd >= 0 && !client->status.connected && !mono_before(now, client->welcome_by))
+    if (client->fd >= 0 && !client->status.connected &&
+        !mono_before(now, client->handshake_deadline))
         client_disconnect(client, "handshake timed out");
     if (requests_time_out(&client->requests, now))
-        source_trigger(client->tell);
+        source_trigger(client->dispatch);
     client_arm_timeout(client);
 }
 
@@ -95,7 +96,7 @@ static void client_guard_exited(void *arg, int events)
 {
     struct guard_client *client = arg;
     (void)events;
-    client->guard_ended = true;
+    client->guard_exited = true;
     client->process = source_free(client->process);
     client->pidfd = (close(client->pidfd), -1);
     client->status.dead = client->fd < 0;
@@ -108,7 +109,7 @@ static void client_forget_process(struct guard_client *client)
     if (client->pidfd >= 0)
         close(client->pidfd);
     client->pidfd = -1;
-    client->guard_ended = false;
+    client->guard_exited = false;
     client->status.dead = false;
 }
 
@@ -154,7 +155,7 @@ static void client_connect(void *arg)
     source_disarm(client->retry);
     client->fd = take_fd(&fd);
     client->socket = loop_fd(client->loop, client->fd, LOOP_READ, client_readable, client);
-    client->welcome_by = mono_add(loop_now(client->loop), HANDSHAKE_MS);
+    client->handshake_deadline = mono_add(loop_now(client->loop), HANDSHAKE_MS);
     client_arm_timeout(client);
 }
 
@@ -162,8 +163,8 @@ static bool handle_welcome(struct guard_client *client, struct frame *frame)
 {
     struct proto_welcome welcome;
     uint16_t version = frame->header.version;
-    if (!frame_take(frame, &welcome, sizeof(welcome)) ||
-        proto_agree(PROTO_VERSION, version) != version)
+    if (!frame_read(frame, &welcome, sizeof(welcome)) ||
+        proto_negotiate_version(PROTO_VERSION, version) != version)
         return false;
     client->version = version;
     client->guard_since = (struct mono){ welcome.started_ms };
@@ -173,7 +174,7 @@ static bool handle_welcome(struct guard_client *client, struct frame *frame)
 static bool handle_status(struct guard_client *client, struct frame *frame)
 {
     struct proto_status reported;
-    if (client->version == 0 || !frame_take(frame, &reported, sizeof(reported)) ||
+    if (client->version == 0 || !frame_read(frame, &reported, sizeof(reported)) ||
         reported.child < PROTO_CHILD_NONE || reported.child > PROTO_CHILD_DYING)
         return false;
     static const enum guard_child children[] = { [PROTO_CHILD_NONE] = GUARD_CHILD_NONE,
@@ -197,7 +198,7 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
     status->stop_requested = (reported.flags & PROTO_STOP_REQUESTED) != 0;
     status->stop_by = (struct mono){ reported.stop_by_ms };
     status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
-    status->lifted = (reported.flags & PROTO_LIFTED) != 0;
+    status->fencing_suspended = (reported.flags & PROTO_FENCING_SUSPENDED) != 0;
     status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;
     client_changed(client);
     client_arm_timeout(client);
@@ -207,7 +208,7 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
 static bool handle_failure(struct guard_client *client, struct frame *frame)
 {
     struct proto_failure failure;
-    if (!frame_take(frame, &failure, sizeof(failure)))
+    if (!frame_read(frame, &failure, sizeof(failure)))
         return false;
     (void)snprintf(client->status.failure, GUARD_FAILURE_MAX, "%.*s", PROTO_FAILURE_MAX - 1,
                    failure.text);
@@ -219,7 +220,7 @@ static bool handle_reply(struct guard_client *client, struct frame *frame)
 {
     struct proto_reply reply;
     char *text = NULL;
-    if (!frame_take(frame, &reply, sizeof(reply)) || !frame_string(frame, &text))
+    if (!frame_read(frame, &reply, sizeof(reply)) || !frame_string(frame, &text))
         return false;
     if (reply.code == PROTO_OTHER_DATA || reply.code == PROTO_OTHER_SCOPE) {
         log_error("guard: %s: %s; give each instance its own guard socket", client->path, text);
@@ -240,14 +241,14 @@ static bool handle_reply(struct guard_client *client, struct frame *frame)
     else
         request_end(request, ok ? ERR_OK : request_code(reply.code), text);
     client_arm_timeout(client);
-    source_trigger(client->tell);
+    source_trigger(client->dispatch);
     return true;
 }
 
 static bool handle_exit(struct guard_client *client, struct frame *frame)
 {
     struct proto_exit ended;
-    if (!frame_take(frame, &ended, sizeof(ended)))
+    if (!frame_read(frame, &ended, sizeof(ended)))
         return false;
     struct request *request = requests_find(&client->requests, frame->header.id);
     if (request == NULL || !request->is_run)
@@ -259,7 +260,7 @@ static bool handle_exit(struct guard_client *client, struct frame *frame)
                                                   : ERR_CANCELLED,
                 "");
     client_arm_timeout(client);
-    source_trigger(client->tell);
+    source_trigger(client->dispatch);
     return true;
 }
 
@@ -327,7 +328,7 @@ struct guard_client *guard_client_new(struct loop *loop, const char *socket_path
     client->pidfd = -1;
     /* Assume that processes may be running until the guard reports otherwise (G1). */
     client->status.child = GUARD_CHILD_DYING;
-    client->tell = loop_defer(loop, client_run_callback, client);
+    client->dispatch = loop_defer(loop, client_run_callback, client);
     client->retry = loop_timer(loop, client_connect, client);
     client->timeout = loop_timer(loop, client_timeout, client);
     source_arm_in(client->retry, 0);
@@ -338,7 +339,7 @@ struct guard_client *guard_client_free(struct guard_client *client)
 {
     if (client == NULL)
         return NULL;
-    client->tell = source_free(client->tell);
+    client->dispatch = source_free(client->dispatch);
     client->retry = source_free(client->retry);
     client->timeout = source_free(client->timeout);
     client->socket = source_free(client->socket);
@@ -347,7 +348,7 @@ struct guard_client *guard_client_free(struct guard_client *client)
         close(client->fd);
     if (client->pidfd >= 0)
         close(client->pidfd);
-    requests_done(&client->requests);
+    requests_free_all(&client->requests);
     free(client->path);
     free(client);
     return NULL;
@@ -358,13 +359,13 @@ const struct guard_status *guard_client_status(const struct guard_client *client
     return &client->status;
 }
 
-void guard_client_gone(struct guard_client *client, unsigned losses)
+void guard_client_set_gone(struct guard_client *client, unsigned losses)
 {
     struct guard_status *status = &client->status;
-    if (client->fd >= 0 || status->losses != losses)
+    if (client->fd >= 0 || status->disconnect_count != losses)
         return;
     status->gone = true;
     status->child = GUARD_CHILD_NONE;
-    status->has_deadline = status->lifted = status->lock_held = false;
+    status->has_deadline = status->fencing_suspended = status->lock_held = false;
     client_changed(client);
 }

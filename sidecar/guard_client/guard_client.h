@@ -38,15 +38,15 @@ struct guard_status {
     struct mono deadline;    /* CLOCK_BOOTTIME; meaningful with has_deadline */
     bool killed_by_deadline; /* the last child was killed at the fencing deadline */
     struct guard_cookie cookie;
-    bool stop_requested;     /* the guard has been told to stop (G2) */
-    struct mono stop_by;     /* when the guard stops the child by itself */
-    bool lock_held;          /* the guard holds the lock file beside PGDATA (G3) */
-    bool lifted;             /* the child runs without a deadline until a new one is set (L8) */
-    bool watchdog_armed;     /* the watchdog device is armed (G4) */
-    struct mono guard_since; /* the guard's start time; a new value means a new guard */
-    int guard_pid;           /* 0 if the guard is in another PID namespace (another container) */
-    unsigned losses;         /* number of times that the connection was lost */
-    bool gone; /* disconnected, and proven to have no processes left (guard_client_gone) */
+    bool stop_requested;       /* the guard has been told to stop (G2) */
+    struct mono stop_by;       /* when the guard stops the child by itself */
+    bool lock_held;            /* the guard holds the lock file beside PGDATA (G3) */
+    bool fencing_suspended;    /* the child runs without a deadline until a new one is set (L8) */
+    bool watchdog_armed;       /* the watchdog device is armed (G4) */
+    struct mono guard_since;   /* the guard's start time; a new value means a new guard */
+    int guard_pid;             /* 0 if the guard is in another PID namespace (another container) */
+    unsigned disconnect_count; /* number of times that the connection was lost */
+    bool gone; /* disconnected, and proven to have no processes left (guard_client_set_gone) */
     /* Disconnected, and the guard has exited, so the sidecar must kill its descendants
      * (guard_client_spawn.h). Never set if guard_pid is 0. */
     bool dead;
@@ -71,7 +71,7 @@ const struct guard_status *guard_client_status(const struct guard_client *client
  * guard_client_tree_gone. The status shows this until a guard connects again. `losses` is the
  * status's count of lost connections from before the proof; the call is ignored if a guard has
  * connected since. */
-void guard_client_gone(struct guard_client *client, unsigned losses);
+void guard_client_set_gone(struct guard_client *client, unsigned losses);
 
 /* Each request times out after 2 s unless stated otherwise. `done` then receives ERR_TIMEOUT, as it
  * does if the connection is lost before the reply. `done` may be NULL; it runs exactly once from
@@ -90,8 +90,8 @@ void guard_client_gone(struct guard_client *client, unsigned losses);
 void guard_deadline(struct guard_client *client, struct mono deadline, struct guard_cookie cookie,
                     guard_done_fn *done, void *arg);
 /* Suspends the fencing deadline until a new one is set. Only for a paused cluster (L8). */
-void guard_lift_deadline(struct guard_client *client, struct guard_cookie cookie,
-                         guard_done_fn *done, void *arg);
+void guard_suspend_deadline(struct guard_client *client, struct guard_cookie cookie,
+                            guard_done_fn *done, void *arg);
 
 struct guard_start {
     const char *const *argv; /* NULL-terminated, argv[0] an absolute path */

@@ -108,7 +108,7 @@ enum guard_serves guard_serves(const char *socket_path, const struct guard_insta
     struct proto_reply reply;
     if (got <= 0 || !frame_parse(buffer, (size_t)got, &answer))
         return GUARD_SERVES_UNKNOWN;
-    if (answer.header.type == PROTO_REPLY && frame_take(&answer, &reply, sizeof(reply)))
+    if (answer.header.type == PROTO_REPLY && frame_read(&answer, &reply, sizeof(reply)))
         return reply.code == PROTO_OTHER_DATA    ? GUARD_SERVES_OTHER_DATA
                : reply.code == PROTO_OTHER_SCOPE ? GUARD_SERVES_OTHER_SCOPE
                                                  : GUARD_SERVES_UNKNOWN;
@@ -116,7 +116,7 @@ enum guard_serves guard_serves(const char *socket_path, const struct guard_insta
     struct ucred peer = { 0 };
     socklen_t size = sizeof(peer);
     bool visible = getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 && peer.pid > 0;
-    if (!visible || !frame_take(&answer, &status, sizeof(status)))
+    if (!visible || !frame_read(&answer, &status, sizeof(status)))
         return GUARD_SERVES_UNKNOWN;
     return inspect_postmaster(status.pid, instance);
 }

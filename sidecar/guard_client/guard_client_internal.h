@@ -43,13 +43,13 @@ struct guard_client {
     struct mono guard_since; /* from PROTO_WELCOME; published with the first status */
     int fd;                  /* -1: not connected */
     uint16_t version;        /* negotiated protocol version; 0 before PROTO_WELCOME */
-    struct mono welcome_by;
+    struct mono handshake_deadline;
     int pidfd; /* the guard's pidfd; -1 if unavailable or the guard has exited */
-    bool guard_ended;
-    bool changed_waits;
+    bool guard_exited;
+    bool change_pending;
     struct source *socket;
-    struct source *process; /* watches `pidfd` */
-    struct source *tell;    /* deferred source that runs the pending callbacks */
+    struct source *process;  /* watches `pidfd` */
+    struct source *dispatch; /* deferred source that runs the pending callbacks */
     struct source *retry;
     struct source *timeout;
     struct requests requests;
@@ -58,19 +58,20 @@ struct guard_client {
 };
 
 /* Removes and returns the first completed request, or NULL. The caller frees it. */
-struct request *requests_take_ended(struct requests *requests);
-void requests_done(struct requests *requests);
+struct request *requests_pop_completed(struct requests *requests);
+void requests_free_all(struct requests *requests);
 struct request *requests_find(struct requests *requests, uint32_t id);
 struct mono requests_next_timeout(const struct requests *requests);
 /* Fails the overdue requests with ERR_TIMEOUT. Returns true if there were any. */
 bool requests_time_out(struct requests *requests, struct mono now);
-void requests_call(const struct request *ended);
+void request_run_callback(const struct request *ended);
 void request_end(struct request *request, enum err_code code, const char *text);
 enum err_code request_code(int32_t proto_code);
 /* Sends the watchdog settings. Fails with ERR_SYSTEM if the device does not work, and with
  * ERR_INVALID if the guard is too old. */
-void request_watchdog_of_guard(struct guard_client *client, const struct proto_watchdog *settings,
-                               guard_done_fn *done, void *arg);
+void request_send_watchdog_settings(struct guard_client *client,
+                                    const struct proto_watchdog *settings, guard_done_fn *done,
+                                    void *arg);
 
 void client_changed(struct guard_client *client);
 void client_arm_timeout(struct guard_client *client);

@@ -4,7 +4,7 @@
 #include "base/mem.h"
 #include "sidecar/guard_client/guard_client_internal.h"
 
-struct request *requests_take_ended(struct requests *requests)
+struct request *requests_pop_completed(struct requests *requests)
 {
     struct request **at = &requests->first;
     while (*at != NULL && !(*at)->ended)
@@ -15,7 +15,7 @@ struct request *requests_take_ended(struct requests *requests)
     return ended;
 }
 
-void requests_done(struct requests *requests)
+void requests_free_all(struct requests *requests)
 {
     while (requests->first != NULL) {
         struct request *request = requests->first;
@@ -48,7 +48,7 @@ void client_arm_timeout(struct guard_client *client)
 {
     struct mono next = requests_next_timeout(&client->requests);
     if (client->fd >= 0 && !client->status.connected)
-        next = mono_min(next, client->welcome_by);
+        next = mono_min(next, client->handshake_deadline);
     if (next.ms == INT64_MAX)
         source_disarm(client->timeout);
     else
@@ -68,7 +68,7 @@ bool requests_time_out(struct requests *requests, struct mono now)
 }
 
 /* Runs the callback of a completed request. The callback may free the client. */
-void requests_call(const struct request *ended)
+void request_run_callback(const struct request *ended)
 {
     if (ended->is_run) {
         const char *text = ended->err.text;
@@ -141,7 +141,7 @@ static void request_send(struct guard_client *client, struct request *request,
     else if (send(client->fd, client->outgoing, len, MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t)len)
         request_end(request, ERR_UNREACHABLE, "could not send the request to the guard");
     if (request->ended)
-        source_trigger(client->tell);
+        source_trigger(client->dispatch);
     client_arm_timeout(client);
 }
 
@@ -165,16 +165,17 @@ void guard_deadline(struct guard_client *client, struct mono deadline, struct gu
     send_simple_request(client, PROTO_DEADLINE, &offer, sizeof(offer), done, arg);
 }
 
-void guard_lift_deadline(struct guard_client *client, struct guard_cookie cookie,
-                         guard_done_fn *done, void *arg)
+void guard_suspend_deadline(struct guard_client *client, struct guard_cookie cookie,
+                            guard_done_fn *done, void *arg)
 {
-    const struct proto_lift body = { .lease_id = cookie.lease_id,
-                                     .create_revision = cookie.create_revision };
-    send_simple_request(client, PROTO_LIFT, &body, sizeof(body), done, arg);
+    const struct proto_suspend body = { .lease_id = cookie.lease_id,
+                                        .create_revision = cookie.create_revision };
+    send_simple_request(client, PROTO_SUSPEND, &body, sizeof(body), done, arg);
 }
 
-void request_watchdog_of_guard(struct guard_client *client, const struct proto_watchdog *settings,
-                               guard_done_fn *done, void *arg)
+void request_send_watchdog_settings(struct guard_client *client,
+                                    const struct proto_watchdog *settings, guard_done_fn *done,
+                                    void *arg)
 {
     send_simple_request(client, PROTO_WATCHDOG, settings, sizeof(*settings), done, arg);
 }

@@ -94,7 +94,8 @@ enum err_code supervisor_new(const struct supervisor_spec *spec, const struct co
             return code;
         }
     }
-    supervisor->client = guard_client_new(spec->loop, supervisor->socket, spec->heard, spec->arg);
+    supervisor->client =
+        guard_client_new(spec->loop, supervisor->socket, spec->status_changed, spec->arg);
     guard_client_identify(supervisor->client, config->postgresql.data_dir, config->prefix);
     *ret_supervisor = supervisor;
     return ERR_OK;
@@ -129,7 +130,7 @@ static void replace_guard_done(void *arg)
         log_info("guard: all processes of the previous guard have exited; started a new guard");
     else
         log_error("guard: could not replace the guard: %s; retrying", supervisor->err.text);
-    supervisor->spec.stale(supervisor->spec.arg);
+    supervisor->spec.request_cycle(supervisor->spec.arg);
 }
 
 /* ---- a guard in another container ------------------------------------------------------------ */
@@ -154,10 +155,10 @@ static void poll_lock_done(void *arg)
     if (supervisor->code == ERR_OK && supervisor->lock_seen_held) {
         log_info("guard: the guard has exited and no process holds %s; PostgreSQL is down",
                  supervisor->lock);
-        guard_client_gone(supervisor->client, supervisor->losses);
+        guard_client_set_gone(supervisor->client, supervisor->losses);
     } else if (supervisor->code == ERR_CONFLICT) {
         supervisor->lock_seen_held = true;
-        supervisor->spec.stale(supervisor->spec.arg);
+        supervisor->spec.request_cycle(supervisor->spec.arg);
     }
 }
 
@@ -170,7 +171,7 @@ static void start_lock_poll(struct supervisor *supervisor, const struct guard_st
     if (!status->lock_held || status->connected == supervisor->lock_seen_held ||
         supervisor->job != NULL)
         return;
-    supervisor->losses = status->losses;
+    supervisor->losses = status->disconnect_count;
     supervisor->job =
         loop_work(supervisor->spec.loop, poll_lock_work, poll_lock_done, NULL, supervisor);
 }
@@ -188,7 +189,7 @@ void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_vi
         .gone = status->gone,
         .has_deadline = status->has_deadline,
         .deadline = status->deadline,
-        .lifted = status->lifted && !status->dead,
+        .fencing_suspended = status->fencing_suspended && !status->dead,
         .lease_id = status->cookie.lease_id,
         .create_revision = status->cookie.create_revision,
         .stop_requested = status->stop_requested,

@@ -13,10 +13,10 @@ struct supervisor;
 
 struct supervisor_spec {
     struct loop *loop;
-    const char *program; /* path of pgvigil-guard, if the sidecar must start it; borrowed */
-    loop_fn *heard;      /* called when the guard's status has changed */
-    loop_fn *stale;      /* called to request a non-urgent cycle */
-    void *arg;           /* passed to both callbacks */
+    const char *program;     /* path of pgvigil-guard, if the sidecar must start it; borrowed */
+    loop_fn *status_changed; /* called when the guard's status has changed */
+    loop_fn *request_cycle;  /* called to request a non-urgent cycle */
+    void *arg;               /* passed to both callbacks */
 };
 
 /* Blocks if it has to start a guard. `config` is read only during the call. */

@@ -62,7 +62,7 @@ static void send_settings(void *arg)
 {
     struct watchdog_link *link = arg;
     source_disarm(link->timer);
-    request_watchdog_of_guard(link->client, &link->settings, on_reply, link);
+    request_send_watchdog_settings(link->client, &link->settings, on_reply, link);
 }
 
 static struct proto_watchdog settings_from_config(const struct config_watchdog *config,
@@ -85,13 +85,14 @@ void watchdog_link_observe(struct watchdog_link *link, const struct config_watch
 {
     const struct guard_status *status = guard_client_status(link->client);
     const struct proto_watchdog settings = settings_from_config(config, &view->policy);
-    bool status_changed = link->connected != status->connected || link->losses != status->losses ||
+    bool status_changed = link->connected != status->connected ||
+                          link->losses != status->disconnect_count ||
                           link->armed != status->watchdog_armed;
     bool due = memcmp(&link->settings, &settings, sizeof(settings)) != 0 ||
                (status_changed && settings.mode != PROTO_WATCHDOG_OFF);
     link->settings = settings;
     link->connected = status->connected;
-    link->losses = status->losses;
+    link->losses = status->disconnect_count;
     link->armed = status->watchdog_armed;
     if (due)
         send_settings(link);
@@ -100,7 +101,7 @@ void watchdog_link_observe(struct watchdog_link *link, const struct config_watch
     view->guard.watchdog_unarmed = required && !status->watchdog_armed;
 }
 
-const char *watchdog_link_trouble(const struct watchdog_link *link)
+const char *watchdog_link_error(const struct watchdog_link *link)
 {
     return link->last_error;
 }

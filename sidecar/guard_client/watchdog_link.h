@@ -18,4 +18,4 @@ struct watchdog_link *watchdog_link_free(struct watchdog_link *link);
 void watchdog_link_observe(struct watchdog_link *link, const struct config_watchdog *config,
                            struct view *view);
 /* Returns why the device does not work, or "" if it works or is off. Valid as long as `link` is. */
-const char *watchdog_link_trouble(const struct watchdog_link *link);
+const char *watchdog_link_error(const struct watchdog_link *link);

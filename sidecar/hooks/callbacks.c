@@ -224,7 +224,7 @@ void callbacks_update(struct callbacks *callbacks, enum member_role role)
     callback_watch_reload(&callbacks->reload, machine->view);
     if (!callbacks->loaded)
         return;
-    machine_show(machine, &member);
+    machine_fill_member(machine, &member);
     const struct callback_facts facts = { { guard->guard_since.ms, (int64_t)guard->children },
                                           member.role,
                                           run_action(&machine->run) };

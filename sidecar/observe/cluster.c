@@ -29,7 +29,7 @@ struct cluster {
     struct source *changed;
     struct etcd_feed *feed;
     const struct etcd_feed_state *state; /* owned by the feed */
-    struct cluster_words parsed;         /* parsed from the table at each change */
+    struct parsed_cluster_keys parsed;   /* parsed from the table at each change */
 
     bool full; /* the key table is full, and that has been logged */
 
@@ -49,24 +49,25 @@ struct cluster {
 
 /* --- results of other requests --- */
 
-void cluster_heard(struct cluster *cluster, struct mono sent, int64_t revision, uint64_t term)
+void cluster_record_response(struct cluster *cluster, struct mono sent, int64_t revision,
+                             uint64_t term)
 {
-    etcd_feed_heard(cluster->feed, sent, revision, term);
+    etcd_feed_record_response(cluster->feed, sent, revision, term);
 }
 
-void cluster_saw(struct cluster *cluster, const struct cluster_key *key)
+void cluster_cache_key(struct cluster *cluster, const struct cluster_key *key)
 {
-    etcd_feed_saw(cluster->feed, &(struct etcd_kv){ .key = key->name,
-                                                    .value = key->value,
-                                                    .value_len = key->len,
-                                                    .create_revision = key->create_revision,
-                                                    .mod_revision = key->mod_revision,
-                                                    .lease = key->lease });
+    etcd_feed_record_key(cluster->feed, &(struct etcd_kv){ .key = key->name,
+                                                           .value = key->value,
+                                                           .value_len = key->len,
+                                                           .create_revision = key->create_revision,
+                                                           .mod_revision = key->mod_revision,
+                                                           .lease = key->lease });
 }
 
-void cluster_saw_none(struct cluster *cluster, const char *name, int64_t revision)
+void cluster_cache_absence(struct cluster *cluster, const char *name, int64_t revision)
 {
-    etcd_feed_saw_none(cluster->feed, name, revision);
+    etcd_feed_record_absent(cluster->feed, name, revision);
 }
 
 void cluster_resync(struct cluster *cluster)
@@ -95,7 +96,7 @@ static void track_failover_request(struct cluster *cluster)
         .renewed_revision = etcd_table_revision(&cluster->state->table, KEY_RENEWED),
         .leader_deleted_revision = etcd_table_revision(&cluster->state->table, KEY_LEADER),
     };
-    failover_timing_see(&cluster->failover, &cluster->parsed.view, progress, clock_mono());
+    failover_timing_update(&cluster->failover, &cluster->parsed.view, progress, clock_mono());
 }
 
 static void track_renewal_record(struct cluster *cluster)
@@ -106,9 +107,9 @@ static void track_renewal_record(struct cluster *cluster)
     if (value != NULL && json_parse(value, strlen(value), KEY_RENEWED, &json, NULL) == ERR_OK)
         (void)json_get_int((struct json_reader){ .object = json, .name = KEY_RENEWED }, "ttl",
                            &ttl_s, NULL);
-    holder_expiry_see_renewal(&cluster->expiry,
-                              etcd_table_revision(&cluster->state->table, KEY_RENEWED),
-                              ttl_s * 1000, clock_mono());
+    holder_expiry_note_renewal(&cluster->expiry,
+                               etcd_table_revision(&cluster->state->table, KEY_RENEWED),
+                               ttl_s * 1000, clock_mono());
 }
 
 static void log_if_table_full(struct cluster *cluster)
@@ -137,8 +138,8 @@ static void on_feed_reset(void *arg)
 {
     struct cluster *cluster = arg;
     log_error("etcd: cluster ID changed or revision decreased; discarding cached cluster state");
-    failover_timing_forget(&cluster->failover);
-    holder_expiry_forget(&cluster->expiry);
+    failover_timing_reset(&cluster->failover);
+    holder_expiry_reset(&cluster->expiry);
     cluster->sync_absent_revision = 0;
 }
 
@@ -156,7 +157,8 @@ static void on_lease_query(void *arg, const struct etcd_lease_result *result)
         .revision = result->outcome.header.revision,
         .term = result->outcome.header.raft_term,
     };
-    if (result->outcome.code == ERR_OK && holder_expiry_see_lease(&cluster->expiry, &reply)) {
+    if (result->outcome.code == ERR_OK &&
+        holder_expiry_note_lease_reply(&cluster->expiry, &reply)) {
         log_info("etcd: lease %llx of the previous leader no longer exists; the leader key can "
                  "be acquired once its last renewal has expired",
                  (unsigned long long)cluster->asked_lease);
@@ -168,7 +170,7 @@ static void on_lease_query(void *arg, const struct etcd_lease_result *result)
 
 static void query_holder_lease(struct cluster *cluster, struct mono now)
 {
-    const struct store_view *view = &cluster->parsed.view;
+    const struct dcs_view *view = &cluster->parsed.view;
     if (cluster->lease_query != NULL)
         return;
     bool same = cluster->asked_lease == view->holder.lease_id;
@@ -177,12 +179,12 @@ static void query_holder_lease(struct cluster *cluster, struct mono now)
     cluster->asked_at = now;
     cluster->asked_lease = view->holder.lease_id;
     cluster->asked_revision = view->holder.mod_revision;
-    struct etcd_how how = { .timeout_ms = cluster->spec.ttl_ms / 4, .endpoint = ETCD_ANY };
-    cluster->lease_query = etcd_lease_time_to_live(cluster->spec.etcd, view->holder.lease_id, how,
-                                                   on_lease_query, cluster);
+    struct etcd_options options = { .timeout_ms = cluster->spec.ttl_ms / 4, .endpoint = ETCD_ANY };
+    cluster->lease_query = etcd_lease_time_to_live(cluster->spec.etcd, view->holder.lease_id,
+                                                   options, on_lease_query, cluster);
 }
 
-static bool holder_is_gone(struct cluster *cluster, const struct store_view *view, struct mono now)
+static bool holder_is_gone(struct cluster *cluster, const struct dcs_view *view, struct mono now)
 {
     if (holder_expiry_needs_query(&cluster->expiry, view))
         query_holder_lease(cluster, now);
@@ -196,10 +198,10 @@ static bool holder_is_gone(struct cluster *cluster, const struct store_view *vie
 
 /* --- the view --- */
 
-struct store_identity cluster_identity(const struct cluster *cluster)
+struct dcs_identity cluster_identity(const struct cluster *cluster)
 {
     const struct sync_state *sync = &cluster->parsed.view.sync;
-    return (struct store_identity){
+    return (struct dcs_identity){
         .cluster_id = cluster->state->id,
         .sync_revision = sync->exists ? sync->mod_revision : cluster->sync_absent_revision,
     };
@@ -216,14 +218,15 @@ static void fill_schedule(const struct cluster *cluster, struct failover_request
     request->stale = late_ms >= SCHEDULE_WINDOW_MS;
 }
 
-void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *ret_view)
+void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret_view)
 {
     *ret_view = cluster->parsed.view;
     ret_view->loaded = cluster->state->loaded;
-    ret_view->reachable = cluster->state->heard_once &&
-                          mono_diff(now, cluster->state->heard) <= cluster->spec.ttl_ms / 2;
-    ret_view->same_cluster = ret_view->loaded; /* record_judge may clear it later */
-    ret_view->age_ms = mono_diff(now, cluster->state->word_at);
+    ret_view->reachable =
+        cluster->state->has_linearizable &&
+        mono_diff(now, cluster->state->linearizable_at) <= cluster->spec.ttl_ms / 2;
+    ret_view->same_cluster = ret_view->loaded; /* record_check_identity may clear it later */
+    ret_view->age_ms = mono_diff(now, cluster->state->last_message_at);
     ret_view->renewed_ttl_ms = cluster->expiry.renewed_ttl_ms;
     if (cluster_value(cluster, KEY_RENEWED) != NULL)
         ret_view->renewed_mod_revision = cluster->expiry.renewed_revision;
@@ -334,10 +337,10 @@ struct cluster *cluster_new(const struct cluster_spec *spec)
         .etcd = spec->etcd,
         .prefix = spec->prefix,
         .check_ms = max_watch_silence_ms(spec->ttl_ms),
-        .only_silent = true,
-        .answer_ms = read_timeout_ms(spec->ttl_ms),
+        .check_only_if_silent = true,
+        .timeout_ms = read_timeout_ms(spec->ttl_ms),
         .changed = on_change,
-        .forgotten = on_feed_reset,
+        .reset = on_feed_reset,
         .arg = cluster,
     };
     cluster->feed = etcd_feed_new(&feed);
@@ -362,5 +365,5 @@ struct cluster *cluster_free(struct cluster *cluster)
 void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms)
 {
     cluster->spec.ttl_ms = ttl_ms;
-    etcd_feed_set_pace(cluster->feed, max_watch_silence_ms(ttl_ms), read_timeout_ms(ttl_ms));
+    etcd_feed_set_timing(cluster->feed, max_watch_silence_ms(ttl_ms), read_timeout_ms(ttl_ms));
 }

@@ -3,9 +3,9 @@
  * one range request and kept current by a watch from that revision. This module makes no decisions;
  * it calls `changed` when the view is stale.
  *
- * This process's own writes enter the table at once (cluster_saw), so their later watch events
- * change nothing. If the watch is lost or compacted, or a read shows that it lags, the prefix is
- * read again and the watch is reopened on another endpoint. */
+ * This process's own writes enter the table at once (cluster_cache_key), so their later watch
+ * events change nothing. If the watch is lost or compacted, or a read shows that it lags, the
+ * prefix is read again and the watch is reopened on another endpoint. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -36,9 +36,9 @@ void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms);
 
 /* Fills etcd's part of the view, except for the peers' responses (observe/peers.h). It also queries
  * whether the lease of an unreleased holder record still exists (L7), at most every 500 ms. */
-void cluster_fill(struct cluster *cluster, struct mono now, struct store_view *ret_view);
+void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret_view);
 /* S6: the identity of etcd, for comparison with the state file. Valid once the view is `loaded`. */
-struct store_identity cluster_identity(const struct cluster *cluster);
+struct dcs_identity cluster_identity(const struct cluster *cluster);
 
 /* One key, named without the prefix ("config", "members/a"). The strings are valid until control
  * returns to the event loop. */
@@ -70,12 +70,13 @@ struct wall cluster_last_seen(const struct cluster *cluster);
 
 /* Caches a key that a response returned or that this process wrote. If create_revision is 0, the
  * cached one is kept, or mod_revision is used for a new key. */
-void cluster_saw(struct cluster *cluster, const struct cluster_key *key);
+void cluster_cache_key(struct cluster *cluster, const struct cluster_key *key);
 /* Records that the key did not exist at `revision`. */
-void cluster_saw_none(struct cluster *cluster, const char *name, int64_t revision);
+void cluster_cache_absence(struct cluster *cluster, const char *name, int64_t revision);
 /* Records a linearizable response to a request sent at `sent`, with the revision and Raft term from
  * its header (0: unknown). */
-void cluster_heard(struct cluster *cluster, struct mono sent, int64_t revision, uint64_t term);
+void cluster_record_response(struct cluster *cluster, struct mono sent, int64_t revision,
+                             uint64_t term);
 /* Reloads the table, as needed after a lost reply. The view is not `loaded` until that
  * completes. */
 void cluster_resync(struct cluster *cluster);

@@ -19,14 +19,14 @@
 
 static void warn_unparsable_key(struct etcd_entry *entry, const struct err *err)
 {
-    if (!entry->complained)
+    if (!entry->error_logged)
         log_warn("etcd: could not parse key %s: %s; assuming the most restrictive value until "
                  "it is rewritten",
                  entry->name, err->text);
-    entry->complained = true;
+    entry->error_logged = true;
 }
 
-static void read_leader(const struct etcd_table *table, struct store_view *view)
+static void read_leader(const struct etcd_table *table, struct dcs_view *view)
 {
     const struct etcd_entry *entry = etcd_table_find(table, KEY_LEADER);
     if (entry == NULL)
@@ -38,7 +38,7 @@ static void read_leader(const struct etcd_table *table, struct store_view *view)
     view->leader_mod_revision = entry->mod_revision;
 }
 
-static void read_holder(const struct etcd_table *table, struct store_view *view)
+static void read_holder(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_RELEASE);
     if (entry == NULL)
@@ -51,7 +51,7 @@ static void read_holder(const struct etcd_table *table, struct store_view *view)
     view->holder = (struct lease_holder){ .exists = true, .mod_revision = entry->mod_revision };
 }
 
-static void read_sync(const struct etcd_table *table, struct store_view *view)
+static void read_sync(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_SYNC);
     if (entry == NULL)
@@ -66,7 +66,7 @@ static void read_sync(const struct etcd_table *table, struct store_view *view)
     text_copy(view->sync.leader, sizeof(view->sync.leader), "/unreadable");
 }
 
-static void read_initialize(const struct etcd_table *table, struct store_view *view)
+static void read_initialize(const struct etcd_table *table, struct dcs_view *view)
 {
     const struct etcd_entry *entry = etcd_table_find(table, KEY_INITIALIZE);
     if (entry == NULL)
@@ -77,7 +77,7 @@ static void read_initialize(const struct etcd_table *table, struct store_view *v
     view->initialize = strtoull(entry->value, NULL, 10);
 }
 
-static void read_confirmed(const struct etcd_table *table, struct store_view *view)
+static void read_confirmed(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIRMED);
     if (entry == NULL)
@@ -92,7 +92,7 @@ static void read_confirmed(const struct etcd_table *table, struct store_view *vi
     view->confirmed_lsn = UINT64_MAX; /* S7: no member can have reached this position */
 }
 
-static void read_failover(const struct etcd_table *table, struct cluster_words *parsed)
+static void read_failover(const struct etcd_table *table, struct parsed_cluster_keys *parsed)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_FAILOVER);
     if (entry == NULL)
@@ -111,7 +111,7 @@ static void read_failover(const struct etcd_table *table, struct cluster_words *
 }
 
 /* Returns the peer with that name, adding it if necessary. Returns NULL if the view is full. */
-static struct peer *find_or_add_peer(struct store_view *view, const char *name)
+static struct peer *find_or_add_peer(struct dcs_view *view, const char *name)
 {
     for (size_t peer = 0; peer < view->n_peers; peer++) {
         if (strcmp(view->peers[peer].member.name, name) == 0)
@@ -129,7 +129,7 @@ static struct peer *find_or_add_peer(struct store_view *view, const char *name)
 
 /* L6: the view needs only the names; failsafe rounds read the addresses themselves. An unreadable
  * key lists no real member, so none may enter the leader race. */
-static void read_failsafe(const struct etcd_table *table, struct store_view *view)
+static void read_failsafe(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_FAILSAFE);
     if (entry == NULL)
@@ -156,7 +156,7 @@ static void read_failsafe(const struct etcd_table *table, struct store_view *vie
     names_add(&view->failsafe, "/unreadable");
 }
 
-static void read_self(struct etcd_table *table, const char *self, struct store_view *view)
+static void read_self(struct etcd_table *table, const char *self, struct dcs_view *view)
 {
     char key[sizeof(KEY_MEMBERS) + LIMIT_NAME];
     (void)snprintf(key, sizeof(key), KEY_MEMBERS "%s", self);
@@ -166,7 +166,7 @@ static void read_self(struct etcd_table *table, const char *self, struct store_v
         view->self_paused = member.pause;
 }
 
-static void read_member(struct etcd_entry *entry, const char *self, struct store_view *view)
+static void read_member(struct etcd_entry *entry, const char *self, struct dcs_view *view)
 {
     const char *name = entry->name + strlen(KEY_MEMBERS);
     if (strcmp(name, self) == 0 || *name == '\0' || strlen(name) >= LIMIT_NAME)
@@ -188,7 +188,7 @@ static void read_member(struct etcd_entry *entry, const char *self, struct store
 
 /* With more members than the view has room for, the leader and those in /sync come first. */
 static void read_essential_members(struct etcd_table *table, const char *self,
-                                   struct store_view *view)
+                                   struct dcs_view *view)
 {
     struct etcd_entry *entry = NULL;
     size_t n = 0;
@@ -203,7 +203,7 @@ static void read_essential_members(struct etcd_table *table, const char *self,
     }
 }
 
-static void read_peers(struct etcd_table *table, const char *self, struct store_view *view)
+static void read_peers(struct etcd_table *table, const char *self, struct dcs_view *view)
 {
     struct etcd_entry *entry = NULL;
     read_essential_members(table, self, view);
@@ -217,7 +217,7 @@ static void read_peers(struct etcd_table *table, const char *self, struct store_
     }
 }
 
-static void read_status(const struct etcd_table *table, struct store_view *view)
+static void read_status(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     if (entry == NULL)
@@ -248,7 +248,7 @@ static bool forked_at(const struct etcd_table *table, const char *member,
  * standby leader on it, or a primary that names its last entry. Equal timeline numbers alone do not
  * prove equal histories. */
 static void assign_history_to_peers(const struct etcd_table *table, const struct history *history,
-                                    struct store_view *view)
+                                    struct dcs_view *view)
 {
     const struct history_entry *last = &history->entries[history->n - 1];
     view->history_end = (struct timeline_entry){ .tli = last->tli, .switch_at = last->lsn };
@@ -270,7 +270,7 @@ static void assign_history_to_peers(const struct etcd_table *table, const struct
     }
 }
 
-static void read_history(const struct etcd_table *table, struct store_view *view)
+static void read_history(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_HISTORY);
     if (entry == NULL)
@@ -283,10 +283,10 @@ static void read_history(const struct etcd_table *table, struct store_view *view
         assign_history_to_peers(table, history, view);
 }
 
-void cluster_view_read(struct etcd_table *table, const char *self, struct cluster_words *ret)
+void cluster_view_read(struct etcd_table *table, const char *self, struct parsed_cluster_keys *ret)
 {
-    *ret = (struct cluster_words){ 0 };
-    struct store_view *view = &ret->view;
+    *ret = (struct parsed_cluster_keys){ 0 };
+    struct dcs_view *view = &ret->view;
     read_leader(table, view);
     read_holder(table, view);
     read_sync(table, view);

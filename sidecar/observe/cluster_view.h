@@ -8,10 +8,10 @@
 #include "etcd/table.h"
 #include "sidecar/core/view.h"
 
-struct cluster_words {
-    struct store_view view;
+struct parsed_cluster_keys {
+    struct dcs_view view;
     struct failover failover; /* includes the scheduled time */
 };
 
 /* Logs once for each version of a key that it cannot read. */
-void cluster_view_read(struct etcd_table *table, const char *self, struct cluster_words *ret);
+void cluster_view_read(struct etcd_table *table, const char *self, struct parsed_cluster_keys *ret);

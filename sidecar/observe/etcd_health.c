@@ -50,8 +50,9 @@ static void request_status(void *arg)
         return;
     health->asked = loop_now(health->spec.loop);
     health->endpoint = etcd_endpoint_after(health->spec.etcd, health->endpoint);
-    struct etcd_how how = { .timeout_ms = REQUEST_TIMEOUT_MS, .endpoint = health->endpoint };
-    health->call = etcd_status(health->spec.etcd, how, on_status, health);
+    struct etcd_options options = { .timeout_ms = REQUEST_TIMEOUT_MS,
+                                    .endpoint = health->endpoint };
+    health->call = etcd_status(health->spec.etcd, options, on_status, health);
 }
 
 static void on_etcd_anomaly(void *arg)
@@ -68,7 +69,7 @@ struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec)
     health->endpoint = ETCD_ANY;
     health->timer = loop_timer(spec->loop, request_status, health);
     source_arm_in(health->timer, URGENT_MS);
-    etcd_on_sign(spec->etcd, on_etcd_anomaly, health);
+    etcd_on_health_hint(spec->etcd, on_etcd_anomaly, health);
     return health;
 }
 
@@ -76,14 +77,14 @@ struct etcd_health *etcd_health_free(struct etcd_health *health)
 {
     if (health == NULL)
         return NULL;
-    etcd_on_sign(health->spec.etcd, NULL, NULL);
+    etcd_on_health_hint(health->spec.etcd, NULL, NULL);
     etcd_call_free(health->call);
     source_free(health->timer);
     free(health);
     return NULL;
 }
 
-const char *etcd_health_trouble(const struct etcd_health *health)
+const char *etcd_health_warning(const struct etcd_health *health)
 {
     return health != NULL ? health->error : NULL;
 }

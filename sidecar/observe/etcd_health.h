@@ -19,4 +19,4 @@ struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec);
 struct etcd_health *etcd_health_free(struct etcd_health *health);
 /* Returns a static message for the administrator, or NULL if there is no alarm or `health` is
  * NULL. */
-const char *etcd_health_trouble(const struct etcd_health *health);
+const char *etcd_health_warning(const struct etcd_health *health);

@@ -2,14 +2,14 @@
 
 #include "base/text.h"
 
-void postgres_changed(struct postgres *postgres)
+void postgres_notify_changed(struct postgres *postgres)
 {
     source_trigger(postgres->stale);
 }
 
-void postgres_look(struct postgres *postgres)
+void postgres_probe_now(struct postgres *postgres)
 {
-    probe_look(postgres->probe);
+    probe_run_now(postgres->probe);
 }
 
 void postgres_set_activity(struct postgres *postgres, enum member_state activity)
@@ -19,7 +19,7 @@ void postgres_set_activity(struct postgres *postgres, enum member_state activity
         postgres->progress[0] = '\0';
         postgres->clone_percent = -1;
     }
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
 void postgres_set_progress(struct postgres *postgres, const char *line, int percent)
@@ -28,9 +28,9 @@ void postgres_set_progress(struct postgres *postgres, const char *line, int perc
     postgres->clone_percent = percent;
 }
 
-void postgres_set_trouble(struct postgres *postgres, const char *text)
+void postgres_set_last_error(struct postgres *postgres, const char *text)
 {
-    text_copy(postgres->trouble, sizeof(postgres->trouble), text);
+    text_copy(postgres->last_error, sizeof(postgres->last_error), text);
 }
 
 int postgres_version(const struct postgres *postgres)
@@ -42,12 +42,12 @@ int postgres_version(const struct postgres *postgres)
     return running != 0 ? running : postgres->binary_version;
 }
 
-struct session *upkeep_session_to(struct postgres *postgres, const char *database, bool replication,
-                                  const char *settings)
+struct session *maintenance_session_to(struct postgres *postgres, const char *database,
+                                       bool replication, const char *settings)
 {
     const struct session_options options = {
-        .host = postgres->place.local_host,
-        .port = &postgres->place.port,
+        .host = postgres->paths.local_host,
+        .port = &postgres->paths.port,
         .config = &postgres->parts.config,
         .database = database,
         .application_name = "pgvigil_sweep",
@@ -57,9 +57,9 @@ struct session *upkeep_session_to(struct postgres *postgres, const char *databas
     return session_new(postgres->parts.loop, &options, NULL, NULL);
 }
 
-struct session *upkeep_session(struct postgres *postgres, const char *settings)
+struct session *maintenance_session(struct postgres *postgres, const char *settings)
 {
-    return upkeep_session_to(postgres, NULL, false, settings);
+    return maintenance_session_to(postgres, NULL, false, settings);
 }
 
 void postgres_conninfo(const struct postgres *postgres, const char *peer,
@@ -69,5 +69,5 @@ void postgres_conninfo(const struct postgres *postgres, const char *peer,
     struct config_login login;
     if (postgres->parts.settings->standby.active)
         conf_use_remote(&postgres->parts.config->postgresql, peer, &adapted, &login);
-    conf_conninfo(&postgres->place, &adapted, ret_conninfo);
+    conf_conninfo(&postgres->paths, &adapted, ret_conninfo);
 }

@@ -8,7 +8,7 @@
 
 static void set_local_host(struct postgres *postgres, const char *host)
 {
-    text_copy(postgres->place.local_host, sizeof(postgres->place.local_host), host);
+    text_copy(postgres->paths.local_host, sizeof(postgres->paths.local_host), host);
 }
 
 static void on_address(void *arg, const char *address, const struct err *err)
@@ -26,14 +26,14 @@ static void on_address(void *arg, const char *address, const struct err *err)
     listen->warned = false;
     text_copy(listen->address, sizeof(listen->address), address);
     /* A running server keeps its address, even if the name now resolves to another one. */
-    bool unknown = strcmp(postgres->place.local_host, listen->name) == 0;
+    bool unknown = strcmp(postgres->paths.local_host, listen->name) == 0;
     bool moved = listen->starting && !probe_state(postgres->probe)->queryable &&
-                 strcmp(postgres->place.local_host, address) != 0;
+                 strcmp(postgres->paths.local_host, address) != 0;
     if (!unknown && !moved)
         return;
     set_local_host(postgres, address);
     conf_compare(postgres);
-    postgres_look(postgres);
+    postgres_probe_now(postgres);
 }
 
 void listen_name_resolve(struct postgres *postgres, bool starting)
@@ -41,7 +41,7 @@ void listen_name_resolve(struct postgres *postgres, bool starting)
     struct listen_name *listen = &postgres->listen_name;
     char name[LIMIT_URL];
     listen->lookup = own_address_free(listen->lookup);
-    if (postgres->place.local_host[0] == '/' ||
+    if (postgres->paths.local_host[0] == '/' ||
         !config_listen_name(postgres->parts.config->postgresql.listen, name)) {
         listen->name[0] = '\0';
         return;
@@ -57,7 +57,7 @@ void listen_name_resolve(struct postgres *postgres, bool starting)
 const char *listen_name_host(const struct postgres *postgres)
 {
     const char *name = postgres->listen_name.name;
-    return name[0] != '\0' ? name : postgres->place.local_host;
+    return name[0] != '\0' ? name : postgres->paths.local_host;
 }
 
 void listen_name_end(struct postgres *postgres)

@@ -17,8 +17,8 @@ struct listen_name {
     bool warned;
 };
 
-/* Call after place_take_address. `starting` means that a server is about to start, and will resolve
- * the name itself. */
+/* Call after pg_paths_set_address. `starting` means that a server is about to start, and will
+ * resolve the name itself. */
 void listen_name_resolve(struct postgres *postgres, bool starting);
 /* The host for a program that connects to the local server, and may check its certificate. */
 const char *listen_name_host(const struct postgres *postgres);

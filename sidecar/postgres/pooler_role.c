@@ -67,7 +67,7 @@ static void finish_setup(struct pooler_role *role, const char *failure)
                  failure);
     role->warned = !role->ready;
     session_close(role->session);
-    postgres_changed(role->postgres);
+    postgres_notify_changed(role->postgres);
 }
 
 static void on_setup_done(void *arg, const struct session_answer *answer)
@@ -82,7 +82,7 @@ static void on_connected(void *arg, const struct session_answer *answer)
         finish_setup(role, answer->err->text);
         return;
     }
-    auto_free char *verifier = session_verifier(role->session, POOLER_ROLE, role->password);
+    auto_free char *verifier = session_scram_verifier(role->session, POOLER_ROLE, role->password);
     if (verifier == NULL) {
         finish_setup(role, "could not compute the SCRAM verifier");
         return;
@@ -96,7 +96,7 @@ static void on_connected(void *arg, const struct session_answer *answer)
 void pooler_role_update(struct pooler_role *role, const struct view *view)
 {
     bool leads = view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view) &&
-                 view->store.config_exists;
+                 view->dcs.config_exists;
     const char *wanted = leads ? role->postgres->parts.config->pooler_password : NULL;
     if (!text_equal(wanted, role->password)) {
         session_close(role->session);
@@ -104,7 +104,7 @@ void pooler_role_update(struct pooler_role *role, const struct view *view)
         *role = (struct pooler_role){ role->postgres, role->session, mem_strdup(wanted) };
     }
     if (wanted != NULL && !role->ready && !session_busy(role->session) &&
-        !view_fresh_primary(view) && !mono_before(view->now, role->retry_at))
+        !view_just_promoted(view) && !mono_before(view->now, role->retry_at))
         query(role, "SELECT 1", on_connected);
 }
 
@@ -117,7 +117,7 @@ struct pooler_role *pooler_role_new(struct postgres *postgres)
 {
     struct pooler_role *role = mem_struct(struct pooler_role);
     role->postgres = postgres;
-    role->session = upkeep_session(postgres, "-c statement_timeout=4000");
+    role->session = maintenance_session(postgres, "-c statement_timeout=4000");
     return role;
 }
 

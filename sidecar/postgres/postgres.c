@@ -36,16 +36,16 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->clone_percent = -1;
     postgres->state = PG_STARTING; /* until the guard reports that no server is running */
     postgres->state_since = loop_now(parts->loop);
-    postgres->began = postgres->state_since;
-    postgres->usable = place_init(parts->config, &postgres->place, &err) == ERR_OK;
-    if (!postgres->usable)
+    postgres->created_at = postgres->state_since;
+    postgres->paths_valid = pg_paths_init(parts->config, &postgres->paths, &err) == ERR_OK;
+    if (!postgres->paths_valid)
         log_error("configuration: %s", err.text);
     postgres->stale = loop_defer(parts->loop, notify_view_stale, postgres);
     postgres->tools = tools_new(parts->loop, parts->guard, parts->config->postgresql.bin_dir);
     tools_set_names(postgres->tools, &parts->config->postgresql);
     listen_name_resolve(postgres, false);
     postgres->probe =
-        probe_new(parts->loop, &postgres->parts.config, &postgres->place, on_probed, postgres);
+        probe_new(parts->loop, &postgres->parts.config, &postgres->paths, on_probed, postgres);
     postgres->stall = stall_watch_new(postgres);
     remote_watch_settings(postgres);
     fallback_begin(postgres);
@@ -53,13 +53,13 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     reject_begin(&postgres->rejects);
     watch_begin(postgres);
     postgres->passwords = passwords_new(postgres);
-    postgres->slots = slots_new(parts->loop, postgres->place.slots);
+    postgres->slots = slots_new(parts->loop, postgres->paths.slots);
     postgres->slot_upkeep = slot_upkeep_new(postgres);
     postgres->archiver = archiver_new(postgres);
     postgres->retention = retention_new(postgres);
     postgres->declared = declared_new(postgres);
-    if (postgres->usable)
-        look_begin(postgres);
+    if (postgres->paths_valid)
+        datadir_scan_init(postgres);
     postgres_guard_changed(postgres);
     return postgres;
 }
@@ -68,9 +68,9 @@ struct postgres *postgres_free(struct postgres *postgres)
 {
     if (postgres == NULL)
         return NULL;
-    look_end(postgres);
+    datadir_scan_done(postgres);
     listen_name_end(postgres);
-    upstream_forget(postgres);
+    upstream_reset(postgres);
     remote_watch_end(postgres);
     wal_pins_end(&postgres->pins);
     source_free(postgres->compare);
@@ -102,12 +102,12 @@ struct postgres *postgres_free(struct postgres *postgres)
 
 static void reconfigure(struct postgres *postgres)
 {
-    hba_try_again(postgres);
+    hba_retry(postgres);
     fallback_update_alarm(postgres);
     reject_forget(postgres, false);
-    postgres->pending_for = 0;
+    postgres->pending_round = 0;
     conf_compare(postgres);
-    probe_look_at_settings(postgres->probe);
+    probe_refresh_settings(postgres->probe);
 }
 
 void postgres_settings_changed(struct postgres *postgres, const struct settings *settings)
@@ -133,42 +133,42 @@ void postgres_config_changed(struct postgres *postgres, const struct config *con
  * stop was intended. */
 static void record_postmaster_exit(struct postgres *postgres, const struct guard_status *guard)
 {
-    struct lives *starts = &postgres->lives;
-    bool wanted = starts->told_to_stop || guard->killed_by_deadline || guard->stop_requested;
-    starts->told_to_stop = false;
+    struct start_history *starts = &postgres->starts;
+    bool wanted = starts->stop_requested || guard->killed_by_deadline || guard->stop_requested;
+    starts->stop_requested = false;
     if (starts->answered && wanted)
         fallback_stopped(postgres);
     if (starts->answered || wanted)
         return;
     starts->failures++;
     fallback_start_failed(postgres);
-    snprintf(postgres->trouble, sizeof(postgres->trouble),
+    snprintf(postgres->last_error, sizeof(postgres->last_error),
              "PostgreSQL exited during startup (%s %d), %u times in a row; see the "
              "server log",
              WIFSIGNALED(guard->exit_status) ? "signal" : "exit status",
              WIFSIGNALED(guard->exit_status) ? WTERMSIG(guard->exit_status)
                                              : WEXITSTATUS(guard->exit_status),
              starts->failures);
-    log_warn("%s", postgres->trouble);
+    log_warn("%s", postgres->last_error);
 }
 
 /* Resets the per-postmaster state when the guard has started a new child, or is itself new. */
 static void track_new_postmaster(struct postgres *postgres, const struct guard_status *guard)
 {
-    struct lives *starts = &postgres->lives;
+    struct start_history *starts = &postgres->starts;
     bool same_guard = starts->guard_since.ms == guard->guard_since.ms;
     bool running = guard->child == GUARD_CHILD_RUNNING;
     if (starts->running)
         record_postmaster_exit(postgres, guard);
     starts->answered = false;
     postgres->shutdown_at = LSN_NONE;
-    starts->told_to_stop = false;
-    upstream_forget(postgres); /* the data and the upstream may have changed */
-    postgres->pending_for = 0;
+    starts->stop_requested = false;
+    upstream_reset(postgres); /* the data and the upstream may have changed */
+    postgres->pending_round = 0;
     if (!same_guard)
         postgres->binary_version = 0; /* the image may have changed */
-    if (!same_guard && postgres->usable && postgres->state == PG_DOWN)
-        look_again(postgres);
+    if (!same_guard && postgres->paths_valid && postgres->state == PG_DOWN)
+        datadir_rescan(postgres);
     if (!running && same_guard)
         record_postmaster_exit(postgres,
                                guard); /* it started and exited between two status reports */
@@ -179,7 +179,7 @@ static void track_new_postmaster(struct postgres *postgres, const struct guard_s
 
 static void apply_guard_status(struct postgres *postgres, const struct guard_status *guard)
 {
-    struct lives *starts = &postgres->lives;
+    struct start_history *starts = &postgres->starts;
     bool running = guard->child == GUARD_CHILD_RUNNING;
     if (starts->child != guard->children || starts->guard_since.ms != guard->guard_since.ms)
         track_new_postmaster(postgres, guard);
@@ -201,13 +201,13 @@ static enum pg_state current_pg_state(const struct postgres *postgres)
     bool known = guard->connected || guard->guard_since.ms != 0;
     if (known && guard->child == GUARD_CHILD_NONE)
         return PG_DOWN;
-    if (guard->child == GUARD_CHILD_DYING || postgres->lives.told_to_stop)
+    if (guard->child == GUARD_CHILD_DYING || postgres->starts.stop_requested)
         return PG_STOPPING;
     if (!probe->queryable)
         return PG_STARTING;
     /* For a server that was already running, wait briefly until its upstream and
      * synchronous_standby_names have been read from the disk. */
-    int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->began);
+    int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->created_at);
     return postgres->role_known || for_ms > READ_ROLE_MS ? PG_UP : PG_STARTING;
 }
 
@@ -226,7 +226,7 @@ static void update_probe_alarm(struct postgres *postgres)
         alarm_raise(&postgres->alarms, ALARM_PROBE_FAILING,
                     "cannot query PostgreSQL: %s. This member is not ready and cannot be promoted; "
                     "see the server log",
-                    probe->trouble);
+                    probe->last_error);
     else
         alarm_clear(&postgres->alarms, ALARM_PROBE_FAILING);
 }
@@ -238,14 +238,14 @@ static void update_pg_state(struct postgres *postgres)
     if (state == postgres->state)
         return;
     postgres->state = state;
-    postgres->wal_read = postgres->end_sought = false;
+    postgres->wal_read = postgres->fork_checked = false;
     postgres->shutdown_at = LSN_NONE;
     postgres->state_since = loop_now(postgres->parts.loop);
-    if (state == PG_DOWN && postgres->usable)
-        look_again(postgres);
+    if (state == PG_DOWN && postgres->paths_valid)
+        datadir_rescan(postgres);
     if (state == PG_UP)
-        postgres->trouble[0] = '\0';
-    postgres_changed(postgres);
+        postgres->last_error[0] = '\0';
+    postgres_notify_changed(postgres);
 }
 
 static void refresh_state(struct postgres *postgres)
@@ -259,35 +259,35 @@ static void refresh_state(struct postgres *postgres)
 void postgres_guard_changed(struct postgres *postgres)
 {
     refresh_state(postgres);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
-void postgres_told_to_stop(struct postgres *postgres)
+void postgres_note_stop_requested(struct postgres *postgres)
 {
-    if (!postgres->lives.running)
+    if (!postgres->starts.running)
         return;
-    postgres->lives.told_to_stop = true;
+    postgres->starts.stop_requested = true;
     update_pg_state(postgres);
 }
 
 /* Updates the followers only after a successful probe round, which advances viewed_at. */
 static void update_followers(struct postgres *postgres, const struct probe_state *probe)
 {
-    if (postgres->followed_at.ms == probe->viewed_at.ms)
+    if (postgres->followers_updated_at.ms == probe->viewed_at.ms)
         return;
-    postgres->followed_at = probe->viewed_at;
-    followers_see(postgres->followers, &probe->view, probe->viewed_at);
+    postgres->followers_updated_at = probe->viewed_at;
+    followers_update(postgres->followers, &probe->view, probe->viewed_at);
 }
 
 /* LSNs are left out: they change constantly, and the next regular cycle sees them soon enough. */
-static struct gist compute_fingerprint(const struct probe_state *probe)
+static struct probe_fingerprint compute_fingerprint(const struct probe_state *probe)
 {
     const struct pg_view *view = &probe->view;
-    struct gist fingerprint = { .n_senders = (unsigned)view->n_walsenders };
-    fingerprint.flags = (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) |
-                        (view->streaming ? 4u : 0) | (view->waiters > 0 ? 8u : 0) |
-                        (view->checkpointed ? 16u : 0) |
-                        (view->final_position != LSN_NONE ? 32u : 0) | (unsigned)view->ssn << 8;
+    struct probe_fingerprint fingerprint = { .n_senders = (unsigned)view->n_walsenders };
+    fingerprint.flags =
+        (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) | (view->streaming ? 4u : 0) |
+        (view->waiters > 0 ? 8u : 0) | (view->checkpointed ? 16u : 0) |
+        (view->final_position != LSN_NONE ? 32u : 0) | (unsigned)view->sync_names << 8;
     fingerprint.timeline = view->timeline.tli;
     fingerprint.n_slots = (unsigned)probe->facts.n_slots;
     fingerprint.settings_round = probe->settings_round;
@@ -331,7 +331,7 @@ static void rescan_if_replay_paused(struct postgres *postgres, const struct pg_f
 {
     lsn_t paused_at = facts->paused ? facts->replayed : LSN_NONE;
     if (paused_at != LSN_NONE && paused_at != postgres->paused_at)
-        look_again(postgres);
+        datadir_rescan(postgres);
     postgres->paused_at = paused_at;
 }
 
@@ -339,26 +339,27 @@ static void on_probed(void *arg)
 {
     struct postgres *postgres = arg;
     const struct probe_state *probe = probe_state(postgres->probe);
-    struct gist fingerprint = compute_fingerprint(probe);
-    bool changed = memcmp(&fingerprint, &postgres->gist, sizeof(fingerprint)) != 0;
-    postgres->gist = fingerprint;
-    if (probe->answered && !postgres->lives.answered) {
-        postgres->lives.answered = true;
-        postgres->lives.failures = 0;
+    struct probe_fingerprint fingerprint = compute_fingerprint(probe);
+    bool changed = memcmp(&fingerprint, &postgres->fingerprint, sizeof(fingerprint)) != 0;
+    postgres->fingerprint = fingerprint;
+    if (probe->answered && !postgres->starts.answered) {
+        postgres->starts.answered = true;
+        postgres->starts.failures = 0;
     }
     if (probe->queryable)
         update_followers(postgres, probe);
     update_pg_state(postgres);
-    conf_follow_role(postgres);
+    conf_update_role(postgres);
     fallback_probed(postgres);
     hba_probed(postgres);
     stall_watch_probed(postgres->stall);
     if (upstream_address_probed(postgres))
         conf_compare(postgres);
     rescan_if_replay_paused(postgres, &probe->facts);
-    upstream_look(postgres, is_starved_of_wal(postgres) || is_standby_start_slow(postgres));
+    upstream_check_if_stuck(postgres,
+                            is_starved_of_wal(postgres) || is_standby_start_slow(postgres));
     if (changed || postgres->busy || (fingerprint.flags & 8u) != 0)
-        postgres_changed(postgres);
+        postgres_notify_changed(postgres);
 }
 
 void postgres_set_busy(struct postgres *postgres, bool busy)
@@ -371,53 +372,53 @@ void postgres_set_busy(struct postgres *postgres, bool busy)
 
 static void fill_stopped_view(const struct postgres *postgres, struct pg_view *pg)
 {
-    const struct look *scan = &postgres->look;
-    pg->dir = scan->dir_known ? scan->found.dir.dir : DATA_DIR_UNKNOWN;
-    if (!postgres->usable)
+    const struct datadir_scan *scan = &postgres->scan;
+    pg->dir = scan->dir_known ? scan->result.dir.dir : DATA_DIR_UNKNOWN;
+    if (!postgres->paths_valid)
         pg->dir = DATA_DIR_BROKEN;
-    pg->wrong_version = scan->dir_known && scan->found.wrong_version;
-    pg->in_recovery = scan->found.dir.standby_signal;
-    if (!scan->dir_known || !scan->found.control_known)
+    pg->wrong_version = scan->dir_known && scan->result.wrong_version;
+    pg->in_recovery = scan->result.dir.standby_signal;
+    if (!scan->dir_known || !scan->result.control_known)
         return;
-    pg->system_id = scan->found.control.system_id;
-    pg->timeline = scan->found.timeline;
-    pg->position = controldata_position(&scan->found.control);
-    pg->clean_stop = controldata_clean(&scan->found.control);
-    pg->was_primary = findings_was_primary(&scan->found);
-    pg->rewinding = scan->found.dir.rewinding;
-    pg->restoring = scan->found.dir.restoring;
+    pg->system_id = scan->result.control.system_id;
+    pg->timeline = scan->result.timeline;
+    pg->position = controldata_position(&scan->result.control);
+    pg->clean_stop = controldata_clean(&scan->result.control);
+    pg->was_primary = scan_result_was_primary(&scan->result);
+    pg->rewinding = scan->result.dir.rewinding;
+    pg->restoring = scan->result.dir.restoring;
     pg->wal_read = postgres->wal_read;
-    pg->wal_whole = postgres->wal_read ? postgres->wal_whole : LSN_NONE;
-    pg->end_sought = postgres->end_sought;
-    pg->ends_by = postgres->end_sought ? postgres->ends_by : LSN_NONE;
-    pg->continues_at = postgres->end_sought ? postgres->continues_at : LSN_NONE;
-    pg->in_backup = findings_in_backup(&scan->found);
+    pg->wal_verified_to = postgres->wal_read ? postgres->wal_verified_to : LSN_NONE;
+    pg->fork_checked = postgres->fork_checked;
+    pg->ends_by = postgres->fork_checked ? postgres->ends_by : LSN_NONE;
+    pg->continues_at = postgres->fork_checked ? postgres->continues_at : LSN_NONE;
+    pg->in_backup = scan_result_in_backup(&scan->result);
 }
 
 /* A standby that does not answer yet has at least the WAL that its control file names. */
 static void fill_starting_view(const struct postgres *postgres, struct pg_view *pg)
 {
-    const struct look *scan = &postgres->look;
+    const struct datadir_scan *scan = &postgres->scan;
     pg->in_recovery = postgres->role.standby;
-    if (!pg->in_recovery || !scan->dir_known || !scan->found.control_known)
+    if (!pg->in_recovery || !scan->dir_known || !scan->result.control_known)
         return;
-    pg->timeline = scan->found.timeline;
-    pg->position = controldata_position(&scan->found.control);
-    pg->in_backup = findings_in_backup(&scan->found);
+    pg->timeline = scan->result.timeline;
+    pg->position = controldata_position(&scan->result.control);
+    pg->in_backup = scan_result_in_backup(&scan->result);
 }
 
 static void fill_running_view(const struct postgres *postgres, struct pg_view *pg)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
-    const struct look *scan = &postgres->look;
+    const struct datadir_scan *scan = &postgres->scan;
     if (probe->answered)
         *pg = probe->view;
     else
         fill_starting_view(postgres, pg);
     pg->dir = DATA_DIR_VALID;
-    pg->system_id = probe->system_id != 0       ? probe->system_id
-                    : scan->found.control_known ? scan->found.control.system_id
-                                                : 0;
+    pg->system_id = probe->system_id != 0        ? probe->system_id
+                    : scan->result.control_known ? scan->result.control.system_id
+                                                 : 0;
     pg->shutdown_at = postgres->shutdown_at;
     pg->replay_held = postgres_replay_held(postgres);
     pg->follow_stuck = is_replication_stuck(postgres) && !pg->streaming;
@@ -440,16 +441,16 @@ static bool slots_differ(struct postgres *postgres, const struct view *view)
     return plan.n_create > 0 || plan.n_drop > 0;
 }
 
-const char *postgres_kept_config(const struct postgres *postgres)
+const char *postgres_saved_dynamic_config(const struct postgres *postgres)
 {
-    return postgres->look.config;
+    return postgres->scan.config;
 }
 
 bool postgres_drop_slot(struct postgres *postgres, const char *member)
 {
     char slot[LIMIT_NAME];
     member_slot_name(member, slot);
-    return slots_drop_soon(postgres->slots, slot);
+    return slots_expire_now(postgres->slots, slot);
 }
 
 /* A reload needs no session. Any reply shows that the postmaster has installed its SIGHUP
@@ -461,7 +462,7 @@ static bool can_reload(const struct postgres *postgres)
            (postgres->state == PG_STARTING && postgres->role_known && replied);
 }
 
-void postgres_fill(struct postgres *postgres, struct view *view)
+void postgres_fill_view(struct postgres *postgres, struct view *view)
 {
     /* The view may have a newer guard status than postgres_guard_changed has delivered. */
     refresh_state(postgres);
@@ -474,30 +475,30 @@ void postgres_fill(struct postgres *postgres, struct view *view)
         pg.state = state;
     }
     pg.state_since = postgres->state_since;
-    pg.start_failures = postgres->lives.failures;
+    pg.start_failures = postgres->starts.failures;
     pg.fallback_due = postgres->fallback.due;
-    pg.ssn_disk = postgres->ssn_disk;
-    pg.ssn_disk_names = postgres->ssn_disk_names;
-    pg.ssn_disk_any = postgres->ssn_disk_any;
+    pg.sync_names_disk = postgres->sync_names_disk;
+    pg.sync_names_disk_list = postgres->sync_names_disk_list;
+    pg.sync_names_disk_any = postgres->sync_names_disk_any;
     pg.pending_reload = can_reload(postgres) && (postgres->files_differ || postgres->reload_due);
     if (pg.in_recovery)
         text_copy(pg.upstream, sizeof(pg.upstream), postgres->role.upstream);
-    pg.no_room = mono_before(view->now, postgres->no_room_until);
+    pg.no_space = mono_before(view->now, postgres->no_space_until);
     view->pg = pg;
     unmanaged_update(postgres, view);
     remote_watch_update(postgres, view);
     restore_watch_update(postgres, view);
     stall_watch_update(postgres->stall, view);
-    wal_pins_update(&postgres->pins, postgres->parts.loop, &postgres->place, view);
-    upstream_address_see_members(postgres, view);
-    declared_see(postgres->declared, view);
-    probe_see_members(postgres->probe, &view->store);
-    slots_see_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
-    slots_adopt(postgres->slots, &probe_state(postgres->probe)->facts);
+    wal_pins_update(&postgres->pins, postgres->parts.loop, &postgres->paths, view);
+    upstream_address_resolve_members(postgres, view);
+    declared_update(postgres->declared, view);
+    probe_set_members(postgres->probe, &view->dcs);
+    slots_update_members(postgres->slots, view, postgres->parts.settings->member_slots_ttl_s);
+    slots_manage_streamed(postgres->slots, &probe_state(postgres->probe)->facts);
     slot_upkeep_run(postgres->slot_upkeep, view);
     view->pg.slots_differ = slots_differ(postgres, view);
     const struct probe_state *probe = probe_state(postgres->probe);
-    followers_fill(postgres->followers, &probe->view, probe->viewed_at, view);
+    followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
     passwords_observe(postgres->passwords, view);
 }
 

@@ -49,7 +49,7 @@ void postgres_guard_changed(struct postgres *postgres);
 
 /* Fills view->pg. The time, this member and the etcd state (the members that need a slot) must
  * already be in the view. */
-void postgres_fill(struct postgres *postgres, struct view *view);
+void postgres_fill_view(struct postgres *postgres, struct view *view);
 
 /* Returns the facts that the REST API, metrics and the member key need besides the view. The result
  * is borrowed until the next iteration of the loop. */
@@ -62,14 +62,14 @@ void postgres_storage(const struct postgres *postgres, struct storage_usage *ret
 
 /* Returns the copy of etcd's /config in patroni.dynamic.json, or NULL if there is none. The result
  * is borrowed until the next iteration of the loop. */
-const char *postgres_kept_config(const struct postgres *postgres);
+const char *postgres_saved_dynamic_config(const struct postgres *postgres);
 
-/* postgres_look probes the server as soon as possible. While `busy` is set (a plan is running or a
- * client is waiting), the server is probed at a shorter interval. */
-void postgres_look(struct postgres *postgres);
+/* postgres_probe_now probes the server as soon as possible. While `busy` is set (a plan is running
+ * or a client is waiting), the server is probed at a shorter interval. */
+void postgres_probe_now(struct postgres *postgres);
 void postgres_set_busy(struct postgres *postgres, bool busy);
 
-/* Calls slots_drop_soon for the replication slot of `member`. */
+/* Calls slots_expire_now for the replication slot of `member`. */
 bool postgres_drop_slot(struct postgres *postgres, const char *member);
 
 /* Rescans the data directory and pg_control, after they were changed while the server is down. */

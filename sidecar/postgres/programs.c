@@ -25,11 +25,11 @@ struct tool_spec programs_lookup(const struct postgres *postgres)
     return (struct tool_spec){ .program = "/bin/sh", .args = search };
 }
 
-enum err_code programs_take(struct postgres *postgres, const struct tool_result *result, int major,
-                            struct err *err)
+enum err_code programs_store_lookup(struct postgres *postgres, const struct tool_result *result,
+                                    int major, struct err *err)
 {
     struct installation found;
-    enum err_code code = tool_verdict(result, programs_lookup(postgres).program, err);
+    enum err_code code = tool_check_result(result, programs_lookup(postgres).program, err);
     if (code != ERR_OK)
         return code;
     if (tools_is_configured(postgres->tools)) {
@@ -49,7 +49,7 @@ enum err_code programs_take(struct postgres *postgres, const struct tool_result 
     return ERR_OK;
 }
 
-bool programs_are(const struct postgres *postgres, int major)
+bool programs_match_version(const struct postgres *postgres, int major)
 {
     int version = postgres->binary_version;
     return version != 0 && (major == 0 || version_major(version) == major);
@@ -58,7 +58,7 @@ bool programs_are(const struct postgres *postgres, int major)
 enum err_code programs_check(struct postgres *postgres, int major, const char *owner,
                              struct err *err)
 {
-    if (postgres->binary_version == 0 || programs_are(postgres, major)) {
+    if (postgres->binary_version == 0 || programs_match_version(postgres, major)) {
         alarm_clear(&postgres->alarms, ALARM_VERSION_MISMATCH);
         return ERR_OK;
     }

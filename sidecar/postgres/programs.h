@@ -11,11 +11,11 @@ struct tool_spec programs_lookup(const struct postgres *postgres);
 
 /* Stores the result of programs_lookup. Among several installations, one of version `major` (0:
  * any) is preferred. */
-enum err_code programs_take(struct postgres *postgres, const struct tool_result *result, int major,
-                            struct err *err);
+enum err_code programs_store_lookup(struct postgres *postgres, const struct tool_result *result,
+                                    int major, struct err *err);
 
 /* Returns whether the programs have been located and have major version `major` (0: any). */
-bool programs_are(const struct postgres *postgres, int major);
+bool programs_match_version(const struct postgres *postgres, int major);
 
 /* Compares the programs with the major version that `owner` ("the data directory") has, and raises
  * or clears version-mismatch. A version that is not known is not refused. Errors: ERR_REFUSED. */

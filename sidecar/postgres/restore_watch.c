@@ -29,7 +29,7 @@ static void on_restore_command_checked(void *arg, const struct tool_result *resu
 static void end_bypass_if_due(struct postgres *postgres, struct view *view, bool healthy)
 {
     struct restore_watch *watch = &postgres->restore;
-    if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->useless_at) &&
+    if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->bypass_ends_at) &&
         !promotion_needs_archive(view))
         return;
     watch->returning = true;
@@ -37,7 +37,7 @@ static void end_bypass_if_due(struct postgres *postgres, struct view *view, bool
     watch->bypassed = false;
     watch->needed = !healthy;
     view->pg.wal_missing = false; /* the archive may have it */
-    upstream_forget(postgres);
+    upstream_reset(postgres);
     conf_compare(postgres);
 }
 
@@ -47,9 +47,9 @@ static void update_repository_use(struct postgres *postgres, struct view *view, 
 {
     struct restore_watch *watch = &postgres->restore;
     /* A backup that was restored without a leader has no other way to become consistent. */
-    bool restored = view->policy.clone_without_leader && !view->store.leader_exists &&
-                    view->pg.state != PG_UP && postgres->look.found.dir.backup_label;
-    bool behind = promotion_needs_archive(view) && view->pg.position < view->store.optime &&
+    bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
+                    view->pg.state != PG_UP && postgres->scan.result.dir.backup_label;
+    bool behind = promotion_needs_archive(view) && view->pg.position < view->dcs.optime &&
                   !view->policy.pause;
     bool lacks = view->pg.wal_missing || view->tags.nostream || restored || behind;
     bool wanted = (watch->from_repository || lacks) && !healthy;
@@ -60,7 +60,7 @@ static void update_repository_use(struct postgres *postgres, struct view *view, 
         watch->returning = true;
         log_info("fetching the missing WAL from the backup repository");
         view->pg.wal_missing = false;
-        upstream_forget(postgres);
+        upstream_reset(postgres);
     }
     conf_compare(postgres);
 }
@@ -96,13 +96,13 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     if (!recovers || replayed != watch->replayed) {
         watch->tool = tool_call_free(watch->tool);
         watch->pid = watch->stalled_ms = 0;
-        watch->ask_at = mono_add(view->now, interval_ms);
-        watch->useless_at = mono_add(view->now, BYPASS_MS);
+        watch->check_at = mono_add(view->now, interval_ms);
+        watch->bypass_ends_at = mono_add(view->now, BYPASS_MS);
     }
     watch->replayed = replayed;
     watch->promoting = promoting;
     watch->needed &= !healthy;
-    watch->ask_at = mono_min(watch->ask_at, mono_add(view->now, interval_ms));
+    watch->check_at = mono_min(watch->check_at, mono_add(view->now, interval_ms));
     watch->returning &= postgres->compare != NULL || postgres->writing || pg->pending_reload;
     update_newest_timeline(postgres);
     update_repository_use(postgres, view, healthy);
@@ -113,12 +113,12 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     if ((watch->needed && !watch->promoting) || only_source)
         return;
     view->pg.restore_stalled_ms = watch->stalled_ms;
-    if (mono_before(view->now, watch->ask_at) || tools_busy(postgres->tools))
+    if (mono_before(view->now, watch->check_at) || tools_busy(postgres->tools))
         return;
-    watch->ask_at = mono_add(view->now, interval_ms);
+    watch->check_at = mono_add(view->now, interval_ms);
     if (!postgres_reads_archive(postgres))
         return;
-    const char *const args[] = { "-c", FIND_RESTORE_COMMAND, postgres->place.data, NULL };
+    const char *const args[] = { "-c", FIND_RESTORE_COMMAND, postgres->paths.data, NULL };
     watch->tool = tools_run(postgres->tools,
                             &(struct tool_spec){ .program = "/bin/sh",
                                                  .args = args,
@@ -130,6 +130,6 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
 void pg_bypass_archive(struct pg_op *op)
 {
     op->pg->restore.bypassed = true;
-    op->pg->restore.useless_at = mono_add(loop_now(op->pg->parts.loop), BYPASS_MS);
+    op->pg->restore.bypass_ends_at = mono_add(loop_now(op->pg->parts.loop), BYPASS_MS);
     op_done(op);
 }

@@ -8,14 +8,14 @@ struct postgres;
 
 struct restore_watch {
     struct tool_call *tool;
-    struct mono ask_at;
+    struct mono check_at;
     bool promoting;
     lsn_t replayed;
     long pid;          /* of the running command; 0: none */
     struct mono since; /* when it was first seen */
     int64_t stalled_ms;
-    bool bypassed;          /* restore_command is left out of the configuration */
-    struct mono useless_at; /* when to end the bypass if it has not helped */
+    bool bypassed;              /* restore_command is left out of the configuration */
+    struct mono bypass_ends_at; /* when to end the bypass if it has not helped */
     bool returning;       /* restore_command is enabled again, but the server is not reloaded yet */
     bool needed;          /* a bypass did not help: do not repeat it, except to promote */
     bool from_repository; /* recovery may read the backup repository; see settings/backup.h */

@@ -129,7 +129,7 @@ bool tools_busy(const struct tools *tools)
 
 /* ---- calls ---- */
 
-size_t tools_program(const struct tools *tools, const char *program, char *ret_argv[2])
+size_t tools_program_argv(const struct tools *tools, const char *program, char *ret_argv[2])
 {
     const char *renamed = json_string_value(json_object_get(tools->names, program));
     program = renamed != NULL ? renamed : program;
@@ -154,7 +154,7 @@ static char **copy_argv(const struct tools *tools, const struct tool_spec *spec)
     while (spec->args[count] != NULL)
         count++;
     char **argv = mem_array(count + 3, sizeof(char *)); /* the program takes up to two */
-    size_t n = tools_program(tools, spec->program, argv);
+    size_t n = tools_program_argv(tools, spec->program, argv);
     for (size_t i = 0; i < count; i++)
         argv[n++] = mem_strdup(spec->args[i]);
     return argv;
@@ -437,7 +437,8 @@ static const char *output_tail(const char *output, char *buffer, size_t size)
     return buffer;
 }
 
-enum err_code tool_verdict(const struct tool_result *result, const char *program, struct err *err)
+enum err_code tool_check_result(const struct tool_result *result, const char *program,
+                                struct err *err)
 {
     char tail[384];
     output_tail(result->output, tail, sizeof(tail));

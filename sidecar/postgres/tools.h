@@ -55,11 +55,12 @@ bool tools_busy(const struct tools *tools);
 
 /* Returns ERR_OK if the program exited with 0. Otherwise `err` gets the end of its output as one
  * line. */
-enum err_code tool_verdict(const struct tool_result *result, const char *program, struct err *err);
+enum err_code tool_check_result(const struct tool_result *result, const char *program,
+                                struct err *err);
 
 /* Stores the first one or two argv entries that run `program`, and returns their number. The
  * postmaster is started in this way, too. */
-size_t tools_program(const struct tools *tools, const char *program, char *ret_argv[2]);
+size_t tools_program_argv(const struct tools *tools, const char *program, char *ret_argv[2]);
 /* Stores the environment for the postmaster and for user commands, and returns the number of
  * entries. It has this process's variables and inherits the guard's. The strings are borrowed. */
 enum { TOOLS_ENV_MAX = 200 };

@@ -18,14 +18,14 @@ static void set_running(struct postgres *postgres, bool running)
     struct unmanaged *unmanaged = &postgres->unmanaged;
     unmanaged->valid_until = mono_add(loop_now(postgres->parts.loop), VALID_MS);
     if (!unmanaged->known)
-        postgres_changed(postgres);
+        postgres_notify_changed(postgres);
     unmanaged->known = true;
     if (running == unmanaged->running)
         return;
     unmanaged->running = running;
     if (running)
         log_warn("a PostgreSQL server that the guard did not start is running on %s",
-                 postgres->place.data);
+                 postgres->paths.data);
     postgres_data_changed(postgres);
 }
 
@@ -61,16 +61,16 @@ void unmanaged_update(struct postgres *postgres, struct view *view)
     struct unmanaged *unmanaged = &postgres->unmanaged;
     if (postgres->state != PG_DOWN) {
         tool_call_free(unmanaged->tool);
-        *unmanaged = (struct unmanaged){ .ask_at = mono_add(view->now, FIRST_CHECK_MS) };
+        *unmanaged = (struct unmanaged){ .check_at = mono_add(view->now, FIRST_CHECK_MS) };
         return;
     }
     fill_unmanaged_view(postgres, view);
     /* A step's own tools, such as single-user recovery, are servers on the directory too. */
-    if (!postgres->usable || mono_before(view->now, unmanaged->ask_at) || unmanaged->tool != NULL ||
-        tools_busy(postgres->tools))
+    if (!postgres->paths_valid || mono_before(view->now, unmanaged->check_at) ||
+        unmanaged->tool != NULL || tools_busy(postgres->tools))
         return;
-    unmanaged->ask_at = mono_add(view->now, CHECK_INTERVAL_MS);
-    const char *const args[] = { "-c", FIND_POSTMASTER, postgres->place.data, NULL };
+    unmanaged->check_at = mono_add(view->now, CHECK_INTERVAL_MS);
+    const char *const args[] = { "-c", FIND_POSTMASTER, postgres->paths.data, NULL };
     unmanaged->tool = tools_run(
         postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
                                               .args = args,
@@ -82,7 +82,7 @@ void unmanaged_update(struct postgres *postgres, struct view *view)
 static void after_stop(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    if (tool_verdict(result, "stopping the server that was started by hand", &err) != ERR_OK) {
+    if (tool_check_result(result, "stopping the server that was started by hand", &err) != ERR_OK) {
         op_fail_with(op, err.code, &err);
         return;
     }
@@ -94,7 +94,7 @@ static void after_stop(struct pg_op *op, const struct tool_result *result)
 
 void pg_stop_unmanaged(struct pg_op *op)
 {
-    const char *const args[] = { "-c", STOP_POSTMASTER, op->pg->place.data, NULL };
+    const char *const args[] = { "-c", STOP_POSTMASTER, op->pg->paths.data, NULL };
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
     else

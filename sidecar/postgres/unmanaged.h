@@ -8,7 +8,7 @@ struct postgres;
 
 struct unmanaged {
     struct tool_call *tool;
-    struct mono ask_at;
+    struct mono check_at;
     bool running;
     bool known; /* the last check succeeded, and is not out of date */
     struct mono valid_until;

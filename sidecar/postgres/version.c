@@ -19,7 +19,7 @@ int version_parse(const char *text)
     return (int)(major * 10000 + (minor > 0 && minor < 10000 ? minor : 0));
 }
 
-bool version_waits_from_the_start(int version)
+bool version_has_sync_startup_fix(int version)
 {
     static const int fixed[] = { 130021, 140018, 150013, 160009, 170005 };
     for (size_t i = 0; i < sizeof(fixed) / sizeof(fixed[0]); i++)

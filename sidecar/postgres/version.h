@@ -10,7 +10,7 @@ int version_parse(const char *text);
 /* Returns whether this release obeys synchronous_standby_names from its first commit. Before the
  * minor releases of May 2025, backends might not wait for a short time after a start, so an
  * acknowledged commit could be lost. Those releases are refused in synchronous mode. */
-bool version_waits_from_the_start(int version);
+bool version_has_sync_startup_fix(int version);
 
 static inline int version_major(int version)
 {

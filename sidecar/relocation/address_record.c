@@ -72,7 +72,7 @@ enum err_code address_record_write(const struct config *config, const struct add
                   "local", addresses->local, "external", addresses->external, "prefix",
                   addresses->prefix, "etcd", etcd);
     enum err_code code = json_file_write(config->state_dir, ADDRESS_RECORD_FILE, json, err);
-    if (code == ERR_OK && config->managed.mark_dir != NULL)
-        code = json_file_write(config->managed.mark_dir, ADDRESS_RECORD_FILE, json, err);
+    if (code == ERR_OK && config->managed.marker_dir != NULL)
+        code = json_file_write(config->managed.marker_dir, ADDRESS_RECORD_FILE, json, err);
     return code;
 }

@@ -96,7 +96,7 @@ static enum err_code isolate_copy(const struct config *config, struct err *err)
 
 enum err_code detach_volumes(const struct config *config, enum relocation as, struct err *err)
 {
-    enum err_code code = config->managed.name != NULL ? member_disk_give_up(config, err) : ERR_OK;
+    enum err_code code = config->managed.name != NULL ? member_disk_discard(config, err) : ERR_OK;
     if (code != ERR_OK || config->postgresql.data_dir == NULL)
         return code;
     char path[LIMIT_PATH];
@@ -118,5 +118,5 @@ enum err_code detach_backup_agent(const struct config *config, struct err *err)
     char path[LIMIT_PATH];
     if (!config->backup.enabled)
         return ERR_OK;
-    return file_remove(path_join(path, config->backup.state_dir, BACKUP_ORDERS_FILE), err);
+    return file_remove(path_join(path, config->backup.state_dir, BACKUP_INSTRUCTIONS_FILE), err);
 }

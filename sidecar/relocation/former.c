@@ -92,17 +92,17 @@ static bool from_state_file(const struct config *config, struct addresses *forme
             return false;
         found |= remembered[0] != '\0';
     }
-    *former = (struct addresses){ .rest = FORMER_UNKNOWN };
+    *former = (struct addresses){ .rest = FORMER_ADDRESS_UNKNOWN };
     return found;
 }
 
-bool former_find(const struct config *config, const struct addresses *now,
-                 struct addresses *ret_former)
+bool former_addresses_find(const struct config *config, const struct addresses *now,
+                           struct addresses *ret_former)
 {
     struct addresses beside_etcd;
     bool recorded = address_record_read(config->state_dir, ret_former);
     bool etcd_knows = config->managed.name != NULL &&
-                      (address_record_read(config->managed.mark_dir, &beside_etcd) ||
+                      (address_record_read(config->managed.marker_dir, &beside_etcd) ||
                        from_etcd_data(config, now, &beside_etcd));
     if (etcd_knows && (!recorded || relocation_is_needed(&beside_etcd, now, false)))
         *ret_former = beside_etcd;

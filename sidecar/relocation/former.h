@@ -5,9 +5,9 @@
 #include "settings/config.h"
 #include "sidecar/core/membership/relocation.h"
 
-#define FORMER_UNKNOWN "another address" /* shown if the former address is unknown */
+#define FORMER_ADDRESS_UNKNOWN "another address" /* shown if the former address is unknown */
 
 /* False: nothing is known, as on a new volume. Where the volumes disagree, the result is the one
  * that differs from `now`. */
-bool former_find(const struct config *config, const struct addresses *now,
-                 struct addresses *ret_former);
+bool former_addresses_find(const struct config *config, const struct addresses *now,
+                           struct addresses *ret_former);

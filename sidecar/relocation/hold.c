@@ -42,7 +42,7 @@ struct hold {
     struct api_control control;
     struct api_state state;
     struct decision decision;
-    char formation[FORMATION_MAX + 1];
+    char peer_status[PEER_STATUS_MAX + 1];
 };
 
 /* --- detecting a changed address --- */
@@ -99,8 +99,8 @@ static enum hold_state check_addresses(struct hold *hold)
 {
     const struct addresses *former = &hold->former;
     bool in_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL;
-    bool known =
-        hold->config->check_addresses && former_find(hold->config, &hold->now, &hold->former);
+    bool known = hold->config->check_addresses &&
+                 former_addresses_find(hold->config, &hold->now, &hold->former);
     bool changed = known && relocation_is_needed(former, &hold->now, in_pod);
     bool was_local = known && !changed && former->local[0] != '\0' &&
                      strcmp(own_address_of(former), own_address_of(&hold->now)) == 0;
@@ -134,7 +134,7 @@ static void explain_refusal(const struct hold *hold, enum relocation as, struct 
                   "pgvigil.etcd.members still lists %s, a member of the original; list only the "
                   "copy's own members, and restart the sidecar",
                   shared);
-    else if (as == RELOCATION_MOVED && relocation_takes_identity(&hold->former, &hold->now))
+    else if (as == RELOCATION_MOVED && relocation_is_clone_of_member(&hold->former, &hold->now))
         text_addf(why,
                   "these volumes belong to the member at %s, which pgvigil.etcd.members still "
                   "lists; to add this member to that cluster, start it with empty volumes",
@@ -150,8 +150,8 @@ static void reply_facts(const struct hold *hold, enum relocation as, const struc
     auto_json json_t *facts = json_pack(
         "{s:s,s:b,s:s*,s:s*,s:b,s:b}", "name", hold->config->name, "held", true, "refused",
         why->len > 0 ? text_str(why) : NULL, "former",
-        text_equal(hold->former.rest, FORMER_UNKNOWN) ? NULL : hold->former.rest, "rebuilds",
-        relocation_rebuilds(&hold->former, &hold->now, as), "was_primary", was_primary);
+        text_equal(hold->former.rest, FORMER_ADDRESS_UNKNOWN) ? NULL : hold->former.rest,
+        "rebuilds", relocation_rebuilds(&hold->former, &hold->now, as), "was_primary", was_primary);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     json_write_python(&body, facts);
     api_pending_reply(pending, 200, text_str(&body));
@@ -167,7 +167,8 @@ static enum err_code apply_relocation(struct hold *hold, enum relocation as, str
     return code == ERR_OK ? address_record_write(hold->config, &hold->now, err) : code;
 }
 
-static void on_relocate(void *arg, const struct api_order *request, struct api_pending *pending)
+static void on_relocate(void *arg, const struct api_control_request *request,
+                        struct api_pending *pending)
 {
     struct hold *hold = arg;
     bool copy = text_equal(json_string_value(json_object_get(request->body, "as")), "copy");
@@ -216,7 +217,8 @@ static void raise_alarm(struct hold *hold)
              "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_first(alarms));
 }
 
-static void on_details(void *arg, const struct api_order *request, struct api_pending *pending)
+static void on_details(void *arg, const struct api_control_request *request,
+                       struct api_pending *pending)
 {
     const struct hold *hold = arg;
     const struct details_input input = { .state = &hold->state,
@@ -233,10 +235,10 @@ static void on_details(void *arg, const struct api_order *request, struct api_pe
 static void init_api_state(struct hold *hold)
 {
     const struct config *config = hold->config;
-    auto_text struct text formation = text_new(FORMATION_MAX);
+    auto_text struct text peer_status = text_new(PEER_STATUS_MAX);
     if (config->managed.name != NULL)
-        formation_write_starting(&formation, config->managed.name);
-    (void)text_copy(hold->formation, sizeof(hold->formation), text_str(&formation));
+        peer_status_write_starting(&peer_status, config->managed.name);
+    (void)text_copy(hold->peer_status, sizeof(hold->peer_status), text_str(&peer_status));
     hold->decision = (struct decision){ .action = ACT_WAIT,
                                         .rule = "address-changed",
                                         .reason = "not started because its address has changed" };
@@ -245,8 +247,8 @@ static void init_api_state(struct hold *hold)
     hold->state.witness = config->postgresql.data_dir == NULL;
     hold->state.decision = &hold->decision;
     hold->state.postgres.state = MEMBER_STOPPED;
-    hold->state.etcd =
-        (struct api_etcd){ .managed = config->managed.name != NULL, .formation = hold->formation };
+    hold->state.etcd = (struct api_etcd){ .managed = config->managed.name != NULL,
+                                          .peer_status = hold->peer_status };
     hold->control.ops[API_RELOCATE] = (struct api_op){ on_relocate, hold };
     hold->control.ops[API_DETAILS] = (struct api_op){ on_details, hold };
 }
@@ -308,8 +310,8 @@ static enum err_code serve_while_held(struct hold *hold, struct err *err)
     return hold->status == HOLD_NONE ? ERR_OK : err_set(err, ERR_CANCELLED, "shutdown requested");
 }
 
-enum err_code hold_until_placed(struct loop *loop, const struct config *config,
-                                const struct api_settings *rest, struct err *err)
+enum err_code hold_until_address_confirmed(struct loop *loop, const struct config *config,
+                                           const struct api_settings *rest, struct err *err)
 {
     auto_free struct hold *hold = mem_struct(struct hold);
     enum err_code code = ERR_OK;

@@ -9,5 +9,5 @@
 /* Records the addresses and returns at once if they are unchanged. Otherwise runs the loop until an
  * administrator has decided. ERR_CANCELLED: a signal ended the wait. Other errors are
  * api_server_new's. */
-enum err_code hold_until_placed(struct loop *loop, const struct config *config,
-                                const struct api_settings *rest, struct err *err);
+enum err_code hold_until_address_confirmed(struct loop *loop, const struct config *config,
+                                           const struct api_settings *rest, struct err *err);

@@ -5,7 +5,7 @@
 #include "sidecar/relocation/detach.h"
 #include "json/json.h"
 
-static json_t *former_members(const struct store_memory *known)
+static json_t *former_members(const struct dcs_memory *known)
 {
     json_t *names = json_array();
     for (size_t i = 0; i < known->members.n; i++)
@@ -27,10 +27,11 @@ static void add_data(json_t *facts, const struct view *view)
                                          "wal_end", (json_int_t)pg->final_position));
 }
 
-static void on_relocate(void *arg, const struct api_order *request, struct api_pending *pending)
+static void on_relocate(void *arg, const struct api_control_request *request,
+                        struct api_pending *pending)
 {
     const struct machine *machine = arg;
-    const struct store_memory *known = &machine->record.known;
+    const struct dcs_memory *known = &machine->record.known;
     if (!json_is_true(json_object_get(request->body, "check"))) {
         api_pending_reply(pending, 409, "this member's address has not changed");
         return;
@@ -38,15 +39,15 @@ static void on_relocate(void *arg, const struct api_order *request, struct api_p
     bool detached = known->exists && known->etcd_cluster_id == DETACHED_CLUSTER_ID;
     auto_json json_t *facts =
         json_pack("{s:s,s:b,s:b,s:b,s:o}", "name", machine->view->self, "held", false, "detached",
-                  detached, "accepted", known->exists && machine->view->store.same_cluster,
-                  "members", detached ? former_members(known) : json_array());
+                  detached, "accepted", known->exists && machine->view->dcs.same_cluster, "members",
+                  detached ? former_members(known) : json_array());
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_data(facts, machine->view);
     json_write_python(&body, facts);
     api_pending_reply(pending, 200, text_str(&body));
 }
 
-void progress_install(struct machine *machine, struct api_control *control)
+void relocation_progress_install(struct machine *machine, struct api_control *control)
 {
     control->ops[API_RELOCATE] = (struct api_op){ on_relocate, machine };
 }

@@ -5,4 +5,4 @@
 #include "sidecar/core/machine.h"
 
 /* `machine` is borrowed. */
-void progress_install(struct machine *machine, struct api_control *control);
+void relocation_progress_install(struct machine *machine, struct api_control *control);

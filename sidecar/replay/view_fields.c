@@ -6,23 +6,25 @@
 
 #include <stddef.h>
 
-#define AT(parent, kind, member)                                                                   \
-    { .name = #member, .type = (kind), .offset = offsetof(parent, member) }
-#define TEXT_AT(parent, member)                                                                    \
-    { .name = #member,                                                                             \
+/* A row's JSON key is the name of its member. The KEYED forms take the key explicitly, so that
+ * existing recordings stay readable when a member is renamed. */
+#define KEYED_AT(key, parent, kind, member)                                                        \
+    { .name = (key), .type = (kind), .offset = offsetof(parent, member) }
+#define KEYED_TEXT_AT(key, parent, member)                                                         \
+    { .name = (key),                                                                               \
       .type = FIELD_TEXT,                                                                          \
       .offset = offsetof(parent, member),                                                          \
       .size = sizeof(((parent *)NULL)->member) }
-#define ENUM_AT(parent, member, list)                                                              \
-    { .name = #member,                                                                             \
-      .type = FIELD_WORD,                                                                          \
+#define KEYED_ENUM_AT(key, parent, member, list)                                                   \
+    { .name = (key),                                                                               \
+      .type = FIELD_ENUM,                                                                          \
       .offset = offsetof(parent, member),                                                          \
-      .words = (list),                                                                             \
+      .enum_names = (list),                                                                        \
       .max = sizeof(list) / sizeof((list)[0]) }
-#define STRUCT_AT(parent, member, table)                                                           \
-    { .name = #member, .type = FIELD_STRUCT, .offset = offsetof(parent, member), .fields = (table) }
-#define LIST_AT(parent, member, count, table)                                                      \
-    { .name = #member,                                                                             \
+#define KEYED_STRUCT_AT(key, parent, member, table)                                                \
+    { .name = (key), .type = FIELD_STRUCT, .offset = offsetof(parent, member), .fields = (table) }
+#define KEYED_LIST_AT(key, parent, member, count, table)                                           \
+    { .name = (key),                                                                               \
       .type = FIELD_LIST,                                                                          \
       .offset = offsetof(parent, member),                                                          \
       .fields = (table),                                                                           \
@@ -30,6 +32,11 @@
       .count_offset = offsetof(parent, count),                                                     \
       .count_size = sizeof(((parent *)NULL)->count),                                               \
       .max = sizeof(((parent *)NULL)->member) / sizeof(((parent *)NULL)->member[0]) }
+#define AT(parent, kind, member) KEYED_AT(#member, parent, kind, member)
+#define TEXT_AT(parent, member) KEYED_TEXT_AT(#member, parent, member)
+#define ENUM_AT(parent, member, list) KEYED_ENUM_AT(#member, parent, member, list)
+#define STRUCT_AT(parent, member, table) KEYED_STRUCT_AT(#member, parent, member, table)
+#define LIST_AT(parent, member, count, table) KEYED_LIST_AT(#member, parent, member, count, table)
 #define END { .name = NULL }
 
 static const char *const facts[] = {
@@ -37,15 +44,16 @@ static const char *const facts[] = {
 };
 static const char *const data_dirs[] = { [DATA_DIR_UNKNOWN] = "unknown",
                                          [DATA_DIR_EMPTY] = "empty",
-                                         [DATA_DIR_FRESH] = "fresh",
+                                         [DATA_DIR_STAGED] = "fresh",
                                          [DATA_DIR_VALID] = "valid",
                                          [DATA_DIR_BROKEN] = "broken" };
 static const char *const pg_states[] = {
     [PG_DOWN] = "down", [PG_STARTING] = "starting", [PG_UP] = "up", [PG_STOPPING] = "stopping"
 };
-static const char *const sync_names_kinds[] = {
-    [SSN_EMPTY] = "empty", [SSN_NOBODY] = "nobody", [SSN_NAMES] = "names", [SSN_FOREIGN] = "foreign"
-};
+static const char *const sync_names_kinds[] = { [SYNC_NAMES_EMPTY] = "empty",
+                                                [SYNC_NAMES_PLACEHOLDER] = "nobody",
+                                                [SYNC_NAMES_LIST] = "names",
+                                                [SYNC_NAMES_FOREIGN] = "foreign" };
 static const char *const replay_waits[] = {
     [REPLAY_UNKNOWN] = "unknown",     [REPLAY_AWAITS_WAL] = "awaits_wal",
     [REPLAY_RESTORING] = "restoring", [REPLAY_DELAYED] = "delayed",
@@ -123,8 +131,8 @@ static const struct field pg_fields[] = {
     ENUM_AT(struct pg_view, unmanaged, facts),
     ENUM_AT(struct pg_view, unmanaged_primary, facts),
     AT(struct pg_view, FIELD_BOOL, wal_read),
-    AT(struct pg_view, FIELD_LSN, wal_whole),
-    AT(struct pg_view, FIELD_BOOL, end_sought),
+    KEYED_AT("wal_whole", struct pg_view, FIELD_LSN, wal_verified_to),
+    KEYED_AT("end_sought", struct pg_view, FIELD_BOOL, fork_checked),
     AT(struct pg_view, FIELD_LSN, ends_by),
     AT(struct pg_view, FIELD_LSN, continues_at),
     AT(struct pg_view, FIELD_BOOL, in_backup),
@@ -149,13 +157,13 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_BOOL, archive_skipped),
     AT(struct pg_view, FIELD_I64, restore_stalled_ms),
     AT(struct pg_view, FIELD_BOOL, crashed),
-    AT(struct pg_view, FIELD_BOOL, no_room),
-    ENUM_AT(struct pg_view, ssn, sync_names_kinds),
-    AT(struct pg_view, FIELD_NAMES, ssn_names),
-    ENUM_AT(struct pg_view, ssn_disk, sync_names_kinds),
-    AT(struct pg_view, FIELD_NAMES, ssn_disk_names),
-    AT(struct pg_view, FIELD_INT, ssn_any),
-    AT(struct pg_view, FIELD_INT, ssn_disk_any),
+    KEYED_AT("no_room", struct pg_view, FIELD_BOOL, no_space),
+    KEYED_ENUM_AT("ssn", struct pg_view, sync_names, sync_names_kinds),
+    KEYED_AT("ssn_names", struct pg_view, FIELD_NAMES, sync_names_list),
+    KEYED_ENUM_AT("ssn_disk", struct pg_view, sync_names_disk, sync_names_kinds),
+    KEYED_AT("ssn_disk_names", struct pg_view, FIELD_NAMES, sync_names_disk_list),
+    KEYED_AT("ssn_any", struct pg_view, FIELD_INT, sync_names_any),
+    KEYED_AT("ssn_disk_any", struct pg_view, FIELD_INT, sync_names_disk_any),
     AT(struct pg_view, FIELD_LSN, final_position),
     AT(struct pg_view, FIELD_UNSIGNED, waiters),
     AT(struct pg_view, FIELD_I64, stalled_ms),
@@ -177,7 +185,7 @@ static const struct field guard_fields[] = {
     AT(struct guard_view, FIELD_BOOL, gone),
     AT(struct guard_view, FIELD_BOOL, has_deadline),
     AT(struct guard_view, FIELD_MONO, deadline),
-    AT(struct guard_view, FIELD_BOOL, lifted),
+    KEYED_AT("lifted", struct guard_view, FIELD_BOOL, fencing_suspended),
     AT(struct guard_view, FIELD_I64, lease_id),
     AT(struct guard_view, FIELD_I64, create_revision),
     AT(struct guard_view, FIELD_BOOL, stop_requested),
@@ -263,7 +271,7 @@ static const struct field holder_fields[] = {
     AT(struct lease_holder, FIELD_I64, lease_id),
     AT(struct lease_holder, FIELD_BOOL, released),
     AT(struct lease_holder, FIELD_BOOL, lease_gone),
-    AT(struct lease_holder, FIELD_BOOL, lifted),
+    KEYED_AT("lifted", struct lease_holder, FIELD_BOOL, fencing_suspended),
     TEXT_AT(struct lease_holder, name),
     AT(struct lease_holder, FIELD_I64, mod_revision),
     END,
@@ -276,39 +284,39 @@ static const struct field sync_fields[] = {
 };
 
 static const struct field dcs_fields[] = {
-    AT(struct store_view, FIELD_BOOL, reachable),
-    AT(struct store_view, FIELD_BOOL, loaded),
-    AT(struct store_view, FIELD_BOOL, same_cluster),
-    AT(struct store_view, FIELD_BOOL, recording),
-    AT(struct store_view, FIELD_I64, age_ms),
-    AT(struct store_view, FIELD_BOOL, leader_exists),
-    TEXT_AT(struct store_view, leader),
-    AT(struct store_view, FIELD_I64, leader_lease),
-    AT(struct store_view, FIELD_I64, leader_create_revision),
-    AT(struct store_view, FIELD_I64, leader_mod_revision),
-    STRUCT_AT(struct store_view, holder, holder_fields),
-    STRUCT_AT(struct store_view, sync, sync_fields),
-    AT(struct store_view, FIELD_BOOL, initialize_exists),
-    AT(struct store_view, FIELD_I64, initialize_create_revision),
-    AT(struct store_view, FIELD_I64, initialize_lease),
-    AT(struct store_view, FIELD_ID, initialize),
-    AT(struct store_view, FIELD_BOOL, config_exists),
-    AT(struct store_view, FIELD_I64, config_mod_revision),
-    AT(struct store_view, FIELD_NAMES, failsafe),
-    AT(struct store_view, FIELD_I64, failsafe_mod_revision),
-    AT(struct store_view, FIELD_BOOL, failsafe_committed),
-    AT(struct store_view, FIELD_I64, renewed_ttl_ms),
-    AT(struct store_view, FIELD_I64, renewed_mod_revision),
-    AT(struct store_view, FIELD_BOOL, self_paused),
-    STRUCT_AT(struct store_view, failover, failover_fields),
-    AT(struct store_view, FIELD_LSN, optime),
-    STRUCT_AT(struct store_view, history_end, entry_fields),
-    AT(struct store_view, FIELD_BOOL, confirmed_exists),
-    STRUCT_AT(struct store_view, confirmed, timeline_fields),
-    AT(struct store_view, FIELD_LSN, confirmed_lsn),
-    TEXT_AT(struct store_view, with_data),
-    TEXT_AT(struct store_view, unsaid),
-    LIST_AT(struct store_view, peers, n_peers, peer_fields),
+    AT(struct dcs_view, FIELD_BOOL, reachable),
+    AT(struct dcs_view, FIELD_BOOL, loaded),
+    AT(struct dcs_view, FIELD_BOOL, same_cluster),
+    AT(struct dcs_view, FIELD_BOOL, recording),
+    AT(struct dcs_view, FIELD_I64, age_ms),
+    AT(struct dcs_view, FIELD_BOOL, leader_exists),
+    TEXT_AT(struct dcs_view, leader),
+    AT(struct dcs_view, FIELD_I64, leader_lease),
+    AT(struct dcs_view, FIELD_I64, leader_create_revision),
+    AT(struct dcs_view, FIELD_I64, leader_mod_revision),
+    STRUCT_AT(struct dcs_view, holder, holder_fields),
+    STRUCT_AT(struct dcs_view, sync, sync_fields),
+    AT(struct dcs_view, FIELD_BOOL, initialize_exists),
+    AT(struct dcs_view, FIELD_I64, initialize_create_revision),
+    AT(struct dcs_view, FIELD_I64, initialize_lease),
+    AT(struct dcs_view, FIELD_ID, initialize),
+    AT(struct dcs_view, FIELD_BOOL, config_exists),
+    AT(struct dcs_view, FIELD_I64, config_mod_revision),
+    AT(struct dcs_view, FIELD_NAMES, failsafe),
+    AT(struct dcs_view, FIELD_I64, failsafe_mod_revision),
+    AT(struct dcs_view, FIELD_BOOL, failsafe_committed),
+    AT(struct dcs_view, FIELD_I64, renewed_ttl_ms),
+    AT(struct dcs_view, FIELD_I64, renewed_mod_revision),
+    AT(struct dcs_view, FIELD_BOOL, self_paused),
+    STRUCT_AT(struct dcs_view, failover, failover_fields),
+    AT(struct dcs_view, FIELD_LSN, optime),
+    STRUCT_AT(struct dcs_view, history_end, entry_fields),
+    AT(struct dcs_view, FIELD_BOOL, confirmed_exists),
+    STRUCT_AT(struct dcs_view, confirmed, timeline_fields),
+    AT(struct dcs_view, FIELD_LSN, confirmed_lsn),
+    TEXT_AT(struct dcs_view, with_data),
+    KEYED_TEXT_AT("unsaid", struct dcs_view, unreported),
+    LIST_AT(struct dcs_view, peers, n_peers, peer_fields),
     END,
 };
 
@@ -321,10 +329,10 @@ static const struct field lease_fields[] = {
     AT(struct lease, FIELD_BOOL, held_once),
     AT(struct lease, FIELD_MONO, held_until),
     AT(struct lease, FIELD_I64, held_ms),
-    AT(struct lease, FIELD_MONO, promised_until),
+    KEYED_AT("promised_until", struct lease, FIELD_MONO, failsafe_until),
     AT(struct lease, FIELD_BOOL, keyless),
-    AT(struct lease, FIELD_BOOL, lifted),
-    AT(struct lease, FIELD_I64, tried),
+    KEYED_AT("lifted", struct lease, FIELD_BOOL, fencing_suspended),
+    KEYED_AT("tried", struct lease, FIELD_I64, acquire_attempt_id),
     AT(struct lease, FIELD_BOOL, inherited),
     END,
 };
@@ -399,17 +407,21 @@ static const struct field promotion_fields[] = {
 };
 
 static const struct field requests_fields[] = {
-    AT(struct orders, FIELD_BOOL, restart),     AT(struct orders, FIELD_I64, start_timeout_ms),
-    AT(struct orders, FIELD_BOOL, reload),      AT(struct orders, FIELD_BOOL, reinit),
-    AT(struct orders, FIELD_BOOL, from_leader), AT(struct orders, FIELD_BOOL, accept_loss),
-    AT(struct orders, FIELD_BOOL, claim),       END,
+    AT(struct admin_requests, FIELD_BOOL, restart),
+    AT(struct admin_requests, FIELD_I64, start_timeout_ms),
+    AT(struct admin_requests, FIELD_BOOL, reload),
+    AT(struct admin_requests, FIELD_BOOL, reinit),
+    AT(struct admin_requests, FIELD_BOOL, from_leader),
+    AT(struct admin_requests, FIELD_BOOL, accept_loss),
+    AT(struct admin_requests, FIELD_BOOL, claim),
+    END,
 };
 
 static const struct field backoff_fields[] = {
-    TEXT_AT(struct late, name),
-    AT(struct late, FIELD_UNSIGNED, times),
-    AT(struct late, FIELD_LSN, goal),
-    AT(struct late, FIELD_MONO, retry_at),
+    TEXT_AT(struct sync_backoff, name),
+    AT(struct sync_backoff, FIELD_UNSIGNED, times),
+    AT(struct sync_backoff, FIELD_LSN, goal),
+    AT(struct sync_backoff, FIELD_MONO, retry_at),
     END,
 };
 
@@ -453,32 +465,32 @@ static const struct field memory_fields[] = {
     AT(struct memory, FIELD_BOOL, clone_unproven),
     AT(struct memory, FIELD_BOOL, handed_over),
     AT(struct memory, FIELD_MONO, started_at),
-    AT(struct memory, FIELD_MONO, promised_until),
-    TEXT_AT(struct memory, promised_to),
+    KEYED_AT("promised_until", struct memory, FIELD_MONO, failsafe_ack_until),
+    KEYED_TEXT_AT("promised_to", struct memory, failsafe_ack_to),
     AT(struct memory, FIELD_MONO, promoted_at),
     AT(struct memory, FIELD_MONO, wal_searched_at),
     AT(struct memory, FIELD_MONO, pre_promote_failed_at),
-    AT(struct memory, FIELD_MONO, grow_failed_at),
-    LIST_AT(struct memory, late, n_late, backoff_fields),
+    KEYED_AT("grow_failed_at", struct memory, FIELD_MONO, sync_add_failed_at),
+    KEYED_LIST_AT("late", struct memory, backoffs, n_backoffs, backoff_fields),
     LIST_AT(struct memory, failed, n_failed, backoff_fields),
     END,
 };
 
 const struct field view_fields[] = {
     AT(struct view, FIELD_MONO, now),
-    AT(struct view, FIELD_BOOL, clear_head),
+    KEYED_AT("clear_head", struct view, FIELD_BOOL, no_time_jump),
     TEXT_AT(struct view, self),
     STRUCT_AT(struct view, tags, tags_fields),
     AT(struct view, FIELD_BOOL, accept_restored),
     STRUCT_AT(struct view, pg, pg_fields),
     STRUCT_AT(struct view, guard, guard_fields),
     STRUCT_AT(struct view, lease, lease_fields),
-    STRUCT_AT(struct view, store, dcs_fields),
+    KEYED_STRUCT_AT("store", struct view, dcs, dcs_fields),
     STRUCT_AT(struct view, poolers, poolers_fields),
     STRUCT_AT(struct view, remote, remote_fields),
     STRUCT_AT(struct view, drain, drain_fields),
     STRUCT_AT(struct view, policy, policy_fields),
-    STRUCT_AT(struct view, orders, requests_fields),
+    KEYED_STRUCT_AT("orders", struct view, requests, requests_fields),
     STRUCT_AT(struct view, memory, memory_fields),
     END,
 };

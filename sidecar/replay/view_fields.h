@@ -12,7 +12,7 @@ enum field_type {
     FIELD_LSN,  /* "0/3000060" */
     FIELD_MONO, /* milliseconds, or "never" */
     FIELD_TEXT, /* char[size] */
-    FIELD_WORD, /* enum, written by name */
+    FIELD_ENUM, /* enum, written by name */
     FIELD_NAMES,
     FIELD_STRUCT,
     FIELD_LIST, /* array of structs; its length is another field of the same struct */
@@ -26,8 +26,8 @@ struct field {
     const struct field *fields; /* FIELD_STRUCT, FIELD_LIST; ends with a NULL name */
     size_t count_offset;        /* FIELD_LIST */
     size_t count_size;          /* sizeof(size_t) or sizeof(uint32_t) */
-    size_t max;                 /* FIELD_LIST: capacity; FIELD_WORD: number of names */
-    const char *const *words;
+    size_t max;                 /* FIELD_LIST: capacity; FIELD_ENUM: number of names */
+    const char *const *enum_names;
 };
 
 extern const struct field view_fields[];

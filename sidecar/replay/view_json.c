@@ -79,7 +79,7 @@ static json_t *write_enum(const struct field *field, const void *at)
     int value = *(const int *)at;
     if (value <= 0 || (size_t)value >= field->max)
         return NULL;
-    return json_string(field->words[value]);
+    return json_string(field->enum_names[value]);
 }
 
 static json_t *write_struct(const struct field *field, const void *at)
@@ -114,7 +114,7 @@ static json_t *write_field(const struct field *field, const char *base)
         return write_mono(*(const struct mono *)at);
     case FIELD_TEXT:
         return *(const char *)at != '\0' ? json_string(at) : NULL;
-    case FIELD_WORD:
+    case FIELD_ENUM:
         return write_enum(field, at);
     case FIELD_NAMES:
         return write_names(at);
@@ -196,7 +196,7 @@ static enum err_code read_enum(const struct field *field, void *at, const json_t
 {
     const char *name = json_string_value(value);
     for (size_t i = 0; name != NULL && i < field->max; i++)
-        if (strcmp(field->words[i], name) == 0) {
+        if (strcmp(field->enum_names[i], name) == 0) {
             *(int *)at = (int)i;
             return ERR_OK;
         }
@@ -292,7 +292,7 @@ static enum err_code read_field(const struct field *field, char *base, const jso
         return read_mono(field, at, value, err);
     case FIELD_TEXT:
         return read_text(field, at, value, err);
-    case FIELD_WORD:
+    case FIELD_ENUM:
         return read_enum(field, at, value, err);
     case FIELD_NAMES:
         return read_names(field, at, value, err);

@@ -6,8 +6,8 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/alarm_conditions.h"
 #include "sidecar/core/alarm_change.h"
+#include "sidecar/core/alarm_conditions.h"
 #include "sidecar/core/remote.h"
 
 enum { REFUSED_MS = 2000 };
@@ -105,7 +105,7 @@ static void announce_role(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
     if (view_other_leads(view))
-        (void)text_copy(announcer->former_leader, LIMIT_NAME, view->store.leader);
+        (void)text_copy(announcer->former_leader, LIMIT_NAME, view->dcs.leader);
     if (leads == announcer->primary_logged)
         return;
     announcer->primary_logged = leads;
@@ -135,9 +135,9 @@ static void announce_no_sync_standby(struct announcer *announcer, bool leads)
         announcer->no_sync_standby_logged = false;
         return;
     }
-    if (!view->policy.sync_on || view->pg.ssn == SSN_NOBODY)
+    if (!view->policy.sync_on || view->pg.sync_names == SYNC_NAMES_PLACEHOLDER)
         return;
-    bool no_sync_standby = view->pg.ssn == SSN_EMPTY;
+    bool no_sync_standby = view->pg.sync_names == SYNC_NAMES_EMPTY;
     if (no_sync_standby == announcer->no_sync_standby_logged)
         return;
     announcer->no_sync_standby_logged = no_sync_standby;
@@ -158,7 +158,7 @@ static void announce_refused_promotion(struct announcer *announcer)
 {
     const struct decision *decision = &announcer->machine->decision;
     const struct mono now = announcer->machine->view->now;
-    if (!decision->refuses) {
+    if (!decision->race_blocked) {
         announcer->refuses_since = (struct mono){ 0 };
         announcer->refusal_logged = false;
         return;
@@ -198,7 +198,7 @@ static void announce_collation_mismatch(struct announcer *announcer)
 
 static void collect_alarms(struct announcer *announcer)
 {
-    const char *error = postgres_facts(announcer->postgres)->trouble;
+    const char *error = postgres_facts(announcer->postgres)->last_error;
     announcer->alarms = *postgres_alarms(announcer->postgres);
     alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", error);
     backups_add_alarms(announcer->backups, &announcer->alarms);
@@ -220,13 +220,13 @@ static void collect_alarms(struct announcer *announcer)
 static void announce_alarms(struct announcer *announcer)
 {
     for (enum alarm_code code = 0; code < ALARM_MAX; code++) {
-        enum alarm_news change = alarm_news(&announcer->alarm_history, &announcer->alarms, code,
-                                            announcer->machine->view->now);
-        if (change == ALARM_NEWS_CLEARED)
+        enum alarm_change change = alarm_change(&announcer->alarm_history, &announcer->alarms, code,
+                                                announcer->machine->view->now);
+        if (change == ALARM_CHANGE_CLEARED)
             log_with(LOG_LEVEL_INFO,
                      (struct log_fields){ .alarm = alarm_name(code), .outcome = "cleared" },
                      "alarm %s: cleared", alarm_name(code));
-        if (change != ALARM_NEWS_RAISED)
+        if (change != ALARM_CHANGE_RAISED)
             continue;
         auto_text struct text text = text_new(LIMIT_LOG_LINE);
         text_addf(&text, "%s: %s", alarm_name(code), announcer->alarms.message[code]);
@@ -242,7 +242,7 @@ void announcer_update(struct announcer *announcer)
     const struct view *view = announcer->machine->view;
     /* Reacquiring the leader key (L6, L8) is not a role change. */
     bool leads = view_is_primary(view) && view->pg.state == PG_UP &&
-                 (view_self_leads(view) || view_may_retake(view));
+                 (view_self_leads(view) || view_may_reacquire(view));
     announce_role(announcer, leads);
     announce_standby_leader(announcer);
     announce_no_sync_standby(announcer, leads);

@@ -52,7 +52,7 @@ json_t *member_key_pending_restart(const struct pg_facts *facts)
     json_t *reason = json_object();
     for (size_t i = 0; i < facts->n_pending; i++) {
         const struct pg_pending *pending = &facts->pending[i];
-        auto_free char *wanted = parameters_shown(pending->name, pending->new_value);
+        auto_free char *wanted = parameters_format_value(pending->name, pending->new_value);
         json_object_set_new(reason, pending->name,
                             json_pack("{s:s,s:s}", "old_value",
                                       facts->hide_pending ? "(hidden)" : pending->old_value,
@@ -108,7 +108,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     member.role = facts->role;
     (void)text_copy(member.version, sizeof(member.version), PATRONI_VERSION);
     member_key_positions(facts, &member);
-    machine_show(machine, &member);
+    machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);
     add_fork(machine->view, extras);
     auto_json json_t *json = member_to_json(&member, extras);

@@ -20,19 +20,19 @@ struct snapshot {
     struct api_walsender *walsenders;
     struct pg_walsender_fact *sender_facts; /* owns the strings that `walsenders` points to */
     struct slot_usage *slots;
-    size_t walsenders_room, sender_facts_room, slots_room;
+    size_t walsenders_capacity, sender_facts_capacity, slots_capacity;
     struct api_key members[LIMIT_MEMBERS];
     struct api_key witnesses[WITNESS_MAX];
     struct text pending;
-    lsn_t noted_optime; /* becomes settled_optime SETTLED_MS after noted_at */
+    lsn_t noted_optime; /* becomes delayed_optime OPTIME_DELAY_MS after noted_at */
     struct mono noted_at;
 };
 
 enum {
     POSITION_MAX_AGE_MS = 30,
     HANDOVER_POSITION_MAX_AGE_MS = 5,
-    SETTLED_MS = 2000, /* allows for one PostgreSQL probe and one cycle, each once a second */
-    SILENT_MS = 5000,  /* by then one probe has failed and the next has not completed */
+    OPTIME_DELAY_MS = 2000, /* allows for one PostgreSQL probe and one cycle, each once a second */
+    SILENT_MS = 5000,       /* by then one probe has failed and the next has not completed */
 };
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec)
@@ -79,13 +79,13 @@ static size_t fill_keys(const struct snapshot *shot, const char *prefix, struct 
 
 static void fill_dcs(struct snapshot *shot)
 {
-    struct api_store *dcs = &shot->state.store;
+    struct api_dcs *dcs = &shot->state.dcs;
     const struct cluster *cluster = shot->spec.cluster;
     dcs->config = cluster_value(cluster, KEY_CONFIG);
     dcs->history = cluster_value(cluster, KEY_HISTORY);
     dcs->failsafe = cluster_value(cluster, KEY_FAILSAFE);
     dcs->failover = cluster_value(cluster, KEY_FAILOVER);
-    dcs->optime = shot->spec.machine->view->store.optime;
+    dcs->optime = shot->spec.machine->view->dcs.optime;
     dcs->members = shot->members;
     dcs->n_members = fill_keys(shot, KEY_MEMBERS, shot->members, LIMIT_MEMBERS);
     dcs->witnesses = shot->witnesses;
@@ -93,12 +93,12 @@ static void fill_dcs(struct snapshot *shot)
     dcs->last_seen_us = cluster_last_seen(cluster).ms * 1000;
 }
 
-static void update_settled_optime(struct snapshot *shot)
+static void update_delayed_optime(struct snapshot *shot)
 {
-    if (mono_diff(shot->spec.machine->view->now, shot->noted_at) < SETTLED_MS)
+    if (mono_diff(shot->spec.machine->view->now, shot->noted_at) < OPTIME_DELAY_MS)
         return;
-    shot->state.store.settled_optime = shot->noted_optime;
-    shot->noted_optime = shot->spec.machine->view->store.optime;
+    shot->state.dcs.delayed_optime = shot->noted_optime;
+    shot->noted_optime = shot->spec.machine->view->dcs.optime;
     shot->noted_at = shot->spec.machine->view->now;
 }
 
@@ -109,8 +109,8 @@ static const char *null_if_empty(const char *text)
 
 static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
 {
-    list_reserve(shot->walsenders, shot->walsenders_room, facts->n_walsenders);
-    list_reserve(shot->sender_facts, shot->sender_facts_room, facts->n_walsenders);
+    list_reserve(shot->walsenders, shot->walsenders_capacity, facts->n_walsenders);
+    list_reserve(shot->sender_facts, shot->sender_facts_capacity, facts->n_walsenders);
     for (size_t i = 0; i < facts->n_walsenders; i++) {
         const struct pg_walsender_fact *fact = &shot->sender_facts[i];
         shot->sender_facts[i] = facts->walsenders[i];
@@ -130,7 +130,7 @@ static void fill_storage(struct snapshot *shot)
 {
     struct storage_usage *usage = &shot->state.storage;
     postgres_storage(shot->spec.postgres, usage);
-    list_reserve(shot->slots, shot->slots_room, usage->n_slots);
+    list_reserve(shot->slots, shot->slots_capacity, usage->n_slots);
     for (size_t i = 0; i < usage->n_slots; i++)
         shot->slots[i] = usage->slots[i];
     usage->slots = shot->slots;
@@ -189,8 +189,8 @@ static void fill_postgres(struct snapshot *shot)
  * administrator's request waits for them instead of being refused. */
 static bool is_upkeep(enum action action)
 {
-    return action == ACT_SYNC_GROW || action == ACT_SYNC_SHRINK || action == ACT_SYNC_OFF ||
-           action == ACT_SYNC_WAKE || action == ACT_SETTLE || action == ACT_RELOAD ||
+    return action == ACT_SYNC_ADD || action == ACT_SYNC_REMOVE || action == ACT_SYNC_OFF ||
+           action == ACT_SYNC_WAKE || action == ACT_POST_PROMOTION || action == ACT_RELOAD ||
            action == ACT_FOLLOW || action == ACT_FINISH_BOOTSTRAP || action == ACT_CLEAR_FAILOVER;
 }
 
@@ -215,14 +215,14 @@ static void refresh_borrowed_strings(struct snapshot *shot)
     if (shot->spec.control_local != NULL)
         state->scheduled_restart = control_local_scheduled(shot->spec.control_local);
     if (shot->spec.etcd_member == NULL) {
-        state->etcd = (struct api_etcd){ .trouble = etcd_health_trouble(shot->spec.etcd_health) };
+        state->etcd = (struct api_etcd){ .warning = etcd_health_warning(shot->spec.etcd_health) };
         return;
     }
     const struct etcd_member_status *member = etcd_member_status(shot->spec.etcd_member);
     state->etcd = (struct api_etcd){ .managed = true,
                                      .voter = member->voter,
-                                     .formation = member->formation,
-                                     .trouble = member->trouble };
+                                     .peer_status = member->peer_status,
+                                     .warning = member->warning };
 }
 
 /* True if this member leads on failsafe acknowledgements, or is bound by one that it gave (L6). */
@@ -230,9 +230,9 @@ static bool failsafe_is_active(const struct snapshot *shot)
 {
     const struct lease *lease = lease_keeper_lease(shot->spec.keeper);
     struct mono now = loop_now(shot->spec.loop);
-    if (mono_before(now, shot->spec.machine->view->memory.promised_until))
+    if (mono_before(now, shot->spec.machine->view->memory.failsafe_ack_until))
         return true;
-    return lease->held_once && lease_by_promise(lease) && lease_holds(lease, now);
+    return lease->held_once && lease_held_by_failsafe(lease) && lease_is_held(lease, now);
 }
 
 void snapshot_update(struct snapshot *shot)
@@ -245,11 +245,11 @@ void snapshot_update(struct snapshot *shot)
         fill_postgres(shot);
     state->failsafe_active = !state->witness && failsafe_is_active(shot);
     fill_plan(shot, state);
-    update_settled_optime(shot);
+    update_delayed_optime(shot);
     refresh_borrowed_strings(shot);
 }
 
-const struct api_state *snapshot_known(struct snapshot *shot)
+const struct api_state *snapshot_cached(struct snapshot *shot)
 {
     refresh_borrowed_strings(shot);
     return &shot->state;
@@ -269,12 +269,12 @@ static void refresh_positions(struct snapshot *shot)
     }
     if (mono_diff(clock_mono(), facts->answered_at) >
         (awaited ? HANDOVER_POSITION_MAX_AGE_MS : POSITION_MAX_AGE_MS))
-        postgres_look(shot->spec.postgres);
+        postgres_probe_now(shot->spec.postgres);
 }
 
-const struct api_state *snapshot_newest(struct snapshot *shot)
+const struct api_state *snapshot_refreshed(struct snapshot *shot)
 {
     if (shot->spec.postgres != NULL)
         refresh_positions(shot);
-    return snapshot_known(shot);
+    return snapshot_cached(shot);
 }

@@ -38,8 +38,8 @@ struct snapshot *snapshot_free(struct snapshot *shot);
 void snapshot_update(struct snapshot *shot);
 
 /* Returns the last collected state, which is valid until control returns to the loop. */
-const struct api_state *snapshot_known(struct snapshot *shot);
-/* Like snapshot_known, but also starts a probe if the WAL position is not recent, for the benefit
+const struct api_state *snapshot_cached(struct snapshot *shot);
+/* Like snapshot_cached, but also starts a probe if the WAL position is not recent, for the benefit
  * of the next request. During a handover the leader polls until it sees its shutdown record
  * here. */
-const struct api_state *snapshot_newest(struct snapshot *shot);
+const struct api_state *snapshot_refreshed(struct snapshot *shot);

@@ -11,7 +11,7 @@ struct recorder {
     struct state_file *file;
 };
 
-static void on_state_read(void *arg, enum err_code code, const struct store_memory *memory,
+static void on_state_read(void *arg, enum err_code code, const struct dcs_memory *memory,
                           const struct err *err)
 {
     const struct recorder *recorder = arg;
@@ -42,7 +42,7 @@ struct recorder *recorder_free(struct recorder *recorder)
     return NULL;
 }
 
-static void on_state_written(void *arg, enum err_code code, const struct store_memory *memory,
+static void on_state_written(void *arg, enum err_code code, const struct dcs_memory *memory,
                              const struct err *err)
 {
     const struct recorder *recorder = arg;

@@ -30,7 +30,7 @@ struct candidates {
 
 static void find_candidates(const char *data_dir, struct candidates *ret)
 {
-    int len = (int)strnlen(data_dir, PLACE_MAX_PATH);
+    int len = (int)strnlen(data_dir, PG_PATHS_MAX_LEN);
     while (len > 1 && data_dir[len - 1] == '/')
         len--;
     (void)snprintf(ret->own, LIMIT_PATH, "%.*s.pgvigil", len, data_dir);
@@ -146,7 +146,7 @@ static bool may_use_shared(const char *dir, const struct config *config)
     return serves == GUARD_SERVES_UNKNOWN ? !neighbour : serves != GUARD_SERVES_OTHER_DATA;
 }
 
-static bool fits_socket(const char *dir)
+static bool socket_path_fits(const char *dir)
 {
     return strlen(dir) + sizeof("/etcd-guard.sock") <= sizeof((struct sockaddr_un){ 0 }.sun_path);
 }
@@ -154,7 +154,7 @@ static bool fits_socket(const char *dir)
 static enum err_code claim_fallback(struct config *config, struct err *err)
 {
     char dir[LIMIT_PATH];
-    enum err_code code = state_elsewhere(state_owner_data_dir(config), dir, err);
+    enum err_code code = state_dir_fallback(state_owner_data_dir(config), dir, err);
     if (code != ERR_OK)
         return code;
     use_state_dir(config, dir);
@@ -166,11 +166,11 @@ static enum err_code claim_default(struct config *config, struct err *err)
     struct candidates dirs;
     const char *data_dir = state_owner_data_dir(config);
     find_candidates(data_dir, &dirs);
-    if (!file_exists(dirs.own) && state_is_elsewhere(data_dir))
+    if (!file_exists(dirs.own) && state_dir_fallback_exists(data_dir))
         return claim_fallback(config, err);
-    bool shared =
-        !file_exists(dirs.own) && !state_is_inside(dirs.shared, data_dir) &&
-        (file_exists(dirs.shared) || config->postgres_socket != NULL || !fits_socket(dirs.own));
+    bool shared = !file_exists(dirs.own) && !state_is_inside(dirs.shared, data_dir) &&
+                  (file_exists(dirs.shared) || config->postgres_socket != NULL ||
+                   !socket_path_fits(dirs.own));
     auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
     shared = shared_lock >= 0 && may_use_shared(dirs.shared, config);
     /* Existing state is not abandoned merely because its volume is read-only at the moment. */
@@ -199,7 +199,7 @@ static void claim_marker_dir(struct config *config)
                                 (!foreign && may_use_shared(dirs.shared, config)));
     if (shared)
         record_owner(dirs.shared, config);
-    set_path(&config->managed.mark_dir, shared ? dirs.shared : dirs.own);
+    set_path(&config->managed.marker_dir, shared ? dirs.shared : dirs.own);
 }
 
 /* If the data directory is a volume's mount point, users may try to put the other directories
@@ -244,5 +244,5 @@ void state_dir_keep(const struct config *running, struct config *config)
 {
     if (!is_configured(config, "pgvigil.state_dir") && !is_configured(running, "pgvigil.state_dir"))
         use_state_dir(config, running->state_dir);
-    set_path(&config->managed.mark_dir, running->managed.mark_dir);
+    set_path(&config->managed.marker_dir, running->managed.marker_dir);
 }

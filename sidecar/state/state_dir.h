@@ -4,7 +4,7 @@
  * The default is <data_dir>.pgvigil. <parent of data_dir>/pgvigil, the default of earlier versions,
  * stays with the one instance that used it. It is also preferred with an external guard, whose
  * --lock names a file in it, and for the marker file beside etcd's data. If the parent is not
- * writable, state_elsewhere chooses. */
+ * writable, state_dir_fallback chooses. */
 #include "settings/config.h"
 
 /* Chooses the directories, records their owner and updates `config`. Blocks: call it before the

@@ -55,13 +55,13 @@ static bool find_candidate_dir(const char *data_dir, bool (*fits)(const char *),
     return false;
 }
 
-bool state_is_elsewhere(const char *data_dir)
+bool state_dir_fallback_exists(const char *data_dir)
 {
     char dir[LIMIT_PATH];
     return find_candidate_dir(data_dir, file_exists, dir);
 }
 
-enum err_code state_elsewhere(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err)
+enum err_code state_dir_fallback(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err)
 {
     if (find_candidate_dir(data_dir, file_exists, ret_dir))
         return ERR_OK;

@@ -9,7 +9,7 @@
 /* Is `dir` the data directory or below it, where a clone or rewind would replace it? */
 bool state_is_inside(const char *dir, const char *data_dir);
 /* Does such a directory exist already? */
-bool state_is_elsewhere(const char *data_dir);
+bool state_dir_fallback_exists(const char *data_dir);
 /* Returns the directory that exists, or else the first that can be created. ERR_INVALID: none
  * can. */
-enum err_code state_elsewhere(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err);
+enum err_code state_dir_fallback(const char *data_dir, char ret_dir[LIMIT_PATH], struct err *err);

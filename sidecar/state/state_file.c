@@ -21,7 +21,7 @@ struct state_job {
     char path[LIMIT_PATH];
     char directory[LIMIT_PATH];
     bool write;
-    struct store_memory memory;
+    struct dcs_memory memory;
     enum err_code code;
     struct err err;
 };
@@ -44,11 +44,11 @@ static void parse_members(const json_t *object, struct known_members *members)
     }
 }
 
-static enum err_code parse_state(const struct text *text, struct store_memory *ret, struct err *err)
+static enum err_code parse_state(const struct text *text, struct dcs_memory *ret, struct err *err)
 {
     json_t *json = NULL;
     const char *id = NULL;
-    struct store_memory memory = { .exists = true };
+    struct dcs_memory memory = { .exists = true };
     char *end = NULL;
     enum err_code code = json_parse(text_str(text), text->len, "state.json", &json, err);
     struct json_reader reader = { .object = json, .name = "state.json" };
@@ -73,7 +73,7 @@ static enum err_code read_state(struct state_job *job, struct err *err)
     struct text text = text_new(LIMIT_FILE);
     enum err_code code = file_read(job->path, &text, err);
     if (code == ERR_NOT_FOUND) {
-        job->memory = (struct store_memory){ .exists = false };
+        job->memory = (struct dcs_memory){ .exists = false };
         code = ERR_OK;
     } else if (code == ERR_OK) {
         code = parse_state(&text, &job->memory, err);
@@ -82,7 +82,7 @@ static enum err_code read_state(struct state_job *job, struct err *err)
     return code;
 }
 
-static void format_state(struct text *to, const struct store_memory *memory)
+static void format_state(struct text *to, const struct dcs_memory *memory)
 {
     char id[24];
     (void)snprintf(id, sizeof(id), "%" PRIu64, memory->etcd_cluster_id);
@@ -158,7 +158,7 @@ static void start_next(struct state_file *file)
         file->work = loop_work(file->loop, run_job, on_job_done, free, file->first);
 }
 
-static void enqueue_job(struct state_file *file, bool write, const struct store_memory *memory,
+static void enqueue_job(struct state_file *file, bool write, const struct dcs_memory *memory,
                         state_file_done_fn *done, void *arg)
 {
     struct state_job *job = mem_struct(struct state_job);
@@ -183,7 +183,7 @@ void state_file_read(struct state_file *file, state_file_done_fn *done, void *ar
     enqueue_job(file, false, NULL, done, arg);
 }
 
-void state_file_write(struct state_file *file, const struct store_memory *memory,
+void state_file_write(struct state_file *file, const struct dcs_memory *memory,
                       state_file_done_fn *done, void *arg)
 {
     enqueue_job(file, true, memory, done, arg);

@@ -13,7 +13,7 @@
 struct state_file;
 
 /* Runs once, from the loop. On failure `memory` is not meaningful. */
-typedef void state_file_done_fn(void *arg, enum err_code code, const struct store_memory *memory,
+typedef void state_file_done_fn(void *arg, enum err_code code, const struct dcs_memory *memory,
                                 const struct err *err);
 
 /* `state_dir` is copied. */
@@ -23,5 +23,5 @@ struct state_file *state_file_free(struct state_file *file);
 /* Requests run in order. A read fails with ERR_PROTOCOL if the file is malformed, which needs
  * manual repair, or with ERR_SYSTEM. A missing file is ERR_OK with exists = false. */
 void state_file_read(struct state_file *file, state_file_done_fn *done, void *arg);
-void state_file_write(struct state_file *file, const struct store_memory *memory,
+void state_file_write(struct state_file *file, const struct dcs_memory *memory,
                       state_file_done_fn *done, void *arg);

@@ -76,7 +76,7 @@ static bool exists_with(const char *base, const char *suffix)
     return file_exists(path);
 }
 
-static enum evidence evidence_in(const char *data_dir, const char *state_dir)
+static enum evidence ownership_evidence(const char *data_dir, const char *state_dir)
 {
     char path[LIMIT_PATH];
     auto_text struct text conf = text_new(LIMIT_FILE);
@@ -103,7 +103,7 @@ static bool sibling_has_stronger_evidence(const char *dir, enum evidence own)
         if (suffix != NULL && strcmp(suffix, ".new") == 0)
             *suffix = '\0';
         found = entry->d_name[0] != '.' && !exists_with(path, ".pgvigil") &&
-                evidence_in(path, dir) > own;
+                ownership_evidence(path, dir) > own;
     }
     closedir(siblings);
     return found;
@@ -123,7 +123,7 @@ bool state_owner_is_neighbour(const char *dir, const struct config *config)
                                      config->managed.data_dir };
     enum evidence own = EVIDENCE_NONE;
     for (size_t i = 0; i < sizeof(own_dirs) / sizeof(own_dirs[0]); i++) {
-        enum evidence evidence = evidence_in(own_dirs[i], dir);
+        enum evidence evidence = ownership_evidence(own_dirs[i], dir);
         own = evidence > own ? evidence : own;
     }
     if (own == EVIDENCE_NONE && (guard_has_sidecar(path_join(path, dir, "guard.sock")) ||

@@ -139,11 +139,11 @@ static void on_alarms(void *arg, const struct etcd_alarms_result *result)
     FUZZ_HOLDS(result->n_alarms <= ETCD_ALARMS_MAX);
 }
 
-static void on_news(void *arg, const struct etcd_news *news)
+static void on_news(void *arg, const struct etcd_notification *news)
 {
     bool *over = arg;
     FUZZ_HOLDS(!*over);
-    *over = news->kind == ETCD_NEWS_LOST || news->kind == ETCD_NEWS_RESYNC;
+    *over = news->kind == ETCD_WATCH_LOST || news->kind == ETCD_WATCH_COMPACTED;
     seen += strlen(news->reason);
     for (size_t i = 0; i < news->n_events; i++) {
         see_kvs(&news->events[i].kv, 1);
@@ -154,7 +154,7 @@ static void on_news(void *arg, const struct etcd_news *news)
 
 /* ---- one input -------------------------------------------------------------------------------- */
 
-static struct etcd_call *send_txn(struct etcd *etcd, struct etcd_how how)
+static struct etcd_call *send_txn(struct etcd *etcd, struct etcd_options how)
 {
     struct etcd_txn *txn = etcd_txn_new();
     const struct etcd_put put = { .key = "a", .value = "b", .value_len = 1 };
@@ -169,7 +169,7 @@ static struct etcd_call *send_txn(struct etcd *etcd, struct etcd_how how)
 
 static struct etcd_call *start(struct etcd *etcd, uint8_t kind)
 {
-    const struct etcd_how how = { .timeout_ms = 1000, .endpoint = 0 };
+    const struct etcd_options how = { .timeout_ms = 1000, .endpoint = 0 };
     const struct etcd_range range = { .key = "a", .prefix = true };
     const struct etcd_put put = { .key = "a", .value = "b", .value_len = 1 };
     switch (kind) {

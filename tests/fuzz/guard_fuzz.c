@@ -19,7 +19,7 @@ struct mono os_now(void)
     return (struct mono){ FUZZ_NOW_MS };
 }
 
-void os_say(const char *format, ...)
+void os_log(const char *format, ...)
 {
     (void)format;
 }
@@ -175,16 +175,16 @@ static void greet(struct guard *guard, const uint8_t *hello, size_t len)
     int pair[2];
     const struct proto_status status = { 0 };
     FUZZ_HOLDS(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_NONBLOCK, 0, pair) == 0);
-    guard->server.newcomer_fd = pair[1];
-    guard->server.newcomer_by = os_now();
+    guard->server.handshake_fd = pair[1];
+    guard->server.handshake_deadline = os_now();
     (void)send(pair[0], hello, len, MSG_DONTWAIT | MSG_NOSIGNAL);
-    (void)server_greet(&guard->server, &status, os_now());
+    (void)server_handshake(&guard->server, &status, os_now());
     (void)close(pair[0]);
-    if (guard->server.newcomer_fd >= 0)
-        (void)close(guard->server.newcomer_fd);
+    if (guard->server.handshake_fd >= 0)
+        (void)close(guard->server.handshake_fd);
     if (guard->server.sidecar_fd >= 0)
         (void)close(guard->server.sidecar_fd);
-    guard->server.newcomer_fd = guard->server.sidecar_fd = -1;
+    guard->server.handshake_fd = guard->server.sidecar_fd = -1;
 }
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
@@ -199,7 +199,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     guard->options = &options;
     guard->child.state = (enum proto_child)(data[0] % 3);
     guard->child.pid = FUZZ_NO_PROCESS;
-    guard->server.listen_fd = guard->server.sidecar_fd = guard->server.newcomer_fd = -1;
+    guard->server.listen_fd = guard->server.sidecar_fd = guard->server.handshake_fd = -1;
     greet(guard, data + 1, size - 1);
     guard->server.sidecar_fd = pair[1];
     guard->server.version = PROTO_VERSION;

@@ -23,7 +23,7 @@ static void fuzz_request(uint8_t who, char *bytes)
     if (blank == NULL || blank[1] != '/')
         return;
     struct reply reply = api_stub_ask(&stub, bytes, body);
-    if (reply.order.kind == API_NONE) {
+    if (reply.control.kind == API_NONE) {
         FUZZ_HOLDS(reply.status >= 200 && reply.status < 600);
         json_t *json = NULL;
         FUZZ_HOLDS(reply.kind != REPLY_JSON ||

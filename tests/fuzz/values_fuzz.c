@@ -120,7 +120,7 @@ static void twice(fuzz_form_fn *form, const char *bytes, size_t len)
     text_done(&second);
 }
 
-static void fuzz_settings(const json_t *store)
+static void fuzz_settings(const json_t *dcs)
 {
     const struct config config = { .name = (char *)(uintptr_t)"a",
                                    .scope = (char *)(uintptr_t)"x" };
@@ -128,7 +128,7 @@ static void fuzz_settings(const json_t *store)
     struct parameters parameters = { 0 };
     struct text warnings = text_new(1 << 16);
     struct err err;
-    if (settings_new(store, &config, &settings, &warnings, &err) == ERR_OK) {
+    if (settings_new(dcs, &config, &settings, &warnings, &err) == ERR_OK) {
         const struct parameter_node node = { .primary = true, .server_version = 170004 };
         parameters_build(settings, &config, &node, &parameters, &warnings);
         parameters_done(&parameters);

@@ -34,7 +34,7 @@ bool check_is_thawing(const struct sim *sim, int node)
  * key is gone already; where nobody has led since, nothing is excused. */
 static bool begun_before(const struct sim *sim, int node)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     int leads = kv->leader.exists ? kv->leader.owner : sim->last_leader;
     return check_is_thawing(sim, node) && leads != NODE_NONE && leads != node;
 }
@@ -42,13 +42,13 @@ static bool begun_before(const struct sim *sim, int node)
 /* A key that came back with a restored store is nobody's; its process does not take it for its own. */
 static bool held(const struct sim *sim)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     return kv->leader.exists && (sim->restored_rev == 0 || kv->leader.create > sim->restored_rev);
 }
 
 void check_key(struct sim *sim)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!held(sim))
         return;
     for (int i = 0; i < sim->n; i++)
@@ -59,7 +59,7 @@ void check_key(struct sim *sim)
 
 static void check_owner(struct sim *sim, int node)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (held(sim) && kv->leader.owner != node && !check_is_thawing(sim, node))
         check_broken(sim, "I1", "%s begins to accept writes while %s holds the leader key",
                      node_name(node), node_name(kv->leader.owner));
@@ -72,7 +72,7 @@ static void check_owner(struct sim *sim, int node)
 static void on_thawed(struct sim *sim, const struct event *event)
 {
     int node = (int)event->arg[0];
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (held(sim) && kv->leader.owner != node && pg_writable(&sim->pg[node]) &&
         !check_is_thawing(sim, node))
         check_broken(sim, "I1", "%s was thawed and still accepts writes while %s leads",
@@ -107,7 +107,7 @@ static node_set named(const struct kv *kv)
  * member that is one too many. */
 static int lacking_in_sync(const struct sim *sim, int branch, lsn_t lsn)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     int lacking = 0;
     for (int i = 0; i < sim->n; i++) {
         if (!(named(kv) >> i & 1) || sim->pg[i].lost || has(sim, i, branch, lsn))
@@ -122,7 +122,7 @@ static int lacking_in_sync(const struct sim *sim, int branch, lsn_t lsn)
  * that /sync names. */
 static bool sync_covers(const struct sim *sim, int branch)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (sim->restored) /* the /sync of long ago speaks of nobody now */
         return false;
     if (check_keeps_commits(sim))
@@ -142,7 +142,7 @@ bool check_acked(struct sim *sim, int node, lsn_t lsn)
         check_broken(sim, "S1",
                      "%s acknowledged %llu, which %s in /sync lacks (it has %llu; quorum %d)",
                      node_name(node), (unsigned long long)lsn, node_name(i),
-                     (unsigned long long)sim->pg[i].flush, store_now(sim)->sync.quorum);
+                     (unsigned long long)sim->pg[i].flush, dcs_now(sim)->sync.quorum);
     return true;
 }
 
@@ -153,14 +153,14 @@ void check_sync(struct sim *sim)
         if (i != NODE_NONE)
             check_broken(sim, "S1", "/sync names %s, which lacks acknowledged %llu (quorum %d)",
                          node_name(i), (unsigned long long)sim->branch[b].acked,
-                         store_now(sim)->sync.quorum);
+                         dcs_now(sim)->sync.quorum);
     }
 }
 
 /* S7: a position that the members of /sync lack would keep all of them from being promoted. */
 void check_published(struct sim *sim)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     int i =
         sim->restored ? NODE_NONE : lacking_in_sync(sim, kv->confirmed.branch, kv->confirmed.lsn);
     if (i != NODE_NONE)
@@ -184,14 +184,14 @@ static void check_lost(struct sim *sim, int node)
 
 static bool looks_contained(const struct sim *sim, int node)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     return timeline_contains(&sim->branch[sim->pg[node].branch].timeline,
                              &sim->branch[kv->confirmed.branch].timeline, kv->confirmed.lsn);
 }
 
 static void check_confirmed(struct sim *sim, int node)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     /* Where a loss was accepted two timelines may look alike (repl.c); S7 compares what they look like. */
     bool alike = !check_keeps_commits(sim) || sim->loss_forgiven;
     if (kv->confirmed.exists && kv->confirmed.mod != sim->forgiven_mod &&
@@ -206,8 +206,8 @@ static void check_guarded(struct sim *sim, int node)
 {
     const struct guard *guard = &sim->guard[node];
     const struct deadline *deadline = guard->blind ? &guard->former : &guard->deadline;
-    if (guard->alive && !sim->pg[node].unmanaged && !deadline->has && !deadline->passed &&
-        !deadline->lifted) /* L8 */
+    if (guard->alive && !sim->pg[node].unmanaged && !deadline->is_set && !deadline->passed &&
+        !deadline->fencing_suspended) /* L8 */
         check_broken(sim, "L4", "%s becomes primary without a deadline in its guard",
                      node_name(node));
 }
@@ -224,7 +224,7 @@ void check_writable(struct sim *sim, int node)
 
 void check_promoting(struct sim *sim, int node)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (sim->sync_on && !sim->tainted && !begun_before(sim, node) &&
         (!kv->sync.exists || kv->sync.leader != node || kv->sync.standbys != 0))
         check_broken(sim, "S4", "%s promotes while /sync is not {leader: %s, no standbys}",
@@ -255,7 +255,7 @@ void check_replaced(struct sim *sim, int node)
 {
     if (sim->restored) /* the /sync of long ago speaks of nobody now */
         return;
-    if (named(store_now(sim)) >> node & 1)
+    if (named(dcs_now(sim)) >> node & 1)
         check_broken(sim, "S2", "the data of %s are replaced while /sync names it",
                      node_name(node));
 }
@@ -276,7 +276,7 @@ void check_leader_lived(struct sim *sim, int node)
 void check_forgive(struct sim *sim, int node)
 {
     const struct pg *pg = &sim->pg[node];
-    sim->forgiven_mod = store_now(sim)->confirmed.mod;
+    sim->forgiven_mod = dcs_now(sim)->confirmed.mod;
     sim->loss_forgiven = true;
     sim->counters.forgiven++;
     for (int b = 0; b < sim->n_branches; b++) {
@@ -291,7 +291,7 @@ void check_forgive(struct sim *sim, int node)
 void check_taken(struct sim *sim, const struct request *request)
 {
     int node = request->node;
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     /* L6, L8: a primary takes anew what vanished. As it was sent: nothing calls it back on its way,
      * and where the guard ends Postgres meanwhile nobody has raced, if it was the last leader. */
     bool anew = request->given.retake && sim->last_leader == node;
@@ -312,7 +312,7 @@ void check_taken(struct sim *sim, const struct request *request)
 
 static int leading_primary(const struct sim *sim)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!kv->leader.exists)
         return NODE_NONE;
     const struct pg *pg = &sim->pg[kv->leader.owner];
@@ -333,7 +333,7 @@ static void check_stall(struct sim *sim)
         const struct pg *pg = &sim->pg[i];
         const struct node *node = &sim->node[i];
         bool stuck = i == primary && is_supervised(sim, i) && pg->n_waiters > 0 &&
-                     !node->view.policy.sync_strict && node->alive && node->view.store.reachable &&
+                     !node->view.policy.sync_strict && node->alive && node->view.dcs.reachable &&
                      sim_lives(sim, i, PROC_SIDECAR) && sim->now_us > pg->checkpointer_busy_us &&
                      sim->now_us - pg->moved_us > MS(node->view.policy.ttl_ms) &&
                      sim->loss_permille == 0;
@@ -348,14 +348,14 @@ static void check_stall(struct sim *sim)
 /* With a replay backlog, the sidecar cannot tell this from a remote_apply commit; check_stall applies. */
 static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
 {
-    node_set standbys = store_now(sim)->sync.standbys;
-    int needed = __builtin_popcount(standbys) - store_now(sim)->sync.quorum;
+    node_set standbys = dcs_now(sim)->sync.standbys;
+    int needed = __builtin_popcount(standbys) - dcs_now(sim)->sync.quorum;
     int overlooked = 0;
     for (int i = 0; i < sim->n; i++)
         overlooked += (standbys >> i & 1) && pg->sender[i].overlooked &&
                       !pg->sender[i].has_backlog && pg->sender[i].flush >= pg->flush;
-    return overlooked >= needed && pg->n_waiters > 0 && pg->ssn.kind == SSN_NAMES &&
-           pg->ssn.names == standbys && repl_needed(&pg->ssn) == needed;
+    return overlooked >= needed && pg->n_waiters > 0 && pg->sync_names.kind == SYNC_NAMES_LIST &&
+           pg->sync_names.names == standbys && repl_needed(&pg->sync_names) == needed;
 }
 
 /* A sidecar that has the key. It does one thing at a time, and only a checkpoint gives way. */
@@ -383,8 +383,8 @@ static void check_healed(struct sim *sim)
 {
     int64_t since = sim->now_us - sim->healed_us;
     int64_t most = MS(3 * sim->ttl_ms) + sim_grace_us(sim->longest_ms - sim->ttl_ms);
-    bool copies = !sim->sync_on || store_now(sim)->config.setting[SETTING_SYNC_OFF] ||
-                  store_now(sim)->sync.standbys != 0;
+    bool copies = !sim->sync_on || dcs_now(sim)->config.setting[SETTING_SYNC_OFF] ||
+                  dcs_now(sim)->sync.standbys != 0;
     sim->healed_primary = sim->healed_primary || leading_primary(sim) != NODE_NONE;
     sim->healed_copies = sim->healed_copies || copies;
     if (since > most + SECONDS(30) && !sim->healed_primary)

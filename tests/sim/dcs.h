@@ -101,17 +101,17 @@ struct kv {
     int64_t data_id[DATA_MAX];
 };
 
-void store_init(struct sim *sim);
+void dcs_init(struct sim *sim);
 /* The raft of all members and the leases: every 100 ms. */
-void store_tick(struct sim *sim);
-bool store_move_leader(struct sim *sim, int to);
+void dcs_tick(struct sim *sim);
+bool dcs_move_leader(struct sim *sim, int to);
 /* NULL when that revision is not kept any more. */
-const struct kv *store_at(const struct sim *sim, int64_t rev);
-const struct kv *store_now(const struct sim *sim);
-int store_host(int member);
+const struct kv *dcs_at(const struct sim *sim, int64_t rev);
+const struct kv *dcs_now(const struct sim *sim);
+int dcs_host(int member);
 /* The raft leader of the highest term that has a quorum, NODE_NONE: none. */
-int store_raft_leader(const struct sim *sim);
+int dcs_raft_leader(const struct sim *sim);
 /* False in runs whose focus rules out a lease that ends before its time. */
-bool store_may_expire_early(const struct sim *sim);
+bool dcs_may_expire_early(const struct sim *sim);
 /* The process of this host's member has ended. */
-void store_host_died(struct sim *sim, int host);
+void dcs_host_died(struct sim *sim, int host);

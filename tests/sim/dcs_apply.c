@@ -7,12 +7,12 @@
 /* A new revision, a copy of the newest, for changes. */
 static struct kv *next(struct sim *sim)
 {
-    struct store *store = &sim->store;
-    const struct kv *now = store_now(sim);
-    struct kv *kv = &store->history[(store->rev + 1) % HISTORY_MAX];
+    struct dcs *dcs = &sim->dcs;
+    const struct kv *now = dcs_now(sim);
+    struct kv *kv = &dcs->history[(dcs->rev + 1) % HISTORY_MAX];
     memcpy(kv, now, sizeof(*kv));
-    kv->rev = ++store->rev;
-    store->log++;
+    kv->rev = ++dcs->rev;
+    dcs->log++;
     return kv;
 }
 
@@ -64,7 +64,7 @@ static struct revisions revisions_of(const struct kv *kv, enum txn_key key, cons
     return (struct revisions){ 0 };
 }
 
-bool store_compares_hold(const struct kv *kv, const struct txn *txn)
+bool dcs_compares_hold(const struct kv *kv, const struct txn *txn)
 {
     for (size_t at = 0; at < txn->n_compares; at++) {
         const struct txn_compare *compare = &txn->compares[at];
@@ -98,7 +98,7 @@ static void put_holder(struct kv *kv, const struct lease_holder *holder)
     kv->holder.owner = node_index(holder->name);
     kv->holder.lease = holder->lease_id;
     kv->holder.released = holder->released;
-    kv->holder.lifted = holder->lifted;
+    kv->holder.lifted = holder->fencing_suspended;
     kv->holder.mod = kv->rev;
 }
 
@@ -133,7 +133,8 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
         break;
     case TXN_RENEWED:
         kv->renewed = kv->rev;
-        kv->renewed_ttl_ms = lease_trace_s(&txn->trace.lease, txn->trace.at) * 1000;
+        kv->renewed_ttl_ms =
+            lease_renewal_record_ttl_s(&txn->renewal_record.lease, txn->renewal_record.at) * 1000;
         break;
     case TXN_SYNC:
         kv->sync.exists = true;
@@ -193,8 +194,8 @@ static void delete_key(struct kv *kv, enum txn_key key)
         abort(); /* the model cannot delete this key yet */
 }
 
-struct txn_found store_found(const struct kv *kv, const struct request *request,
-                             const struct txn_write *write)
+struct txn_found dcs_found(const struct kv *kv, const struct request *request,
+                           const struct txn_write *write)
 {
     int64_t mod = revisions_of(kv, write->key, request->txn->self).mod;
     struct txn_found found = { .deletes = write->deletes, .exists = mod != 0, .mod_revision = mod };
@@ -218,14 +219,14 @@ static void check_write(struct sim *sim, const struct request *request,
     if (write->deletes)
         return;
     if (write->key == TXN_LEADER) {
-        if (request->purpose == FOR_STEP(STEP_TAKE_KEY))
+        if (request->purpose == FOR_STEP(STEP_ACQUIRE_KEY))
             check_taken(sim, request);
         check_key(sim);
     }
     if (write->key == TXN_CONFIRMED)
         check_published(sim);
     if (write->key == TXN_SYNC) {
-        if (store_now(sim)->leader.loss_accepted && request->purpose == FOR_STEP(STEP_WRITE_SYNC))
+        if (dcs_now(sim)->leader.loss_accepted && request->purpose == FOR_STEP(STEP_WRITE_SYNC))
             check_forgive(sim, request->node);
         check_sync(sim);
     }
@@ -233,20 +234,20 @@ static void check_write(struct sim *sim, const struct request *request,
 
 static bool lease_lives(const struct sim *sim, int64_t id)
 {
-    return id == 0 || sim->store.lease[id].gone_rev == 0;
+    return id == 0 || sim->dcs.lease[id].gone_rev == 0;
 }
 
-enum err_code store_apply(struct sim *sim, const struct request *request)
+enum err_code dcs_apply(struct sim *sim, const struct request *request)
 {
     const struct txn *txn = request->txn;
-    if (!store_compares_hold(store_now(sim), txn))
+    if (!dcs_compares_hold(dcs_now(sim), txn))
         return ERR_CONFLICT;
     for (size_t at = 0; at < txn->n_writes; at++)
         if (!lease_lives(sim, txn->writes[at].lease))
             return ERR_NOT_FOUND;
     if (txn->n_writes == 0)
         return ERR_OK;
-    const struct kv *before = store_now(sim);
+    const struct kv *before = dcs_now(sim);
     struct kv *kv = next(sim);
     for (size_t at = 0; at < txn->n_writes; at++) {
         if (txn->writes[at].deletes)
@@ -260,7 +261,7 @@ enum err_code store_apply(struct sim *sim, const struct request *request)
     return ERR_OK;
 }
 
-enum err_code store_put_member(struct sim *sim, const struct request *request)
+enum err_code dcs_put_member(struct sim *sim, const struct request *request)
 {
     if (!lease_lives(sim, request->lease))
         return ERR_NOT_FOUND;
@@ -271,10 +272,10 @@ enum err_code store_put_member(struct sim *sim, const struct request *request)
     return ERR_OK;
 }
 
-void store_revoke(struct sim *sim, int64_t id)
+void dcs_revoke(struct sim *sim, int64_t id)
 {
-    struct store *store = &sim->store;
-    struct lease_model *lease = &store->lease[id];
+    struct dcs *dcs = &sim->dcs;
+    struct lease_model *lease = &dcs->lease[id];
     if (id == 0 || lease->gone_rev != 0)
         return;
     struct kv *kv = next(sim);
@@ -286,7 +287,7 @@ void store_revoke(struct sim *sim, int64_t id)
     for (int i = 0; i < DATA_MAX; i++)
         if (kv->member[i].exists && kv->member[i].lease == id)
             kv->member[i].exists = false;
-    for (int i = 0; i < store->n_live; i++)
-        if (store->live[i] == (int)id)
-            store->live[i--] = store->live[--store->n_live];
+    for (int i = 0; i < dcs->n_live; i++)
+        if (dcs->live[i] == (int)id)
+            dcs->live[i--] = dcs->live[--dcs->n_live];
 }

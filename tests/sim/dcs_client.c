@@ -15,9 +15,9 @@ static void send_attempt(struct sim *sim, int i, struct txn_call *call)
 {
     call->sent_us = sim->now_us;
     call->request.ctx = call->id = ++sim->node[i].requests.last_id;
-    call->request.member = store_any_member(sim);
+    call->request.member = dcs_any_member(sim);
     call->request.timeout_us = MS(txn_attempt_ms(&call->attempts, node_clock(sim, i)));
-    store_send(sim, &call->request);
+    dcs_send(sim, &call->request);
 }
 
 static void on_retry(struct sim *sim, const struct event *event)
@@ -29,19 +29,19 @@ static void on_retry(struct sim *sim, const struct event *event)
 
 static int64_t applied_at(const struct sim *sim, const struct txn_call *call, int64_t rev)
 {
-    const struct kv *kv = store_at(sim, rev);
+    const struct kv *kv = dcs_at(sim, rev);
     struct txn_found found[TXN_WRITES_MAX] = { 0 };
     if (kv == NULL)
         return 0;
     for (size_t at = 0; at < call->txn.n_writes; at++)
-        found[at] = store_found(kv, &call->request, &call->txn.writes[at]);
+        found[at] = dcs_found(kv, &call->request, &call->txn.writes[at]);
     return txn_applied_at(&call->attempts, found, call->txn.n_writes);
 }
 
 static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
 {
     struct txn_call *call = call_with(&sim->node[i], ctx);
-    struct lease_taken applied = { .now = node_clock(sim, i) };
+    struct lease_acquisition applied = { .now = node_clock(sim, i) };
     if (call == NULL)
         return;
     if (reply->code != ERR_OK) {
@@ -57,7 +57,7 @@ static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *re
         call->done(sim, i, txn_failure(&call->attempts, reply->code), &applied);
         return;
     }
-    observe_store(sim, i, reply->rev);
+    observe_dcs(sim, i, reply->rev);
     observe_heard(sim, i, call->sent_us, reply->rev);
     applied.revision = reply->txn_ok ? reply->rev : applied_at(sim, call, reply->rev);
     if (reply->txn_ok && !call->attempts.in_doubt) {

@@ -61,7 +61,7 @@ struct pending {
     uint32_t slot, generation;
 };
 
-struct store {
+struct dcs {
     struct raft_member member[ETCD_MEMBERS];
     struct kv history[HISTORY_MAX];
     int64_t rev, log;

@@ -6,11 +6,11 @@ static void send(struct sim *sim, const struct txn *txn, struct given given)
 {
     struct request request = { .kind = REQ_TXN,
                                .node = NODE_NONE,
-                               .member = store_raft_leader(sim),
+                               .member = dcs_raft_leader(sim),
                                .txn = txn,
                                .given = given };
     if (request.member != NODE_NONE)
-        store_send(sim, &request);
+        dcs_send(sim, &request);
 }
 
 void operator_put(struct sim *sim, enum txn_key key, struct given given)
@@ -41,8 +41,8 @@ void operator_failover(struct sim *sim, int leader, int candidate)
 void operator_revoke(struct sim *sim, int64_t lease)
 {
     struct request request = {
-        .kind = REQ_REVOKE, .node = NODE_NONE, .member = store_raft_leader(sim), .lease = lease
+        .kind = REQ_REVOKE, .node = NODE_NONE, .member = dcs_raft_leader(sim), .lease = lease
     };
     if (request.member != NODE_NONE)
-        store_send(sim, &request);
+        dcs_send(sim, &request);
 }

@@ -53,7 +53,7 @@ struct request {
     int member;
     int64_t lease;
     int64_t ttl_s;
-    const struct txn *txn; /* copied by store_send */
+    const struct txn *txn; /* copied by dcs_send */
     struct given given;
     struct kv_member published; /* REQ_PUT_MEMBER, under `lease` */
     int64_t timeout_us;
@@ -62,8 +62,8 @@ struct request {
     int64_t ctx;
 };
 
-void store_send(struct sim *sim, const struct request *request);
-int store_any_member(struct sim *sim);
+void dcs_send(struct sim *sim, const struct request *request);
+int dcs_any_member(struct sim *sim);
 
 /* An operator's writes. They go to the Raft leader and are lost if there is none. */
 void operator_put(struct sim *sim, enum txn_key key, struct given given);

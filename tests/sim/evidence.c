@@ -56,7 +56,7 @@ static bool runs_unfenced(const struct sim *sim, int node)
     const struct pg *pg = &sim->pg[node];
     const struct guard *guard = &sim->guard[node];
     return pg_tree_alive(pg) && !pg->in_recovery && !pg->exiting &&
-           (pg->unmanaged || guard->deadline.lifted || guard->former.lifted);
+           (pg->unmanaged || guard->deadline.fencing_suspended || guard->former.fencing_suspended);
 }
 
 static bool is_marked(const struct kv *kv)
@@ -66,7 +66,7 @@ static bool is_marked(const struct kv *kv)
 
 static void on_holder(struct sim *sim, int node, const struct kv *before)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (is_marked(before) && !is_marked(kv))
         judge(sim, node, IRREVERSIBLE_CLEAR_MARK,
               runs_unfenced(sim, before->holder.owner) ? "a primary runs without a deadline"
@@ -91,14 +91,14 @@ static void on_confirmed_deleted(struct sim *sim, int node, const struct kv *bef
 
 void evidence_for_txn(struct sim *sim, const struct request *request, const struct kv *before)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     int node = node_index(request->txn->self);
     if (request->node == NODE_NONE) { /* an operator */
         if (kv->failover.mod == kv->rev && node == NODE_NONE && kv->failover.candidate != NODE_NONE)
             sim->evidence[kv->failover.candidate].failover_rev = kv->rev;
         return;
     }
-    if (request->purpose == FOR_STEP(STEP_TAKE_KEY))
+    if (request->purpose == FOR_STEP(STEP_ACQUIRE_KEY))
         on_take(sim, request, before);
     if (kv->holder.mod == kv->rev)
         on_holder(sim, node, before);
@@ -203,7 +203,7 @@ void evidence_for_clone(struct sim *sim, int node)
 {
     enum data_dir dir = sim->pg[node].dir;
     judge(sim, node, IRREVERSIBLE_CLONE,
-          dir != DATA_DIR_EMPTY && dir != DATA_DIR_FRESH ? "its directory is not empty" : NULL);
+          dir != DATA_DIR_EMPTY && dir != DATA_DIR_STAGED ? "its directory is not empty" : NULL);
 }
 
 void evidence_for_initdb(struct sim *sim, int node)

@@ -9,13 +9,13 @@
 /* ---- /failsafe ------------------------------------------------------------------------ */
 
 static void on_written(struct sim *sim, int i, enum err_code code,
-                       const struct lease_taken *applied)
+                       const struct lease_acquisition *applied)
 {
     const struct lease *lease = &sim->node[i].keeper.lease;
     if (code != ERR_OK)
         return;
     write_doubt_applied(&sim->node[i].requests.failsafe_write);
-    if (lease->inherited || mono_before(applied->now, lease->promised_until))
+    if (lease->inherited || mono_before(applied->now, lease->failsafe_until))
         fault_moment(sim, i, AFTER_NAMING);
 }
 
@@ -28,20 +28,20 @@ static void publish_members(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     if (node->requests.call[SLOT_FAILSAFE].id != 0 || !view_is_primary(&node->view) ||
-        !view_self_leads(&node->view) || !node->view.store.reachable)
+        !view_self_leads(&node->view) || !node->view.dcs.reachable)
         return;
     struct names names = failsafe_members(&node->view);
     if (set_of(&names) == node->cache.failsafe.names && failsafe_committed(node))
         return;
     struct txn txn;
     txn_init(&txn, node_name(i));
-    txn_name_failsafe(&txn, &node->keeper.lease, node->cache.failsafe.mod);
+    txn_put_failsafe(&txn, &node->keeper.lease, node->cache.failsafe.mod);
     write_doubt_sent(&node->requests.failsafe_write, node->cache.failsafe.mod);
     struct request request = { .purpose = FOR_FAILSAFE,
                                .txn = &txn,
                                .given = { .failsafe = set_of(&names) } };
     txn_send(sim, i, SLOT_FAILSAFE, &request, mono_add(node_clock(sim, i), 2000), on_written);
-    node->view.store.failsafe_committed = failsafe_committed(node);
+    node->view.dcs.failsafe_committed = failsafe_committed(node);
 }
 
 /* ---- the round ------------------------------------------------------------------------ */
@@ -49,7 +49,8 @@ static void publish_members(struct sim *sim, int i)
 static void accepted_by_all(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    keeper_promised(&node->keeper, node->requests.rounds.accepted, node->requests.rounds.ttl_ms);
+    keeper_failsafe_acked(&node->keeper, node->requests.rounds.accepted,
+                          node->requests.rounds.ttl_ms);
     if (node->keeper.effects.changed) {
         sim->counters.rounds++;
         say_line(sim, i, "failsafe: all of /failsafe accept");
@@ -63,9 +64,9 @@ static void on_answer(struct sim *sim, const struct event *event)
 {
     int i = event->host;
     struct requests *requests = &sim->node[i].requests;
-    if (requests->rounds.under_way && requests->round == event->arg[0] &&
+    if (requests->rounds.in_progress && requests->round == event->arg[0] &&
         failsafe_rounds_reply(&requests->rounds, event->arg[1] != 0, node_clock(sim, i)) ==
-            FAILSAFE_COUNTS)
+            FAILSAFE_CONFIRMED)
         accepted_by_all(sim, i);
 }
 
@@ -86,16 +87,16 @@ static void on_asked(struct sim *sim, const struct event *event)
     char why[LIMIT_REASON];
     if (!node->alive)
         return;
-    struct failsafe_ask ask = { .create_revision = event->arg[2], .ttl_ms = event->arg[3] };
+    struct failsafe_request ask = { .create_revision = event->arg[2], .ttl_ms = event->arg[3] };
     memcpy(ask.name, node_name(asker), sizeof("n1"));
     node->view.now = node_clock(sim, self);
     node->view.lease = node->keeper.lease;
     enum action running = run_action(&node->machine.run);
-    bool yes = failsafe_judge(&node->view, running, &ask, why) == FAILSAFE_ACCEPTED;
+    bool yes = failsafe_check_request(&node->view, running, &ask, why) == FAILSAFE_ACCEPTED;
     if (yes)
-        node_send(
-            sim, self,
-            &(struct machine_event){ MACHINE_PROMISED, .promised = { node->view.now, &ask } });
+        node_send(sim, self,
+                  &(struct machine_event){ MACHINE_FAILSAFE_ACKED,
+                                           .failsafe_acked = { node->view.now, &ask } });
     int late_ms = sim->focus != NULL ? sim->focus->late_answer_ms : 0;
     struct event answer = { .fn = send_answer,
                             .host = HOST_NONE,
@@ -136,11 +137,11 @@ static void on_look(struct sim *sim, const struct event *event)
     if (!requests->may_ask)
         return;
     enum failsafe_progress progress = failsafe_rounds_begin(
-        &requests->rounds, &node->keeper.lease, keeper_promise_ms(&node->keeper),
+        &requests->rounds, &node->keeper.lease, keeper_failsafe_ttl_ms(&node->keeper),
         (size_t)__builtin_popcount(requests->others), node_clock(sim, i));
     if (progress == FAILSAFE_WAITING)
         ask_others(sim, i);
-    if (progress == FAILSAFE_COUNTS)
+    if (progress == FAILSAFE_CONFIRMED)
         accepted_by_all(sim, i);
 }
 
@@ -159,7 +160,7 @@ void failsafe_cycle(struct sim *sim, int i)
     if (!sim->failsafe)
         return;
     publish_members(sim, i);
-    bool may_ask = view_is_primary(&node->view) && failsafe_others(&node->view, &names);
+    bool may_ask = view_is_primary(&node->view) && failsafe_members_to_ask(&node->view, &names);
     node_set others = may_ask ? set_of(&names) : 0;
     if (may_ask != requests->may_ask || others != requests->others)
         failsafe_rounds_cancel(&requests->rounds);

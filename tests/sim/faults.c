@@ -99,7 +99,7 @@ static void witness_joined(struct sim *sim, const struct fault *fault)
 static void etcd_cut(struct sim *sim, const struct fault *fault, int by)
 {
     for (int m = 0; m < ETCD_MEMBERS; m++) {
-        int host = store_host(m);
+        int host = dcs_host(m);
         if (host == fault->target)
             continue;
         sim->cut[fault->target][host] = (uint8_t)(sim->cut[fault->target][host] + by);
@@ -207,8 +207,7 @@ const struct fault_kind fault_kinds[] = {
     { "data of a standby lost", 3, 0, 0, fault_disk_lost, NULL },
     { "data directory broken or foreign", 1, 1000, 20000, fault_disk_bad, fault_disk_mended },
     { "volume of a standby set back", 3, 0, 0, fault_disk_set_back, NULL },
-    { "etcd set back to an older state", 1, 2000, 25000, fault_store_restored,
-      fault_store_accepted },
+    { "etcd set back to an older state", 1, 2000, 25000, fault_dcs_restored, fault_dcs_accepted },
     { "synchronous mode off for a while", 1, 2000, 25000, fault_sync_off, fault_sync_on },
     { "synchronous settings changed", 5, 0, 0, fault_sync_settings, NULL },
     { "cluster demoted for a while", 1, 2000, 25000, fault_demoted, fault_promoted },
@@ -260,7 +259,7 @@ const char *fault_name(int fault)
 
 static int draw_target(struct sim *sim)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (kv->leader.exists && rng_chance(&sim->rng, 550))
         return kv->leader.owner;
     return (int)rng_range(&sim->rng, 0, sim->n - 1);
@@ -294,7 +293,7 @@ static void on_end(struct sim *sim, const struct event *event)
     int64_t healed_us = event->arg[0] >> 8;
     say_line(sim, fault.target, "FAULT ENDS: %s", fault_kinds[fault.kind].name);
     fault_kinds[fault.kind].end(sim, &fault);
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (sim->now_us >= healed_us - SECONDS(2) || !kv->leader.exists || !rng_chance(&sim->rng, 150))
         return;
     struct fault worse = { .kind = PARTITIONED, .target = kv->leader.owner };

@@ -73,12 +73,12 @@ void fault_cut_standby(struct sim *sim, int node, int by); /* its replication; b
 bool fault_lifted(const struct sim *sim);
 void fault_person_looks(struct sim *sim); /* some time after everything was healed */
 fault_begin_fn fault_postmaster_killed, fault_backend_crashed, fault_backend_hung, fault_slow_disk;
-fault_begin_fn fault_sync_lost, fault_tagged, fault_disk_set_back, fault_store_restored,
+fault_begin_fn fault_sync_lost, fault_tagged, fault_disk_set_back, fault_dcs_restored,
     fault_sync_off, fault_sync_settings, fault_failsafe_off, fault_ttl_changed;
 fault_begin_fn fault_checkpointer_busy, fault_disk_lost, fault_disk_bad, fault_switchover;
 fault_begin_fn fault_failover, fault_key_deleted, fault_pause, fault_orders, fault_reinit_in_growth;
 fault_end_fn fault_sync_back, fault_untagged, fault_sync_on, fault_failsafe_on, fault_ttl_back;
-fault_end_fn fault_store_accepted;
+fault_end_fn fault_dcs_accepted;
 fault_begin_fn fault_demoted, fault_early_failover, fault_starts_fail;
 fault_end_fn fault_promoted, fault_starts_succeed;
 fault_end_fn fault_disk_fast, fault_resume, fault_disk_mended;

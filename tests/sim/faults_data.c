@@ -68,7 +68,7 @@ bool fault_checkpointer_busy(struct sim *sim, struct fault *fault)
 /* A standby that may be replaced: not the only copy of anything that was acknowledged. */
 static bool spare(const struct sim *sim, int i)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!kv->leader.exists || kv->leader.owner == i || sim->pg[i].dir != DATA_DIR_VALID ||
         !sim->pg[i].in_recovery)
         return false;
@@ -157,7 +157,7 @@ void fault_disk_mended(struct sim *sim, const struct fault *fault)
 
 static bool is_set(const struct sim *sim, enum setting setting)
 {
-    return store_now(sim)->config.setting[setting] != 0;
+    return dcs_now(sim)->config.setting[setting] != 0;
 }
 
 static void set(struct sim *sim, enum setting setting, int64_t value)
@@ -167,7 +167,7 @@ static void set(struct sim *sim, enum setting setting, int64_t value)
 
 bool fault_switchover(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!kv->leader.exists || kv->failover.exists)
         return false;
     int candidate =
@@ -182,7 +182,7 @@ static void on_tag(struct sim *sim, const struct event *event)
 {
     int i = (int)event->arg[0];
     const struct node *node = &sim->node[i];
-    bool takes = run_action(&node->machine.run) == ACT_TAKE && node->keeper.lease.owns_key;
+    bool takes = run_action(&node->machine.run) == ACT_ACQUIRE && node->keeper.lease.owns_key;
     if (!takes && sim->now_us < event->arg[1] && !sim->no_failover[i]) {
         sim_at(sim, MS(5), event);
         return;
@@ -214,7 +214,7 @@ void fault_untagged(struct sim *sim, const struct fault *fault)
 bool fault_lifted(const struct sim *sim)
 {
     for (int i = 0; i < sim->n; i++)
-        if ((sim->guard[i].deadline.lifted || sim->guard[i].former.lifted ||
+        if ((sim->guard[i].deadline.fencing_suspended || sim->guard[i].former.fencing_suspended ||
              (sim->pg[i].unmanaged && !sim->pg[i].in_recovery)) &&
             pg_tree_alive(&sim->pg[i]))
             return true;
@@ -224,7 +224,7 @@ bool fault_lifted(const struct sim *sim)
 /* A person waits until nobody leads, then asks for a member, whatever it lacks. arg: candidate, until. */
 static void on_nobody_leads(struct sim *sim, const struct event *event)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (sim->now_us > event->arg[1])
         return;
     if (kv->leader.exists || !kv->config.exists || fault_lifted(sim)) {
@@ -246,7 +246,7 @@ static void person_waits(struct sim *sim, int candidate)
  * person can. Whoever is asked has everything: no loss is accepted. */
 static void on_mark_left(struct sim *sim, const struct event *event)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (kv->leader.exists || !kv->holder.exists || !kv->holder.lifted || kv->holder.released ||
         sim->healed_us == 0 || fault_lifted(sim))
         return;
@@ -292,14 +292,14 @@ bool fault_failover(struct sim *sim, struct fault *fault)
 /* arg: the candidate. */
 static void on_early_failover(struct sim *sim, const struct event *event)
 {
-    if (store_now(sim)->leader.exists && !fault_lifted(sim))
+    if (dcs_now(sim)->leader.exists && !fault_lifted(sim))
         operator_failover(sim, NODE_NONE, (int)event->arg[0]);
 }
 
 /* The operator does not wait for the lease to expire. Such a request accepts no loss. */
 bool fault_early_failover(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!kv->leader.exists || !kv->config.exists)
         return false;
     fault->target = kv->leader.owner;
@@ -323,7 +323,7 @@ void fault_cut_standby(struct sim *sim, int node, int by)
 /* arg: the one that is left. */
 static void on_sync_lost(struct sim *sim, const struct event *event)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     int left = (int)event->arg[0];
     bool over = sim->healed_us != 0 || sim->repl_cut[left][left == 0] == 0;
     if (over || !kv->sync.exists || kv->sync.leader == left || (kv->sync.standbys >> left & 1))
@@ -337,7 +337,7 @@ static void on_sync_lost(struct sim *sim, const struct event *event)
 /* One standby is behind; then everybody whom /sync names is lost, and a person chooses that one. */
 bool fault_sync_lost(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!kv->leader.exists || !kv->config.exists || !kv->sync.exists)
         return false;
     int left = 0;
@@ -363,7 +363,7 @@ void fault_sync_back(struct sim *sim, const struct fault *fault)
 bool fault_key_deleted(struct sim *sim, struct fault *fault)
 {
     (void)fault;
-    if (!store_now(sim)->leader.exists)
+    if (!dcs_now(sim)->leader.exists)
         return false;
     operator_delete(sim, TXN_LEADER);
     return true;
@@ -371,7 +371,7 @@ bool fault_key_deleted(struct sim *sim, struct fault *fault)
 
 static bool turn(struct sim *sim, enum setting setting)
 {
-    if (!store_now(sim)->config.exists || is_set(sim, setting))
+    if (!dcs_now(sim)->config.exists || is_set(sim, setting))
         return false;
     set(sim, setting, 1);
     return true;
@@ -425,7 +425,7 @@ bool fault_sync_settings(struct sim *sim, struct fault *fault)
 {
     int64_t what = rng_range(&sim->rng, 0, 5);
     (void)fault;
-    if (!store_now(sim)->config.exists)
+    if (!dcs_now(sim)->config.exists)
         return false;
     if (what <= 1)
         set(sim, SETTING_OTHER_MODE, !is_set(sim, SETTING_OTHER_MODE));
@@ -470,7 +470,7 @@ bool fault_ttl_changed(struct sim *sim, struct fault *fault)
     static const int64_t lengths_ms[] = { 3000, 5000, 10000, 30000 };
     int64_t ttl_ms = lengths_ms[rng_range(&sim->rng, 0, 3)];
     (void)fault;
-    if (!store_now(sim)->config.exists || ttl_ms == sim_ttl_ms(sim, store_now(sim)))
+    if (!dcs_now(sim)->config.exists || ttl_ms == sim_ttl_ms(sim, dcs_now(sim)))
         return false;
     set(sim, SETTING_TTL_MS, ttl_ms);
     if (ttl_ms > sim->longest_ms) {
@@ -508,7 +508,7 @@ bool fault_orders(struct sim *sim, struct fault *fault)
 static void on_growth(struct sim *sim, const struct event *event)
 {
     int i = (int)event->arg[0];
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (sim->now_us > event->arg[1] || sim->healed_us != 0 || !kv->leader.exists)
         return;
     const struct txn_call *call = &sim->node[kv->leader.owner].requests.call[SLOT_STEP];

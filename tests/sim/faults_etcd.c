@@ -6,18 +6,18 @@
 
 void fault_etcd_ended(struct sim *sim, int host)
 {
-    store_host_died(sim, host);
+    dcs_host_died(sim, host);
     sim_kill_proc(sim, host, PROC_ETCD);
 }
 
 static void on_etcd_up(struct sim *sim, const struct event *event)
 {
     int host = (int)event->arg[0];
-    if (!sim->host[host].alive || sim->store.restoring)
+    if (!sim->host[host].alive || sim->dcs.restoring)
         return;
     for (int m = 0; m < ETCD_MEMBERS; m++) {
-        struct raft_member *member = &sim->store.member[m];
-        if (store_host(m) != host || member->up)
+        struct raft_member *member = &sim->dcs.member[m];
+        if (dcs_host(m) != host || member->up)
             continue;
         member->up = true;
         member->heard_us = sim->now_us;
@@ -37,7 +37,7 @@ bool fault_witness_killed(struct sim *sim, struct fault *fault)
     if (!sim->host[WITNESS].alive)
         return false;
     host_down(sim, WITNESS);
-    struct raft_member *member = &sim->store.member[ETCD_MEMBERS - 1];
+    struct raft_member *member = &sim->dcs.member[ETCD_MEMBERS - 1];
     member->log = 0;
     member->rev = 1;
     member->term = 0;
@@ -54,9 +54,9 @@ void fault_witness_back(struct sim *sim, const struct fault *fault)
 /* To the primary's own node, where it is lost together with it. */
 bool fault_raft_moved(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     int to = kv->leader.exists ? kv->leader.owner : fault->target;
-    return to < ETCD_MEMBERS - 1 && store_move_leader(sim, to);
+    return to < ETCD_MEMBERS - 1 && dcs_move_leader(sim, to);
 }
 
 static void on_unstuck_cut(struct sim *sim, const struct event *event)
@@ -69,23 +69,23 @@ static void on_unstuck_cut(struct sim *sim, const struct event *event)
  * off with it, joined as it recovers, and cut off again: what was renewed there last must not count. */
 bool fault_raft_stuck(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
-    int m = store_raft_leader(sim);
+    const struct kv *kv = dcs_now(sim);
+    int m = dcs_raft_leader(sim);
     if (kv->leader.exists && kv->leader.owner < ETCD_MEMBERS - 1 && rng_chance(&sim->rng, 800)) {
-        (void)store_move_leader(sim, kv->leader.owner);
-        m = store_raft_leader(sim);
+        (void)dcs_move_leader(sim, kv->leader.owner);
+        m = dcs_raft_leader(sim);
     }
     if (m == NODE_NONE)
         return false;
     int64_t most = MS(sim->ttl_ms) * 9 / 10;
-    sim->store.member[m].stuck_us = sim->now_us + rng_range(&sim->rng, SECONDS(1), most);
+    sim->dcs.member[m].stuck_us = sim->now_us + rng_range(&sim->rng, SECONDS(1), most);
     fault->a = NODE_NONE;
-    if (store_host(m) == WITNESS || rng_chance(&sim->rng, 300))
+    if (dcs_host(m) == WITNESS || rng_chance(&sim->rng, 300))
         return true;
     fault->a = m;
     fault_cut(sim, m, 1);
     struct event event = { .fn = on_unstuck_cut, .host = HOST_NONE, .arg = { m, -1 } };
-    int64_t joined = sim->store.member[m].stuck_us - sim->now_us - rng_range(&sim->rng, 0, MS(500));
+    int64_t joined = sim->dcs.member[m].stuck_us - sim->now_us - rng_range(&sim->rng, 0, MS(500));
     sim_at(sim, joined, &event);
     event.arg[1] = 1;
     sim_at(sim, joined + rng_tail(&sim->rng, MS(300), MS(300 + sim->ttl_ms / 4)), &event);
@@ -104,9 +104,9 @@ void fault_raft_unstuck(struct sim *sim, const struct fault *fault)
 bool fault_etcd_killed(struct sim *sim, struct fault *fault)
 {
     int m = (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1);
-    if (!sim->store.member[m].up)
+    if (!sim->dcs.member[m].up)
         return false;
-    fault->a = store_host(m);
+    fault->a = dcs_host(m);
     fault_etcd_ended(sim, (int)fault->a);
     return true;
 }
@@ -120,7 +120,7 @@ bool fault_etcd_stopped(struct sim *sim, struct fault *fault)
 {
     (void)fault;
     for (int m = 0; m < ETCD_MEMBERS; m++)
-        fault_etcd_ended(sim, store_host(m));
+        fault_etcd_ended(sim, dcs_host(m));
     return true;
 }
 
@@ -128,7 +128,7 @@ void fault_etcd_goes_on(struct sim *sim, const struct fault *fault)
 {
     (void)fault;
     for (int m = 0; m < ETCD_MEMBERS; m++)
-        fault_etcd_begins(sim, store_host(m));
+        fault_etcd_begins(sim, dcs_host(m));
 }
 
 /* arg: host, frozen. A host that stands still as a whole goes on as a whole: its turn comes then. */
@@ -147,9 +147,7 @@ static void on_freeze(struct sim *sim, const struct event *event)
 static void freeze_etcd(struct sim *sim, bool frozen)
 {
     for (int m = 0; m < ETCD_MEMBERS; m++) {
-        struct event event = { .fn = on_freeze,
-                               .host = HOST_NONE,
-                               .arg = { store_host(m), frozen } };
+        struct event event = { .fn = on_freeze, .host = HOST_NONE, .arg = { dcs_host(m), frozen } };
         on_freeze(sim, &event);
     }
 }
@@ -172,7 +170,7 @@ void fault_etcd_thawed(struct sim *sim, const struct fault *fault)
 static void on_away(struct sim *sim, const struct event *event)
 {
     struct fault none = { .kind = 0 };
-    if (!sim->etcd_may_go || !store_now(sim)->config.setting[SETTING_PAUSE])
+    if (!sim->etcd_may_go || !dcs_now(sim)->config.setting[SETTING_PAUSE])
         return;
     if (event->arg[0] == 1)
         (void)fault_etcd_stopped(sim, &none);
@@ -207,35 +205,35 @@ void fault_resumed_alone(struct sim *sim, const struct fault *fault)
  * of a while ago, the leases begin anew. */
 static void on_restored(struct sim *sim, const struct event *event)
 {
-    struct store *store = &sim->store;
-    int64_t to = store->rev - event->arg[0];
-    const struct kv *kv = to < 2 ? NULL : store_at(sim, to);
+    struct dcs *dcs = &sim->dcs;
+    int64_t to = dcs->rev - event->arg[0];
+    const struct kv *kv = to < 2 ? NULL : dcs_at(sim, to);
     if (kv == NULL || !kv->config.exists || kv->config.setting[SETTING_PAUSE] != 0 ||
         kv->config.setting[SETTING_SYNC_OFF] != 0 ||
         kv->config.setting[SETTING_STANDBY_CLUSTER] != 0)
-        to = store->rev;
-    store->restoring = false;
+        to = dcs->rev;
+    dcs->restoring = false;
     sim->restored_rev = to;
-    store->cluster_id++;
+    dcs->cluster_id++;
     for (int i = 0; i < HISTORY_MAX; i++)
-        if (store->history[i].rev > to)
-            store->history[i].rev = 0;
-    store->rev = to;
-    for (int i = 0; i < store->n_live; i++)
-        store->lease[store->live[i]].gone_rev = to;
-    store->n_live = 0;
-    store->n_pending = 0;
-    for (int64_t id = 1; id <= store->n_leases; id++) {
-        bool lives = store->lease[id].granted_rev <= to;
-        store->lease[id].gone_rev = lives ? 0 : 1;
+        if (dcs->history[i].rev > to)
+            dcs->history[i].rev = 0;
+    dcs->rev = to;
+    for (int i = 0; i < dcs->n_live; i++)
+        dcs->lease[dcs->live[i]].gone_rev = to;
+    dcs->n_live = 0;
+    dcs->n_pending = 0;
+    for (int64_t id = 1; id <= dcs->n_leases; id++) {
+        bool lives = dcs->lease[id].granted_rev <= to;
+        dcs->lease[id].gone_rev = lives ? 0 : 1;
         if (lives)
-            store->live[store->n_live++] = (int)id;
+            dcs->live[dcs->n_live++] = (int)id;
     }
     for (int m = 0; m < ETCD_MEMBERS; m++) {
-        store->member[m].rev = to;
-        store->member[m].log = store->log;
-        store->member[m].learner = false;
-        fault_etcd_begins(sim, store_host(m));
+        dcs->member[m].rev = to;
+        dcs->member[m].log = dcs->log;
+        dcs->member[m].learner = false;
+        fault_etcd_begins(sim, dcs_host(m));
     }
     /* Clients notice another cluster id: what they had is void. */
     for (int i = 0; i < sim->n; i++)
@@ -244,12 +242,12 @@ static void on_restored(struct sim *sim, const struct event *event)
     say_line(sim, -1, "etcd: restored at revision %lld", (long long)to);
 }
 
-bool fault_store_restored(struct sim *sim, struct fault *fault)
+bool fault_dcs_restored(struct sim *sim, struct fault *fault)
 {
     if (sim->now_us < SECONDS(40) || sim->restored)
         return false;
     sim->restored = true;
-    sim->store.restoring = true;
+    sim->dcs.restoring = true;
     (void)fault_etcd_stopped(sim, fault);
     struct event event = { .fn = on_restored,
                            .host = HOST_NONE,
@@ -262,7 +260,7 @@ bool fault_store_restored(struct sim *sim, struct fault *fault)
  * the key /failsafe" (docs/operations.md). */
 static void forget_failsafe(struct sim *sim)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     for (int i = 0; i < sim->n; i++)
         if (((kv->failsafe.names >> i & 1) && sim->pg[i].state == PG_UP) ||
             pg_writable(&sim->pg[i]))
@@ -278,7 +276,7 @@ static node_set worth_choosing(const struct sim *sim)
     node_set running = 0;
     for (int i = 0; i < sim->n; i++)
         running |= (node_set)((sim->pg[i].state == PG_UP) << i);
-    node_set named = running & store_now(sim)->failsafe.names;
+    node_set named = running & dcs_now(sim)->failsafe.names;
     bool refused = sim->healed_us != 0 && sim->now_us - sim->healed_us > SECONDS(20);
     return refused && named != 0 ? named : running;
 }
@@ -286,7 +284,7 @@ static node_set worth_choosing(const struct sim *sim)
 /* Where /sync of yesterday names nobody who can lead, the person chooses who has most. */
 static void on_chosen(struct sim *sim, const struct event *event)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     node_set choice = worth_choosing(sim);
     int best = NODE_NONE;
     for (int i = 0; i < sim->n; i++)
@@ -295,7 +293,7 @@ static void on_chosen(struct sim *sim, const struct event *event)
     if (kv->leader.exists && pg_writable(&sim->pg[kv->leader.owner]))
         return;
     sim_at(sim, MS(sim->longest_ms) + SECONDS(2), event);
-    int member = store_raft_leader(sim);
+    int member = dcs_raft_leader(sim);
     if (kv->leader.exists || best == NODE_NONE || member == NODE_NONE || fault_lifted(sim))
         return;
     forget_failsafe(sim);
@@ -306,11 +304,11 @@ static void on_chosen(struct sim *sim, const struct event *event)
 static struct accept_answer answer_of(const struct sim *sim, int i, int j)
 {
     const struct node *node = &sim->node[j];
-    bool runs = pg_writable(&sim->pg[j]) || sim->guard[j].deadline.lifted;
+    bool runs = pg_writable(&sim->pg[j]) || sim->guard[j].deadline.fencing_suspended;
     struct accept_answer answer = { .known_dead = !runs };
     (void)text_copy(answer.name, LIMIT_NAME, node_name(j));
     if (link_up(sim, i, j) && link_up(sim, j, i) && sim_lives(sim, j, PROC_SIDECAR) && node->alive)
-        answer.leading = leading_of(&node->view, &node->keeper.lease, node_clock(sim, j));
+        answer.leading = leading_own_status(&node->view, &node->keeper.lease, node_clock(sim, j));
     return answer;
 }
 
@@ -319,15 +317,15 @@ static bool accepts_at(struct sim *sim, int i)
 {
     const struct view *view = &sim->node[i].view;
     bool allowed = true;
-    if (!sim->node[i].alive || !view->store.loaded || !view->store.reachable)
+    if (!sim->node[i].alive || !view->dcs.loaded || !view->dcs.reachable)
         return false;
     /* A frozen node takes no request, and one that has not noticed the restore would ask again. */
-    if (!sim_lives(sim, i, PROC_SIDECAR) || sim->node[i].cache_of != sim->store.cluster_id)
+    if (!sim_lives(sim, i, PROC_SIDECAR) || sim->node[i].cache_of != sim->dcs.cluster_id)
         return false;
     for (int j = 0; j < sim->n; j++) {
         struct accept_answer answer = answer_of(sim, i, j);
-        char why[ACCEPT_WHY];
-        if (accept_judge(view, &answer, 1, why))
+        char why[ACCEPT_REASON_MAX];
+        if (accept_is_safe(view, &answer, 1, why))
             continue;
         say_line(sim, i, "accept: %s -> refused", why);
         allowed = false;
@@ -358,7 +356,7 @@ static void on_accepted(struct sim *sim, const struct event *event)
         sim_at(sim, MS(200), &next);
 }
 
-void fault_store_accepted(struct sim *sim, const struct fault *fault)
+void fault_dcs_accepted(struct sim *sim, const struct fault *fault)
 {
     (void)fault;
     struct event event = { .fn = on_accepted, .host = HOST_NONE };

@@ -112,11 +112,11 @@ static void on_ghost(struct sim *sim, const struct event *event)
     enum ghost what = (enum ghost)event->arg[1];
     /* Whoever leads by then has adopted the key, or taken it anew. */
     if (what != GHOST_KEEPALIVE && !(node->alive && node->keeper.lease.owns_key)) {
-        if (store_now(sim)->leader.exists && store_now(sim)->leader.create == event->arg[2])
+        if (dcs_now(sim)->leader.exists && dcs_now(sim)->leader.create == event->arg[2])
             sim_at(sim, MS(200), event);
         return;
     }
-    struct request request = { .node = i, .member = store_any_member(sim) };
+    struct request request = { .node = i, .member = dcs_any_member(sim) };
     if (what == GHOST_KEEPALIVE) {
         request.kind = REQ_KEEPALIVE;
         request.lease = event->arg[3];
@@ -126,7 +126,7 @@ static void on_ghost(struct sim *sim, const struct event *event)
         request.given.failsafe = any_members(sim) | (node_set)(1u << i);
     }
     if (sim->host[i].alive)
-        store_send(sim, &request);
+        dcs_send(sim, &request);
 }
 
 /* Builds the transaction with the product's code, from what the process knew. Returns its place. */
@@ -137,7 +137,7 @@ static int64_t make_ghost(struct sim *sim, int i, enum ghost what)
     struct txn *txn = &sim->ghost[place];
     if (what == GHOST_FAILSAFE) {
         txn_init(txn, node_name(i));
-        txn_name_failsafe(txn, &node->keeper.lease, node->cache.failsafe.mod);
+        txn_put_failsafe(txn, &node->keeper.lease, node->cache.failsafe.mod);
         return place;
     }
     struct step step = { .kind = what == GHOST_SYNC ? STEP_WRITE_SYNC : STEP_RELEASE_KEY };
@@ -146,8 +146,8 @@ static int64_t make_ghost(struct sim *sim, int i, enum ghost what)
         if (p != i && (standbys >> p & 1))
             names_add(&step.names, node_name(p));
     struct keeper keeper = node->keeper;
-    struct store_step op;
-    (void)step_store_build(sim, i, &step, &keeper, &op);
+    struct dcs_step op;
+    (void)step_dcs_build(sim, i, &step, &keeper, &op);
     *txn = op.txn;
     return place;
 }

@@ -1,12 +1,12 @@
 /* Watches that fall behind just when it matters. A member then learns from its own renewal that the leader
  * key is gone, while every other key in its table is stale. */
-#include "tests/sim/faults.h"
 #include "tests/sim/dcs_internal.h"
+#include "tests/sim/faults.h"
 
 static int standby_in(struct sim *sim, node_set set)
 {
-    const struct kv *kv = store_now(sim);
-    if (!kv->leader.exists || sim->store.stall.active)
+    const struct kv *kv = dcs_now(sim);
+    if (!kv->leader.exists || sim->dcs.stall.active)
         return NODE_NONE;
     for (int i = 0; i < sim->n; i++)
         if ((set >> i & 1) && i != kv->leader.owner && sim->node[i].alive)
@@ -16,12 +16,12 @@ static int standby_in(struct sim *sim, node_set set)
 
 static void stall_after(struct sim *sim, int purpose)
 {
-    sim->store.stall = (struct stall){ .active = true, .after = purpose, .cut = NODE_NONE };
+    sim->dcs.stall = (struct stall){ .active = true, .after = purpose, .cut = NODE_NONE };
 }
 
 static void on_cut(struct sim *sim, const struct event *event)
 {
-    struct stall *stall = &sim->store.stall;
+    struct stall *stall = &sim->dcs.stall;
     if (!stall->stalled || stall->cut != NODE_NONE)
         return;
     stall->cut = (int)event->arg[0];
@@ -31,7 +31,7 @@ static void on_cut(struct sim *sim, const struct event *event)
 /* The writer gets its reply and is cut off before its next renewal. */
 void fault_watch_applied(struct sim *sim, const struct request *request)
 {
-    struct stall *stall = &sim->store.stall;
+    struct stall *stall = &sim->dcs.stall;
     if (stall->after == FOR_OTHER || stall->after != request->purpose || stall->stalled)
         return;
     stall->stalled = true;
@@ -43,16 +43,16 @@ void fault_watch_applied(struct sim *sim, const struct request *request)
 void fault_watches_resume(struct sim *sim, const struct fault *fault)
 {
     (void)fault;
-    if (sim->store.stall.cut != NODE_NONE)
-        fault_cut(sim, sim->store.stall.cut, -1);
-    sim->store.stall = (struct stall){ .active = false };
+    if (sim->dcs.stall.cut != NODE_NONE)
+        fault_cut(sim, sim->dcs.stall.cut, -1);
+    sim->dcs.stall = (struct stall){ .active = false };
     for (int i = 0; i < sim->n; i++)
-        store_watch_send(sim, i);
+        dcs_watch_send(sim, i);
 }
 
 bool fault_sync_missed(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     fault->a = standby_in(sim, kv->sync.exists ? kv->sync.standbys : 0);
     if (fault->a == NODE_NONE)
         return false;
@@ -71,10 +71,10 @@ void fault_sync_seen(struct sim *sim, const struct fault *fault)
 bool fault_failsafe_missed(struct sim *sim, struct fault *fault)
 {
     (void)fault;
-    int standby = standby_in(sim, store_now(sim)->failsafe.names);
-    if (standby == NODE_NONE || !store_may_expire_early(sim))
+    int standby = standby_in(sim, dcs_now(sim)->failsafe.names);
+    if (standby == NODE_NONE || !dcs_may_expire_early(sim))
         return false;
-    operator_revoke(sim, store_now(sim)->member[standby].lease);
+    operator_revoke(sim, dcs_now(sim)->member[standby].lease);
     stall_after(sim, FOR_FAILSAFE);
     return true;
 }
@@ -83,8 +83,8 @@ bool fault_failsafe_missed(struct sim *sim, struct fault *fault)
 static void on_early_end(struct sim *sim, const struct event *event)
 {
     (void)event;
-    const struct kv *kv = store_now(sim);
-    if (!sim->store.stall.stalled || !kv->leader.exists)
+    const struct kv *kv = dcs_now(sim);
+    if (!sim->dcs.stall.stalled || !kv->leader.exists)
         return;
     struct fault away = { .target = kv->leader.owner };
     if (fault_sidecar_away(sim, &away))
@@ -95,10 +95,10 @@ static void on_early_end(struct sim *sim, const struct event *event)
 bool fault_renewals_missed(struct sim *sim, struct fault *fault)
 {
     (void)fault;
-    if (standby_in(sim, (node_set)~0u) == NODE_NONE || !store_may_expire_early(sim))
+    if (standby_in(sim, (node_set)~0u) == NODE_NONE || !dcs_may_expire_early(sim))
         return false;
     stall_after(sim, FOR_OTHER);
-    sim->store.stall.stalled = true;
+    sim->dcs.stall.stalled = true;
     sim_at(sim, MS(rng_range(&sim->rng, sim->ttl_ms / 2, sim->ttl_ms)),
            &(struct event){ .fn = on_early_end, .host = HOST_NONE });
     return true;

@@ -3,8 +3,8 @@
  * hundred thousand seeds. `pgvigil-sim --focus NAME` selects one; mutations.toml refers to them. */
 #include <stdbool.h>
 
-#include "tests/sim/rng.h"
 #include "tests/sim/dcs_request.h"
+#include "tests/sim/rng.h"
 
 enum { FOCUS_FAULTS = 4 };
 

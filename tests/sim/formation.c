@@ -22,8 +22,8 @@ static void check_founded(struct sim *sim, const struct formation *f, int node)
 /* E4: what a person has made a quorum of its own ends the former one where that lives after all. */
 static void check_started(struct sim *sim, const struct formation *f, int node)
 {
-    const struct place *place = &f->place[node];
-    bool soon = place->cut && place->joined_ms - place->up_ms < MEMBER_YOUNG_MS - SEEN_MS;
+    const struct pg_paths *place = &f->place[node];
+    bool soon = place->cut && place->joined_ms - place->up_ms < MEMBER_STARTUP_MS - SEEN_MS;
     for (int other = 0; other < NODES; other++)
         if ((world_reach(f, node, other) || (soon && !f->place[other].cut)) &&
             world_votes(f, other) && world_was_removed(f, other, node) &&
@@ -36,10 +36,10 @@ static void check_started(struct sim *sim, const struct formation *f, int node)
 /* One with this node alone: out of its data if there are any. */
 static void found(struct sim *sim, struct formation *f, int node)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     struct volume *disk = &place->disk;
     struct quorum *quorum = &f->quorum[f->n_quorums];
-    bool ordered = place->order != MEMBER_ORDER_NONE;
+    bool ordered = place->order != MEMBER_REQUEST_NONE;
     if (!ordered)
         check_founded(sim, f, node);
     sim->counters.formation.founded++;
@@ -52,14 +52,14 @@ static void found(struct sim *sim, struct formation *f, int node)
     disk->data = true;
     disk->quorum = f->n_quorums++;
     place->running = true;
-    place->order = MEMBER_ORDER_NONE;
+    place->order = MEMBER_REQUEST_NONE;
     if (ordered)
         check_started(sim, f, node);
 }
 
 static void join(struct sim *sim, struct formation *f, int node)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     for (int i = 0; i < f->seen->n; i++) {
         struct listed *listed = &f->seen->list[i];
         if (listed->node != node || listed->started)
@@ -78,7 +78,7 @@ static void join(struct sim *sim, struct formation *f, int node)
 
 static void start(struct sim *sim, struct formation *f, int node)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     int leader = world_raft_leader(f, world_quorum_of(f, node));
     bool removed = world_listed_id(world_quorum_of(f, node), place->disk.member) == NULL &&
                    leader != NODE_NONE && world_reach(f, node, leader);
@@ -150,9 +150,9 @@ static void add(struct sim *sim, struct formation *f, int node)
 static void act(struct sim *sim, struct formation *f, int node,
                 const struct member_decision *decision)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     switch (decision->action) {
-    case MEMBER_FOUND:
+    case MEMBER_BOOTSTRAP:
     case MEMBER_FORCE:
         found(sim, f, node);
         break;
@@ -167,15 +167,15 @@ static void act(struct sim *sim, struct formation *f, int node,
         place->disk.data = false;
         place->retired = 0;
         break;
-    case MEMBER_REMEMBER:
-    case MEMBER_ENTER:
-    case MEMBER_NOTE:
+    case MEMBER_WRITE_MARKER:
+    case MEMBER_WRITE_JOIN_MARKER:
+    case MEMBER_RECORD_REQUEST:
         place->disk.marked = true;
-        place->disk.mark = member_mark(&f->view, decision->action);
+        place->disk.mark = member_marker(&f->view, decision->action);
         break;
-    case MEMBER_FORGET:
+    case MEMBER_REMOVE_MARKER:
         place->disk.marked = false;
-        place->disk.mark = (struct member_mark){ .cluster_id = 0 };
+        place->disk.mark = (struct member_marker){ .cluster_id = 0 };
         break;
     case MEMBER_ADD:
         add(sim, f, (int)decision->peer);
@@ -203,19 +203,19 @@ static void act(struct sim *sim, struct formation *f, int node,
 
 static void turn(struct sim *sim, struct formation *f, int node)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     struct member_view *view = &f->view;
     world_look(f, node);
     place->silent_ms = f->seen != NULL && world_serves(f, node) ? 0 : place->silent_ms + TICK_MS;
     world_speak(f, node);
-    if (place->order == MEMBER_ORDER_JOIN && !place->running && !place->disk.data &&
+    if (place->order == MEMBER_REQUEST_JOIN && !place->running && !place->disk.data &&
         !place->disk.marked)
-        place->order = MEMBER_ORDER_NONE;
+        place->order = MEMBER_REQUEST_NONE;
     world_fill(f, node, view);
-    place->word.wants = member_wants(view);
-    view->peers[node].word.wants = place->word.wants;
-    if (view->order == MEMBER_ORDER_FOUND && !view->unasked && member_others_vote(view))
-        place->order = view->order = MEMBER_ORDER_NONE; /* as membership_agree() does */
+    place->word.wants_to_join = member_wants_to_join(view);
+    view->peers[node].status.wants_to_join = place->word.wants_to_join;
+    if (view->request == MEMBER_REQUEST_REBUILD && !view->awaits_peers && member_others_vote(view))
+        place->order = view->request = MEMBER_REQUEST_NONE; /* as membership_check_rebuild() does */
     struct member_decision decision = member_decide(view);
     bool news = place->rule != decision.rule || decision.action != MEMBER_WAIT;
     if (place->rule != decision.rule)
@@ -282,15 +282,15 @@ static void lose(struct sim *sim, struct formation *f, int node)
 
 static void stop_node(struct formation *f, int node)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     if (!place->up)
         return;
     place->up = place->running = place->spoke = false;
-    place->order = MEMBER_ORDER_NONE;
+    place->order = MEMBER_REQUEST_NONE;
     place->up_ms = for_a_while(f);
     if (!place->cut && rng_chance(&f->rng, 200)) { /* its network comes up after it */
         place->cut = true;
-        place->joined_ms = place->up_ms + rng_range(&f->rng, TICK_MS, MEMBER_YOUNG_MS / 2);
+        place->joined_ms = place->up_ms + rng_range(&f->rng, TICK_MS, MEMBER_STARTUP_MS / 2);
     }
     memset(place->known, 0, sizeof(place->known));
     memset(place->heard_ms, 0, sizeof(place->heard_ms));
@@ -302,7 +302,7 @@ static void maybe_fault(struct sim *sim, struct formation *f)
     if (f->now_ms > (HEALED_S - 1) * 1000 || !rng_chance(&f->rng, 18))
         return;
     int node = (int)rng_range(&f->rng, 0, NODES - 1);
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     switch (rng_range(&f->rng, 0, 4)) {
     case 0:
         say_line(sim, -1, "m%d FAULT: cut off", node);
@@ -333,7 +333,7 @@ static void maybe_fault(struct sim *sim, struct formation *f)
 static void come_back(struct formation *f)
 {
     for (int node = 0; node < NODES; node++) {
-        struct place *place = &f->place[node];
+        struct pg_paths *place = &f->place[node];
         if (!place->up && f->now_ms >= place->up_ms)
             place->up = true;
         if (place->cut && f->now_ms >= place->joined_ms)
@@ -352,11 +352,11 @@ static int heard_voter(const struct formation *f, int node)
     return NODE_NONE;
 }
 
-static void order(struct sim *sim, struct formation *f, int node, enum member_order order)
+static void order(struct sim *sim, struct formation *f, int node, enum member_request order)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     say_line(sim, -1, "m%d ORDER: %s", node,
-             order == MEMBER_ORDER_JOIN ? "join the others" : "a new quorum");
+             order == MEMBER_REQUEST_JOIN ? "join the others" : "a new quorum");
     sim->counters.formation.ordered++;
     f->ordered_ms = f->now_ms;
     place->order = order;
@@ -369,7 +369,7 @@ static void order(struct sim *sim, struct formation *f, int node, enum member_or
 static void maybe_order(struct sim *sim, struct formation *f)
 {
     for (int node = 0; node < NODES && f->now_ms - f->ordered_ms >= LOOKED_MS; node++) {
-        const struct place *place = &f->place[node];
+        const struct pg_paths *place = &f->place[node];
         if (!place->up || place->rule == NULL || f->now_ms - place->says_ms < LOOKED_MS)
             continue;
         bool disputed = strcmp(place->rule, "disputed") == 0;
@@ -380,10 +380,10 @@ static void maybe_order(struct sim *sim, struct formation *f)
         bool apart = voter != NODE_NONE && world_quorum_of(f, voter) != world_quorum_of(f, node);
         if (((disputed || foreign) && voter != NODE_NONE) ||
             (apart && (lost || strcmp(place->rule, "beside") == 0)))
-            order(sim, f, node, MEMBER_ORDER_JOIN);
+            order(sim, f, node, MEMBER_REQUEST_JOIN);
         else if (voter == NODE_NONE && (disputed || (lost && given_up)) &&
                  f->n_quorums < QUORUMS_MAX)
-            order(sim, f, node, MEMBER_ORDER_FOUND);
+            order(sim, f, node, MEMBER_REQUEST_REBUILD);
     }
 }
 

@@ -30,7 +30,7 @@ const struct quorum *world_quorum_of(const struct formation *f, int node)
 
 bool world_serves(const struct formation *f, int node)
 {
-    const struct place *place = &f->place[node];
+    const struct pg_paths *place = &f->place[node];
     return place->up && place->running && place->disk.data;
 }
 
@@ -83,22 +83,22 @@ void world_look(struct formation *f, int node)
 
 void world_speak(struct formation *f, int node)
 {
-    struct place *place = &f->place[node];
+    struct pg_paths *place = &f->place[node];
     const struct volume *disk = &place->disk;
     const struct quorum *quorum = world_quorum_of(f, node);
-    struct member_word *word = &place->word;
-    bool wanted = word->wants;
+    struct member_peer_status *word = &place->word;
+    bool wanted = word->wants_to_join;
     bool led = f->seen != NULL && world_serves(f, node);
     place->spoke = true;
-    *word = (struct member_word){
+    *word = (struct member_peer_status){
         .data = disk->data,
         .pgdata = disk->pgdata,
-        .mark = disk->marked,
+        .marker = disk->marked,
         .cluster_id = disk->mark.cluster_id,
         .member_id = disk->mark.member_id,
         .generation = disk->mark.generation,
-        .ordered = disk->mark.ordered,
-        .wants = wanted,
+        .requested = disk->mark.requested,
+        .wants_to_join = wanted,
         .running = place->running,
         .voter = led && world_votes(f, node),
         .leader = led ? f->place[f->leader].disk.member : 0,
@@ -111,12 +111,13 @@ void world_speak(struct formation *f, int node)
         int64_t *heard_ms = &place->heard_ms[listed->id % IDS_MAX];
         if (*heard_ms == 0)
             *heard_ms = f->now_ms; /* never heard: from now on it counts */
-        word->heard[word->n_heard++] = (struct member_heard){ listed->id, f->now_ms - *heard_ms };
+        word->contacts[word->n_contacts++] =
+            (struct member_contact){ listed->id, f->now_ms - *heard_ms };
     }
 }
 
 /* It learns that it was removed, and ends. */
-static void retire(struct place *place)
+static void retire(struct pg_paths *place)
 {
     place->running = false;
     place->retired++;
@@ -152,7 +153,7 @@ void world_hear(struct formation *f)
 void world_replicate(struct formation *f, const struct quorum *quorum, int leader)
 {
     for (int node = 0; leader != NODE_NONE && node < NODES; node++) {
-        struct place *place = &f->place[node];
+        struct pg_paths *place = &f->place[node];
         if (!world_serves(f, node) || world_quorum_of(f, node) != quorum ||
             !world_reach(f, leader, node))
             continue;
@@ -178,7 +179,7 @@ static void name_peer(struct member_peer *peer, int node)
 
 static void fill_list(const struct formation *f, struct member_view *view)
 {
-    view->list.fresh = true;
+    view->list.current = true;
     view->list.cluster_id = f->seen->cluster;
     view->list.n = (size_t)f->seen->n;
     for (int i = 0; i < f->seen->n; i++) {
@@ -194,13 +195,13 @@ static void fill_list(const struct formation *f, struct member_view *view)
 
 static void fill_self(const struct formation *f, int node, struct member_view *view)
 {
-    const struct place *place = &f->place[node];
+    const struct pg_paths *place = &f->place[node];
     const struct listed *listed = world_listed_id(world_quorum_of(f, node), place->disk.member);
     view->guard = (struct member_guard){ .connected = true,
                                          .program_known = true,
                                          .alive = place->running,
                                          .running = place->running,
-                                         .retired = place->retired };
+                                         .clean_exits = place->retired };
     if (!place->running)
         return;
     view->me = (struct member_self){ .answers = true,
@@ -213,25 +214,25 @@ static void fill_self(const struct formation *f, int node, struct member_view *v
 
 void world_fill(const struct formation *f, int node, struct member_view *view)
 {
-    const struct place *place = &f->place[node];
+    const struct pg_paths *place = &f->place[node];
     memset(view, 0, sizeof(*view));
     view->now = (struct mono){ f->now_ms };
     view->n = NODES;
     view->self = (size_t)node;
     view->disk_known = true;
-    view->young = f->now_ms - place->up_ms < MEMBER_YOUNG_MS;
-    view->marks_complete = place->disk.marked;
+    view->just_started = f->now_ms - place->up_ms < MEMBER_STARTUP_MS;
+    view->markers_complete = place->disk.marked;
     view->max_learners = 2;
     view->tried_id = place->tried;
     view->quota_bytes = 256 << 20;
-    view->order = place->order;
-    view->founding = place->founding;
+    view->request = place->order;
+    view->new_generation = place->founding;
     for (int other = 0; other < NODES; other++) {
         struct member_peer *peer = &view->peers[other];
         name_peer(peer, other);
-        view->unasked = view->unasked || (other != node && world_reach(f, node, other) &&
-                                          place->known[other].at_ms == 0);
-        peer->word = other == node ? place->word : place->known[other].word;
+        view->awaits_peers = view->awaits_peers || (other != node && world_reach(f, node, other) &&
+                                                    place->known[other].at_ms == 0);
+        peer->status = other == node ? place->word : place->known[other].word;
         peer->answered =
             other == node || (place->known[other].at_ms != 0 &&
                               f->now_ms - place->known[other].at_ms < MEMBER_ANSWER_MS);

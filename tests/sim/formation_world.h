@@ -24,24 +24,24 @@ struct volume {
     uint64_t member;
     int64_t log;
     bool marked, pgdata;
-    struct member_mark mark;
+    struct member_marker mark;
 };
 
-struct place {
+struct pg_paths {
     bool up, cut; /* the node; its network */
     bool running; /* its etcd */
     int retired;
     const char *rule; /* the last one */
     int64_t says_ms;  /* since when */
-    enum member_order order;
+    enum member_request order;
     int64_t founding;
     uint64_t tried;
     struct volume disk;
-    struct member_word word; /* as it says it */
-    bool spoke;              /* before it has looked at its disk it says nothing that counts */
-    int64_t silent_ms;       /* while its etcd knows no leader */
+    struct member_peer_status word; /* as it says it */
+    bool spoke;        /* before it has looked at its disk it says nothing that counts */
+    int64_t silent_ms; /* while its etcd knows no leader */
     struct {
-        struct member_word word;
+        struct member_peer_status word;
         int64_t at_ms; /* 0: never */
     } known[NODES];
     int64_t heard_ms[IDS_MAX]; /* when its etcd last heard that member; 0: never */
@@ -66,7 +66,7 @@ struct quorum {
 struct formation {
     struct rng rng;
     int64_t now_ms, ordered_ms; /* the last order */
-    struct place place[NODES];
+    struct pg_paths place[NODES];
     uint64_t ids;
     int n_quorums;
     struct quorum quorum[QUORUMS_MAX];

@@ -28,9 +28,9 @@ void guard_heard(struct sim *sim, int i)
         .connected = guard->alive,
         .tree_alive = !gone,
         .exiting = !gone && pg->exiting,
-        .has_deadline = guard->deadline.has,
+        .has_deadline = guard->deadline.is_set,
         .deadline = guard->deadline.at,
-        .lifted = guard->deadline.lifted,
+        .fencing_suspended = guard->deadline.fencing_suspended,
         .lease_id = guard->deadline.cookie.lease_id,
         .create_revision = guard->deadline.cookie.create_revision,
         .stop_requested = guard->stop.requested,
@@ -76,7 +76,7 @@ static void on_deadline(struct sim *sim, const struct event *event)
 
 void guard_arm(struct sim *sim, int node)
 {
-    struct mono next = deadline_next(&sim->guard[node].deadline);
+    struct mono next = deadline_next_wakeup(&sim->guard[node].deadline);
     if (next.ms == INT64_MAX)
         return;
     struct event event = { .fn = on_deadline, .host = node, .proc = PROC_GUARD };
@@ -114,7 +114,7 @@ void guard_tree_gone(struct sim *sim, int node)
     if (!guard->blind)
         deadline_child_gone(&guard->deadline);
     guard->blind = false;
-    guard->former.lifted = false;
+    guard->former.fencing_suspended = false;
     guard->killing = false;
     guard_tell(sim, node);
 }
@@ -155,7 +155,7 @@ static enum stop_step due(struct sim *sim, int node, bool etcd)
     const struct stop_facts facts = {
         .now = node_clock(sim, node),
         .connected = guard->connected,
-        .since = guard->since,
+        .disconnected_at = guard->since,
         .child = !etcd && guard_has_child(sim, node),
         .etcd = etcd,
     };
@@ -223,7 +223,7 @@ void guard_second(struct sim *sim, int node)
     sim_kill_proc(sim, node, PROC_GUARD);
     *guard = (struct guard){ .alive = true, .conn = conn + 1, .blind = true, .former = former };
     guard->since = node_clock(sim, node);
-    struct mono next = deadline_next(&former);
+    struct mono next = deadline_next_wakeup(&former);
     if (next.ms == INT64_MAX)
         return;
     struct event event = { .fn = on_former_deadline, .host = node, .proc = PROC_GUARD };

@@ -29,16 +29,17 @@ static void on_renewal(struct sim *sim, int i, const struct keeper_reply *reply)
 {
     struct node *node = &sim->node[i];
     const struct lease_holder holder = { .exists = node->cache.holder.exists,
-                                         .lifted = node->cache.holder.lifted,
+                                         .fencing_suspended = node->cache.holder.lifted,
                                          .mod_revision = node->cache.holder.mod };
     bool leads = node->keeper.lease.owns_key;
     enum lease_verdict verdict = keeper_renewed(&node->keeper, reply, &holder, node_clock(sim, i));
-    if (leads && verdict != LEASE_COUNTS && verdict != LEASE_VERDICT_MAX)
+    if (leads && verdict != LEASE_CONFIRMED && verdict != LEASE_VERDICT_MAX)
         say_line(sim, i, "renewal: %s", lease_verdict_name(verdict));
     keeper_run(sim, i);
 }
 
-static void on_moved(struct sim *sim, int i, enum err_code code, const struct lease_taken *applied)
+static void on_moved(struct sim *sim, int i, enum err_code code,
+                     const struct lease_acquisition *applied)
 {
     keeper_move_ended(&sim->node[i].keeper, code, applied->revision, applied->now);
     keeper_run(sim, i);
@@ -50,12 +51,12 @@ static int64_t send_grant(struct sim *sim, int i, int64_t timeout_ms)
     struct node *node = &sim->node[i];
     struct request request = { .kind = REQ_GRANT,
                                .node = i,
-                               .member = store_any_member(sim),
+                               .member = dcs_any_member(sim),
                                .ttl_s = node->keeper.policy.ttl_ms / 1000,
                                .timeout_us = MS(timeout_ms),
                                .done = on_grant,
                                .ctx = ++node->requests.last_id };
-    store_send(sim, &request);
+    dcs_send(sim, &request);
     return request.ctx;
 }
 
@@ -91,10 +92,10 @@ static void send_requests(struct sim *sim, int i, const struct keeper_effects *e
     if (effects->retry_endpoint)
         requests->next_member = requests->replied_member;
     if (effects->revoke != 0)
-        store_send(sim, &(struct request){ .kind = REQ_REVOKE,
-                                           .node = i,
-                                           .member = store_any_member(sim),
-                                           .lease = effects->revoke });
+        dcs_send(sim, &(struct request){ .kind = REQ_REVOKE,
+                                         .node = i,
+                                         .member = dcs_any_member(sim),
+                                         .lease = effects->revoke });
     if (effects->grant)
         requests->grant = send_grant(sim, i, node->keeper.policy.ttl_ms / 4);
     if (effects->move_grant) {
@@ -114,7 +115,7 @@ void keeper_run(struct sim *sim, int i)
     const struct keeper_effects effects = keeper_take_effects(keeper);
     if (effects.moved)
         say_line(sim, i, "lease: the key moved to one of %lld ms", (long long)keeper->granted_ms);
-    if (effects.offer)
+    if (effects.send_deadline)
         guard_offer(sim, i, effects.deadline,
                     (struct guard_cookie){ keeper->cookie_lease, keeper->cookie_create });
     cancel_requests(sim, i, &effects);
@@ -132,7 +133,7 @@ void keeper_run(struct sim *sim, int i)
 
 void keeper_start(struct sim *sim, int i)
 {
-    sim->node[i].endpoint = store_any_member(sim);
+    sim->node[i].endpoint = dcs_any_member(sim);
     keeper_init(&sim->node[i].keeper, &(struct keeper_policy){ .ttl_ms = sim->ttl_ms },
                 node_clock(sim, i));
     keeper_run(sim, i);
@@ -142,9 +143,9 @@ void keeper_before_cycle(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct policy *policy = &node->view.policy;
-    bool lifted = node->guard_seen.lifted && sim->guard[i].alive;
+    bool lifted = node->guard_seen.fencing_suspended && sim->guard[i].alive;
     keeper_set_ttl(&node->keeper, policy->ttl_ms, node->view.now);
-    keeper_set_lift(&node->keeper, lifted, lifted && policy->pause, node->view.now);
+    keeper_set_fencing_suspended(&node->keeper, lifted, lifted && policy->pause, node->view.now);
     keeper_run(sim, i);
 }
 
@@ -152,7 +153,7 @@ void keeper_after_cycle(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     keeper_set_standby(&node->keeper, remote_needs_no_deadline(&node->view));
-    keeper_suspend(&node->keeper, node->machine.guard.suspended, node->view.now);
+    keeper_suspend_renewal(&node->keeper, node->machine.guard.renewal_suspended, node->view.now);
     keeper_alive(&node->keeper, node->view.now);
     keeper_run(sim, i);
 }

@@ -51,7 +51,7 @@ void node_wake(struct sim *sim, int i)
     struct node *node = &sim->node[i];
     if (!node->alive)
         return;
-    int64_t due = node->cycle_us + MS(CYCLE_PACE_MS) - sim->now_us;
+    int64_t due = node->cycle_us + MS(CYCLE_MIN_MS) - sim->now_us;
     cycle_at(sim, i, due > 200 ? due : 200);
 }
 
@@ -103,11 +103,11 @@ static void answer_stall(struct sim *sim, int i)
     static struct alarms alarms;
     const struct node *node = &sim->node[i];
     const struct view *view = &node->view;
-    if (view->memory.replay.stall != REPLAY_STALL_NO_WAL || view->orders.reinit ||
+    if (view->memory.replay.stall != REPLAY_STALL_NO_WAL || view->requests.reinit ||
         !has_twin(sim, sim->pg[i].branch))
         return;
     alarm_clear(&alarms, ALARM_REPLAY_STALLED);
-    replay_alarm(&alarms, view, &node->machine.decision);
+    replay_raise_alarm(&alarms, view, &node->machine.decision);
     if (view->pg.upstream_check == UPSTREAM_SERVES && alarm_active(&alarms, ALARM_REPLAY_STALLED))
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
@@ -150,7 +150,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
         return;
     failsafe_cycle(sim, i);
     pooler_after_cycle(sim, i);
-    cycle_at(sim, i, MS(machine_pace(&node->machine).in_ms));
+    cycle_at(sim, i, MS(machine_next_cycle(&node->machine).in_ms));
     /* The view was behind, and the product's next probe reports the waiting commits. */
     if (sim->pg[i].n_waiters > 0 && node->view.pg.waiters == 0)
         cycle_at(sim, i, MS(333));
@@ -183,7 +183,7 @@ static void init_view(struct sim *sim, int i)
         .failsafe = sim->failsafe,
     };
     for (int p = 0; p < DATA_MAX; p++)
-        view->store.peers[p].member.tags = tags_default();
+        view->dcs.peers[p].member.tags = tags_default();
 }
 
 void node_boot(struct sim *sim, int i)

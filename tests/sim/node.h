@@ -11,10 +11,10 @@
 #include "sidecar/core/holder_expiry.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/sync.h"
-#include "tests/sim/pg.h"
-#include "tests/sim/renewal.h"
 #include "tests/sim/dcs.h"
 #include "tests/sim/dcs_request.h"
+#include "tests/sim/pg.h"
+#include "tests/sim/renewal.h"
 
 /* The operation of the running step. */
 struct runner {
@@ -55,7 +55,7 @@ struct node {
     lsn_t wal_whole;
     int64_t end_sought_of_us; /* the stop after which the end of WAL was sought */
     lsn_t ends_by, continues_at;
-    bool watches_shutdown;  /* since a STOP_FAST with until_inert */
+    bool watches_shutdown;  /* since a STOP_FAST with until_no_commits */
     int64_t leader_deleted; /* the revision at which etcd reported the key as absent; 0: none */
     struct failover_timing failover;
     struct holder_expiry expiry;
@@ -103,7 +103,7 @@ struct node {
     /* Not cleared at boot: */
     struct machine machine;
     struct view view;
-    struct store_memory state_file; /* on its volume (S6) */
+    struct dcs_memory state_file; /* on its volume (S6) */
 };
 
 void node_boot(struct sim *sim, int node);

@@ -1,7 +1,7 @@
 #pragma once
 /* The parts of a sidecar, each in a file of its own. */
-#include "sidecar/core/machine.h"
 #include "sidecar/core/dcs_step.h"
+#include "sidecar/core/machine.h"
 #include "tests/sim/pg.h"
 
 struct node;
@@ -9,7 +9,7 @@ struct node;
 /* observe.c */
 /* Fills the view; returns its MACHINE_OBSERVED. */
 struct machine_event observe_fill(struct sim *sim, int node);
-void observe_store(struct sim *sim, int node, int64_t rev);
+void observe_dcs(struct sim *sim, int node, int64_t rev);
 /* A read at `rev` found no leader key. The other keys stay as the watch last brought them. */
 void observe_no_leader(struct sim *sim, int node, int64_t rev);
 void observe_heard(struct sim *sim, int node, int64_t sent_us, int64_t rev);
@@ -42,13 +42,13 @@ void runner_cancel(struct sim *sim, int node);
 void runner_op_done(struct sim *sim, int node, uint32_t op, enum err_code code);
 
 /* steps_dcs.c, steps_pg.c: begins the operation half; false: the step is only a condition. */
-bool step_store(struct sim *sim, int node, const struct step *step);
-void step_store_plan_began(struct sim *sim, int node);
+bool step_dcs(struct sim *sim, int node, const struct step *step);
+void step_dcs_plan_began(struct sim *sim, int node);
 /* Builds the step from what the node knows, without sending anything. */
-enum err_code step_store_build(struct sim *sim, int node, const struct step *step,
-                               struct keeper *keeper, struct store_step *ret_op);
+enum err_code step_dcs_build(struct sim *sim, int node, const struct step *step,
+                             struct keeper *keeper, struct dcs_step *ret_op);
 /* What was under way is forgotten; it may have happened. */
-void step_store_drop(struct sim *sim, int node);
+void step_dcs_drop(struct sim *sim, int node);
 bool step_postgres(struct sim *sim, int node, const struct step *step);
 /* The connection to the guard is another one: what was asked on the former fails at once. */
 void step_postgres_cut(struct sim *sim, int node);

@@ -39,7 +39,7 @@ static struct lease_holder holder_of(const struct kv *kv)
     struct lease_holder holder = { .exists = kv->holder.exists,
                                    .lease_id = kv->holder.lease,
                                    .released = kv->holder.released,
-                                   .lifted = kv->holder.lifted,
+                                   .fencing_suspended = kv->holder.lifted,
                                    .mod_revision = kv->holder.mod };
     put_name(holder.name, kv->holder.exists ? kv->holder.owner : NODE_NONE);
     return holder;
@@ -52,12 +52,12 @@ static void keys_changed(struct sim *sim, int i)
     const struct kv *kv = &node->cache;
     const struct key_progress progress = { node->loaded, kv->rev, kv->renewed,
                                            node->leader_deleted };
-    struct store_view keys;
+    struct dcs_view keys;
     keys.leader_exists = kv->leader.exists;
     keys.holder = holder_of(kv);
     keys.failover.mod_revision = kv->failover.mod;
-    failover_timing_see(&node->failover, &keys, progress, node_clock(sim, i));
-    holder_expiry_see_renewal(&node->expiry, kv->renewed, kv->renewed_ttl_ms, node_clock(sim, i));
+    failover_timing_update(&node->failover, &keys, progress, node_clock(sim, i));
+    holder_expiry_note_renewal(&node->expiry, kv->renewed, kv->renewed_ttl_ms, node_clock(sim, i));
     if (kv->sync.exists)
         node->sync_absent_rev = 0;
     else if (node->sync_absent_rev == 0)
@@ -65,10 +65,10 @@ static void keys_changed(struct sim *sim, int i)
     node->cache_dirty = true;
 }
 
-static void forget_store(struct node *node)
+static void forget_dcs(struct node *node)
 {
-    failover_timing_forget(&node->failover);
-    holder_expiry_forget(&node->expiry);
+    failover_timing_reset(&node->failover);
+    holder_expiry_reset(&node->expiry);
     node->sync_absent_rev = node->leader_deleted = 0;
     node->cache_void = false;
 }
@@ -77,15 +77,15 @@ static void forget_store(struct node *node)
 static void see_revision(struct sim *sim, int i, int64_t rev, bool watched)
 {
     struct node *node = &sim->node[i];
-    const struct kv *kv = store_at(sim, rev);
+    const struct kv *kv = dcs_at(sim, rev);
     if (kv == NULL || (node->loaded && rev <= node->cache.rev && !node->cache_void))
         return;
     if (rev > node->cache.rev || node->cache_void) {
         if (node->cache_void)
-            forget_store(node);
+            forget_dcs(node);
         else if (kv->leader.deleted > node->cache.rev)
             node->leader_deleted = watched ? kv->leader.deleted : 0;
-        node->cache_of = sim->store.cluster_id;
+        node->cache_of = sim->dcs.cluster_id;
         node->heard_rev = rev;
         node->cache = *kv;
         keys_changed(sim, i);
@@ -94,7 +94,7 @@ static void see_revision(struct sim *sim, int i, int64_t rev, bool watched)
     node_wake(sim, i);
 }
 
-void observe_store(struct sim *sim, int i, int64_t rev)
+void observe_dcs(struct sim *sim, int i, int64_t rev)
 {
     see_revision(sim, i, rev, true);
 }
@@ -140,7 +140,7 @@ void observe_resync(struct sim *sim, int i)
                                .member = (int)rng_range(&sim->rng, 0, ETCD_MEMBERS - 1),
                                .timeout_us = MS(node->view.policy.ttl_ms / 8),
                                .done = on_resynced };
-    store_send(sim, &request);
+    dcs_send(sim, &request);
 }
 
 /* A linearizable answer. One that knows more than the watch has brought shows that the watch lags. */
@@ -171,7 +171,7 @@ static void on_ttl(struct sim *sim, int i, int64_t ctx, const struct reply *repl
         if (node->requests.known_term[m] > answer.known_term)
             answer.known_term = node->requests.known_term[m];
     if (reply->code == ERR_OK)
-        (void)holder_expiry_see_lease(&node->expiry, &answer);
+        (void)holder_expiry_note_lease_reply(&node->expiry, &answer);
     node_wake(sim, i);
 }
 
@@ -179,7 +179,7 @@ static void ask_holder(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct kv *kv = &node->cache;
-    if (!holder_expiry_needs_query(&node->expiry, &node->view.store) || node->holder_asking ||
+    if (!holder_expiry_needs_query(&node->expiry, &node->view.dcs) || node->holder_asking ||
         sim->now_us - node->holder_asked_us < MS(100))
         return;
     int64_t late_us = source_delay_us(sim, i, SOURCE_HOLDER_LEASE);
@@ -195,7 +195,7 @@ static void ask_holder(struct sim *sim, int i)
                                .timeout_us = MS(node->view.policy.ttl_ms / 4),
                                .done = on_ttl,
                                .ctx = kv->holder.lease };
-    store_send(sim, &request);
+    dcs_send(sim, &request);
 }
 
 static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
@@ -234,97 +234,97 @@ static bool peer_known(const struct kv *kv, int p)
 static void fill_keys(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    struct store_view *store = &node->view.store;
+    struct dcs_view *dcs = &node->view.dcs;
     const struct kv *kv = &node->cache;
-    store->leader_exists = kv->leader.exists;
-    put_name(store->leader, kv->leader.exists ? kv->leader.owner : NODE_NONE);
-    store->leader_lease = kv->leader.exists ? kv->leader.lease : 0;
-    store->leader_create_revision = kv->leader.exists ? kv->leader.create : 0;
-    store->leader_mod_revision = kv->leader.exists ? kv->leader.mod : 0;
-    store->holder = holder_of(kv);
-    store->self_paused = kv->member[i].exists && kv->member[i].pause;
-    store->renewed_ttl_ms = kv->renewed_ttl_ms;
-    store->renewed_mod_revision = kv->renewed;
-    put_set(&store->failsafe, kv->failsafe.names);
-    store->failsafe_mod_revision = kv->failsafe.mod;
-    store->sync.exists = kv->sync.exists;
-    put_name(store->sync.leader, kv->sync.exists ? kv->sync.leader : NODE_NONE);
-    put_set(&store->sync.standbys, kv->sync.exists ? kv->sync.standbys : 0);
-    store->sync.quorum = kv->sync.exists ? kv->sync.quorum : 0;
-    store->sync.mod_revision = kv->sync.exists ? kv->sync.mod : 0;
-    store->initialize_exists = kv->initialize.exists;
-    store->initialize_create_revision = kv->initialize.create;
-    store->initialize_lease = kv->initialize.lease;
-    store->initialize = kv->initialize.exists ? kv->initialize.system_id : 0;
-    store->config_exists = kv->config.exists;
-    store->config_mod_revision = kv->config.exists ? kv->config.mod : 0;
-    store->failover.exists = kv->failover.exists;
-    store->failover.due = kv->failover.exists;
-    put_name(store->failover.leader, kv->failover.exists ? kv->failover.leader : NODE_NONE);
-    put_name(store->failover.candidate, kv->failover.exists ? kv->failover.candidate : NODE_NONE);
-    store->failover.mod_revision = kv->failover.exists ? kv->failover.mod : 0;
-    store->optime = kv->optime;
-    store->confirmed_exists = kv->confirmed.exists;
-    put_timeline(sim, &store->confirmed, kv->confirmed.exists ? kv->confirmed.branch : -1);
-    store->confirmed_lsn = kv->confirmed.lsn;
-    store->n_peers = 0;
+    dcs->leader_exists = kv->leader.exists;
+    put_name(dcs->leader, kv->leader.exists ? kv->leader.owner : NODE_NONE);
+    dcs->leader_lease = kv->leader.exists ? kv->leader.lease : 0;
+    dcs->leader_create_revision = kv->leader.exists ? kv->leader.create : 0;
+    dcs->leader_mod_revision = kv->leader.exists ? kv->leader.mod : 0;
+    dcs->holder = holder_of(kv);
+    dcs->self_paused = kv->member[i].exists && kv->member[i].pause;
+    dcs->renewed_ttl_ms = kv->renewed_ttl_ms;
+    dcs->renewed_mod_revision = kv->renewed;
+    put_set(&dcs->failsafe, kv->failsafe.names);
+    dcs->failsafe_mod_revision = kv->failsafe.mod;
+    dcs->sync.exists = kv->sync.exists;
+    put_name(dcs->sync.leader, kv->sync.exists ? kv->sync.leader : NODE_NONE);
+    put_set(&dcs->sync.standbys, kv->sync.exists ? kv->sync.standbys : 0);
+    dcs->sync.quorum = kv->sync.exists ? kv->sync.quorum : 0;
+    dcs->sync.mod_revision = kv->sync.exists ? kv->sync.mod : 0;
+    dcs->initialize_exists = kv->initialize.exists;
+    dcs->initialize_create_revision = kv->initialize.create;
+    dcs->initialize_lease = kv->initialize.lease;
+    dcs->initialize = kv->initialize.exists ? kv->initialize.system_id : 0;
+    dcs->config_exists = kv->config.exists;
+    dcs->config_mod_revision = kv->config.exists ? kv->config.mod : 0;
+    dcs->failover.exists = kv->failover.exists;
+    dcs->failover.due = kv->failover.exists;
+    put_name(dcs->failover.leader, kv->failover.exists ? kv->failover.leader : NODE_NONE);
+    put_name(dcs->failover.candidate, kv->failover.exists ? kv->failover.candidate : NODE_NONE);
+    dcs->failover.mod_revision = kv->failover.exists ? kv->failover.mod : 0;
+    dcs->optime = kv->optime;
+    dcs->confirmed_exists = kv->confirmed.exists;
+    put_timeline(sim, &dcs->confirmed, kv->confirmed.exists ? kv->confirmed.branch : -1);
+    dcs->confirmed_lsn = kv->confirmed.lsn;
+    dcs->n_peers = 0;
     for (int p = 0; p < sim->n; p++)
         if (p != i && peer_known(kv, p))
-            fill_peer(sim, i, p, &store->peers[store->n_peers++]);
+            fill_peer(sim, i, p, &dcs->peers[dcs->n_peers++]);
 }
 
-static void fill_survey(struct sim *sim, int i, struct store_view *store)
+static void fill_survey(struct sim *sim, int i, struct dcs_view *dcs)
 {
     enum reading reading = sim_moved(sim) ? source_read(sim, i, SOURCE_SURVEY) : READING_FRESH;
     if (reading == READING_LATE && sim->node[i].surveyed)
         return;
     sim->node[i].surveyed = true;
-    put_name(store->with_data, NODE_NONE);
-    put_name(store->unsaid, NODE_NONE);
+    put_name(dcs->with_data, NODE_NONE);
+    put_name(dcs->unreported, NODE_NONE);
     for (int p = 0; sim_moved(sim) && p < sim->n; p++) {
         if (p == i)
             continue;
         if (reading != READING_FRESH || !sim_lives(sim, p, PROC_SIDECAR) || !sim->node[p].alive ||
             !link_up(sim, i, p))
-            put_name(store->unsaid, p);
+            put_name(dcs->unreported, p);
         else if (sim->pg[p].dir == DATA_DIR_VALID)
-            put_name(store->with_data, p);
+            put_name(dcs->with_data, p);
     }
 }
 
 /* As observe/cluster_view.c reads /history. */
-static void fill_history(const struct sim *sim, const struct kv *kv, struct store_view *store)
+static void fill_history(const struct sim *sim, const struct kv *kv, struct dcs_view *dcs)
 {
-    store->history_end = (struct timeline_entry){ 0 };
+    dcs->history_end = (struct timeline_entry){ 0 };
     if (kv->history_mod == 0 || kv->history_branch < 0)
         return;
     const struct timeline *told = &sim->branch[kv->history_branch].timeline;
     if (told->n > 0)
-        store->history_end = told->entries[told->n - 1];
-    for (size_t k = 0; k < store->n_peers; k++) {
-        struct peer *peer = &store->peers[k];
+        dcs->history_end = told->entries[told->n - 1];
+    for (size_t k = 0; k < dcs->n_peers; k++) {
+        struct peer *peer = &dcs->peers[k];
         if (!peer->answered && node_index(peer->member.name) == kv->history_author &&
             peer->member.timeline == told->tli)
             put_timeline(sim, &peer->timeline, kv->history_branch);
     }
 }
 
-static void fill_store(struct sim *sim, int i)
+static void fill_dcs(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    struct store_view *store = &node->view.store;
+    struct dcs_view *dcs = &node->view.dcs;
     if (node->cache_dirty)
         fill_keys(sim, i);
     node->cache_dirty = false;
-    store->reachable =
+    dcs->reachable =
         node->heard_us >= 0 && sim->now_us - node->heard_us <= MS(node->view.policy.ttl_ms / 2);
-    store->loaded = node->loaded && !node->resync;
-    store->age_ms = (sim->now_us - node->word_us) / 1000;
-    store->holder.lease_gone = !mono_before(
-        node->view.now, holder_expiry_time(&node->expiry, store, node->view.policy.ttl_ms));
-    failover_timing_fill(&node->failover, store, node->view.now);
-    for (size_t k = 0; k < store->n_peers; k++) {
-        struct peer *peer = &store->peers[k];
+    dcs->loaded = node->loaded && !node->resync;
+    dcs->age_ms = (sim->now_us - node->word_us) / 1000;
+    dcs->holder.lease_gone = !mono_before(
+        node->view.now, holder_expiry_time(&node->expiry, dcs, node->view.policy.ttl_ms));
+    failover_timing_fill(&node->failover, dcs, node->view.now);
+    for (size_t k = 0; k < dcs->n_peers; k++) {
+        struct peer *peer = &dcs->peers[k];
         const struct poll *poll = &node->poll[node_index(peer->member.name)];
         bool fresh = poll->asked && sim->now_us - poll->sent_us <= SECONDS(2);
         peer->asked =
@@ -335,9 +335,9 @@ static void fill_store(struct sim *sim, int i)
         peer->vote = poll->vote;
         put_timeline(sim, &peer->timeline, peer->answered ? poll->branch : -1);
     }
-    fill_history(sim, &node->cache, store);
-    store->failsafe_committed = failsafe_committed(node);
-    fill_survey(sim, i, store);
+    fill_history(sim, &node->cache, dcs);
+    dcs->failsafe_committed = failsafe_committed(node);
+    fill_survey(sim, i, dcs);
     ask_holder(sim, i);
 }
 
@@ -400,9 +400,9 @@ void observe_poll(struct sim *sim, int i)
 
 /* ---- all of it ------------------------------------------------------------------------ */
 
-static struct store_identity store_identity(const struct node *node)
+static struct dcs_identity dcs_identity(const struct node *node)
 {
-    return (struct store_identity){
+    return (struct dcs_identity){
         .cluster_id = (uint64_t)node->cache_of,
         .sync_revision = node->cache.sync.exists ? node->cache.sync.mod : node->sync_absent_rev,
     };
@@ -433,7 +433,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
         view->guard.gone = sim->guard[i].apart && !view->guard.tree_alive;
     }
     view->tags.nofailover = sim->no_failover[i];
-    fill_store(sim, i);
+    fill_dcs(sim, i);
     observe_pg(sim, i);
     view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
     view->guard.watchdog_failed =
@@ -443,5 +443,5 @@ struct machine_event observe_fill(struct sim *sim, int i)
     const struct guard_facts guard = { .ours = !sim->guard[i].apart,
                                        .dying = node->guard_seen_dying };
     return (struct machine_event){ MACHINE_OBSERVED,
-                                   .observed = { .store = store_identity(node), .guard = guard } };
+                                   .observed = { .dcs = dcs_identity(node), .guard = guard } };
 }

@@ -111,7 +111,7 @@ static bool directory_is_read(struct sim *sim, int i)
 static void fill_senders(struct sim *sim, int i, struct pg_view *view)
 {
     const struct pg *pg = &sim->node[i].seen;
-    node_set chosen = pg->state == PG_UP ? repl_chosen(sim, i, &pg->ssn) : 0;
+    node_set chosen = pg->state == PG_UP ? repl_chosen(sim, i, &pg->sync_names) : 0;
     view->n_walsenders = 0;
     for (int s = 0; s < sim->n; s++) {
         const struct sender *sender = &pg->sender[s];
@@ -191,10 +191,10 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->rewinding = pg->torn;
     bool down = pg->state == PG_DOWN && pg != &unread;
     view->wal_read = down && node->wal_read && node->wal_read_of_us == pg->since_us;
-    view->wal_whole = view->wal_read ? node->wal_whole : LSN_NONE;
-    view->end_sought = down && node->end_sought_of_us == pg->since_us;
-    view->ends_by = view->end_sought ? node->ends_by : LSN_NONE;
-    view->continues_at = view->end_sought ? node->continues_at : LSN_NONE;
+    view->wal_verified_to = view->wal_read ? node->wal_whole : LSN_NONE;
+    view->fork_checked = down && node->end_sought_of_us == pg->since_us;
+    view->ends_by = view->fork_checked ? node->ends_by : LSN_NONE;
+    view->continues_at = view->fork_checked ? node->continues_at : LSN_NONE;
 }
 
 static void fill_unmanaged(struct sim *sim, int i, struct pg_view *view)
@@ -209,14 +209,15 @@ static void fill_unmanaged(struct sim *sim, int i, struct pg_view *view)
         view->streaming = answers && pg->connected;
 }
 
-static void fill_sync(const struct pg *pg, struct pg_view *view, const struct ssn *on_disk)
+static void fill_sync(const struct pg *pg, struct pg_view *view, const struct sync_names *on_disk)
 {
-    view->ssn = pg->ssn.kind;
-    put_set(&view->ssn_names, pg->ssn.kind == SSN_NAMES ? pg->ssn.names : 0);
-    view->ssn_any = pg->ssn.any;
-    view->ssn_disk = on_disk->kind;
-    put_set(&view->ssn_disk_names, on_disk->kind == SSN_NAMES ? on_disk->names : 0);
-    view->ssn_disk_any = on_disk->any;
+    view->sync_names = pg->sync_names.kind;
+    put_set(&view->sync_names_list,
+            pg->sync_names.kind == SYNC_NAMES_LIST ? pg->sync_names.names : 0);
+    view->sync_names_any = pg->sync_names.any;
+    view->sync_names_disk = on_disk->kind;
+    put_set(&view->sync_names_disk_list, on_disk->kind == SYNC_NAMES_LIST ? on_disk->names : 0);
+    view->sync_names_disk_any = on_disk->any;
     view->waiters = (unsigned)pg->n_waiters;
 }
 
@@ -243,12 +244,12 @@ void observe_pg(struct sim *sim, int i)
         (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
     fill_replay(sim, i, view);
     fill_unmanaged(sim, i, view);
-    fill_sync(pg, view, &files->ssn_disk);
+    fill_sync(pg, view, &files->sync_names_disk);
     view->final_position = final_position(sim, i);
     fill_senders(sim, i, view);
     if (node->seen_us == sim->now_us)
-        followers_see(node->followers, view, node->seen_at);
-    followers_fill(node->followers, view, node->seen_at, &node->view);
+        followers_update(node->followers, view, node->seen_at);
+    followers_fill_view(node->followers, view, node->seen_at, &node->view);
     view->checkpointed = pg->checkpointed;
     view->pending_reload =
         node->pending_reload || (view->archive_skipped && !node->bypasses_archive);

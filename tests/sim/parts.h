@@ -2,8 +2,8 @@
 /* What the parts of the simulation offer to each other: invariants, guard, faults. */
 #include "base/instant.h"
 #include "guard/cookie.h"
-#include "tests/sim/focus.h"
 #include "tests/sim/dcs.h"
+#include "tests/sim/focus.h"
 
 struct sim;
 struct request;

@@ -13,8 +13,8 @@ void pg_init(struct sim *sim)
         pg->dir = DATA_DIR_EMPTY;
         pg->branch = -1;
         pg->upstream = NODE_NONE;
-        pg->ssn_disk.kind = SSN_EMPTY;
-        pg->ssn.kind = SSN_EMPTY;
+        pg->sync_names_disk.kind = SYNC_NAMES_EMPTY;
+        pg->sync_names.kind = SYNC_NAMES_EMPTY;
     }
 }
 
@@ -186,7 +186,7 @@ static void accept_writes(struct sim *sim, int node)
 {
     struct pg *pg = &sim->pg[node];
     pg->backends = true;
-    pg->flag = pg->ssn.kind != SSN_EMPTY;
+    pg->flag = pg->sync_names.kind != SYNC_NAMES_EMPTY;
     pg->released = LSN_NONE;
     pg->moved_us = sim->now_us;
     pg_event(sim, node, MS(1), on_write, 0);
@@ -314,8 +314,8 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->without_archive = sim->node[node].bypasses_archive;
     pg->replaying = pg->start != START_FAILS_AT_ONCE;
     pg->hung = rng_chance(&sim->rng, 20);
-    pg->ssn = pg->ssn_disk;
-    pg->flag = pg->ssn.kind != SSN_EMPTY;
+    pg->sync_names = pg->sync_names_disk;
+    pg->flag = pg->sync_names.kind != SYNC_NAMES_EMPTY;
     pg->connected = false;
     pg->refused_us = 0;
     pg->n_waiters = 0;
@@ -336,21 +336,21 @@ void pg_start(struct sim *sim, int node, bool as_primary)
 static void on_reload_postmaster(struct sim *sim, const struct event *event)
 {
     struct pg *pg = &sim->pg[event->host];
-    pg->ssn = pg->ssn_disk;
+    pg->sync_names = pg->sync_names_disk;
     node_wake(sim, event->host);
 }
 
 static void on_reload_sender(struct sim *sim, const struct event *event)
 {
     struct pg *pg = &sim->pg[event->host];
-    pg->sender[event->arg[0]].ssn = pg->ssn_disk;
+    pg->sender[event->arg[0]].sync_names = pg->sync_names_disk;
 }
 
 /* The checkpointer alone says whether backends wait; as it lifts that, all who wait return. */
 static void on_reload_checkpointer(struct sim *sim, const struct event *event)
 {
     struct pg *pg = &sim->pg[event->host];
-    pg->flag = pg->ssn_disk.kind != SSN_EMPTY;
+    pg->flag = pg->sync_names_disk.kind != SYNC_NAMES_EMPTY;
     if (!pg->flag && pg_writable(pg)) {
         lsn_t released = pg->released;
         pg_release_waiters(sim, event->host, pg->flush);
@@ -377,9 +377,9 @@ void pg_reload(struct sim *sim, int node)
              on_reload_checkpointer, 0);
 }
 
-void pg_set_ssn(struct sim *sim, int node, struct ssn ssn)
+void pg_set_sync_names(struct sim *sim, int node, struct sync_names sync_names)
 {
-    sim->pg[node].ssn_disk = ssn;
+    sim->pg[node].sync_names_disk = sync_names;
     pg_reload(sim, node);
 }
 

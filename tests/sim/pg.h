@@ -22,8 +22,8 @@ struct branch {
     struct timeline timeline;
 };
 
-struct ssn {
-    enum ssn_kind kind;
+struct sync_names {
+    enum sync_names_kind kind;
     node_set names;
     int any; /* the k of "ANY k"; 0: all names */
 };
@@ -38,10 +38,10 @@ struct sender {
     bool inflight;
     lsn_t flush;
     bool has_backlog;
-    int64_t heard_us;  /* its last answer */
-    bool overlooked;   /* that answer came too early to count */
-    struct ssn ssn;    /* as this process has read it */
-    int64_t broken_us; /* since when the network does not carry it; 0: it does */
+    int64_t heard_us;             /* its last answer */
+    bool overlooked;              /* that answer came too early to count */
+    struct sync_names sync_names; /* as this process has read it */
+    int64_t broken_us;            /* since when the network does not carry it; 0: it does */
 };
 
 struct pg {
@@ -56,7 +56,7 @@ struct pg {
     lsn_t min_recovery; /* not consistent before */
     bool torn;          /* pg_rewind was cut short */
     bool lost;          /* the volume was lost or set back by a fault since it was last whole */
-    struct ssn ssn_disk;
+    struct sync_names sync_names_disk;
     enum start_result start;
     enum replay_pace replay;
 
@@ -77,8 +77,8 @@ struct pg {
     bool checkpointed;
     unsigned start_failures;
     int64_t since_us;
-    struct ssn ssn; /* the postmaster's: what a new session shows */
-    bool flag;      /* the checkpointer's: backends wait */
+    struct sync_names sync_names; /* the postmaster's: what a new session shows */
+    bool flag;                    /* the checkpointer's: backends wait */
     int64_t checkpointer_busy_us;
     bool hung;          /* a backend that does not end when told */
     int64_t slow_us;    /* each flush takes that much longer */
@@ -129,7 +129,8 @@ void pg_dead(struct sim *sim, int node);      /* nothing is left, at once */
 void pg_postmaster_crash(struct sim *sim, int node);
 void pg_backend_crash(struct sim *sim, int node);
 void pg_promote(struct sim *sim, int node);
-void pg_set_ssn(struct sim *sim, int node, struct ssn ssn); /* on disk, and the reload */
+void pg_set_sync_names(struct sim *sim, int node,
+                       struct sync_names sync_names); /* on disk, and the reload */
 void pg_write_record(struct sim *sim, int node);
 lsn_t pg_commit(struct sim *sim, int node); /* one commit at `on` */
 void pg_reload(struct sim *sim, int node);
@@ -146,5 +147,5 @@ void repl_close_sender(struct sim *sim, int primary, int standby);
 void repl_release(struct sim *sim, int primary, int standby);
 void repl_tick(struct sim *sim, int standby);
 int repl_priority(const struct sender *sender, int standby);
-int repl_needed(const struct ssn *ssn);
-node_set repl_chosen(const struct sim *sim, int primary, const struct ssn *ssn);
+int repl_needed(const struct sync_names *sync_names);
+node_set repl_chosen(const struct sim *sim, int primary, const struct sync_names *sync_names);

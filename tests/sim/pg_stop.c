@@ -126,7 +126,7 @@ void pg_backend_crash(struct sim *sim, int node)
     pg->probe_waits = false;
     pg->connected = false;
     memset(pg->sender, 0, sizeof(pg->sender));
-    pg->ssn = pg->ssn_disk;
+    pg->sync_names = pg->sync_names_disk;
     pg_begin_recovery(sim, node, false);
 }
 

@@ -81,7 +81,7 @@ static void think(struct sim *sim)
 static void on_report(struct sim *sim, const struct event *event)
 {
     int node = (int)event->arg[0];
-    struct sighting *sighting = &sim->pooler.sightings[node];
+    struct member_report *sighting = &sim->pooler.sightings[node];
     if (sim->pooler.mood == POOLER_DEAD)
         return;
     sighting->at = pooler_clock(sim);
@@ -140,7 +140,7 @@ void pooler_after_cycle(struct sim *sim, int node)
         poolers_report(&sim->node[node].view, &sim->node[node].machine.run);
     bool news = report.server != member->told.server || report.pause != member->told.pause ||
                 report.leader_revision != member->told.leader_revision;
-    bool due = sim->now_us - member->polled_us >= MS(POOLER_POLL_MS - CYCLE_CALM_MS);
+    bool due = sim->now_us - member->polled_us >= MS(POOLER_POLL_MS - CYCLE_IDLE_MS);
     if (!reaches(sim, node) || !(news || due))
         return;
     int64_t at_us = sim->now_us + delay_us(sim);
@@ -179,7 +179,7 @@ static void check_resumed(struct sim *sim)
     if (primary == NODE_NONE ||
         (pooler->held_us == 0 && node_index(pooler->follow.target.member) == primary))
         pooler->astray_us = sim->now_us;
-    else if (sim->now_us - pooler->astray_us > MS(2 * POOLER_FRESH_MS))
+    else if (sim->now_us - pooler->astray_us > MS(2 * POOLER_VALID_MS))
         check_broken(sim, "P2", "the pooler does not serve from the primary %s",
                      node_name(primary));
 }

@@ -22,7 +22,7 @@ struct sim_pooler {
     struct rng rng; /* its own, so that runs without a pooler do not depend on it */
     enum pooler_mood mood;
     struct follow follow;
-    struct sighting sightings[DATA_MAX];
+    struct member_report sightings[DATA_MAX];
     int64_t held_us;    /* since when it holds transactions; 0: it does not */
     int64_t drained_us; /* when the last one has finished */
     int64_t astray_us;  /* since when it does not serve from a primary that it could follow */

@@ -36,7 +36,7 @@ static struct kv_member member_now(const struct sim *sim, int i)
     struct kv_member member = { .exists = true, .lease = node->keeper.lease.id };
     fill_state(node, pg, &member);
     struct member shown = { .pause = false };
-    machine_show(&node->machine, &shown);
+    machine_fill_member(&node->machine, &shown);
     member.nosync = node->wants_out;
     member.nofailover = shown.tags.nofailover;
     member.pause = shown.pause;
@@ -70,10 +70,10 @@ static void on_published(struct sim *sim, int i, int64_t ctx, const struct reply
     if (reply->code == ERR_OK) {
         node->published = node->publishing_now;
         node->published_us = sim->now_us;
-        observe_store(sim, i, reply->rev);
+        observe_dcs(sim, i, reply->rev);
         node_wake(sim, i);
     } else if (reply->code == ERR_NOT_FOUND) {
-        keeper_missed(&node->keeper, ctx, node_clock(sim, i));
+        keeper_lease_not_found(&node->keeper, ctx, node_clock(sim, i));
         keeper_run(sim, i);
     }
 }
@@ -81,7 +81,7 @@ static void on_published(struct sim *sim, int i, int64_t ctx, const struct reply
 void publish(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    if (node->publishing || node->keeper.lease.id == 0 || !node->view.store.reachable ||
+    if (node->publishing || node->keeper.lease.id == 0 || !node->view.dcs.reachable ||
         !node->loaded)
         return;
     struct kv_member member = member_now(sim, i);
@@ -101,5 +101,5 @@ void publish(struct sim *sim, int i)
                                .timeout_us = SECONDS(1),
                                .done = on_published,
                                .ctx = member.lease };
-    store_send(sim, &request);
+    dcs_send(sim, &request);
 }

@@ -23,7 +23,7 @@ static void send_next(struct sim *sim, int i, struct attempt *attempt)
         request.given = attempt->given;
     }
     attempt->sent = node_clock(sim, i);
-    store_send(sim, &request);
+    dcs_send(sim, &request);
 }
 
 /* The reply tells the leader key. */
@@ -42,9 +42,9 @@ static void finish(struct sim *sim, int i, struct attempt *attempt, const struct
     struct node *node = &sim->node[i];
     struct keeper_reply result = { .renewal = attempt->sequence.renewal,
                                    .txn_succeeded = reply->txn_ok };
-    const struct kv *kv = result.renewal.complete ? store_at(sim, reply->rev) : NULL;
+    const struct kv *kv = result.renewal.complete ? dcs_at(sim, reply->rev) : NULL;
     result.renewal.complete = kv != NULL; /* the model keeps only recent revisions */
-    result.renewal.traced_ms = attempt->txn.trace.lease.ttl_ms;
+    result.renewal.renewal_record_ms = attempt->txn.renewal_record.lease.ttl_ms;
     node->requests.replied_member = attempt->member;
     node->requests.known_term[attempt->member] = kv != NULL ? reply->term : 0;
     if (kv != NULL) {
@@ -83,7 +83,7 @@ static void add_confirmed(const struct node *node, struct attempt *attempt)
     lsn_t lsn = node->keeper.skips_confirmed ? LSN_NONE : confirmed_next(&node->boundaries, view);
     if (lsn == LSN_NONE)
         return;
-    txn_confirm(&attempt->txn, view->store.sync.mod_revision,
+    txn_confirm(&attempt->txn, view->dcs.sync.mod_revision,
                 kv->confirmed.exists ? kv->confirmed.mod : 0);
     attempt->given = (struct given){ .branch = node->seen.branch, .lsn = lsn };
 }
@@ -95,7 +95,7 @@ void renew_start(struct sim *sim, int i, bool first, renew_done_fn *done)
     struct attempt *a = &requests->attempt[0], *b = &requests->attempt[1];
     const struct lease *lease = &node->keeper.lease;
     if (first) /* other requests change the client's current endpoint now and then */
-        requests->next_member = rng_chance(&sim->rng, 100) ? store_any_member(sim) : node->endpoint;
+        requests->next_member = rng_chance(&sim->rng, 100) ? dcs_any_member(sim) : node->endpoint;
     int member = requests->next_member;
     requests->next_member = (member + 1) % ETCD_MEMBERS;
     uint64_t term = a->id == 0 && b->id == 0 ? requests->known_term[member] : 0;

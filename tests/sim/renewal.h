@@ -4,15 +4,15 @@
 #include <stdint.h>
 
 #include "cluster/lease_sequence.h"
-#include "sidecar/core/failsafe_rounds.h"
 #include "sidecar/core/dcs_step.h"
+#include "sidecar/core/failsafe_rounds.h"
 #include "sidecar/core/txn_result.h"
 #include "sidecar/core/write_doubt.h"
 #include "tests/sim/dcs_request.h"
 
 /* `applied` is meaningful with ERR_OK. */
 typedef void txn_done_fn(struct sim *sim, int node, enum err_code code,
-                         const struct lease_taken *applied);
+                         const struct lease_acquisition *applied);
 
 /* A transaction that is sent again until it has a result, as by act/dcs_txn.c. */
 enum txn_slot { SLOT_STEP, SLOT_MOVE, SLOT_FAILSAFE, TXN_SLOTS };
@@ -45,7 +45,7 @@ struct requests {
     int64_t timer, grant, move_grant; /* ids; 0: none */
     struct mono move_grant_sent;
     struct txn_call call[TXN_SLOTS];
-    struct store_step step;
+    struct dcs_step step;
     int64_t plan_revision;
 
     struct attempt attempt[ATTEMPTS];

@@ -24,27 +24,28 @@ static int count(node_set set)
 /* As this walsender has read the names; 0: not a candidate. */
 int repl_priority(const struct sender *sender, int standby)
 {
-    if (!sender->connected || sender->ssn.kind != SSN_NAMES || !(sender->ssn.names >> standby & 1))
+    if (!sender->connected || sender->sync_names.kind != SYNC_NAMES_LIST ||
+        !(sender->sync_names.names >> standby & 1))
         return 0;
-    if (sender->ssn.any > 0)
+    if (sender->sync_names.any > 0)
         return 1;
-    return 1 + count(sender->ssn.names & (node_set)((1u << standby) - 1));
+    return 1 + count(sender->sync_names.names & (node_set)((1u << standby) - 1));
 }
 
 /* How many standbys must confirm a commit. */
-int repl_needed(const struct ssn *ssn)
+int repl_needed(const struct sync_names *sync_names)
 {
-    if (ssn->kind != SSN_NAMES)
-        return ssn->kind != SSN_EMPTY;
-    return ssn->any > 0 ? ssn->any : count(ssn->names);
+    if (sync_names->kind != SYNC_NAMES_LIST)
+        return sync_names->kind != SYNC_NAMES_EMPTY;
+    return sync_names->any > 0 ? sync_names->any : count(sync_names->names);
 }
 
 /* The standbys that count for a process that has read `ssn`. It goes by the priorities that the walsenders
  * show, not by the names: with ANY, all that have one count. */
-node_set repl_chosen(const struct sim *sim, int primary, const struct ssn *ssn)
+node_set repl_chosen(const struct sim *sim, int primary, const struct sync_names *sync_names)
 {
     const struct pg *pg = &sim->pg[primary];
-    int wanted = ssn->any > 0 ? DATA_MAX : repl_needed(ssn);
+    int wanted = sync_names->any > 0 ? DATA_MAX : repl_needed(sync_names);
     node_set chosen = 0;
     for (int priority = 1; priority <= DATA_MAX; priority++)
         for (int i = 0; i < sim->n && count(chosen) < wanted; i++)
@@ -59,7 +60,7 @@ void repl_release(struct sim *sim, int primary, int standby)
     const struct sender *sender = &pg->sender[standby];
     if (repl_priority(sender, standby) == 0)
         return;
-    node_set chosen = repl_chosen(sim, primary, &sender->ssn);
+    node_set chosen = repl_chosen(sim, primary, &sender->sync_names);
     if (!(chosen >> standby & 1))
         return;
     lsn_t confirmed = LSN_NONE; /* the highest position that enough of them have */
@@ -67,7 +68,7 @@ void repl_release(struct sim *sim, int primary, int standby)
         int having = 0;
         for (int other = 0; other < sim->n; other++)
             having += (chosen >> other & 1) && pg->sender[other].flush >= pg->sender[i].flush;
-        if (having >= repl_needed(&sender->ssn) && pg->sender[i].flush > confirmed)
+        if (having >= repl_needed(&sender->sync_names) && pg->sender[i].flush > confirmed)
             confirmed = pg->sender[i].flush;
     }
     if (confirmed != LSN_NONE)
@@ -242,7 +243,7 @@ static void connect_standby(struct sim *sim, int standby)
     pg->connected_to = primary;
     pg->broken_us = 0;
     up->sender[standby] = (struct sender){
-        .connected = true, .conn = pg->conn, .heard_us = sim->now_us, .ssn = up->ssn
+        .connected = true, .conn = pg->conn, .heard_us = sim->now_us, .sync_names = up->sync_names
     };
     repl_send(sim, primary, standby);
     node_wake(sim, standby);
@@ -258,7 +259,7 @@ static bool given_up(const struct sim *sim, bool carried, int64_t *broken_us)
     }
     if (*broken_us == 0)
         *broken_us = sim->now_us;
-    return sim->now_us - *broken_us > MS(sim_ttl_ms(sim, store_now(sim)));
+    return sim->now_us - *broken_us > MS(sim_ttl_ms(sim, dcs_now(sim)));
 }
 
 static bool stands_still(const struct sim *sim, int node)
@@ -271,7 +272,7 @@ static bool stands_still(const struct sim *sim, int node)
 static bool asks(const struct sim *sim, const struct pg *pg, const struct sender *sender)
 {
     return pg->n_waiters > 0 &&
-           sim->now_us - sender->heard_us > MS(sim_ttl_ms(sim, store_now(sim)) / 2);
+           sim->now_us - sender->heard_us > MS(sim_ttl_ms(sim, dcs_now(sim)) / 2);
 }
 
 static void watch_sender(struct sim *sim, int primary, int standby)

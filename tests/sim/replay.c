@@ -90,7 +90,7 @@ static void on_primary_killed(struct sim *sim, const struct event *event)
 /* Commits that were never acknowledged reach only a delayed standby outside /sync. */
 bool fault_backlog_past_fork(struct sim *sim, struct fault *fault)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     if (!kv->leader.exists || !kv->sync.exists || __builtin_popcount(kv->sync.standbys) != 1)
         return false;
     int standby = __builtin_ctz(kv->sync.standbys);

@@ -23,7 +23,7 @@ void sidecar_crash(struct sim *sim, int i, int64_t back_us)
 
 void runner_cancel(struct sim *sim, int i)
 {
-    step_store_drop(sim, i);
+    step_dcs_drop(sim, i);
     sim->node[i].runner.op++;
     sim->node[i].tool = 0;
 }
@@ -50,7 +50,7 @@ static void begin_plan(struct sim *sim, int i)
     runner->peer = node_index(decision->peer);
     sim->evidence[i].reached = false;
     runner->accepts_loss = decision->accepts_loss;
-    step_store_plan_began(sim, i);
+    step_dcs_plan_began(sim, i);
     say_line(sim, i, "plan: %s%s", action_name(decision->action),
              decision->accepts_loss ? ", accepting loss" : "");
 }
@@ -65,10 +65,10 @@ static void start_step(struct sim *sim, int i)
         return;
     }
     node->runner.op++;
-    node->wants_out |= step->kind == STEP_ASK_OUT;
+    node->wants_out |= step->kind == STEP_REQUEST_SYNC_REMOVAL;
     sim->counters.step[step->kind]++;
     say_line(sim, i, "  step: %s", step_name(step->kind));
-    if (!step_store(sim, i, step) && !step_postgres(sim, i, step))
+    if (!step_dcs(sim, i, step) && !step_postgres(sim, i, step))
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_NO_OPERATION });
 }
 
@@ -105,7 +105,7 @@ void node_send(struct sim *sim, int i, const struct machine_event *event)
         start_step(sim, i);
     if (!node->alive)
         return;
-    if (effects.ask_peers_ms != 0 && sim->now_us - node->polled_us > MS(effects.ask_peers_ms))
+    if (effects.poll_peers_ms != 0 && sim->now_us - node->polled_us > MS(effects.poll_peers_ms))
         observe_poll(sim, i);
     if (effects.cycle_now)
         node_wake_now(sim, i);

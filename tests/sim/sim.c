@@ -139,7 +139,7 @@ void say_line(struct sim *sim, int node, const char *format, ...)
 
 static void tick(struct sim *sim, const struct event *event)
 {
-    store_tick(sim);
+    dcs_tick(sim);
     pg_tick(sim);
     pooler_tick(sim);
     check_tick(sim);
@@ -223,7 +223,7 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
             sim->n = 3 + (int)(seed % 2);
     }
     draw_hosts(sim);
-    store_init(sim);
+    dcs_init(sim);
     pg_init(sim);
     pooler_init(sim);
     if (sim_moved(sim))
@@ -238,7 +238,7 @@ void sim_init(struct sim *sim, uint64_t seed, const struct focus *focus)
              sim->strict ? ", strict" : "", sim->failsafe ? ", failsafe" : "");
     for (int i = 0; i < sim->n; i++) {
         sim->node[i].alive = false;
-        sim->node[i].state_file = (struct store_memory){ .exists = true, .etcd_cluster_id = 1 };
+        sim->node[i].state_file = (struct dcs_memory){ .exists = true, .etcd_cluster_id = 1 };
         sim->guard[i].alive = true;
         struct event start = { .fn = boot, .host = HOST_NONE, .arg = { i } };
         sim_at(sim, rng_range(&sim->rng, 0, SECONDS(3)), &start);

@@ -7,6 +7,8 @@
 #include "guard/deadline.h"
 #include "guard/stop.h"
 #include "tests/sim/counters.h"
+#include "tests/sim/dcs.h"
+#include "tests/sim/dcs_model.h"
 #include "tests/sim/evidence.h"
 #include "tests/sim/focus.h"
 #include "tests/sim/formation.h"
@@ -16,8 +18,6 @@
 #include "tests/sim/queue.h"
 #include "tests/sim/rng.h"
 #include "tests/sim/sources.h"
-#include "tests/sim/dcs.h"
-#include "tests/sim/dcs_model.h"
 
 enum { GHOSTS_MAX = 16 };
 enum { WITNESS = DATA_MAX, HOSTS = DATA_MAX + 1 };
@@ -78,7 +78,7 @@ struct sim {
     int loss_permille;
     int64_t delay_us; /* added to every message, now and then */
 
-    struct store store;
+    struct dcs dcs;
     struct txn ghost[GHOSTS_MAX]; /* what replaced processes have yet to send (faults_host.c) */
     int ghosts;
     struct branch branch[BRANCHES_MAX];

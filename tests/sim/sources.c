@@ -1,7 +1,7 @@
 #include "tests/sim/sources.h"
 
-#include "tests/sim/faults.h"
 #include "tests/sim/dcs_internal.h"
+#include "tests/sim/faults.h"
 
 /* The sidecar discards a probe's or a search's result after 5 s. */
 enum { LATE_MAX_MS = 5000 };
@@ -67,6 +67,6 @@ void fault_sources_end(struct sim *sim, const struct fault *fault)
             if (fault->a >> source & 1)
                 sim->source[i][source] = (struct source_fault){ .effect = READING_FRESH };
         guard_tell(sim, i);
-        store_watch_send(sim, i);
+        dcs_watch_send(sim, i);
     }
 }

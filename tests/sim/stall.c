@@ -28,10 +28,10 @@ void stall_observe(struct sim *sim, int i)
     struct stall_facts *facts = &view->pg.stall;
     bool stalled = pg->stalled_us != 0;
     view->policy.stall_timeout_ms = 3 * view->policy.ttl_ms;
-    mono_keep_since(&facts->wal_since, stalled && pg->disk_hangs, view->now);
-    mono_keep_since(&facts->connect_since, stalled && !pg->disk_hangs, view->now);
-    mono_keep_since(&facts->killed_since, sim->node[i].guard_seen_dying && !view->guard.exiting,
-                    view->now);
+    mono_track_since(&facts->wal_since, stalled && pg->disk_hangs, view->now);
+    mono_track_since(&facts->connect_since, stalled && !pg->disk_hangs, view->now);
+    mono_track_since(&facts->killed_since, sim->node[i].guard_seen_dying && !view->guard.exiting,
+                     view->now);
     if (!stalled && stall_wants_verification(view))
         facts->verified_at = view->now;
     if (stall_find(view).cause != STALL_NONE)

@@ -21,18 +21,18 @@ static void on_revoked(struct sim *sim, int i, int64_t ctx, const struct reply *
 static void start_revoke(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    const struct store_step *op = &node->requests.step;
+    const struct dcs_step *op = &node->requests.step;
     struct request request = { .kind = REQ_REVOKE,
                                .purpose = FOR_STEP(op->kind),
                                .node = i,
-                               .member = store_any_member(sim),
+                               .member = dcs_any_member(sim),
                                .lease = op->lease,
                                .timeout_us = MS(mono_diff(op->deadline, node_clock(sim, i))),
                                .done = on_revoked,
                                .ctx = node->runner.op };
     request.late_us = rng_chance(&sim->rng, 150) ? rng_tail(&sim->rng, 0, SECONDS(12)) : 0;
-    store_send(sim, &request);
-    store_step_revoking(op, &node->keeper, node_clock(sim, i));
+    dcs_send(sim, &request);
+    dcs_step_revoking(op, &node->keeper, node_clock(sim, i));
     keeper_run(sim, i);
 }
 
@@ -42,17 +42,18 @@ static void failed(struct sim *sim, int i, enum err_code code)
     say_line(sim, i, "  transaction: %s", err_code_name(code));
     if (code == ERR_TIMEOUT)
         resync(sim, i);
-    store_step_failed(&node->requests.step, &node->keeper, code, node_clock(sim, i));
+    dcs_step_failed(&node->requests.step, &node->keeper, code, node_clock(sim, i));
     keeper_run(sim, i);
 }
 
-static void on_txn(struct sim *sim, int i, enum err_code code, const struct lease_taken *applied)
+static void on_txn(struct sim *sim, int i, enum err_code code,
+                   const struct lease_acquisition *applied)
 {
     struct node *node = &sim->node[i];
-    const struct store_step *op = &node->requests.step;
+    const struct dcs_step *op = &node->requests.step;
     enum step_kind kind = op->kind;
     if (code == ERR_OK) {
-        code = store_step_applied(op, &node->keeper, &node->machine.run.memory, applied, NULL);
+        code = dcs_step_applied(op, &node->keeper, &node->machine.run.memory, applied, NULL);
         keeper_run(sim, i);
     } else {
         failed(sim, i, code);
@@ -61,12 +62,12 @@ static void on_txn(struct sim *sim, int i, enum err_code code, const struct leas
         start_revoke(sim, i);
     else
         runner_op_done(sim, i, node->runner.op, code);
-    if (code == ERR_OK && kind == STEP_CLEAR_LIFTED)
+    if (code == ERR_OK && kind == STEP_CLEAR_SUSPENSION)
         fault_moment(sim, i, AFTER_UNMARKING);
 }
 
 /* A process that has died sends nothing more. */
-void step_store_drop(struct sim *sim, int i)
+void step_dcs_drop(struct sim *sim, int i)
 {
     if (txn_cancel(sim, i, SLOT_STEP) && sim->node[i].alive)
         failed(sim, i, ERR_TIMEOUT);
@@ -84,20 +85,20 @@ static void on_soon(struct sim *sim, const struct event *event)
         runner_op_done(sim, event->host, node->runner.op, (enum err_code)event->arg[1]);
 }
 
-void step_store_plan_began(struct sim *sim, int i)
+void step_dcs_plan_began(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     node->requests.plan_revision = node->heard_rev;
 }
 
-enum err_code step_store_build(struct sim *sim, int i, const struct step *step,
-                               struct keeper *keeper, struct store_step *ret_op)
+enum err_code step_dcs_build(struct sim *sim, int i, const struct step *step, struct keeper *keeper,
+                             struct dcs_step *ret_op)
 {
     const struct node *node = &sim->node[i];
     const struct kv *kv = &node->cache;
     struct mono now = node_clock(sim, i);
     char system_id[32] = "";
-    struct store_step_input input = {
+    struct dcs_step_input input = {
         .step = step,
         .view = &node->view,
         .memory = &node->machine.run.memory,
@@ -115,16 +116,16 @@ enum err_code step_store_build(struct sim *sim, int i, const struct step *step,
         input.initialize.create_revision = kv->initialize.create;
         input.initialize.lease = kv->initialize.lease;
     }
-    return store_step_begin(ret_op, keeper, &input, NULL);
+    return dcs_step_begin(ret_op, keeper, &input, NULL);
 }
 
-bool step_store(struct sim *sim, int i, const struct step *step)
+bool step_dcs(struct sim *sim, int i, const struct step *step)
 {
     struct node *node = &sim->node[i];
-    struct store_step *op = &node->requests.step;
-    if (!store_step_handles(step->kind))
+    struct dcs_step *op = &node->requests.step;
+    if (!dcs_step_handles(step->kind))
         return false;
-    enum err_code code = step_store_build(sim, i, step, &node->keeper, op);
+    enum err_code code = step_dcs_build(sim, i, step, &node->keeper, op);
     keeper_run(sim, i);
     if (code == ERR_OK && op->txn.n_writes > 0) {
         struct request request = { .purpose = FOR_STEP(step->kind),
@@ -132,7 +133,7 @@ bool step_store(struct sim *sim, int i, const struct step *step)
                                    .given = { .branch = node->seen.branch,
                                               .author = i,
                                               .accepts_loss = node->runner.accepts_loss,
-                                              .retake = view_may_retake(&node->view) ||
+                                              .retake = view_may_reacquire(&node->view) ||
                                                         node->view.memory.pause.reclaims } };
         txn_send(sim, i, SLOT_STEP, &request, op->deadline, on_txn);
     } else if (code == ERR_OK && op->revokes) {
@@ -141,7 +142,7 @@ bool step_store(struct sim *sim, int i, const struct step *step)
         struct event soon = { .fn = on_soon,
                               .host = i,
                               .proc = PROC_SIDECAR,
-                              .arg = { node->runner.op, code, op->asks_out } };
+                              .arg = { node->runner.op, code, op->requests_sync_removal } };
         sim_at(sim, 50, &soon);
     }
     return true;

@@ -29,8 +29,8 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
         return REFUSED;
     if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
-    pg->ssn_disk = (struct ssn){ .kind = SSN_EMPTY };
-    pg->follows_remote = remote_is_named(step->name);
+    pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
+    pg->follows_remote = remote_is_remote_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     return DONE;
 }
@@ -41,8 +41,9 @@ static enum outcome write_primary(struct sim *sim, int i, const struct step *ste
     if (!may_change(sim, i) || pg->torn || pg->dir != DATA_DIR_VALID || pg->unmanaged ||
         !sim->node[i].keeper.lease.owns_key)
         return REFUSED;
-    pg->ssn_disk =
-        (struct ssn){ .kind = step->ssn, .names = set_of(&step->names), .any = step->any };
+    pg->sync_names_disk = (struct sync_names){ .kind = step->sync_names,
+                                               .names = set_of(&step->names),
+                                               .any = step->any };
     return DONE;
 }
 
@@ -69,9 +70,9 @@ static enum outcome guard_does(struct sim *sim, int i, enum step_kind kind,
 {
     if (kind == STEP_START_STANDBY || kind == STEP_START_PRIMARY)
         return guard_start(sim, i, kind == STEP_START_PRIMARY, cookie);
-    sim->counters.lifts += kind == STEP_GUARD_LIFT;
-    if (kind == STEP_GUARD_LIFT)
-        return deadline_lift(&sim->guard[i].deadline, node_clock(sim, i), cookie) == DEADLINE_OK
+    sim->counters.lifts += kind == STEP_SUSPEND_FENCING;
+    if (kind == STEP_SUSPEND_FENCING)
+        return deadline_suspend(&sim->guard[i].deadline, node_clock(sim, i), cookie) == DEADLINE_OK
                    ? DONE
                    : REFUSED;
     bool child = guard_has_child(sim, i);
@@ -150,7 +151,7 @@ static enum outcome initdb(struct sim *sim, int i, const struct step *step)
     if (sim->pg[i].fresh)
         return DONE; /* made before: the same again would only give another system id */
     sim->pg[i].fresh = true;
-    sim->pg[i].dir = DATA_DIR_FRESH;
+    sim->pg[i].dir = DATA_DIR_STAGED;
     sim->pg[i].system_id = rng_next(&sim->rng) | 1;
     return DONE;
 }
@@ -166,7 +167,7 @@ static void whole(struct pg *pg, int branch, lsn_t flush)
     pg->lost = false;
     pg->start_failures = 0;
     pg->refused_us = 0;
-    pg->ssn_disk = (struct ssn){ .kind = SSN_EMPTY };
+    pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
 }
 
 static enum outcome adopt_new(struct sim *sim, int i, const struct step *step)
@@ -301,7 +302,7 @@ static enum outcome read_wal(struct sim *sim, int i, const struct step *step)
     enum reading reading = source_read(sim, i, SOURCE_WAL_FILES);
     if (reading == READING_LATE)
         return AGAIN;
-    lsn_t confirmed = node->view.store.confirmed_lsn;
+    lsn_t confirmed = node->view.dcs.confirmed_lsn;
     node->wal_read = true;
     node->wal_read_of_us = pg->since_us;
     node->wal_whole = reading == READING_FRESH && pg->flush >= confirmed ? confirmed : LSN_NONE;
@@ -353,7 +354,7 @@ static enum outcome recover(struct sim *sim, int i, const struct step *step)
 
 static enum outcome stop_fast(struct sim *sim, int i, const struct step *step)
 {
-    sim->node[i].watches_shutdown |= step->until_inert;
+    sim->node[i].watches_shutdown |= step->until_no_commits;
     return DONE;
 }
 
@@ -381,7 +382,7 @@ static enum outcome stop_unmanaged(struct sim *sim, int i, const struct step *st
 static enum outcome follow(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
-    pg->follows_remote = remote_is_named(step->name);
+    pg->follows_remote = remote_is_remote_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     pg->refused_us = 0;
     return pg->state == PG_UP || pg->state == PG_STARTING ? DONE : REFUSED;
@@ -442,14 +443,16 @@ static enum outcome probe_free(struct sim *sim, int i, const struct step *step)
     return pg->flag ? AGAIN : DONE;
 }
 
-static enum outcome set_ssn(struct sim *sim, int i, const struct step *step)
+static enum outcome set_sync_names(struct sim *sim, int i, const struct step *step)
 {
     const struct pg *pg = &sim->pg[i];
-    bool before_promotion = pg->in_recovery && step->ssn == SSN_NOBODY;
+    bool before_promotion = pg->in_recovery && step->sync_names == SYNC_NAMES_PLACEHOLDER;
     if (!(pg_writable(pg) || before_promotion) || !pg->postmaster)
         return REFUSED;
-    pg_set_ssn(sim, i,
-               (struct ssn){ .kind = step->ssn, .names = set_of(&step->names), .any = step->any });
+    pg_set_sync_names(sim, i,
+                      (struct sync_names){ .kind = step->sync_names,
+                                           .names = set_of(&step->names),
+                                           .any = step->any });
     return DONE;
 }
 
@@ -527,33 +530,33 @@ static const struct {
     [STEP_KILL_TREE] = { nothing, 0, 1 },
     [STEP_STOP_UNMANAGED] = { stop_unmanaged, 2, 20 },
     [STEP_HANDED_OVER] = { nothing, 0, 1 },
-    [STEP_GUARD_LIFT] = { nothing, 0, 1 },
+    [STEP_SUSPEND_FENCING] = { nothing, 0, 1 },
     [STEP_START_STANDBY] = { write_standby, 3, 60 },
     [STEP_START_PRIMARY] = { write_primary, 3, 60 },
     [STEP_INITDB] = { initdb, 800, 3000 },
-    [STEP_ADOPT_NEW] = { adopt_new, 1, 10 },
+    [STEP_INSTALL_NEW_CLUSTER] = { adopt_new, 1, 10 },
     [STEP_CREATE_ROLES] = { needs_primary, 5, 50 },
     [STEP_POST_BOOTSTRAP] = { needs_primary, 0, 3000 },
     [STEP_REACH_LEADER] = { reach_leader, 20, 200 },
     [STEP_BASE_BACKUP] = { base_backup, 800, 9000 },
     [STEP_REMOVE_DATA] = { remove_data, 10, 500 },
-    [STEP_CHECK_ROOM] = { reach_leader, 20, 200 },
+    [STEP_CHECK_DISK_SPACE] = { reach_leader, 20, 200 },
     [STEP_SET_ASIDE] = { remove_data, 10, 500 },
     [STEP_REWIND] = { rewind_to, 200, 4000 },
     [STEP_READ_WAL] = { read_wal, 20, 2000 },
-    [STEP_SEEK_END] = { seek_end, 5, 100 },
+    [STEP_CHECK_WAL_PAST_FORK] = { seek_end, 5, 100 },
     [STEP_TRIM_WAL] = { trim_wal, 5, 100 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_SEAL_WAL] = { nothing, 1, 20 },
     [STEP_BYPASS_ARCHIVE] = { bypass_archive, 0, 1 },
     [STEP_FOLLOW] = { follow, 2, 20 },
-    [STEP_END_BLOCKERS] = { end_blockers, 1, 10 },
+    [STEP_END_REPLAY_BLOCKERS] = { end_blockers, 1, 10 },
     [STEP_PROMOTE] = { promote, 1, 5 },
     [STEP_CHECKPOINT] = { checkpoint, 5, 2500 },
     [STEP_WAKE_WAITERS] = { wake_waiters, 2, 20 },
-    [STEP_PROBE_FREE] = { probe_free, 1, 5 },
-    [STEP_SET_SSN] = { set_ssn, 1, 10 },
-    [STEP_PROBE_WAITS] = { probe_waits, 3, 15 },
+    [STEP_VERIFY_COMMIT_COMPLETES] = { probe_free, 1, 5 },
+    [STEP_SET_SYNC_NAMES] = { set_sync_names, 1, 10 },
+    [STEP_VERIFY_COMMIT_WAITS] = { probe_waits, 3, 15 },
     [STEP_READ_FLUSH] = { read_flush, 1, 3 },
     [STEP_WRITE_CONF] = { nothing, 2, 10 },
     [STEP_RELOAD] = { reload, 1, 5 },
@@ -565,13 +568,13 @@ static const struct {
 static bool by_guard(enum step_kind kind)
 {
     return kind == STEP_STOP_FAST || kind == STEP_KILL_TREE || kind == STEP_HANDED_OVER ||
-           kind == STEP_GUARD_LIFT || kind == STEP_START_STANDBY || kind == STEP_START_PRIMARY;
+           kind == STEP_SUSPEND_FENCING || kind == STEP_START_STANDBY || kind == STEP_START_PRIMARY;
 }
 
 static bool by_tool(enum step_kind kind)
 {
     return kind == STEP_BASE_BACKUP || kind == STEP_REWIND || kind == STEP_INITDB ||
-           kind == STEP_READ_WAL || kind == STEP_REACH_LEADER || kind == STEP_SEEK_END ||
+           kind == STEP_READ_WAL || kind == STEP_REACH_LEADER || kind == STEP_CHECK_WAL_PAST_FORK ||
            kind == STEP_RECOVER || kind == STEP_STOP_UNMANAGED;
 }
 
@@ -589,7 +592,7 @@ static void on_op(struct sim *sim, const struct event *event)
         sim_at(sim, MS(10), event);
         return;
     }
-    bool exits_by_itself = step->kind == STEP_KILL_TREE && step->until_inert &&
+    bool exits_by_itself = step->kind == STEP_KILL_TREE && step->until_no_commits &&
                            sim->node[i].view.pg.shutdown_at != LSN_NONE;
     if (outcome == DONE && by_guard(step->kind) && !exits_by_itself) {
         send_frame(sim, i, step->kind, runner->op);

@@ -7,7 +7,7 @@ enum { POLL_US = 100000 };
 /* As "pgvigilctl pause --wait" sees it. */
 static bool is_paused(const struct sim *sim, int node)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     bool paused = kv->config.setting[SETTING_PAUSE] != 0 && kv->member[node].exists;
     for (int i = 0; i < sim->n; i++)
         paused = paused && (!kv->member[i].exists || kv->member[i].pause);
@@ -18,11 +18,12 @@ static bool is_paused(const struct sim *sim, int node)
  * not interfere with a stop of the node, a request of their own, or a running rewind or clone. */
 static bool may_start(const struct sim *sim, int i)
 {
-    const struct kv *kv = store_now(sim);
+    const struct kv *kv = dcs_now(sim);
     const struct pg *pg = &sim->pg[i];
     const struct node *node = &sim->node[i];
     bool last_leader = kv->holder.owner == i && kv->holder.lifted && !kv->holder.released;
-    bool requested = kv->failover.exists || node->view.orders.restart || node->view.orders.reinit;
+    bool requested =
+        kv->failover.exists || node->view.requests.restart || node->view.requests.reinit;
     return kv->config.setting[SETTING_PAUSE] != 0 && !sim->restored && !requested &&
            sim_lives(sim, i, PROC_POSTGRES) && sim->guard[i].alive &&
            !sim->guard[i].stop.requested && !(node->alive && node->machine.run.running) &&

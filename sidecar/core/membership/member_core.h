@@ -7,28 +7,29 @@
 #include "sidecar/core/membership/member_view.h"
 
 enum {
-    MEMBER_UNHEARD_MS = 10000, /* E3: silence required before an old member is removed */
-    MEMBER_YOUNG_MS = 10000,   /* the network may still be coming up this long after our start */
+    MEMBER_SILENCE_MS = 10000, /* E3: silence required before an old member is removed */
+    MEMBER_STARTUP_MS = 10000, /* the network may still be coming up this long after our start */
     MEMBER_ANSWER_MS = 3000,   /* how long another sidecar's status stays valid */
     MEMBER_TRIES = 3,          /* failed joins until the learner is removed and added again */
-    MEMBER_SPOILT = 10,        /* etcd exits until its data is moved aside: about a minute */
-    MEMBER_SHRINK_MS = 600000, /* E5: minimum interval between defragmentations under NOSPACE */
-    MEMBER_MOVE_MS = 60000,    /* raft leadership is moved at most once a minute */
-    MEMBER_LOST_MS = 5000,     /* time without a quorum until an administrator is warned */
+    MEMBER_DATA_FAILURES_MAX = 10, /* etcd exits until its data is moved aside: about a minute */
+    MEMBER_NOSPACE_DEFRAG_MS =
+        600000,             /* E5: minimum interval between defragmentations under NOSPACE */
+    MEMBER_MOVE_MS = 60000, /* raft leadership is moved at most once a minute */
+    MEMBER_LOST_MS = 5000,  /* time without a quorum until an administrator is warned */
 };
 
 #define MEMBER_ACTIONS(X)                                                                          \
     X(WAIT, "wait")                                                                                \
-    X(FOUND, "bootstrap a new cluster")                                                            \
+    X(BOOTSTRAP, "bootstrap a new cluster")                                                        \
     X(JOIN, "start as a new learner")                                                              \
     X(START, "start with existing data")                                                           \
     X(FORCE, "start as the only member")                                                           \
     X(END, "stop etcd")                                                                            \
     X(SET_ASIDE, "move the etcd data aside")                                                       \
-    X(REMEMBER, "write the marker file")                                                           \
-    X(ENTER, "write the marker file for joining")                                                  \
-    X(NOTE, "record the recovery request")                                                         \
-    X(FORGET, "remove the marker files")                                                           \
+    X(WRITE_MARKER, "write the marker file")                                                       \
+    X(WRITE_JOIN_MARKER, "write the marker file for joining")                                      \
+    X(RECORD_REQUEST, "record the recovery request")                                               \
+    X(REMOVE_MARKER, "remove the marker files")                                                    \
     X(ADD, "add a learner")                                                                        \
     X(REMOVE, "remove a member")                                                                   \
     X(PROMOTE, "promote a learner")                                                                \
@@ -47,7 +48,7 @@ struct member_decision {
     enum member_action action;
     const char *rule;
     char reason[LIMIT_REASON];
-    bool trouble;    /* the reason is a warning for the administrator */
+    bool is_warning; /* the reason is a warning for the administrator */
     bool at_once;    /* MEMBER_END: use SIGKILL */
     size_t peer;     /* MEMBER_ADD: index of the configured member */
     uint64_t target; /* REMOVE, PROMOTE, MOVE, DEFRAG: the etcd member ID */
@@ -65,14 +66,14 @@ const char *member_rule_name(size_t index);
 int64_t member_generation(const struct member_view *view);
 
 /* E4: returns a peer that votes in another quorum, with a generation other than ours, or NULL. */
-const struct member_peer *member_beside(const struct member_view *view);
+const struct member_peer *member_in_other_quorum(const struct member_view *view);
 
 /*
  * Whether the quorum needs this member's vote. SPARE: the others have a quorum without it. NEEDED:
  * the quorum would be lost without it. IDLE: no quorum is seen at the moment.
  */
-enum member_vote { MEMBER_VOTE_SPARE, MEMBER_VOTE_NEEDED, MEMBER_VOTE_IDLE };
-enum member_vote member_vote(const struct member_view *view);
+enum member_vote_need { MEMBER_VOTE_SPARE, MEMBER_VOTE_NEEDED, MEMBER_VOTE_IDLE };
+enum member_vote_need member_vote_need(const struct member_view *view);
 
 /*
  * Do other members vote in a quorum? This also uses their sidecars' reports, because our own etcd
@@ -80,14 +81,15 @@ enum member_vote member_vote(const struct member_view *view);
  */
 bool member_others_vote(const struct member_view *view);
 
-/* Returns the marker file contents for MEMBER_REMEMBER, MEMBER_ENTER or MEMBER_NOTE. */
-struct member_mark member_mark(const struct member_view *view, enum member_action action);
+/* Returns the marker file contents for MEMBER_WRITE_MARKER, MEMBER_WRITE_JOIN_MARKER or
+ * MEMBER_RECORD_REQUEST. */
+struct member_marker member_marker(const struct member_view *view, enum member_action action);
 
 /*
  * Does this member ask to be added to the cluster? Every member without data does (E1, E3), except
  * the bootstrap member while no cluster exists.
  */
-bool member_wants(const struct member_view *view);
+bool member_wants_to_join(const struct member_view *view);
 
 /*
  * E6: sets each configured peer URL to the scheme that the cluster uses for that member. Call it
@@ -97,6 +99,6 @@ void member_tls_set_schemes(struct member_view *view);
 void member_url_set_scheme(char url[LIMIT_URL], bool secure);
 bool member_url_is_secure(const char *url);
 /* Our etcd may still accept plaintext. This is the `plaintext` flag of our peer status. */
-bool member_tls_is_open(const struct member_view *view);
+bool member_tls_accepts_plaintext(const struct member_view *view);
 /* A quorum lists only https peer URLs, and no member that answers still accepts plaintext. */
 bool member_tls_is_complete(const struct member_view *view);

@@ -13,24 +13,25 @@ enum { SILENT_MS = 10000 };
  * E4: our etcd was started before any peer could report that the quorum had been rebuilt without
  * it. Stop it, so that its data can be moved aside.
  */
-bool member_rule_outlived(const struct member_view *view, struct member_decision *decision)
+bool member_rule_stop_superseded(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_peer *newer = member_newer(view);
+    const struct member_peer *newer = member_with_newer_generation(view);
     struct mono since = view->me.answers ? view->me.leaderless_since : view->me.silent_since;
-    if ((view->me.answers && view->me.leader != 0) || newer == NULL || !newer->word.voter ||
+    if ((view->me.answers && view->me.leader != 0) || newer == NULL || !newer->status.voter ||
         mono_diff(view->now, since) < MEMBER_LOST_MS)
         return false;
-    return member_say(decision, MEMBER_END,
-                      "the quorum was rebuilt on %s without this member's data", newer->name);
+    return member_set_decision(decision, MEMBER_END,
+                               "the quorum was rebuilt on %s without this member's data",
+                               newer->name);
 }
 
-bool member_rule_silent(const struct member_view *view, struct member_decision *decision)
+bool member_rule_unresponsive(const struct member_view *view, struct member_decision *decision)
 {
     if (view->me.answers)
         return false;
     int64_t for_ms = mono_diff(view->now, view->me.silent_since);
     if (for_ms < SILENT_MS)
-        return member_say(decision, MEMBER_WAIT, "etcd is starting");
+        return member_set_decision(decision, MEMBER_WAIT, "etcd is starting");
     return member_warn(
         decision,
         "etcd is running but has not responded for %d s; check that it has a quorum and that its disk responds",
@@ -42,9 +43,9 @@ bool member_rule_silent(const struct member_view *view, struct member_decision *
  * leader may have to be bootstrapped again, and members of one quorum must record the same
  * generation so that none appears superseded.
  */
-bool member_rule_remember(const struct member_view *view, struct member_decision *decision)
+bool member_rule_write_marker(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
+    const struct member_peer_status *us = &member_own_peer(view)->status;
     if (view->me.cluster_id == 0)
         return false;
     if (us->cluster_id != 0 && us->cluster_id != view->me.cluster_id)
@@ -52,14 +53,15 @@ bool member_rule_remember(const struct member_view *view, struct member_decision
             decision,
             "the etcd data belongs to cluster %llx but the marker file names cluster %llx; check that this node has the right volumes",
             (unsigned long long)view->me.cluster_id, (unsigned long long)us->cluster_id);
-    if (view->me.leader == 0 || !view->list.fresh)
+    if (view->me.leader == 0 || !view->list.current)
         return false;
-    if (view->marks_complete && us->cluster_id == view->me.cluster_id &&
-        us->member_id == view->me.id && us->ordered == 0 &&
+    if (view->markers_complete && us->cluster_id == view->me.cluster_id &&
+        us->member_id == view->me.id && us->requested == 0 &&
         us->generation == member_generation(view))
         return false;
-    return member_say(decision, MEMBER_REMEMBER, "member %llx of cluster %llx",
-                      (unsigned long long)view->me.id, (unsigned long long)view->me.cluster_id);
+    return member_set_decision(decision, MEMBER_WRITE_MARKER, "member %llx of cluster %llx",
+                               (unsigned long long)view->me.id,
+                               (unsigned long long)view->me.cluster_id);
 }
 
 /* Lists the other configured members whose etcd is not known to run, as many as fit. */
@@ -69,7 +71,7 @@ static void format_missing_names(const struct member_view *view, char *to, size_
     to[0] = '\0';
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (at == view->self || (peer->answered && peer->word.running))
+        if (at == view->self || (peer->answered && peer->status.running))
             continue;
         int more = snprintf(to + len, size - len, "%s%s", len > 0 ? ", " : "", peer->name);
         if (more < 0 || (size_t)more >= size - len)
@@ -86,7 +88,8 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
     if (view->me.leader != 0)
         return false;
     if (mono_diff(view->now, view->me.leaderless_since) < MEMBER_LOST_MS)
-        return member_say(decision, MEMBER_WAIT, "no raft leader; an election is in progress");
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "no raft leader; an election is in progress");
     char names[LIMIT_NAME];
     format_missing_names(view, names, sizeof(names));
     return member_warn(
@@ -98,23 +101,24 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
 bool member_rule_learner(const struct member_view *view, struct member_decision *decision)
 {
     return view->me.learner &&
-           member_say(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
+           member_set_decision(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
 }
 
 /* etcd itself refuses the promotion until the learner has caught up. */
 bool member_rule_promote(const struct member_view *view, struct member_decision *decision)
 {
-    if (!member_leads(view))
+    if (!member_is_raft_leader(view))
         return false;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
         if (!listed->learner || !member_started(listed))
             continue;
-        const struct member_peer *peer = member_peer_listed(view, listed);
-        if (peer == NULL || !peer->answered || !peer->word.running)
+        const struct member_peer *peer = member_peer_of_entry(view, listed);
+        if (peer == NULL || !peer->answered || !peer->status.running)
             continue;
         decision->target = listed->id;
-        return member_say(decision, MEMBER_PROMOTE, "%s is running as a learner", peer->name);
+        return member_set_decision(decision, MEMBER_PROMOTE, "%s is running as a learner",
+                                   peer->name);
     }
     return false;
 }
@@ -123,25 +127,26 @@ bool member_rule_promote(const struct member_view *view, struct member_decision 
 static bool asks_to_join(const struct member_view *view, size_t at)
 {
     const struct member_peer *peer = &view->peers[at];
-    return at != view->self && peer->answered && peer->word.wants && !peer->word.data;
+    return at != view->self && peer->answered && peer->status.wants_to_join && !peer->status.data;
 }
 
 /*
  * E1: a learner that could not start is removed, so that it can be added again. It has never voted.
  */
-bool member_rule_again(const struct member_view *view, struct member_decision *decision)
+bool member_rule_remove_failed_learner(const struct member_view *view,
+                                       struct member_decision *decision)
 {
-    if (!member_leads(view))
+    if (!member_is_raft_leader(view))
         return false;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        const struct member_listed *entry = member_listed_peer(view, peer);
+        const struct member_listed *entry = member_entry_of_peer(view, peer);
         if (!asks_to_join(view, at) || entry == NULL || member_started(entry) || !entry->learner ||
-            peer->word.tries < MEMBER_TRIES)
+            peer->status.tries < MEMBER_TRIES)
             continue;
         decision->target = entry->id;
-        return member_say(decision, MEMBER_REMOVE, "%s could not start as member %llx", peer->name,
-                          (unsigned long long)entry->id);
+        return member_set_decision(decision, MEMBER_REMOVE, "%s could not start as member %llx",
+                                   peer->name, (unsigned long long)entry->id);
     }
     return false;
 }
@@ -157,21 +162,21 @@ static size_t count_learners(const struct member_view *view)
 /* A member whose volume belongs to another cluster is not added: that would mix two histories. */
 static bool fits_cluster(const struct member_view *view, const struct member_peer *peer)
 {
-    return peer->word.cluster_id == 0 || peer->word.cluster_id == view->me.cluster_id;
+    return peer->status.cluster_id == 0 || peer->status.cluster_id == view->me.cluster_id;
 }
 
 /* E1: all members but the first join as learners, in the order of the configuration. */
 bool member_rule_add(const struct member_view *view, struct member_decision *decision)
 {
-    if (!member_leads(view) || count_learners(view) >= view->max_learners)
+    if (!member_is_raft_leader(view) || count_learners(view) >= view->max_learners)
         return false;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (!asks_to_join(view, at) || member_listed_peer(view, peer) != NULL ||
+        if (!asks_to_join(view, at) || member_entry_of_peer(view, peer) != NULL ||
             !fits_cluster(view, peer))
             continue;
         decision->peer = at;
-        return member_say(decision, MEMBER_ADD, "%s asks to join", peer->name);
+        return member_set_decision(decision, MEMBER_ADD, "%s asks to join", peer->name);
     }
     return false;
 }
@@ -179,11 +184,11 @@ bool member_rule_add(const struct member_view *view, struct member_decision *dec
 /* --- replacing a member that lost its data (E3) --- */
 
 /* Time since the reporting member's etcd last heard from member `id`; -1 if not reported. */
-static int64_t ms_since_contact(const struct member_word *status, uint64_t id)
+static int64_t ms_since_contact(const struct member_peer_status *status, uint64_t id)
 {
-    for (size_t at = 0; at < status->n_heard; at++) {
-        if (status->heard[at].id == id)
-            return status->heard[at].ago_ms;
+    for (size_t at = 0; at < status->n_contacts; at++) {
+        if (status->contacts[at].id == id)
+            return status->contacts[at].ago_ms;
     }
     return -1;
 }
@@ -196,15 +201,15 @@ static const char *find_removal_blocker(const struct member_view *view,
         const struct member_listed *listed = &view->list.members[at];
         if (listed == old || !member_started(listed))
             continue;
-        const struct member_peer *peer = member_peer_listed(view, listed);
+        const struct member_peer *peer = member_peer_of_entry(view, listed);
         if (peer != NULL && asks_to_join(view, (size_t)(peer - view->peers)))
             continue; /* It has lost its data too, so the two would wait for each other. */
-        if (peer == NULL || !peer->answered || (!peer->word.voter && !listed->learner)) {
+        if (peer == NULL || !peer->answered || (!peer->status.voter && !listed->learner)) {
             *ret_why = "is unreachable or not a voter";
             return listed->name;
         }
-        int64_t ago_ms = ms_since_contact(&peer->word, old->id);
-        if (ago_ms < MEMBER_UNHEARD_MS) {
+        int64_t ago_ms = ms_since_contact(&peer->status, old->id);
+        if (ago_ms < MEMBER_SILENCE_MS) {
             *ret_why = ago_ms < 0 ? "has not reported its last contact with it"
                                   : "had contact with it in the last 10 s";
             return listed->name;
@@ -219,7 +224,7 @@ static const struct member_peer *find_replacement(const struct member_view *view
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        const struct member_listed *old = member_listed_peer(view, peer);
+        const struct member_listed *old = member_entry_of_peer(view, peer);
         if (!asks_to_join(view, at) || old == NULL || !member_started(old) ||
             !fits_cluster(view, peer))
             continue;
@@ -236,51 +241,54 @@ static const struct member_peer *find_replacement(const struct member_view *view
 bool member_rule_replace(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
-    const struct member_peer *peer = member_leads(view) ? find_replacement(view, &old) : NULL;
+    const struct member_peer *peer =
+        member_is_raft_leader(view) ? find_replacement(view, &old) : NULL;
     const char *why = NULL;
     if (peer == NULL || old->id == view->me.id || find_removal_blocker(view, old, &why) != NULL)
         return false;
     decision->target = old->id;
-    return member_say(
+    return member_set_decision(
         decision, MEMBER_REMOVE,
         "%s restarted without etcd data and its old member has been unreachable for 10 s",
         peer->name);
 }
 
-bool member_rule_replace_waits(const struct member_view *view, struct member_decision *decision)
+bool member_rule_await_replacement(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
-    const struct member_peer *peer = member_leads(view) ? find_replacement(view, &old) : NULL;
+    const struct member_peer *peer =
+        member_is_raft_leader(view) ? find_replacement(view, &old) : NULL;
     const char *why = NULL;
     if (peer == NULL || old->id == view->me.id)
         return false;
     const char *blocker = find_removal_blocker(view, old, &why);
     return blocker != NULL &&
-           member_say(decision, MEMBER_WAIT,
-                      "%s restarted without etcd data; its old member is not removed yet: %s %s",
-                      peer->name, blocker, why);
+           member_set_decision(
+               decision, MEMBER_WAIT,
+               "%s restarted without etcd data; its old member is not removed yet: %s %s",
+               peer->name, blocker, why);
 }
 
 /* This member's configured peer URL has changed, and etcd's member list still has the old one. */
 bool member_rule_url(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->list.fresh || view->me.learner)
+    if (!view->list.current || view->me.learner)
         return false;
-    const struct member_listed *entry = member_listed_id(view, view->me.id);
+    const struct member_listed *entry = member_entry_by_id(view, view->me.id);
     if (entry == NULL || !member_started(entry) || entry->learner ||
-        strcmp(entry->peer_url, member_us(view)->peer_url) == 0)
+        strcmp(entry->peer_url, member_own_peer(view)->peer_url) == 0)
         return false;
-    return member_say(decision, MEMBER_UPDATE, "the member list has the outdated peer URL %s",
-                      entry->peer_url);
+    return member_set_decision(decision, MEMBER_UPDATE,
+                               "the member list has the outdated peer URL %s", entry->peer_url);
 }
 
 /*
  * E4: two quorums are running, for example because the other members were only cut off when an
  * administrator rebuilt the quorum.
  */
-bool member_rule_beside(const struct member_view *view, struct member_decision *decision)
+bool member_rule_two_quorums(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_peer *other_voter = member_beside(view);
+    const struct member_peer *other_voter = member_in_other_quorum(view);
     return other_voter != NULL &&
            member_warn(
                decision,
@@ -288,11 +296,12 @@ bool member_rule_beside(const struct member_view *view, struct member_decision *
                other_voter->name);
 }
 
-bool member_rule_calm(const struct member_view *view, struct member_decision *decision)
+bool member_rule_idle(const struct member_view *view, struct member_decision *decision)
 {
     size_t voters = view->list.n - count_learners(view);
-    if (!view->list.fresh)
-        return member_say(decision, MEMBER_WAIT, "waiting for the member list from a quorum");
-    return member_say(decision, MEMBER_WAIT, "voter; %zu of %zu members vote%s", voters, view->n,
-                      member_leads(view) ? ", raft leader" : "");
+    if (!view->list.current)
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "waiting for the member list from a quorum");
+    return member_set_decision(decision, MEMBER_WAIT, "voter; %zu of %zu members vote%s", voters,
+                               view->n, member_is_raft_leader(view) ? ", raft leader" : "");
 }

@@ -8,25 +8,26 @@ enum { GUARD_UNREACHABLE_MS = 3000, CLEAN_EXITS_MAX = 2 };
 
 bool member_rule_stopping(const struct member_view *view, struct member_decision *decision)
 {
-    return view->stopping && member_say(decision, MEMBER_WAIT, "the node is shutting down");
+    return view->stopping &&
+           member_set_decision(decision, MEMBER_WAIT, "the node is shutting down");
 }
 
-bool member_rule_guard_away(const struct member_view *view, struct member_decision *decision)
+bool member_rule_guard_unreachable(const struct member_view *view, struct member_decision *decision)
 {
     if (view->guard.connected)
         return false;
-    if (view->guard.away_ms < GUARD_UNREACHABLE_MS && view->guard.trouble[0] == '\0')
-        return member_say(decision, MEMBER_WAIT, "connecting to etcd's guard");
+    if (view->guard.disconnected_ms < GUARD_UNREACHABLE_MS && view->guard.last_error[0] == '\0')
+        return member_set_decision(decision, MEMBER_WAIT, "connecting to etcd's guard");
     return member_warn(decision, "etcd's guard is not responding%s%s",
-                       view->guard.trouble[0] != '\0' ? ": " : "", view->guard.trouble);
+                       view->guard.last_error[0] != '\0' ? ": " : "", view->guard.last_error);
 }
 
 bool member_rule_disk(const struct member_view *view, struct member_decision *decision)
 {
-    if (view->disk_trouble[0] != '\0')
-        return member_warn(decision, "cannot use the etcd data directory: %s", view->disk_trouble);
+    if (view->disk_error[0] != '\0')
+        return member_warn(decision, "cannot use the etcd data directory: %s", view->disk_error);
     return !view->disk_known &&
-           member_say(decision, MEMBER_WAIT, "inspecting the etcd data directory");
+           member_set_decision(decision, MEMBER_WAIT, "inspecting the etcd data directory");
 }
 
 /*
@@ -36,8 +37,8 @@ bool member_rule_disk(const struct member_view *view, struct member_decision *de
  */
 static bool rebuild_is_recorded(const struct member_view *view)
 {
-    const struct member_word *us = &member_us(view)->word;
-    return view->marks_complete && us->ordered == view->founding &&
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    return view->markers_complete && us->requested == view->new_generation &&
            (us->data || us->cluster_id == 0);
 }
 
@@ -47,41 +48,43 @@ static bool rebuild_is_recorded(const struct member_view *view)
  */
 bool member_rule_recover(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
-    bool joins = view->order == MEMBER_ORDER_JOIN;
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    bool joins = view->request == MEMBER_REQUEST_JOIN;
     const char *what = joins ? "rejoin the other members" : "rebuild the quorum";
-    if (view->order == MEMBER_ORDER_NONE)
+    if (view->request == MEMBER_REQUEST_NONE)
         return false;
-    if (!joins && (view->unasked || (view->young && view->n > 1)))
-        return member_say(decision, MEMBER_WAIT, "request to %s: polling the other members first",
-                          what);
+    if (!joins && (view->awaits_peers || (view->just_started && view->n > 1)))
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "request to %s: polling the other members first", what);
     if (view->guard.alive && view->guard.running)
-        return member_say(decision, MEMBER_END, "request to %s", what);
+        return member_set_decision(decision, MEMBER_END, "request to %s", what);
     if (view->guard.alive)
-        return member_say(decision, MEMBER_WAIT, "request to %s: etcd is stopping", what);
+        return member_set_decision(decision, MEMBER_WAIT, "request to %s: etcd is stopping", what);
     if (!joins && !rebuild_is_recorded(view))
-        return member_say(decision, MEMBER_NOTE, "request to %s", what);
+        return member_set_decision(decision, MEMBER_RECORD_REQUEST, "request to %s", what);
     if (us->data)
-        return member_say(decision, joins ? MEMBER_SET_ASIDE : MEMBER_FORCE,
-                          "request to %s: etcd data exists", what);
-    if (joins && us->mark)
-        return member_say(decision, MEMBER_FORGET, "request to %s: a marker file exists", what);
-    return !joins && member_say(decision, MEMBER_FOUND, "request to %s: no etcd data exists", what);
+        return member_set_decision(decision, joins ? MEMBER_SET_ASIDE : MEMBER_FORCE,
+                                   "request to %s: etcd data exists", what);
+    if (joins && us->marker)
+        return member_set_decision(decision, MEMBER_REMOVE_MARKER,
+                                   "request to %s: a marker file exists", what);
+    return !joins && member_set_decision(decision, MEMBER_BOOTSTRAP,
+                                         "request to %s: no etcd data exists", what);
 }
 
-bool member_rule_ending(const struct member_view *view, struct member_decision *decision)
+bool member_rule_etcd_exiting(const struct member_view *view, struct member_decision *decision)
 {
     return view->guard.alive && !view->guard.running &&
-           member_say(decision, MEMBER_WAIT, "etcd is stopping");
+           member_set_decision(decision, MEMBER_WAIT, "etcd is stopping");
 }
 
 bool member_rule_program(const struct member_view *view, struct member_decision *decision)
 {
     if (view->guard.program_known)
         return false;
-    if (view->guard.trouble[0] != '\0')
-        return member_warn(decision, "cannot start etcd: %s", view->guard.trouble);
-    return member_say(decision, MEMBER_WAIT, "checking the etcd version");
+    if (view->guard.last_error[0] != '\0')
+        return member_warn(decision, "cannot start etcd: %s", view->guard.last_error);
+    return member_set_decision(decision, MEMBER_WAIT, "checking the etcd version");
 }
 
 /*
@@ -90,18 +93,19 @@ bool member_rule_program(const struct member_view *view, struct member_decision 
  */
 bool member_rule_superseded(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
-    const struct member_peer *newer = member_newer(view);
-    bool foreign = newer != NULL && us->cluster_id != 0 && us->cluster_id != newer->word.cluster_id;
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    const struct member_peer *newer = member_with_newer_generation(view);
+    bool foreign =
+        newer != NULL && us->cluster_id != 0 && us->cluster_id != newer->status.cluster_id;
     if (newer == NULL || (!us->data && !foreign))
         return false;
-    if (!newer->word.voter)
+    if (!newer->status.voter)
         return member_warn(decision,
                            "the quorum was rebuilt on %s; waiting for it to become a voter",
                            newer->name);
-    return member_say(decision, us->data ? MEMBER_SET_ASIDE : MEMBER_FORGET,
-                      "the quorum was rebuilt on %s without this member's %s", newer->name,
-                      us->data ? "data" : "cluster");
+    return member_set_decision(decision, us->data ? MEMBER_SET_ASIDE : MEMBER_REMOVE_MARKER,
+                               "the quorum was rebuilt on %s without this member's %s", newer->name,
+                               us->data ? "data" : "cluster");
 }
 
 /*
@@ -110,37 +114,38 @@ bool member_rule_superseded(const struct member_view *view, struct member_decisi
  * unknown, only an administrator may start it. The marker is rewritten so that the others no longer
  * see a newer generation here.
  */
-bool member_rule_disputed(const struct member_view *view, struct member_decision *decision)
+bool member_rule_unconfirmed_rebuild(const struct member_view *view,
+                                     struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
-    const struct member_peer *other_voter = member_beside(view);
-    if (!us->data || (other_voter == NULL && us->ordered == 0))
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    const struct member_peer *other_voter = member_in_other_quorum(view);
+    if (!us->data || (other_voter == NULL && us->requested == 0))
         return false;
     if (other_voter == NULL)
         return member_warn(
             decision,
             "the quorum was rebuilt on this node but no other member has joined it, so etcd stays stopped. Run \"pgvigilctl recover-quorum --member %s\" to repeat the recovery",
-            member_us(view)->name);
-    if (us->ordered == 0 || us->generation != other_voter->word.generation)
-        return member_say(decision, MEMBER_NOTE, "%s still votes in the previous quorum",
-                          other_voter->name);
+            member_own_peer(view)->name);
+    if (us->requested == 0 || us->generation != other_voter->status.generation)
+        return member_set_decision(decision, MEMBER_RECORD_REQUEST,
+                                   "%s still votes in the previous quorum", other_voter->name);
     return member_warn(
         decision,
         "the quorum was rebuilt on this node but %s still votes in the previous one. Run \"pgvigilctl recover-quorum --member %s\" to discard this node's etcd data and rejoin",
-        other_voter->name, member_us(view)->name);
+        other_voter->name, member_own_peer(view)->name);
 }
 
 /* The list stays current for a moment after our own etcd has exited, and may have named only us. */
 static bool others_are_a_majority(const struct member_view *view)
 {
-    const struct member_listed *ours = member_listed_peer(view, member_us(view));
+    const struct member_listed *ours = member_entry_of_peer(view, member_own_peer(view));
     size_t voters = 0, others = 0;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
         voters += !listed->learner;
         others += !listed->learner && listed != ours;
     }
-    return view->list.fresh && others > voters / 2;
+    return view->list.current && others > voters / 2;
 }
 
 /*
@@ -150,44 +155,49 @@ static bool others_are_a_majority(const struct member_view *view)
  */
 bool member_rule_removed(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
+    const struct member_peer_status *us = &member_own_peer(view)->status;
     if (!us->data || !others_are_a_majority(view) || us->cluster_id != view->list.cluster_id)
         return false;
-    if (view->guard.retired >= CLEAN_EXITS_MAX)
-        return member_say(decision, MEMBER_SET_ASIDE,
-                          "etcd exits at startup because its data belongs to a removed member");
-    if (us->member_id == 0 || member_listed_id(view, us->member_id) != NULL)
+    if (view->guard.clean_exits >= CLEAN_EXITS_MAX)
+        return member_set_decision(
+            decision, MEMBER_SET_ASIDE,
+            "etcd exits at startup because its data belongs to a removed member");
+    if (us->member_id == 0 || member_entry_by_id(view, us->member_id) != NULL)
         return false;
-    return member_say(decision, MEMBER_SET_ASIDE, "member %llx was removed from the cluster",
-                      (unsigned long long)us->member_id);
+    return member_set_decision(decision, MEMBER_SET_ASIDE,
+                               "member %llx was removed from the cluster",
+                               (unsigned long long)us->member_id);
 }
 
 /* E3: data on which etcd keeps exiting is treated as lost, if all other members are healthy. */
-bool member_rule_spoilt(const struct member_view *view, struct member_decision *decision)
+bool member_rule_corrupt_data(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
-    if (!us->data || view->guard.data_failures < MEMBER_SPOILT || !others_are_a_majority(view) ||
-        us->cluster_id != view->list.cluster_id)
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    if (!us->data || view->guard.data_failures < MEMBER_DATA_FAILURES_MAX ||
+        !others_are_a_majority(view) || us->cluster_id != view->list.cluster_id)
         return false;
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (at != view->self && (!peer->answered || !peer->word.voter))
+        if (at != view->self && (!peer->answered || !peer->status.voter))
             return false;
     }
-    return member_say(decision, MEMBER_SET_ASIDE,
-                      "etcd has exited %d times with this data and all other members are healthy",
-                      view->guard.data_failures);
+    return member_set_decision(
+        decision, MEMBER_SET_ASIDE,
+        "etcd has exited %d times with this data and all other members are healthy",
+        view->guard.data_failures);
 }
 
-bool member_rule_pause(const struct member_view *view, struct member_decision *decision)
+bool member_rule_restart_delay(const struct member_view *view, struct member_decision *decision)
 {
     if (!mono_before(view->now, view->guard.start_at))
         return false;
     if (view->guard.failures < 3)
-        return member_say(decision, MEMBER_WAIT, "etcd exited unexpectedly; waiting to restart it");
-    return member_warn(
-        decision, "etcd has exited unexpectedly %d times%s%s; see its output in the log",
-        view->guard.failures, view->guard.trouble[0] != '\0' ? ": " : "", view->guard.trouble);
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "etcd exited unexpectedly; waiting to restart it");
+    return member_warn(decision,
+                       "etcd has exited unexpectedly %d times%s%s; see its output in the log",
+                       view->guard.failures, view->guard.last_error[0] != '\0' ? ": " : "",
+                       view->guard.last_error);
 }
 
 struct survey {
@@ -212,9 +222,9 @@ static struct survey survey_peers(const struct member_view *view)
                 found.second_missing = peer;
             continue;
         }
-        if (!us && found.with_data == NULL && (peer->word.data || peer->word.running))
+        if (!us && found.with_data == NULL && (peer->status.data || peer->status.running))
             found.with_data = peer;
-        if (found.with_leftovers == NULL && (peer->word.pgdata || peer->word.mark))
+        if (found.with_leftovers == NULL && (peer->status.pgdata || peer->status.marker))
             found.with_leftovers = peer;
     }
     return found;
@@ -234,15 +244,16 @@ static bool wait_for_missing(const struct survey *found, struct member_decision 
  * the first entry never elects a leader (etcd issue 12578). No other member can have joined before
  * the marker was written.
  */
-bool member_rule_half_founded(const struct member_view *view, struct member_decision *decision)
+bool member_rule_interrupted_bootstrap(const struct member_view *view,
+                                       struct member_decision *decision)
 {
     struct survey found = survey_peers(view);
-    if (view->self != 0 || !member_us(view)->word.data || view->list.fresh ||
+    if (view->self != 0 || !member_own_peer(view)->status.data || view->list.current ||
         found.with_data != NULL || found.with_leftovers != NULL)
         return false;
     if (!found.all_answered)
         return wait_for_missing(&found, decision);
-    return member_say(
+    return member_set_decision(
         decision, MEMBER_SET_ASIDE,
         "bootstrap was interrupted: there is no marker file and no other member has data");
 }
@@ -257,7 +268,7 @@ static bool network_may_be_starting(const struct member_view *view)
         if (at != view->self && view->peers[at].answered)
             return false;
     }
-    return view->n > 1 && view->young && member_us(view)->word.generation > 0;
+    return view->n > 1 && view->just_started && member_own_peer(view)->status.generation > 0;
 }
 
 /*
@@ -267,25 +278,25 @@ static bool network_may_be_starting(const struct member_view *view)
  */
 bool member_rule_restart(const struct member_view *view, struct member_decision *decision)
 {
-    if (!member_us(view)->word.data)
+    if (!member_own_peer(view)->status.data)
         return false;
-    if (view->unasked || network_may_be_starting(view))
-        return member_say(decision, MEMBER_WAIT,
-                          "etcd data exists; polling the other members first");
-    return member_say(decision, MEMBER_START, "etcd data exists");
+    if (view->awaits_peers || network_may_be_starting(view))
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "etcd data exists; polling the other members first");
+    return member_set_decision(decision, MEMBER_START, "etcd data exists");
 }
 
 /* The marker names a different cluster than the running one. An administrator must choose. */
 bool member_rule_other_cluster(const struct member_view *view, struct member_decision *decision)
 {
-    const struct member_word *us = &member_us(view)->word;
-    if (us->cluster_id == 0 || !view->list.fresh || us->cluster_id == view->list.cluster_id)
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    if (us->cluster_id == 0 || !view->list.current || us->cluster_id == view->list.cluster_id)
         return false;
     return member_warn(
         decision,
         "this node belongs to etcd cluster %llx but the other members to %llx. Run \"pgvigilctl recover-quorum --member %s\" to join them",
         (unsigned long long)us->cluster_id, (unsigned long long)view->list.cluster_id,
-        member_us(view)->name);
+        member_own_peer(view)->name);
 }
 
 /*
@@ -294,71 +305,76 @@ bool member_rule_other_cluster(const struct member_view *view, struct member_dec
  */
 static bool needs_join_marker(const struct member_view *view)
 {
-    const struct member_word *us = &member_us(view)->word;
-    return !us->mark || !view->marks_complete || us->member_id != 0 || us->ordered != 0 ||
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    return !us->marker || !view->markers_complete || us->member_id != 0 || us->requested != 0 ||
            us->cluster_id != view->list.cluster_id || us->generation != member_generation(view);
 }
 
 /* The member list has an unstarted entry for this member, so it has been added. */
 bool member_rule_join(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->list.fresh)
+    if (!view->list.current)
         return false;
-    const struct member_listed *entry = member_listed_peer(view, member_us(view));
+    const struct member_listed *entry = member_entry_of_peer(view, member_own_peer(view));
     if (entry == NULL || member_started(entry))
         return false;
-    if (entry->id == view->tried_id && member_us(view)->word.tries >= MEMBER_TRIES)
-        return member_say(decision, MEMBER_WAIT,
-                          "joining failed %lld times; asking to be added again",
-                          (long long)member_us(view)->word.tries);
+    if (entry->id == view->tried_id && member_own_peer(view)->status.tries >= MEMBER_TRIES)
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "joining failed %lld times; asking to be added again",
+                                   (long long)member_own_peer(view)->status.tries);
     if (needs_join_marker(view))
-        return member_say(decision, MEMBER_ENTER, "added as member %llx",
-                          (unsigned long long)entry->id);
-    return member_say(decision, MEMBER_JOIN, "added as member %llx", (unsigned long long)entry->id);
+        return member_set_decision(decision, MEMBER_WRITE_JOIN_MARKER, "added as member %llx",
+                                   (unsigned long long)entry->id);
+    return member_set_decision(decision, MEMBER_JOIN, "added as member %llx",
+                               (unsigned long long)entry->id);
 }
 
 /* E1: the first configured member bootstraps the cluster, alone and only once. */
-bool member_rule_found(const struct member_view *view, struct member_decision *decision)
+bool member_rule_bootstrap(const struct member_view *view, struct member_decision *decision)
 {
     struct survey found = survey_peers(view);
-    if (view->self != 0 || view->list.fresh || !found.all_answered || found.with_data != NULL ||
+    if (view->self != 0 || view->list.current || !found.all_answered || found.with_data != NULL ||
         found.with_leftovers != NULL)
         return false;
-    return member_say(decision, MEMBER_FOUND, "no member has etcd data, PGDATA or a marker file");
+    return member_set_decision(decision, MEMBER_BOOTSTRAP,
+                               "no member has etcd data, PGDATA or a marker file");
 }
 
 /*
  * A bootstrap waits for all members to report. So does a member that cannot know yet whether a
  * cluster exists.
  */
-bool member_rule_formation(const struct member_view *view, struct member_decision *decision)
+bool member_rule_await_peers(const struct member_view *view, struct member_decision *decision)
 {
     struct survey found = survey_peers(view);
-    if (found.all_answered || found.with_data != NULL || view->list.fresh)
+    if (found.all_answered || found.with_data != NULL || view->list.current)
         return false;
     return wait_for_missing(&found, decision);
 }
 
 /* E4: there is PGDATA or a marker file, but no member has etcd data. */
-bool member_rule_nothing_left(const struct member_view *view, struct member_decision *decision)
+bool member_rule_all_data_lost(const struct member_view *view, struct member_decision *decision)
 {
     struct survey found = survey_peers(view);
     if (!found.all_answered || found.with_data != NULL || found.with_leftovers == NULL ||
-        view->list.fresh)
+        view->list.current)
         return false;
     return member_warn(
         decision,
         "%s has %s but no member has etcd data, so no cluster is bootstrapped. Run \"pgvigilctl recover-quorum\" to rebuild the quorum",
-        found.with_leftovers->name, found.with_leftovers->word.pgdata ? "PGDATA" : "a marker file");
+        found.with_leftovers->name,
+        found.with_leftovers->status.pgdata ? "PGDATA" : "a marker file");
 }
 
-bool member_rule_ask(const struct member_view *view, struct member_decision *decision)
+bool member_rule_await_add(const struct member_view *view, struct member_decision *decision)
 {
     struct survey found = survey_peers(view);
-    if (!view->list.fresh && found.with_data == NULL)
-        return member_say(decision, MEMBER_WAIT, "waiting for %s to bootstrap the etcd cluster",
-                          view->peers[0].name);
-    if (!view->list.fresh)
+    if (!view->list.current && found.with_data == NULL)
+        return member_set_decision(decision, MEMBER_WAIT,
+                                   "waiting for %s to bootstrap the etcd cluster",
+                                   view->peers[0].name);
+    if (!view->list.current)
         return member_warn(decision, "cannot join because the other members have no quorum");
-    return member_say(decision, MEMBER_WAIT, "waiting to be added by the raft leader's sidecar");
+    return member_set_decision(decision, MEMBER_WAIT,
+                               "waiting to be added by the raft leader's sidecar");
 }

@@ -34,7 +34,7 @@ static const struct member_listed *find_list_entry(const struct member_view *vie
         if (strcmp(after_scheme(listed->peer_url), after_scheme(peer->peer_url)) == 0)
             return listed;
     }
-    return member_listed_peer(view, peer);
+    return member_entry_of_peer(view, peer);
 }
 
 static size_t count_secure(const struct member_list *list)
@@ -52,10 +52,11 @@ static size_t count_secure(const struct member_list *list)
 static bool is_secure(const struct member_view *view, size_t at)
 {
     const struct member_listed *entry = find_list_entry(view, &view->peers[at]);
-    if ((at == view->self && view->tls.settled) ||
+    if ((at == view->self && view->tls.established) ||
         (entry != NULL && member_url_is_secure(entry->peer_url)))
         return true;
-    if (at == view->self && member_us(view)->word.data && (entry == NULL || !view->list.fresh))
+    if (at == view->self && member_own_peer(view)->status.data &&
+        (entry == NULL || !view->list.current))
         return !view->tls.data_plain;
     return entry == NULL && (view->list.n == 0 || count_secure(&view->list) > 0);
 }
@@ -66,7 +67,7 @@ void member_tls_set_schemes(struct member_view *view)
         member_url_set_scheme(view->peers[at].peer_url, is_secure(view, at));
 }
 
-bool member_tls_is_open(const struct member_view *view)
+bool member_tls_accepts_plaintext(const struct member_view *view)
 {
     return view->tls.negotiates && view->guard.alive && view->tls.listens != MEMBER_LISTENS_TLS;
 }
@@ -74,14 +75,14 @@ bool member_tls_is_open(const struct member_view *view)
 static bool any_accepts_plaintext(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++)
-        if (view->peers[at].answered && view->peers[at].word.plaintext)
+        if (view->peers[at].answered && view->peers[at].status.plaintext)
             return true;
     return false;
 }
 
 bool member_tls_is_complete(const struct member_view *view)
 {
-    return !any_accepts_plaintext(view) && view->list.fresh &&
+    return !any_accepts_plaintext(view) && view->list.current &&
            count_secure(&view->list) == view->list.n;
 }
 
@@ -93,10 +94,10 @@ static bool is_our_turn(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (!peer->answered || !peer->word.voter || (at < view->self && peer->word.plaintext))
+        if (!peer->answered || !peer->status.voter || (at < view->self && peer->status.plaintext))
             return false;
     }
-    return view->list.fresh && view->list.n == view->n;
+    return view->list.current && view->list.n == view->n;
 }
 
 /*
@@ -106,13 +107,13 @@ static bool is_our_turn(const struct member_view *view)
  */
 static bool move_raft_leader_first(const struct member_view *view, struct member_decision *decision)
 {
-    if (!member_leads(view) || view->n == 1)
+    if (!member_is_raft_leader(view) || view->n == 1)
         return false;
     const struct member_peer *successor = &view->peers[(view->self + view->n - 1) % view->n];
-    decision->target = successor->word.member_id;
-    return member_say(decision, MEMBER_MOVE,
-                      "etcd is about to restart for TLS; moving raft leadership to %s",
-                      successor->name);
+    decision->target = successor->status.member_id;
+    return member_set_decision(decision, MEMBER_MOVE,
+                               "etcd is about to restart for TLS; moving raft leadership to %s",
+                               successor->name);
 }
 
 /*
@@ -124,11 +125,11 @@ bool member_rule_tls_restart(const struct member_view *view, struct member_decis
 {
     bool open =
         view->tls.listens == MEMBER_LISTENS_PLAIN || view->tls.listens == MEMBER_LISTENS_BOTH;
-    if (!open || !member_url_is_secure(member_us(view)->peer_url) || !is_our_turn(view))
+    if (!open || !member_url_is_secure(member_own_peer(view)->peer_url) || !is_our_turn(view))
         return false;
     decision->at_once = true;
     return move_raft_leader_first(view, decision) ||
-           member_say(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
+           member_set_decision(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
 }
 
 bool member_rule_tls_url(const struct member_view *view, struct member_decision *decision)
@@ -136,7 +137,7 @@ bool member_rule_tls_url(const struct member_view *view, struct member_decision 
     if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH || !is_our_turn(view))
         return false;
     return move_raft_leader_first(view, decision) ||
-           member_say(decision, MEMBER_SECURE, "all members are ready for TLS");
+           member_set_decision(decision, MEMBER_SECURE, "all members are ready for TLS");
 }
 
 bool member_tls_is_switching(const struct member_view *view)

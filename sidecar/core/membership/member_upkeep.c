@@ -8,12 +8,12 @@ enum { ROUTINE_DEFRAG_BYTES = 64 << 20 };
 /* Another member that is known to be a working voter, and so can become the raft leader. */
 static bool is_healthy_voter(const struct member_view *view, const struct member_listed *listed)
 {
-    const struct member_peer *peer = member_peer_listed(view, listed);
+    const struct member_peer *peer = member_peer_of_entry(view, listed);
     return !listed->learner && member_started(listed) && listed->id != view->me.id &&
-           peer != NULL && peer->answered && peer->word.voter;
+           peer != NULL && peer->answered && peer->status.voter;
 }
 
-enum member_vote member_vote(const struct member_view *view)
+enum member_vote_need member_vote_need(const struct member_view *view)
 {
     size_t voters = 0, fit = 0;
     for (size_t at = 0; at < view->list.n; at++) {
@@ -21,12 +21,12 @@ enum member_vote member_vote(const struct member_view *view)
         fit += is_healthy_voter(view, &view->list.members[at]);
     }
     size_t majority = voters / 2 + 1;
-    if (!view->list.fresh)
+    if (!view->list.current)
         return MEMBER_VOTE_IDLE;
     if (fit >= majority)
         return MEMBER_VOTE_SPARE;
-    return member_us(view)->word.voter && fit + 1 >= majority ? MEMBER_VOTE_NEEDED
-                                                              : MEMBER_VOTE_IDLE;
+    return member_own_peer(view)->status.voter && fit + 1 >= majority ? MEMBER_VOTE_NEEDED
+                                                                      : MEMBER_VOTE_IDLE;
 }
 
 /* The witness is preferred to a standby. */
@@ -37,7 +37,7 @@ static const struct member_listed *choose_raft_successor(const struct member_vie
         const struct member_listed *listed = &view->list.members[at];
         if (!is_healthy_voter(view, listed))
             continue;
-        if (member_peer_listed(view, listed)->word.witness)
+        if (member_peer_of_entry(view, listed)->status.witness)
             return listed;
         if (best == NULL)
             best = listed;
@@ -50,24 +50,25 @@ static bool witness_is_joining(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
-        if (peer->answered && peer->word.witness && peer->word.running && !peer->word.voter)
+        if (peer->answered && peer->status.witness && peer->status.running && !peer->status.voter)
             return true;
     }
     return false;
 }
 
 /* Losing one node must not take down both the primary and the raft leader. */
-bool member_rule_move(const struct member_view *view, struct member_decision *decision)
+bool member_rule_move_raft_leader(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->we_lead_postgres || !view->may_move || !member_leads(view) ||
+    if (!view->we_lead_postgres || !view->may_move || !member_is_raft_leader(view) ||
         witness_is_joining(view) || member_tls_is_switching(view))
         return false;
     const struct member_listed *to = choose_raft_successor(view);
     if (to == NULL)
         return false;
     decision->target = to->id;
-    return member_say(decision, MEMBER_MOVE,
-                      "the raft leader is on the primary's node; moving it to %s", to->name);
+    return member_set_decision(decision, MEMBER_MOVE,
+                               "the raft leader is on the primary's node; moving it to %s",
+                               to->name);
 }
 
 /* All configured members are listed as voters, and have responded on their own endpoints. */
@@ -93,7 +94,7 @@ static bool is_bloated(const struct member_view *view, const struct member_liste
     int64_t idle_bytes = listed->db_bytes - listed->db_used_bytes;
     if (view->me.no_space)
         return listed->db_bytes > view->quota_bytes / 2 &&
-               (idle_bytes > listed->db_bytes / 8 || listed->may_shrink);
+               (idle_bytes > listed->db_bytes / 8 || listed->may_defrag);
     return listed->db_bytes > ROUTINE_DEFRAG_BYTES && idle_bytes > listed->db_bytes / 2;
 }
 
@@ -110,46 +111,47 @@ static bool decide_defrag(const struct member_view *view, struct member_decision
         if (listed->id == view->me.id || !is_bloated(view, listed))
             continue;
         decision->target = listed->id;
-        return member_say(decision, MEMBER_DEFRAG, "%s uses %lld of %lld kB", listed->name,
-                          (long long)(listed->db_used_bytes / 1024),
-                          (long long)(listed->db_bytes / 1024));
+        return member_set_decision(decision, MEMBER_DEFRAG, "%s uses %lld of %lld kB", listed->name,
+                                   (long long)(listed->db_used_bytes / 1024),
+                                   (long long)(listed->db_bytes / 1024));
     }
-    const struct member_listed *us = member_listed_id(view, view->me.id);
+    const struct member_listed *us = member_entry_by_id(view, view->me.id);
     const struct member_listed *to = choose_raft_successor(view);
     if (us == NULL || to == NULL || !is_bloated(view, us) || !view->may_move)
         return false;
     decision->target = to->id;
-    return member_say(decision, MEMBER_MOVE,
-                      "the raft leader needs defragmentation; moving leadership to %s", to->name);
+    return member_set_decision(decision, MEMBER_MOVE,
+                               "the raft leader needs defragmentation; moving leadership to %s",
+                               to->name);
 }
 
 bool member_rule_defrag(const struct member_view *view, struct member_decision *decision)
 {
-    return member_leads(view) && view->may_defrag && !view->me.no_space &&
+    return member_is_raft_leader(view) && view->may_defrag && !view->me.no_space &&
            decide_defrag(view, decision);
 }
 
 /* NOSPACE is repaired by compacting, then defragmenting, then disarming the alarm. */
 bool member_rule_compact(const struct member_view *view, struct member_decision *decision)
 {
-    return view->me.no_space && member_leads(view) && view->may_compact &&
-           member_say(decision, MEMBER_COMPACT, "database space exceeded");
+    return view->me.no_space && member_is_raft_leader(view) && view->may_compact &&
+           member_set_decision(decision, MEMBER_COMPACT, "database space exceeded");
 }
 
-bool member_rule_shrink(const struct member_view *view, struct member_decision *decision)
+bool member_rule_nospace_defrag(const struct member_view *view, struct member_decision *decision)
 {
-    return view->me.no_space && member_leads(view) && decide_defrag(view, decision);
+    return view->me.no_space && member_is_raft_leader(view) && decide_defrag(view, decision);
 }
 
 bool member_rule_disarm(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->me.no_space || !member_leads(view) || !all_healthy(view))
+    if (!view->me.no_space || !member_is_raft_leader(view) || !all_healthy(view))
         return false;
     for (size_t at = 0; at < view->list.n; at++) {
         if (view->list.members[at].db_bytes > view->quota_bytes / 10 * 8)
             return false;
     }
-    return member_say(decision, MEMBER_DISARM, "all members are below the space quota");
+    return member_set_decision(decision, MEMBER_DISARM, "all members are below the space quota");
 }
 
 bool member_rule_no_space(const struct member_view *view, struct member_decision *decision)

@@ -8,28 +8,28 @@
 #include "base/limits.h"
 
 /* The contents of the marker file, which is stored on both volumes (E1). */
-struct member_mark {
+struct member_marker {
     uint64_t cluster_id;
     uint64_t member_id;
     int64_t generation; /* E4: increases each time an administrator rebuilds the quorum */
     /* Generation of a rebuild that was requested here and is unconfirmed; 0: none. */
-    int64_t ordered;
+    int64_t requested;
 };
 
 /*
  * The status that a configured member's sidecar reports in GET /pgvigil/etcd. This member's own
  * status has the same form.
  */
-struct member_word {
+struct member_peer_status {
     bool data; /* it has etcd data; the next two are for PGDATA and a marker file (E1) */
     bool pgdata;
-    bool mark;
+    bool marker;
     uint64_t cluster_id; /* from the marker; 0: none, or not readable */
     uint64_t member_id;  /* from the marker: the member that the data belongs to */
     int64_t generation;  /* from the marker */
-    int64_t ordered;     /* from the marker; set only in our own status */
-    bool founds;         /* an administrator has just requested a quorum rebuild there */
-    bool wants;          /* it has no data and asks to be added (E1, E3) */
+    int64_t requested;   /* from the marker; set only in our own status */
+    bool rebuilding;     /* an administrator has just requested a quorum rebuild there */
+    bool wants_to_join;  /* it has no data and asks to be added (E1, E3) */
     int64_t tries;       /* attempts to join under its latest member ID */
     bool running;        /* its etcd responds */
     bool voter;          /* its etcd is a voter and has a raft leader */
@@ -37,11 +37,11 @@ struct member_word {
     bool witness;
     bool plaintext; /* its etcd has certificates to use but may still accept plaintext */
     /* E3: when its etcd last heard from each member; only while a member asks to join. */
-    size_t n_heard;
-    struct member_heard {
+    size_t n_contacts;
+    struct member_contact {
         uint64_t id;
         int64_t ago_ms;
-    } heard[LIMIT_MEMBERS];
+    } contacts[LIMIT_MEMBERS];
 };
 
 /* A configured member. */
@@ -50,7 +50,7 @@ struct member_peer {
     char peer_url[LIMIT_URL];
     char api_url[LIMIT_URL];
     bool answered; /* its sidecar responded within MEMBER_ANSWER_MS */
-    struct member_word word;
+    struct member_peer_status status;
 };
 
 /* An entry of etcd's member list. */
@@ -63,19 +63,19 @@ struct member_listed {
     bool healthy;
     int64_t db_bytes;
     int64_t db_used_bytes;
-    bool may_shrink; /* not defragmented for NOSPACE in the last MEMBER_SHRINK_MS */
+    bool may_defrag; /* not defragmented for NOSPACE in the last MEMBER_NOSPACE_DEFRAG_MS */
 };
 
 struct member_guard {
     bool connected;
-    int64_t away_ms;            /* time since it was last connected, or since our start */
-    bool alive;                 /* a process of etcd's tree is running */
-    bool running;               /* etcd itself is running */
-    bool program_known;         /* etcd's path and version are known */
-    char trouble[LIMIT_REASON]; /* why etcd could not be found or started, or "" */
-    int failures;               /* unexpected exits since etcd last ran steadily */
-    int data_failures;          /* unexpected exits with the current data */
-    int retired;          /* consecutive unexpected exits with status 0, with the current data */
+    int64_t disconnected_ms;       /* time since it was last connected, or since our start */
+    bool alive;                    /* a process of etcd's tree is running */
+    bool running;                  /* etcd itself is running */
+    bool program_known;            /* etcd's path and version are known */
+    char last_error[LIMIT_REASON]; /* why etcd could not be found or started, or "" */
+    int failures;                  /* unexpected exits since etcd last ran steadily */
+    int data_failures;             /* unexpected exits with the current data */
+    int clean_exits;      /* consecutive unexpected exits with status 0, with the current data */
     struct mono start_at; /* do not start etcd before this time */
 };
 
@@ -93,7 +93,7 @@ struct member_self {
 };
 
 struct member_list {
-    bool fresh; /* from a recent linearizable read, so a quorum confirmed it */
+    bool current; /* from a recent linearizable read, so a quorum confirmed it */
     uint64_t cluster_id;
     size_t n;
     struct member_listed members[LIMIT_MEMBERS];
@@ -109,18 +109,18 @@ enum member_listens {
 
 /* The state of turning TLS on (E6). */
 struct member_tls {
-    bool negotiates; /* pgvigil.tls is set: the scheme of the peer URLs follows the cluster */
-    bool may_switch; /* every member verifies the others */
-    bool settled;    /* this node has seen the cluster on TLS */
-    bool data_plain; /* our etcd data lists us with an http peer URL */
+    bool negotiates;  /* pgvigil.tls is set: the scheme of the peer URLs follows the cluster */
+    bool may_switch;  /* every member verifies the others */
+    bool established; /* this node has seen the cluster on TLS */
+    bool data_plain;  /* our etcd data lists us with an http peer URL */
     enum member_listens listens;
 };
 
 /* An administrator's recovery request (E4). Its kind is fixed when the request is accepted. */
-enum member_order {
-    MEMBER_ORDER_NONE,
-    MEMBER_ORDER_JOIN,  /* discard the local data and join the other members' quorum */
-    MEMBER_ORDER_FOUND, /* create a new cluster, from the local data if there is any */
+enum member_request {
+    MEMBER_REQUEST_NONE,
+    MEMBER_REQUEST_JOIN,    /* discard the local data and join the other members' quorum */
+    MEMBER_REQUEST_REBUILD, /* create a new cluster, from the local data if there is any */
 };
 
 struct member_view {
@@ -130,19 +130,19 @@ struct member_view {
     /* The configured members, including this one. The first is the bootstrap member. */
     struct member_peer peers[LIMIT_MEMBERS];
     bool disk_known;
-    bool marks_complete;             /* every volume has the same marker file */
-    char disk_trouble[LIMIT_REASON]; /* "": none */
+    bool markers_complete;         /* every volume has the same marker file */
+    char disk_error[LIMIT_REASON]; /* "": none */
     bool stopping;
-    bool unasked; /* not all peers have had the chance to report yet (E4) */
-    bool young;   /* this sidecar started less than MEMBER_YOUNG_MS ago */
+    bool awaits_peers; /* not all peers have had the chance to report yet (E4) */
+    bool just_started; /* this sidecar started less than MEMBER_STARTUP_MS ago */
     struct member_guard guard;
     struct member_self me;
     struct member_list list;
     struct member_tls tls;
     size_t max_learners;
     uint64_t tried_id; /* the member ID of our last attempt to join; 0: none */
-    enum member_order order;
-    int64_t founding; /* with MEMBER_ORDER_FOUND: the generation of the new quorum */
+    enum member_request request;
+    int64_t new_generation; /* with MEMBER_REQUEST_REBUILD: the generation of the new quorum */
     /* Raft leader placement. */
     bool we_lead_postgres; /* this node is the PostgreSQL leader and has just renewed its lease */
     bool may_move;         /* no move in the last MEMBER_MOVE_MS */

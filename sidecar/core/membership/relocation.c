@@ -69,7 +69,7 @@ bool relocation_rebuilds(const struct addresses *former, const struct addresses 
     return !now->external && now->n > 1 && relocation_shared_etcd(former, now) == NULL;
 }
 
-bool relocation_takes_identity(const struct addresses *former, const struct addresses *now)
+bool relocation_is_clone_of_member(const struct addresses *former, const struct addresses *now)
 {
     for (size_t i = 0; !now->external && i < now->n; i++)
         if (strcasecmp(now->etcd[i], former->peer) == 0 && strcasecmp(now->etcd[i], now->peer) != 0)

@@ -40,7 +40,7 @@ bool relocation_rebuilds(const struct addresses *former, const struct addresses 
  * The volumes' etcd address is now configured for another member, so they are a clone of that
  * member's.
  */
-bool relocation_takes_identity(const struct addresses *former, const struct addresses *now);
+bool relocation_is_clone_of_member(const struct addresses *former, const struct addresses *now);
 
 /*
  * Whether two addresses certainly differ although they come from different settings. A name may

@@ -25,7 +25,7 @@ void conf_files_done(struct conf_files *files)
     if (files->pgpass != NULL)
         explicit_bzero(files->pgpass, strlen(files->pgpass));
     free(files->pgpass);
-    free(files->dynamic);
+    free(files->dynamic_config);
     json_decref(files->evidence.rejected);
     json_decref(files->evidence.last_base);
     *files = (struct conf_files){ 0 };
@@ -35,7 +35,7 @@ bool conf_files_equal(const struct conf_files *a, const struct conf_files *b)
 {
     return text_equal(a->conf, b->conf) && text_equal(a->hba, b->hba) &&
            text_equal(a->ident, b->ident) && text_equal(a->pgpass, b->pgpass) &&
-           text_equal(a->dynamic, b->dynamic);
+           text_equal(a->dynamic_config, b->dynamic_config);
 }
 
 /* ---- quoting ---- */
@@ -112,7 +112,7 @@ static bool has_hostaddr(const char *hostaddr)
  * file. */
 static void add_host(struct text *conninfo, const struct conf_target *target)
 {
-    const char *name = place_host_name(target->host);
+    const char *name = local_tls_host_name(target->host);
     const char *hostaddr = name != target->host ? target->host : NULL;
     auto_text struct text names = text_new(CONF_CONNINFO_MAX);
     text_add(&names, name);
@@ -125,7 +125,7 @@ static void add_host(struct text *conninfo, const struct conf_target *target)
     add_keyword(conninfo, "hostaddr", hostaddr);
 }
 
-void conf_conninfo(const struct place *paths, const struct conf_target *target,
+void conf_conninfo(const struct pg_paths *paths, const struct conf_target *target,
                    struct text *ret_conninfo)
 {
     struct text *to = ret_conninfo;
@@ -139,7 +139,7 @@ void conf_conninfo(const struct place *paths, const struct conf_target *target,
     add_keyword(to, "target_session_attrs", target->primary ? "primary" : NULL);
     add_keyword(to, "passfile", paths->pgpass);
     text_addf(to, " connect_timeout='%d'", CONNECT_TIMEOUT_S);
-    if (target->copies)
+    if (target->long_transfer)
         text_add(to, " keepalives_idle='10' keepalives_interval='5' keepalives_count='3'");
     add_keyword(to, "sslmode", login->sslmode != NULL ? login->sslmode : "prefer");
     add_keyword(to, "sslkey", login->sslkey);
@@ -152,7 +152,7 @@ void conf_conninfo(const struct place *paths, const struct conf_target *target,
     add_keyword(to, "krbsrvname", login->krbsrvname);
     add_keyword(to, "channel_binding", login->channel_binding);
     add_keyword(to, "sslnegotiation", target->version >= 170000 ? login->sslnegotiation : NULL);
-    if (!target->plain)
+    if (!target->no_session_options)
         add_options(to, target->superuser ? SESSION_SUPERUSER : SESSION_TOOL, target->version);
 }
 
@@ -166,7 +166,7 @@ void conf_use_remote(const struct config_postgresql *pg, const char *peer,
         role = &pg->remote_rewind;
     bool has_tls =
         remote->sslmode != NULL || remote->sslrootcert != NULL || remote->sslcert != NULL;
-    *ret_login = remote_is_named(peer) && has_tls ? *remote : *own;
+    *ret_login = remote_is_remote_name(peer) && has_tls ? *remote : *own;
     ret_login->username = role->username;
     target->login = ret_login;
     target->primary |= strchr(target->host, ',') != NULL;
@@ -183,19 +183,20 @@ bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port)
 
 /* ---- postgresql.conf ---- */
 
-enum ssn_kind conf_ssn_kind(const struct conf_role *role)
+enum sync_names_kind conf_sync_names_kind(const struct conf_role *role)
 {
-    return role->standby && role->ssn != SSN_NOBODY ? SSN_EMPTY : role->ssn;
+    return role->standby && role->sync_names != SYNC_NAMES_PLACEHOLDER ? SYNC_NAMES_EMPTY
+                                                                       : role->sync_names;
 }
 
-void conf_ssn(const struct conf_role *role, char ret_value[LIMIT_SSN])
+void conf_sync_names(const struct conf_role *role, char ret_value[LIMIT_SYNC_NAMES])
 {
-    enum ssn_kind kind = conf_ssn_kind(role);
+    enum sync_names_kind kind = conf_sync_names_kind(role);
     ret_value[0] = '\0';
-    if (kind == SSN_NAMES)
-        ssn_format(&role->ssn_names, role->ssn_any, ret_value);
-    else if (kind == SSN_NOBODY)
-        text_copy(ret_value, LIMIT_SSN, SSN_NOBODY_NAME);
+    if (kind == SYNC_NAMES_LIST)
+        sync_names_format(&role->sync_names_list, role->sync_names_any, ret_value);
+    else if (kind == SYNC_NAMES_PLACEHOLDER)
+        text_copy(ret_value, LIMIT_SYNC_NAMES, SYNC_PLACEHOLDER_NAME);
 }
 
 static void add_parameters(struct text *conf, const struct conf_input *input)
@@ -223,12 +224,12 @@ static void add_tls(struct text *conf, const struct conf_input *input)
  * cleared. */
 static void add_sync_names(struct text *conf, const struct conf_input *input)
 {
-    char value[LIMIT_SSN];
+    char value[LIMIT_SYNC_NAMES];
     const char *user = parameters_get(input->parameters, "synchronous_standby_names");
-    conf_ssn(input->role, value);
-    if (conf_ssn_kind(input->role) == SSN_NOBODY &&
+    conf_sync_names(input->role, value);
+    if (conf_sync_names_kind(input->role) == SYNC_NAMES_PLACEHOLDER &&
         input->settings->synchronous_mode == SYNC_QUORUM)
-        text_copy(value, sizeof(value), SSN_QUORUM_NOBODY);
+        text_copy(value, sizeof(value), SYNC_QUORUM_PLACEHOLDER);
     if (value[0] == '\0' && !input->role->standby && user != NULL &&
         input->settings->synchronous_mode == SYNC_OFF)
         text_copy(value, sizeof(value), user);
@@ -241,11 +242,14 @@ static void add_sync_names(struct text *conf, const struct conf_input *input)
 static void add_synchronized_slots(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
-    auto_text struct text slots = text_new(LIMIT_SSN);
+    auto_text struct text slots = text_new(LIMIT_SYNC_NAMES);
     char slot[LIMIT_NAME];
     bool supported = input->server_version == 0 || input->server_version >= 170000;
-    const struct names *names = role->ssn == SSN_NOBODY ? &role->ssn_former : &role->ssn_names;
-    bool waits = role->ssn == SSN_NAMES || (role->ssn == SSN_NOBODY && names->n > 0);
+    const struct names *names = role->sync_names == SYNC_NAMES_PLACEHOLDER
+                                    ? &role->sync_names_former
+                                    : &role->sync_names_list;
+    bool waits = role->sync_names == SYNC_NAMES_LIST ||
+                 (role->sync_names == SYNC_NAMES_PLACEHOLDER && names->n > 0);
     if (!supported || role->standby || !waits || !input->settings->use_slots ||
         parameters_get(input->parameters, "synchronized_standby_slots") != NULL)
         return;
@@ -268,7 +272,7 @@ static void add_recovery_target(struct text *conf)
         conf_add_setting(conf, no_target[i], "");
 }
 
-static void streaming_conninfo(const struct place *paths, struct conf_target upstream,
+static void streaming_conninfo(const struct pg_paths *paths, struct conf_target upstream,
                                struct text *ret_conninfo)
 {
     conf_conninfo(paths, &upstream, ret_conninfo);
@@ -294,14 +298,14 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         .database = input->config->postgresql.database,
         .application_name = input->config->name,
         .private = true,
-        .plain = true,
+        .no_session_options = true,
         .version = input->server_version,
     };
-    if (input->settings->standby.active || remote_is_named(role->upstream))
+    if (input->settings->standby.active || remote_is_remote_name(role->upstream))
         conf_use_remote(&input->config->postgresql, role->upstream, &upstream, &login);
     if (role->upstream_host[0] != '\0')
-        streaming_conninfo(input->place, upstream, &conninfo);
-    if (remote_is_named(role->upstream))
+        streaming_conninfo(input->paths, upstream, &conninfo);
+    if (remote_is_remote_name(role->upstream))
         (void)text_copy(slot, sizeof(slot), input->remote_slot != NULL ? input->remote_slot : "");
     else if (role->upstream_host[0] != '\0' && input->settings->use_slots)
         member_slot_name(input->config->name, slot);
@@ -318,7 +322,7 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
     if (input->bypass_archive)
         conf_add_setting(conf, "restore_command", "");
-    if (role->end_blockers) {
+    if (role->cancel_blocking_queries) {
         conf_add_setting(conf, "max_standby_archive_delay", "0");
         conf_add_setting(conf, "max_standby_streaming_delay", "0");
     }
@@ -328,11 +332,11 @@ static void add_auth_file_paths(struct text *conf, const struct conf_input *inpu
 {
     char path[LIMIT_PATH + 32];
     if (parameters_get(input->parameters, "hba_file") == NULL) {
-        snprintf(path, sizeof(path), "%s/pg_hba.conf", input->place->conf_dir);
+        snprintf(path, sizeof(path), "%s/pg_hba.conf", input->paths->conf_dir);
         conf_add_setting(conf, "hba_file", path);
     }
     if (parameters_get(input->parameters, "ident_file") == NULL) {
-        snprintf(path, sizeof(path), "%s/pg_ident.conf", input->place->conf_dir);
+        snprintf(path, sizeof(path), "%s/pg_ident.conf", input->paths->conf_dir);
         conf_add_setting(conf, "ident_file", path);
     }
 }
@@ -352,12 +356,12 @@ static char *render_conf(const struct conf_input *input)
 {
     struct text conf = text_new(CONF_FILE_MAX);
     const char *base = input->config->postgresql.custom_conf;
-    text_add(&conf,
-             CONF_MARK ", changes are overwritten: settings of the cluster are changed with\n"
-                       "# pgvigilctl edit-config. What stood here before is the file below.\n");
+    text_add(&conf, CONF_FILE_HEADER
+             ", changes are overwritten: settings of the cluster are changed with\n"
+             "# pgvigilctl edit-config. What stood here before is the file below.\n");
     if (input->role->standby && input->role->upstream[0] != '\0')
         add_upstream_comment(&conf, input);
-    text_addf(&conf, "# reached at: %s %d\n", input->place->local_host, input->place->port);
+    text_addf(&conf, "# reached at: %s %d\n", input->paths->local_host, input->paths->port);
     text_add(&conf, "include ");
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");
     text_add(&conf, "\n\n");
@@ -382,7 +386,7 @@ static char *render_lines(const struct text_list *lines, const char *secured)
     struct text text = text_new(CONF_FILE_MAX);
     if (lines->n == 0)
         return NULL;
-    text_add(&text, CONF_MARK ", changes are overwritten.\n");
+    text_add(&text, CONF_FILE_HEADER ", changes are overwritten.\n");
     for (size_t i = 0; i < lines->n; i++) {
         if (secured != NULL && text_starts_with(lines->item[i], text_str(&plain)))
             text_addf(&text, "hostssl%s\n", lines->item[i] + strlen("host"));
@@ -453,5 +457,5 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
     ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba, secured) : NULL;
     ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident, NULL) : NULL;
     ret_files->pgpass = render_pgpass(&input->config->postgresql, input->settings->standby.active);
-    ret_files->dynamic = render_dynamic_config(input->settings);
+    ret_files->dynamic_config = render_dynamic_config(input->settings);
 }

@@ -11,7 +11,7 @@
 #include "sidecar/postgres/conf/conf_state.h"
 #include "sidecar/postgres/datadir/paths.h"
 
-#define CONF_MARK "# Written by pgvigil"
+#define CONF_FILE_HEADER "# Written by pgvigil"
 
 /* The settings that depend on whether the server is a primary or a standby. */
 struct conf_role {
@@ -19,11 +19,11 @@ struct conf_role {
     char upstream[LIMIT_NAME]; /* member to stream from; "": do not stream */
     char upstream_host[LIMIT_URL];
     int upstream_port;
-    enum ssn_kind ssn; /* see conf_ssn_kind */
-    struct names ssn_names;
-    int ssn_any;
-    struct names ssn_former; /* the standby names that the placeholder has replaced */
-    bool end_blockers;       /* set max_standby_*_delay = 0, so that no query blocks replay */
+    enum sync_names_kind sync_names; /* see conf_sync_names_kind */
+    struct names sync_names_list;
+    int sync_names_any;
+    struct names sync_names_former; /* the standby names that the placeholder has replaced */
+    bool cancel_blocking_queries; /* set max_standby_*_delay = 0, so that no query blocks replay */
 };
 
 /* What conf_survey.h needs to know about the user's files besides their content. */
@@ -41,7 +41,7 @@ struct conf_files {
     char *hba;
     char *ident;
     char *pgpass;
-    char *dynamic; /* copy of the /config key, to restore it if etcd loses it */
+    char *dynamic_config; /* copy of the /config key, to restore it if etcd loses it */
     struct conf_evidence evidence;
 };
 /* Appends a "name = 'value'" line in postgresql.conf syntax. */
@@ -53,7 +53,7 @@ bool conf_files_equal(const struct conf_files *a, const struct conf_files *b);
 struct conf_input {
     const struct config *config;
     const struct settings *settings;
-    const struct place *place;
+    const struct pg_paths *paths;
     const struct parameters *parameters;
     const struct conf_role *role;
     const char *hostaddr;    /* of the upstream, as in conf_target */
@@ -72,9 +72,9 @@ void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster
 /* S2: synchronous_standby_names is empty on a standby, unless it is the placeholder. The
  * placeholder is kept so that a standby promoted in strict mode acknowledges no commit before it
  * has a synchronous standby. */
-enum ssn_kind conf_ssn_kind(const struct conf_role *role);
+enum sync_names_kind conf_sync_names_kind(const struct conf_role *role);
 /* Formats the value of synchronous_standby_names for the role. */
-void conf_ssn(const struct conf_role *role, char ret_value[LIMIT_SSN]);
+void conf_sync_names(const struct conf_role *role, char ret_value[LIMIT_SYNC_NAMES]);
 
 struct conf_target {
     const struct config_login *login;
@@ -83,18 +83,18 @@ struct conf_target {
     int port;
     const char *database; /* NULL: omit dbname */
     const char *application_name;
-    bool walsender; /* a physical replication connection */
-    bool primary;   /* reject a server that is in recovery */
-    bool private;   /* for a file that only we can read, not for a command line */
-    bool copies;    /* a long download: use TCP keepalives to detect a lost server */
-    bool superuser; /* the login may set superuser parameters */
-    bool plain;     /* no session options: the caller passes its own */
-    int version;    /* of the libpq that will use it; 0 (unknown) omits keywords added in 17 */
+    bool walsender;          /* a physical replication connection */
+    bool primary;            /* reject a server that is in recovery */
+    bool private;            /* for a file that only we can read, not for a command line */
+    bool long_transfer;      /* a long download: use TCP keepalives to detect a lost server */
+    bool superuser;          /* the login may set superuser parameters */
+    bool no_session_options; /* no session options: the caller passes its own */
+    int version; /* of the libpq that will use it; 0 (unknown) omits keywords added in 17 */
 };
 /* Builds a libpq connection string. The password is left to the password file. sslpassword cannot
  * be stored there, so it is included only for a private target; other users could read it on a
  * command line. */
-void conf_conninfo(const struct place *paths, const struct conf_target *target,
+void conf_conninfo(const struct pg_paths *paths, const struct conf_target *target,
                    struct text *ret_conninfo);
 
 /* A standby cluster has the roles of its remote primary, so its members also use the remote's

@@ -20,7 +20,7 @@ enum { FAILURE_TEXT_WAIT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
 void fallback_update_alarm(struct postgres *postgres)
 {
     auto_text struct text names = text_new(NAMES_MAX);
-    auto_json json_t *rejected = values_in_use(postgres);
+    auto_json json_t *rejected = fallback_values_in_use(postgres);
     if (json_object_size(rejected) == 0) {
         alarm_clear(&postgres->alarms, ALARM_CONFIG_REJECTED);
         return;
@@ -31,7 +31,7 @@ void fallback_update_alarm(struct postgres *postgres)
     alarm_raise(&postgres->alarms, ALARM_CONFIG_REJECTED,
                 "PostgreSQL did not start with the current configuration: %s. Using fallback "
                 "values for %s; correct or revert the change",
-                input_for(postgres, NULL).reason, text_str(&names));
+                fallback_revert_input(postgres, NULL).reason, text_str(&names));
 }
 
 /* ---- failures ---- */
@@ -40,12 +40,12 @@ void fallback_update_alarm(struct postgres *postgres)
 static bool choose_fallback(struct postgres *postgres, const char *reason)
 {
     json_t *saved = postgres->fallback.saved;
-    auto_json json_t *wanted = wanted_parameters(postgres);
-    auto_json json_t *values = values_in_use(postgres);
-    struct revert_input input = input_for(postgres, wanted);
+    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
+    auto_json json_t *values = fallback_values_in_use(postgres);
+    struct revert_input input = fallback_revert_input(postgres, wanted);
     bool repeated = text_equal_ignoring_numbers(input.reason, reason);
     input.reason = reason;
-    bool more = revert_more(&input, values);
+    bool more = revert_add_implicated(&input, values);
     if (more)
         json_object_set_new(saved, "fallback",
                             json_pack("{s:o,s:O,s:s}", "rejected", revert_rejected(wanted, values),
@@ -79,33 +79,33 @@ static void handle_failure(void *arg)
     char buffer[GUARD_FAILURE_MAX];
     const char *reason = guard_failure_text(guard_client_status(postgres->parts.guard), buffer);
     auto_json json_t *attempt = take(fallback->attempt);
-    auto_json json_t *wanted = wanted_parameters(postgres);
+    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
     hide_hba_option(buffer);
     if (reason[0] == '\0')
         reason = "see the server log";
     fallback->failed = false;
-    source_disarm(fallback->patience);
+    source_disarm(fallback->failure_text_timer);
     alarm_raise(&postgres->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
     /* Do not revert settings that changed after the start began: they have not been tried. The
      * saved settings in a restored backup belong to another cluster. */
-    if (!json_equal(attempt, wanted) || postgres->look.found.dir.restoring)
+    if (!json_equal(attempt, wanted) || postgres->scan.result.dir.restoring)
         return;
     fallback->due = hba_start_failed(postgres, reason) || choose_fallback(postgres, reason);
     if (!fallback->due)
-        hba_try_again(postgres);
+        hba_retry(postgres);
 }
 
 void fallback_start_failed(struct postgres *postgres)
 {
     postgres->fallback.failed = true;
-    source_arm_in(postgres->fallback.patience, FAILURE_TEXT_WAIT_MS);
+    source_arm_in(postgres->fallback.failure_text_timer, FAILURE_TEXT_WAIT_MS);
 }
 
 void fallback_guard_changed(struct postgres *postgres)
 {
     /* The whole node was restarted, possibly with another image. */
-    if (postgres->fallback.inherited && !postgres->lives.running)
+    if (postgres->fallback.inherited && !postgres->starts.running)
         fallback_stopped(postgres);
     postgres->fallback.inherited = false;
     if (postgres->fallback.failed && guard_client_status(postgres->parts.guard)->failure[0] != '\0')
@@ -134,7 +134,7 @@ void fallback_stopped(struct postgres *postgres)
 
 struct save_job {
     struct postgres *postgres;
-    struct place paths;
+    struct pg_paths paths;
     struct text json;
     enum err_code code;
     struct err err;
@@ -177,7 +177,7 @@ static void save(struct postgres *postgres)
         return;
     struct save_job *job = mem_struct(struct save_job);
     job->postgres = postgres;
-    job->paths = postgres->place;
+    job->paths = postgres->paths;
     job->json = text_new(CONF_FILE_MAX);
     json_write(&job->json, fallback->saved);
     json_decref(fallback->on_disk);
@@ -191,8 +191,8 @@ void fallback_starting(struct postgres *postgres)
 {
     struct fallback *fallback = &postgres->fallback;
     json_decref(fallback->attempt);
-    fallback->attempt = wanted_parameters(postgres);
-    auto_json json_t *values = values_in_use(postgres);
+    fallback->attempt = fallback_wanted_parameters(postgres);
+    auto_json json_t *values = fallback_values_in_use(postgres);
     fallback->substituted = json_object_size(values) > 0;
     fallback->reconciled = true;
     fallback->due = false;
@@ -215,9 +215,9 @@ static void record_start(struct postgres *postgres)
  * values that still need a restart, so record the values that the server reports. */
 static void record_running_values(struct postgres *postgres, const struct probe_state *probe)
 {
-    const struct revert_input input = input_for(postgres, NULL);
+    const struct revert_input input = fallback_revert_input(postgres, NULL);
     postgres->fallback.reconciled = true;
-    if (input.started || recorded(postgres, "rejected") != NULL)
+    if (input.started || fallback_recorded(postgres, "rejected") != NULL)
         return;
     for (size_t i = 0; i < probe->n_settings; i++) {
         const struct probe_setting *setting = &probe->settings[i];
@@ -252,13 +252,14 @@ void fallback_loaded(struct postgres *postgres, json_t *saved)
 
 void fallback_begin(struct postgres *postgres)
 {
-    postgres->fallback.patience = loop_timer(postgres->parts.loop, handle_failure, postgres);
+    postgres->fallback.failure_text_timer =
+        loop_timer(postgres->parts.loop, handle_failure, postgres);
 }
 
 void fallback_end(struct postgres *postgres)
 {
     struct fallback *fallback = &postgres->fallback;
-    source_free(fallback->patience);
+    source_free(fallback->failure_text_timer);
     source_free(fallback->saving);
     json_decref(fallback->saved);
     json_decref(fallback->on_disk);

@@ -18,7 +18,7 @@ struct fallback {
     bool inherited;   /* `saved` was just loaded; whether the server still runs is not known */
     bool failed;      /* a start has failed, and the guard may still report why */
     bool due;         /* the next start uses values that have not been tried yet */
-    struct source *patience;
+    struct source *failure_text_timer;
     struct source *saving;
     struct mono save_after;
 };

@@ -24,7 +24,7 @@ static const char check_sql[] =
 static bool differs_from_saved(const struct postgres *postgres, const char *name,
                                const char *content)
 {
-    const char *saved = saved_file(postgres, name);
+    const char *saved = fallback_saved_file(postgres, name);
     return content != NULL && saved != NULL && strcmp(content, saved) != 0;
 }
 
@@ -43,7 +43,7 @@ void hba_writing(struct postgres *postgres, const struct conf_files *files)
     mark_unverified(postgres, "pg_ident.conf", files->ident);
 }
 
-void hba_try_again(struct postgres *postgres)
+void hba_retry(struct postgres *postgres)
 {
     session_close(postgres->hba.session);
     postgres->hba = (struct hba_check){ .session = postgres->hba.session, .untried = true };
@@ -52,7 +52,7 @@ void hba_try_again(struct postgres *postgres)
 static bool can_restore(const struct postgres *postgres)
 {
     struct conf_files files;
-    postgres_render(postgres, &files);
+    postgres_render_conf(postgres, &files);
     bool differs = differs_from_saved(postgres, "pg_hba.conf", files.hba) ||
                    differs_from_saved(postgres, "pg_ident.conf", files.ident);
     conf_files_done(&files);
@@ -89,7 +89,7 @@ static void accept_files(struct postgres *postgres)
 {
     struct conf_files files;
     json_t *saved = postgres->fallback.saved;
-    postgres_render(postgres, &files);
+    postgres_render_conf(postgres, &files);
     if (files.hba != NULL)
         json_object_set_new(saved, "pg_hba.conf", json_string(files.hba));
     if (files.ident != NULL)
@@ -98,7 +98,7 @@ static void accept_files(struct postgres *postgres)
     json_object_del(saved, "hba_unverified");
     postgres->hba.verified = true;
     alarm_clear(&postgres->alarms, ALARM_HBA_REJECTED);
-    postgres_look(postgres); /* saves the accepted files */
+    postgres_probe_now(postgres); /* saves the accepted files */
 }
 
 static void on_checked(void *arg, const struct session_answer *answer)
@@ -115,13 +115,13 @@ static void on_checked(void *arg, const struct session_answer *answer)
                     "postgresql.pg_hba; no restart is needed",
                     answer->err->text);
     session_close(postgres->hba.session);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
 static bool files_are_loaded(const struct postgres *postgres)
 {
     return postgres->fallback.saved != NULL && postgres->role_known &&
-           postgres->look.found.control_known && !postgres->writing && postgres->compare == NULL &&
+           postgres->scan.result.control_known && !postgres->writing && postgres->compare == NULL &&
            !postgres->files_differ && !postgres->reload_due;
 }
 
@@ -131,7 +131,7 @@ void hba_probed(struct postgres *postgres)
     const struct probe_state *probe = probe_state(postgres->probe);
     struct mono now = loop_now(postgres->parts.loop);
     if (hba->suspected && probe->queryable) { /* a running server can validate the files */
-        hba_try_again(postgres);
+        hba_retry(postgres);
         conf_compare(postgres);
     }
     if (hba->verified || hba->rejected || !(probe->queryable || probe->stale) ||
@@ -147,8 +147,8 @@ void hba_probed(struct postgres *postgres)
 void hba_begin(struct postgres *postgres)
 {
     const struct session_options options = {
-        .host = postgres->place.local_host,
-        .port = &postgres->place.port,
+        .host = postgres->paths.local_host,
+        .port = &postgres->paths.port,
         .config = &postgres->parts.config,
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500",

@@ -23,7 +23,7 @@ void hba_apply(const struct postgres *postgres, struct conf_files *files);
 /* Call before `files` are written. */
 void hba_writing(struct postgres *postgres, const struct conf_files *files);
 /* Ends the fallback, so that the configured files are written and validated again. */
-void hba_try_again(struct postgres *postgres);
+void hba_retry(struct postgres *postgres);
 /* True: the next start uses the saved files. */
 bool hba_start_failed(struct postgres *postgres, const char *reason);
 void hba_probed(struct postgres *postgres);

@@ -6,7 +6,7 @@
 #include "base/mem.h"
 
 /* The parameters are built as for a primary, so that they do not depend on the role. */
-json_t *wanted_parameters(const struct postgres *postgres)
+json_t *fallback_wanted_parameters(const struct postgres *postgres)
 {
     const struct parameter_node node = { .primary = true,
                                          .server_version = postgres_version(postgres),
@@ -20,19 +20,19 @@ json_t *wanted_parameters(const struct postgres *postgres)
     return values;
 }
 
-json_t *recorded(const struct postgres *postgres, const char *key)
+json_t *fallback_recorded(const struct postgres *postgres, const char *key)
 {
     return json_object_get(json_object_get(postgres->fallback.saved, "fallback"), key);
 }
 
-struct revert_input input_for(const struct postgres *postgres, json_t *wanted)
+struct revert_input fallback_revert_input(const struct postgres *postgres, json_t *wanted)
 {
-    const char *reason = json_string_value(recorded(postgres, "reason"));
+    const char *reason = json_string_value(fallback_recorded(postgres, "reason"));
     return (struct revert_input){
         .wanted = wanted,
         .good = json_object_get(postgres->fallback.saved, "parameters"),
         .started = json_is_true(json_object_get(postgres->fallback.saved, "started")),
-        .keep_socket = postgres->place.local_host[0] == '/',
+        .keep_socket = postgres->paths.local_host[0] == '/',
         .reason = reason != NULL ? reason : "",
     };
 }
@@ -41,52 +41,52 @@ struct revert_input input_for(const struct postgres *postgres, json_t *wanted)
  * those parameters, the ones that the recorded error implicates stay reverted. */
 static json_t *values_from_old_record(const struct postgres *postgres, json_t *wanted)
 {
-    const struct revert_input input = input_for(postgres, wanted);
+    const struct revert_input input = fallback_revert_input(postgres, wanted);
     json_t *values = json_object();
-    while (revert_more(&input, values)) {
+    while (revert_add_implicated(&input, values)) {
     }
     const char *name;
     json_t *value;
     void *next;
     json_object_foreach_safe(values, next, name, value)
     {
-        if (json_object_get(recorded(postgres, "rejected"), name) == NULL)
+        if (json_object_get(fallback_recorded(postgres, "rejected"), name) == NULL)
             json_object_del(values, name);
     }
     return values;
 }
 
 /* The fallback applies only while the settings still have exactly the values that were rejected. */
-json_t *values_in_use(const struct postgres *postgres)
+json_t *fallback_values_in_use(const struct postgres *postgres)
 {
-    json_t *rejected = recorded(postgres, "rejected");
+    json_t *rejected = fallback_recorded(postgres, "rejected");
     if (json_object_size(rejected) == 0)
         return json_object();
-    auto_json json_t *wanted = wanted_parameters(postgres);
+    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
     auto_json json_t *now = revert_rejected(wanted, rejected);
     if (!json_equal(now, rejected))
         return json_object();
-    json_t *values = recorded(postgres, "values");
+    json_t *values = fallback_recorded(postgres, "values");
     return json_is_object(values) ? json_copy(values) : values_from_old_record(postgres, wanted);
 }
 
 void fallback_apply(const struct postgres *postgres, const struct parameter_node *node,
                     struct parameters *parameters)
 {
-    auto_json json_t *replacement = values_in_use(postgres);
+    auto_json json_t *replacement = fallback_values_in_use(postgres);
     if (json_object_size(replacement) == 0)
         return;
-    auto_json json_t *wanted = wanted_parameters(postgres);
+    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
     auto_json json_t *values = revert_apply(wanted, replacement);
     /* Built again so that a standby's minimum values and our fixed parameters still apply. */
     struct settings settings = *postgres->parts.settings;
-    settings.parameters = settings.store_parameters = values;
+    settings.parameters = settings.dcs_parameters = values;
     settings.recovery_conf = NULL;
     parameters_done(parameters);
     parameters_build(&settings, postgres->parts.config, node, parameters, NULL);
 }
 
-const char *saved_file(const struct postgres *postgres, const char *name)
+const char *fallback_saved_file(const struct postgres *postgres, const char *name)
 {
     return json_string_value(json_object_get(postgres->fallback.saved, name));
 }
@@ -98,10 +98,10 @@ static void use_saved_file(const struct postgres *postgres, const char *name, ch
     json_t *unverified = json_object_get(postgres->fallback.saved, "hba_unverified");
     bool applies =
         *content != NULL ? postgres->hba.rejected : json_object_get(unverified, name) != NULL;
-    if (!applies || saved_file(postgres, name) == NULL)
+    if (!applies || fallback_saved_file(postgres, name) == NULL)
         return;
     free(*content);
-    *content = mem_strdup(saved_file(postgres, name));
+    *content = mem_strdup(fallback_saved_file(postgres, name));
 }
 
 void hba_apply(const struct postgres *postgres, struct conf_files *files)
@@ -134,7 +134,7 @@ void reject_apply(const struct postgres *postgres, struct parameters *parameters
     parameters->n = kept;
 }
 
-void reject_fill(const struct postgres *postgres, struct conf_evidence *ret_evidence)
+void reject_get_evidence(const struct postgres *postgres, struct conf_evidence *ret_evidence)
 {
     *ret_evidence = postgres->rejects.users;
     ret_evidence->rejected = json_deep_copy(postgres->rejects.users.rejected);

@@ -4,9 +4,9 @@
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/context.h"
 
-json_t *wanted_parameters(const struct postgres *postgres);
-json_t *recorded(const struct postgres *postgres, const char *key);
-struct revert_input input_for(const struct postgres *postgres, json_t *wanted);
+json_t *fallback_wanted_parameters(const struct postgres *postgres);
+json_t *fallback_recorded(const struct postgres *postgres, const char *key);
+struct revert_input fallback_revert_input(const struct postgres *postgres, json_t *wanted);
 /* New object, as `values` in conf_revert.h; empty while no fallback applies. */
-json_t *values_in_use(const struct postgres *postgres);
-const char *saved_file(const struct postgres *postgres, const char *name);
+json_t *fallback_values_in_use(const struct postgres *postgres);
+const char *fallback_saved_file(const struct postgres *postgres, const char *name);

@@ -74,7 +74,7 @@ static enum err_code filter_file(const char *path, struct err *err)
 }
 
 /* R3: the source's copy of /config is removed, because it does not describe a standby cluster. */
-enum err_code inherited_adopt(const char *data, const char *hba, struct err *err)
+enum err_code inherited_clean_files(const char *data, const char *hba, struct err *err)
 {
     static const char *const removed[] = { DATADIR_DYNAMIC, CONF_SAVED_FILE, NULL };
     static const char *const filtered[] = { "postgresql.conf", "postgresql.base.conf",

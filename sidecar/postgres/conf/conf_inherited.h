@@ -15,4 +15,4 @@ char *inherited_hba(const struct text_list *lines);
 /* After a clone or rewind from a standby cluster's remote: filters the configuration files in
  * `data`, removes the files of the remote's own cluster manager, and writes `hba` if `data` has no
  * pg_hba.conf. Blocks. */
-enum err_code inherited_adopt(const char *data, const char *hba, struct err *err);
+enum err_code inherited_clean_files(const char *data, const char *hba, struct err *err);

@@ -86,7 +86,7 @@ static bool reject_value(struct postgres *postgres, const char *name)
     const struct conf_survey *survey = postgres->watch.survey;
     const json_t *last_base = json_object_get(postgres->fallback.saved, "base");
     const char *last = json_string_value(json_object_get(last_base, name));
-    return (survey != NULL && reject_scanned_setting(postgres, &survey->automatic, name)) ||
+    return (survey != NULL && reject_scanned_setting(postgres, &survey->auto_scan, name)) ||
            reject_own_parameter(postgres, name, false) ||
            (survey != NULL && reject_scanned_setting(postgres, &survey->base, name)) ||
            (last != NULL && reject_user_setting(postgres, name, last));

@@ -36,4 +36,4 @@ bool reject_rows(struct postgres *postgres, const PGresult *rows);
 /* The values that the server has last accepted, by name; borrowed, may be NULL. */
 const json_t *reject_last_valid(const struct postgres *postgres);
 void reject_apply(const struct postgres *postgres, struct parameters *parameters);
-void reject_fill(const struct postgres *postgres, struct conf_evidence *ret_evidence);
+void reject_get_evidence(const struct postgres *postgres, struct conf_evidence *ret_evidence);

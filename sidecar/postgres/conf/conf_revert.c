@@ -233,7 +233,7 @@ static bool omit_implicated(const struct revert_input *input, json_t *values)
     return more;
 }
 
-bool revert_more(const struct revert_input *input, json_t *values)
+bool revert_add_implicated(const struct revert_input *input, json_t *values)
 {
     if (has_other_cause(input->reason))
         return false;

@@ -22,4 +22,4 @@ json_t *revert_apply(json_t *wanted, json_t *values);
 json_t *revert_rejected(json_t *wanted, json_t *values);
 /* After a failed start with `values`: adds the parameters that the error implicates to `values`.
  * False if there are no new ones. */
-bool revert_more(const struct revert_input *input, json_t *values);
+bool revert_add_implicated(const struct revert_input *input, json_t *values);

@@ -37,7 +37,7 @@ static void parse_setting(const char *line, json_t *parameters)
 
 /* conf_render() adds the default path itself, and would treat any value here as a file of the
  * user's. */
-static void drop_default_path(const struct place *paths, json_t *parameters, const char *name,
+static void drop_default_path(const struct pg_paths *paths, json_t *parameters, const char *name,
                               const char *file)
 {
     char path[LIMIT_PATH];
@@ -46,12 +46,12 @@ static void drop_default_path(const struct place *paths, json_t *parameters, con
         json_object_del(parameters, name);
 }
 
-static void add_parameters(const struct place *paths, json_t *saved)
+static void add_parameters(const struct pg_paths *paths, json_t *saved)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX);
     if (file_read(path_join(path, paths->conf_dir, "postgresql.conf"), &text, NULL) != ERR_OK ||
-        !text_starts_with(text_str(&text), CONF_MARK))
+        !text_starts_with(text_str(&text), CONF_FILE_HEADER))
         return;
     json_t *parameters = json_object();
     for (const char *at = strchr(text_str(&text), '\n'); at != NULL; at = strchr(at + 1, '\n'))
@@ -62,7 +62,7 @@ static void add_parameters(const struct place *paths, json_t *saved)
     json_object_set_new(saved, "parameters", parameters);
 }
 
-static json_t *read_authentication(const struct place *paths, bool managed_too)
+static json_t *read_authentication(const struct pg_paths *paths, bool managed_too)
 {
     static const char *const names[] = { "pg_hba.conf", "pg_ident.conf" };
     json_t *files = json_object();
@@ -70,18 +70,18 @@ static json_t *read_authentication(const struct place *paths, bool managed_too)
         char path[LIMIT_PATH];
         auto_text struct text text = text_new(CONF_FILE_MAX);
         if (file_read(path_join(path, paths->conf_dir, names[i]), &text, NULL) == ERR_OK &&
-            (managed_too || !text_starts_with(text_str(&text), CONF_MARK)))
+            (managed_too || !text_starts_with(text_str(&text), CONF_FILE_HEADER)))
             json_object_set_new(files, names[i], json_string(text_str(&text)));
     }
     return files;
 }
 
-json_t *conf_saved_unmanaged(const struct place *paths)
+json_t *conf_saved_unmanaged(const struct pg_paths *paths)
 {
     return read_authentication(paths, false);
 }
 
-json_t *conf_saved_read(const struct place *paths)
+json_t *conf_saved_read(const struct pg_paths *paths)
 {
     json_t *saved = read_copy(paths->state_dir);
     if (saved == NULL) {
@@ -97,7 +97,7 @@ json_t *conf_saved_read(const struct place *paths)
     return saved;
 }
 
-enum err_code conf_saved_write(const struct place *paths, const char *json, struct err *err)
+enum err_code conf_saved_write(const struct pg_paths *paths, const char *json, struct err *err)
 {
     char path[LIMIT_PATH];
     size_t len = strlen(json);

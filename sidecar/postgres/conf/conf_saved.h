@@ -17,7 +17,7 @@
 #define CONF_SAVED_FILE "pgvigil.last-good.json"
 
 /* New object. If no saved copy is readable, it is built from the current configuration files. */
-json_t *conf_saved_read(const struct place *paths);
-enum err_code conf_saved_write(const struct place *paths, const char *json, struct err *err);
+json_t *conf_saved_read(const struct pg_paths *paths);
+enum err_code conf_saved_write(const struct pg_paths *paths, const char *json, struct err *err);
 /* New object with pg_hba.conf and pg_ident.conf, each only if pgvigil did not write it. */
-json_t *conf_saved_unmanaged(const struct place *paths);
+json_t *conf_saved_unmanaged(const struct pg_paths *paths);

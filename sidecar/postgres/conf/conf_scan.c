@@ -23,9 +23,9 @@ struct position {
 static void add_entry(struct conf_scan *scan, const struct position *at, enum conf_entry_kind kind,
                       const char *name, const char *value)
 {
-    if (scan->n == scan->room) {
-        scan->room = scan->room * 2 + 32;
-        scan->entry = mem_grow(scan->entry, scan->room * sizeof(scan->entry[0]));
+    if (scan->n == scan->capacity) {
+        scan->capacity = scan->capacity * 2 + 32;
+        scan->entry = mem_grow(scan->entry, scan->capacity * sizeof(scan->entry[0]));
     }
     scan->entry[scan->n++] = (struct conf_entry){ .kind = kind,
                                                   .file = mem_strdup(at->file),

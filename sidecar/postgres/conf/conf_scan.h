@@ -24,7 +24,7 @@ struct conf_entry {
 
 /* A zero-initialized struct is an empty list. */
 struct conf_scan {
-    size_t n, room;
+    size_t n, capacity;
     struct conf_entry *entry;
     unsigned files;
 };

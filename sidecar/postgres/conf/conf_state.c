@@ -56,18 +56,20 @@ static void parse_address_comment(const char *line, struct conf_state *state)
 
 void conf_state_parse(const char *text, struct conf_state *ret)
 {
-    struct conf_state state = { .ours = text_starts_with(text, CONF_MARK) };
+    struct conf_state state = { .ours = text_starts_with(text, CONF_FILE_HEADER) };
     for (const char *line = text; state.ours && line != NULL; line = strchr(line, '\n')) {
         line += *line == '\n';
         parse_upstream_comment(line, &state);
         parse_address_comment(line, &state);
-        (void)parse_setting(line, "synchronous_standby_names", state.ssn, sizeof(state.ssn));
+        (void)parse_setting(line, "synchronous_standby_names", state.sync_names,
+                            sizeof(state.sync_names));
     }
-    state.ssn_kind = ssn_parse(state.ssn, &state.ssn_names, &state.ssn_any);
+    state.sync_names_kind =
+        sync_names_parse(state.sync_names, &state.sync_names_list, &state.sync_names_any);
     *ret = state;
 }
 
-void conf_state_read(const struct place *paths, struct conf_state *ret)
+void conf_state_read(const struct pg_paths *paths, struct conf_state *ret)
 {
     char path[LIMIT_PATH];
     struct text text = text_new(CONF_FILE_MAX);

@@ -10,20 +10,20 @@
 enum { CONF_CONNINFO_MAX = 4096, CONF_HOSTADDR_MAX = 128 };
 
 struct conf_state {
-    bool ours;                 /* the file begins with CONF_MARK; otherwise the rest is empty */
+    bool ours; /* the file begins with CONF_FILE_HEADER; otherwise the rest is empty */
     char upstream[LIMIT_NAME]; /* the member that primary_conninfo points to; "": none */
     char upstream_host[LIMIT_URL];
     int upstream_port;
     char upstream_hostaddr[CONF_HOSTADDR_MAX];
     char local_host[LIMIT_URL]; /* local address that the server was started with */
     int local_port;             /* 0: not recorded in the file */
-    char ssn[LIMIT_SSN];
-    enum ssn_kind ssn_kind;
-    struct names ssn_names;
-    int ssn_any;
+    char sync_names[LIMIT_SYNC_NAMES];
+    enum sync_names_kind sync_names_kind;
+    struct names sync_names_list;
+    int sync_names_any;
 };
 
 /* Blocks (thread pool). A missing or unreadable file gives the empty state. */
-void conf_state_read(const struct place *paths, struct conf_state *ret);
+void conf_state_read(const struct pg_paths *paths, struct conf_state *ret);
 /* Parses the content of postgresql.conf. */
 void conf_state_parse(const char *text, struct conf_state *ret);

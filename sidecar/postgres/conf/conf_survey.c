@@ -61,7 +61,8 @@ static char *render_copy(const struct conf_survey *survey, const struct conf_evi
         if (entry_error(evidence, entry) == NULL)
             json_object_set_new_nocheck(values, entry->name, json_string_nocheck(entry->value));
     }
-    text_add(&copy, CONF_MARK ", changes are overwritten. Used while the base file has errors.\n");
+    text_add(&copy,
+             CONF_FILE_HEADER ", changes are overwritten. Used while the base file has errors.\n");
     json_object_foreach (values, name, value)
         conf_add_setting(&copy, name, json_string_value(value));
     return text_take(&copy);
@@ -128,7 +129,7 @@ static enum verdict decide_line(const struct conf_survey *survey,
                                 struct text *why)
 {
     enum verdict verdict = LINE_KEEP;
-    const struct conf_scan *scan = &survey->automatic;
+    const struct conf_scan *scan = &survey->auto_scan;
     for (; *next < scan->n && scan->entry[*next].top_line == line; ++*next) {
         const struct conf_entry *entry = &scan->entry[*next];
         const char *error = entry_error(evidence, entry);
@@ -160,14 +161,14 @@ static void report_disabled(struct conf_survey *survey, const char *path)
     }
 }
 
-static void check_auto_conf(struct conf_survey *survey, const struct place *paths,
+static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *paths,
                             const struct conf_evidence *evidence)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX / 2);
     if (file_read(path_join(path, paths->data, "postgresql.auto.conf"), &text, NULL) != ERR_OK)
         return; /* PostgreSQL skips it too */
-    conf_scan_text(&survey->automatic, path, text_str(&text), text.len, true);
+    conf_scan_text(&survey->auto_scan, path, text_str(&text), text.len, true);
     size_t next = 0;
     unsigned line = 1;
     for (size_t begin = 0; begin < text.len; line++) {
@@ -182,8 +183,8 @@ static void check_auto_conf(struct conf_survey *survey, const struct place *path
         survey->auto_differs |= verdict != LINE_KEEP;
         begin = end;
     }
-    conf_scan_done(&survey->automatic);
-    conf_scan_text(&survey->automatic, path, text_str(&survey->auto_conf), survey->auto_conf.len,
+    conf_scan_done(&survey->auto_scan);
+    conf_scan_text(&survey->auto_scan, path, text_str(&survey->auto_conf), survey->auto_conf.len,
                    true);
     report_disabled(survey, path);
 }
@@ -200,7 +201,7 @@ static bool is_edited(const struct text *disk)
 {
     const char *checksum = strstr(text_str(disk), "\n" CHECKSUM);
     if (checksum == NULL)
-        return !text_starts_with(text_str(disk), CONF_MARK);
+        return !text_starts_with(text_str(disk), CONF_FILE_HEADER);
     auto_text struct text expected = text_new(CONF_FILE_MAX);
     text_add_bytes(&expected, disk->data, (size_t)(checksum - disk->data) + 1);
     add_checksum(&expected, expected.len);
@@ -233,7 +234,7 @@ static bool has_content(const char *path, const char *content, struct text *disk
     return disk->len == strlen(content) && strcmp(text_str(disk), content) == 0;
 }
 
-struct conf_survey *conf_survey_new(const struct place *paths, const struct conf_files *files,
+struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct conf_files *files,
                                     enum conf_moment moment)
 {
     char path[LIMIT_PATH], copy_path[LIMIT_PATH];
@@ -253,7 +254,7 @@ struct conf_survey *conf_survey_new(const struct place *paths, const struct conf
     survey->base_digest = conf_scan_digest(&survey->base);
     check_base_file(survey, &files->evidence);
     check_auto_conf(survey, paths, &files->evidence);
-    survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->automatic);
+    survey->digest = survey->base_digest * 31 + conf_scan_digest(&survey->auto_scan);
 
     survey->conf = render_final_conf(survey, files->conf, copy_path);
     bool same = has_content(path, survey->conf, &survey->edited);
@@ -270,7 +271,7 @@ struct conf_survey *conf_survey_free(struct conf_survey *survey)
         return NULL;
     conf_scan_done(&survey->ours);
     conf_scan_done(&survey->base);
-    conf_scan_done(&survey->automatic);
+    conf_scan_done(&survey->auto_scan);
     free(survey->conf);
     free(survey->copy);
     text_done(&survey->auto_conf);
@@ -283,7 +284,7 @@ struct conf_survey *conf_survey_free(struct conf_survey *survey)
 const char *conf_survey_value(const struct conf_survey *survey, const char *name)
 {
     const struct conf_entry *ours = conf_scan_find(&survey->ours, name);
-    const struct conf_entry *later = conf_scan_find(&survey->automatic, name);
+    const struct conf_entry *later = conf_scan_find(&survey->auto_scan, name);
     if (ours == NULL)
         return NULL;
     return later != NULL ? later->value : ours->value;

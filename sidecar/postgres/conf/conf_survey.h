@@ -23,7 +23,7 @@ struct conf_survey {
     enum conf_moment moment;
     struct conf_scan ours;      /* the generated postgresql.conf */
     struct conf_scan base;      /* the base file and its includes */
-    struct conf_scan automatic; /* postgresql.auto.conf after our corrections */
+    struct conf_scan auto_scan; /* postgresql.auto.conf after our corrections */
     uint64_t base_digest, digest;
 
     char *conf; /* postgresql.conf as it should be written */
@@ -36,7 +36,7 @@ struct conf_survey {
 };
 
 /* Reads the files on disk, which blocks. */
-struct conf_survey *conf_survey_new(const struct place *paths, const struct conf_files *files,
+struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct conf_files *files,
                                     enum conf_moment moment);
 struct conf_survey *conf_survey_free(struct conf_survey *survey);
 

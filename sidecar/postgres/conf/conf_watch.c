@@ -34,11 +34,11 @@ static void add_overrides(struct text *to, const struct postgres *postgres,
                           const struct parameters *parameters)
 {
     const struct conf_survey *survey = postgres->watch.survey;
-    for (size_t i = 0; i < survey->automatic.n; i++) {
-        const struct conf_entry *entry = &survey->automatic.entry[i];
+    for (size_t i = 0; i < survey->auto_scan.n; i++) {
+        const struct conf_entry *entry = &survey->auto_scan.entry[i];
         const struct conf_entry *ours = conf_scan_find(&survey->ours, entry->name);
         bool unused = conf_is_recovery_setting(entry->name) && !postgres->role.standby;
-        if (ours == NULL || unused || conf_scan_find(&survey->automatic, entry->name) != entry ||
+        if (ours == NULL || unused || conf_scan_find(&survey->auto_scan, entry->name) != entry ||
             strcmp(ours->value, entry->value) == 0 ||
             (ours->value[0] == '\0' && strcmp(entry->name, "synchronous_standby_names") == 0))
             continue;
@@ -117,7 +117,7 @@ static void record_valid_settings(struct postgres *postgres, const PGresult *row
     json_object_set(saved, "accepted", accepted);
     if (postgres->watch.survey->copy == NULL && !postgres->files_differ)
         json_object_set(saved, "base", base);
-    postgres_look(postgres); /* saves the accepted values */
+    postgres_probe_now(postgres); /* saves the accepted values */
 }
 
 static void on_validated(void *arg, const struct session_answer *answer)
@@ -170,12 +170,12 @@ static void on_tick(void *arg)
     struct postgres *postgres = arg;
     struct conf_watch *watch = &postgres->watch;
     const struct probe_state *probe = probe_state(postgres->probe);
-    source_arm_loosely(watch->timer, TICK_MS, TICK_SLACK_MS);
-    watch->ticked = true;
-    conf_compare_users(postgres);
+    source_arm_with_slack(watch->timer, TICK_MS, TICK_SLACK_MS);
+    watch->may_query = true;
+    conf_compare_user_files(postgres);
     if (!probe->queryable || postgres->writing)
         return;
-    if (probe->view.ssn != SSN_NOBODY || !probe->view.in_recovery) {
+    if (probe->view.sync_names != SYNC_NAMES_PLACEHOLDER || !probe->view.in_recovery) {
         reset_commits_wait(watch);
     } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
                postgres->state == PG_UP) {
@@ -197,8 +197,9 @@ void watch_surveyed(struct postgres *postgres, struct conf_survey *survey)
     }
     conf_survey_free(watch->survey);
     watch->survey = survey;
-    const char *sync_names = conf_survey_value(survey, "synchronous_standby_names");
-    bool placeholder = sync_names != NULL && ssn_parse(sync_names, &names, &any) == SSN_NOBODY;
+    const char *sync_lists_member = conf_survey_value(survey, "synchronous_standby_names");
+    bool placeholder = sync_lists_member != NULL &&
+                       sync_names_parse(sync_lists_member, &names, &any) == SYNC_NAMES_PLACEHOLDER;
     if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
         survey->edited.len > 0)
         reset_commits_wait(watch);
@@ -216,9 +217,9 @@ static void on_compared(struct postgres *postgres, struct conf_survey *survey)
     struct conf_watch *watch = &postgres->watch;
     watch_surveyed(postgres, survey);
     if (!watch->due || postgres->state != PG_UP || postgres->fallback.saved == NULL ||
-        session_busy(watch->session) || !watch->ticked)
+        session_busy(watch->session) || !watch->may_query)
         return;
-    watch->due = watch->ticked = false;
+    watch->due = watch->may_query = false;
     send_query(postgres, validate_sql, on_validated);
 }
 
@@ -235,9 +236,9 @@ void watch_begin(struct postgres *postgres)
     watch->compared = on_compared;
     watch->errors = text_new(LIMIT_FILE);
     watch->reported = text_new(LIMIT_FILE);
-    watch->session = upkeep_session(postgres, "-c statement_timeout=2500");
+    watch->session = maintenance_session(postgres, "-c statement_timeout=2500");
     watch->timer = loop_timer(postgres->parts.loop, on_tick, postgres);
-    source_arm_loosely(watch->timer, TICK_MS, TICK_SLACK_MS);
+    source_arm_with_slack(watch->timer, TICK_MS, TICK_SLACK_MS);
 }
 
 void watch_end(struct postgres *postgres)

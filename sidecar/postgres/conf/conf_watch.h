@@ -18,7 +18,7 @@ struct conf_watch {
     struct source *timer;
     struct session *session;
     bool due;             /* the server has not validated the current files */
-    bool ticked;          /* limits validation to one query per timer tick */
+    bool may_query;       /* limits validation to one query per timer tick */
     struct text errors;   /* from its last validation, one line each */
     struct text reported; /* all problems, as last logged */
     /* S2: the checkpointer is known to have read the placeholder. Commits wait for a standby only

@@ -23,7 +23,7 @@ static enum err_code write_text(const char *path, const char *content, struct er
     return file_replace(path, content, strlen(content), PRIVATE_FILE, err);
 }
 
-enum err_code conf_write_pgpass(const struct place *paths, const struct conf_files *files,
+enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,
                                 struct err *err)
 {
     enum err_code code = dir_make(paths->state_dir, PRIVATE_DIR, err);
@@ -32,7 +32,7 @@ enum err_code conf_write_pgpass(const struct place *paths, const struct conf_fil
 
 /* As Patroni does, renames the original postgresql.conf to postgresql.base.conf, which ours
  * includes. A file that pgvigil wrote is not kept: it comes from the server that was cloned. */
-static enum err_code preserve_base_file(const struct place *paths, struct err *err)
+static enum err_code preserve_base_file(const struct pg_paths *paths, struct err *err)
 {
     char conf[LIMIT_PATH];
     char base[LIMIT_PATH];
@@ -42,14 +42,14 @@ static enum err_code preserve_base_file(const struct place *paths, struct err *e
         return ERR_OK;
     struct text text = text_new(CONF_FILE_MAX);
     enum err_code code = file_read(conf, &text, NULL);
-    bool original = code == ERR_OK && !text_starts_with(text_str(&text), CONF_MARK);
+    bool original = code == ERR_OK && !text_starts_with(text_str(&text), CONF_FILE_HEADER);
     text_done(&text);
     if (original)
         return dir_rename(conf, base, err);
     return file_replace(base, "", 0, PRIVATE_FILE, err);
 }
 
-static enum err_code back_up_edited_conf(const struct place *paths, const struct text *edited,
+static enum err_code back_up_edited_conf(const struct pg_paths *paths, const struct text *edited,
                                          struct err *err)
 {
     char name[64], path[LIMIT_PATH];
@@ -62,7 +62,7 @@ static enum err_code back_up_edited_conf(const struct place *paths, const struct
 }
 
 /* postgresql.conf comes last, so that what it includes exists. */
-static enum err_code write_surveyed_files(const struct place *paths,
+static enum err_code write_surveyed_files(const struct pg_paths *paths,
                                           const struct conf_survey *survey, bool durable,
                                           struct err *err)
 {
@@ -77,7 +77,7 @@ static enum err_code write_surveyed_files(const struct place *paths,
     path_join(path, paths->conf_dir, "postgresql.conf");
     if (code != ERR_OK || durable)
         return code == ERR_OK ? write_text(path, survey->conf, err) : code;
-    return file_replace_soon(path, survey->conf, strlen(survey->conf), PRIVATE_FILE, err);
+    return file_replace_unsynced(path, survey->conf, strlen(survey->conf), PRIVATE_FILE, err);
 }
 
 static enum err_code write_settings(const struct conf_write *write, bool durable, struct err *err)
@@ -85,8 +85,8 @@ static enum err_code write_settings(const struct conf_write *write, bool durable
     enum conf_moment moment = !write->starting                        ? CONF_RUNNING
                               : write->signal == CONF_SIGNAL_RECOVERY ? CONF_RECOVERING
                                                                       : CONF_STARTING;
-    struct conf_survey *survey = conf_survey_new(write->place, write->files, moment);
-    enum err_code code = write_surveyed_files(write->place, survey, durable, err);
+    struct conf_survey *survey = conf_survey_new(write->paths, write->files, moment);
+    enum err_code code = write_surveyed_files(write->paths, survey, durable, err);
     if (code == ERR_OK && write->ret_survey != NULL)
         *write->ret_survey = survey;
     else
@@ -94,7 +94,7 @@ static enum err_code write_settings(const struct conf_write *write, bool durable
     return code;
 }
 
-static enum err_code set_signal_file(const struct place *paths, enum conf_signal signal,
+static enum err_code set_signal_file(const struct pg_paths *paths, enum conf_signal signal,
                                      struct err *err)
 {
     char standby[LIMIT_PATH];
@@ -113,20 +113,20 @@ static enum err_code set_signal_file(const struct place *paths, enum conf_signal
 static enum err_code write_conf_files(const struct conf_write *write, struct err *err)
 {
     char path[LIMIT_PATH];
-    const char *directory = write->place->conf_dir;
-    enum err_code code = preserve_base_file(write->place, err);
+    const char *directory = write->paths->conf_dir;
+    enum err_code code = preserve_base_file(write->paths, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_hba.conf"), write->files->hba, err);
     if (code == ERR_OK)
-        code = write->signal == CONF_SIGNAL_STANDBY ? bootstrap_trust_end(write->place, err)
-                                                    : bootstrap_trust_apply(write->place, err);
+        code = write->signal == CONF_SIGNAL_STANDBY ? bootstrap_trust_end(write->paths, err)
+                                                    : bootstrap_trust_apply(write->paths, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_ident.conf"), write->files->ident, err);
     if (code == ERR_OK)
         code = write_settings(write, true, err);
     if (code == ERR_OK)
-        code = write_text(path_join(path, write->place->data, DATADIR_DYNAMIC),
-                          write->files->dynamic, err);
+        code = write_text(path_join(path, write->paths->data, DATADIR_DYNAMIC),
+                          write->files->dynamic_config, err);
     return code;
 }
 
@@ -154,7 +154,7 @@ static enum err_code remove_stale(const char *path, struct err *err)
 }
 
 /* The socket lock file was left by the same postmaster only if it names our PGDATA. */
-static enum err_code remove_stale_socket_lock(const struct place *paths, const char *pid_file,
+static enum err_code remove_stale_socket_lock(const struct pg_paths *paths, const char *pid_file,
                                               struct err *err)
 {
     char directory[LIMIT_PATH];
@@ -173,7 +173,7 @@ static enum err_code remove_stale_socket_lock(const struct place *paths, const c
     return strcmp(data, paths->data) == 0 ? remove_stale(path, err) : ERR_OK;
 }
 
-static enum err_code remove_stale_pid(const struct place *paths, struct err *err)
+static enum err_code remove_stale_pid(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     path_join(path, paths->data, "postmaster.pid");
@@ -186,8 +186,8 @@ static enum err_code remove_stale_pid(const struct place *paths, struct err *err
 
 enum err_code conf_write(const struct conf_write *write, struct err *err)
 {
-    const struct place *paths = write->place;
-    if (write->alone && remove_stale_pid(paths, err) != ERR_OK)
+    const struct pg_paths *paths = write->paths;
+    if (write->exclusive && remove_stale_pid(paths, err) != ERR_OK)
         return ERR_SYSTEM;
     if (write->starting && chmod(paths->data, PRIVATE_DIR) != 0)
         return err_errno(err, errno, "cannot set %s to 0700", paths->data);
@@ -203,7 +203,7 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
     return code;
 }
 
-enum err_code conf_write_soon(const struct conf_write *write, struct err *err)
+enum err_code conf_write_unsynced(const struct conf_write *write, struct err *err)
 {
     return write_settings(write, false, err);
 }
@@ -218,11 +218,11 @@ static bool file_differs(const char *path, const char *content)
     return !same;
 }
 
-bool conf_others_differ(const struct place *paths, const struct conf_files *files)
+bool conf_others_differ(const struct pg_paths *paths, const struct conf_files *files)
 {
     char path[LIMIT_PATH];
     return file_differs(paths->pgpass, files->pgpass) ||
            file_differs(path_join(path, paths->conf_dir, "pg_hba.conf"), files->hba) ||
            file_differs(path_join(path, paths->conf_dir, "pg_ident.conf"), files->ident) ||
-           file_differs(path_join(path, paths->data, DATADIR_DYNAMIC), files->dynamic);
+           file_differs(path_join(path, paths->data, DATADIR_DYNAMIC), files->dynamic_config);
 }

@@ -17,7 +17,7 @@ enum conf_signal {
 };
 
 struct conf_write {
-    const struct place *place;
+    const struct pg_paths *paths;
     const struct conf_files *files;
     enum conf_signal signal; /* the signal file for the next start */
     /* No postmaster is running. PGDATA is set to mode 0700, and settings that would override ours
@@ -26,7 +26,7 @@ struct conf_write {
     /* No other server can be running on PGDATA: the guard holds its lock (G3) and has no child.
      * postmaster.pid and the socket lock file are then stale, and are removed. Their PID may belong
      * to an unrelated process by now, which would make the start fail. */
-    bool alone;
+    bool exclusive;
     struct conf_survey **ret_survey; /* what was written; may be NULL */
 };
 
@@ -35,11 +35,11 @@ enum err_code conf_write(const struct conf_write *write, struct err *err);
 
 /* Updates postgresql.conf of a running server without fsync, for temporary values that a later
  * start does not need. */
-enum err_code conf_write_soon(const struct conf_write *write, struct err *err);
+enum err_code conf_write_unsynced(const struct conf_write *write, struct err *err);
 
 /* Creates only the state directory and the password file, which tools need before PGDATA exists. */
-enum err_code conf_write_pgpass(const struct place *paths, const struct conf_files *files,
+enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,
                                 struct err *err);
 
 /* True if a file that conf_survey.h does not cover differs on disk or is unreadable. */
-bool conf_others_differ(const struct place *paths, const struct conf_files *files);
+bool conf_others_differ(const struct pg_paths *paths, const struct conf_files *files);

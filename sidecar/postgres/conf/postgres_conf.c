@@ -14,9 +14,9 @@
 
 struct compare_job {
     struct postgres *postgres;
-    struct place paths;
+    struct pg_paths paths;
     struct conf_files files;
-    bool users_only; /* started by conf_compare_users() */
+    bool users_only; /* started by conf_compare_user_files() */
     bool differs;
     struct conf_survey *survey;
     json_t *unmanaged; /* the user's pg_hba.conf and pg_ident.conf, before we overwrite them */
@@ -39,18 +39,19 @@ static void log_warnings_once(struct text *warned, const char *warnings)
 void postgres_parameters(const struct postgres *postgres, bool primary,
                          struct parameters *ret_parameters)
 {
-    const struct controldata *control = &postgres->look.found.control;
+    const struct controldata *control = &postgres->scan.result.control;
     struct text warnings = text_new(LIMIT_FILE);
     struct parameter_node node = {
         .primary = primary,
         .needs_archive = postgres->restore.from_repository,
         .newest_timeline = restore_watch_newest_timeline(&postgres->restore),
         .server_version = postgres_version(postgres),
-        .remote =
-            !primary && remote_is_named(postgres->role.upstream) ? postgres->remote.recovery : NULL,
+        .remote = !primary && remote_is_remote_name(postgres->role.upstream)
+                      ? postgres->remote.recovery
+                      : NULL,
         .last_valid = reject_last_valid(postgres),
     };
-    if (postgres->look.found.control_known)
+    if (postgres->scan.result.control_known)
         node.floors = (struct parameter_floors){
             .max_connections = control->max_connections,
             .max_worker_processes = control->max_worker_processes,
@@ -87,17 +88,17 @@ static bool standby_holds_placeholder(const struct postgres *postgres)
     return settings->synchronous_mode != SYNC_OFF && settings->synchronous_mode_strict;
 }
 
-void postgres_render(const struct postgres *postgres, struct conf_files *ret_files)
+void postgres_render_conf(const struct postgres *postgres, struct conf_files *ret_files)
 {
     struct parameters parameters = { .n = 0 };
     postgres_parameters(postgres, !postgres->role.standby, &parameters);
     struct conf_role role = postgres->role;
     if (role.standby && standby_holds_placeholder(postgres))
-        role.ssn = SSN_NOBODY;
+        role.sync_names = SYNC_NAMES_PLACEHOLDER;
     const struct conf_input input = {
         .config = postgres->parts.config,
         .settings = postgres->parts.settings,
-        .place = &postgres->place,
+        .paths = &postgres->paths,
         .parameters = &parameters,
         .role = &role,
         .hostaddr = upstream_address_list(postgres),
@@ -109,7 +110,7 @@ void postgres_render(const struct postgres *postgres, struct conf_files *ret_fil
         .server_version = postgres_version(postgres),
     };
     conf_render(&input, ret_files);
-    reject_fill(postgres, &ret_files->evidence);
+    reject_get_evidence(postgres, &ret_files->evidence);
     hba_apply(postgres, ret_files);
     passwords_apply(postgres->passwords, ret_files);
     parameters_done(&parameters);
@@ -152,7 +153,7 @@ static void on_compared(void *arg)
     if (job->users_only)
         job->differs |= postgres->files_differ;
     if (postgres->files_differ != job->differs)
-        postgres_changed(postgres);
+        postgres_notify_changed(postgres);
     postgres->files_differ = job->differs;
     postgres->watch.compared(postgres, take(job->survey));
     free_job(job);
@@ -164,14 +165,14 @@ static void drop_placeholder(struct postgres *postgres)
 {
     if (postgres->role.standby && postgres->parts.settings->config != NULL &&
         !standby_holds_placeholder(postgres))
-        postgres->role.ssn = SSN_EMPTY;
+        postgres->role.sync_names = SYNC_NAMES_EMPTY;
 }
 
 /* Compares only while PostgreSQL is running, because a start writes the files anyway. */
 static void start_comparing(struct postgres *postgres, bool users_only)
 {
-    if (!postgres->role_known || !postgres->look.found.control_known || postgres->writing ||
-        !postgres->lives.running)
+    if (!postgres->role_known || !postgres->scan.result.control_known || postgres->writing ||
+        !postgres->starts.running)
         return;
     if (postgres->compare != NULL) {
         postgres->compare_again |= !users_only;
@@ -180,9 +181,9 @@ static void start_comparing(struct postgres *postgres, bool users_only)
     drop_placeholder(postgres);
     struct compare_job *job = mem_struct(struct compare_job);
     job->postgres = postgres;
-    job->paths = postgres->place;
+    job->paths = postgres->paths;
     job->users_only = users_only;
-    postgres_render(postgres, &job->files);
+    postgres_render_conf(postgres, &job->files);
     postgres->compare = loop_work(postgres->parts.loop, compare_files, on_compared, free_job, job);
 }
 
@@ -191,7 +192,7 @@ void conf_compare(struct postgres *postgres)
     start_comparing(postgres, false);
 }
 
-void conf_compare_users(struct postgres *postgres)
+void conf_compare_user_files(struct postgres *postgres)
 {
     start_comparing(postgres, true);
 }
@@ -200,24 +201,25 @@ void postgres_role_changed(struct postgres *postgres)
 {
     postgres->role_known = true;
     conf_compare(postgres);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
 /* ---- the role ---- */
 
-void postgres_note_ssn(struct postgres *postgres)
+void postgres_note_sync_names(struct postgres *postgres)
 {
-    postgres->ssn_disk = conf_ssn_kind(&postgres->role);
-    postgres->ssn_disk_names = postgres->role.ssn_names;
-    postgres->ssn_disk_any = postgres->ssn_disk == SSN_NAMES ? postgres->role.ssn_any : 0;
+    postgres->sync_names_disk = conf_sync_names_kind(&postgres->role);
+    postgres->sync_names_disk_list = postgres->role.sync_names_list;
+    postgres->sync_names_disk_any =
+        postgres->sync_names_disk == SYNC_NAMES_LIST ? postgres->role.sync_names_any : 0;
 }
 
 /* A running server listens at the address that it was started with, even if the configuration has
  * changed since. */
 static void use_recorded_address(struct postgres *postgres, const struct conf_state *conf)
 {
-    struct place *paths = &postgres->place;
-    if (!postgres->lives.running || conf->local_port == 0)
+    struct pg_paths *paths = &postgres->paths;
+    if (!postgres->starts.running || conf->local_port == 0)
         return;
     memcpy(paths->local_host, conf->local_host, sizeof(paths->local_host));
     paths->port = conf->local_port;
@@ -227,7 +229,7 @@ static void use_recorded_address(struct postgres *postgres, const struct conf_st
 static void use_resolved_address(struct postgres *postgres, const char *recorded)
 {
     const struct listen_name *listen = &postgres->listen_name;
-    struct place *paths = &postgres->place;
+    struct pg_paths *paths = &postgres->paths;
     const char *address = text_is_address(recorded) ? recorded : listen->address;
     if (address[0] != '\0' && strcmp(paths->local_host, listen->name) == 0)
         text_copy(paths->local_host, sizeof(paths->local_host), address);
@@ -236,49 +238,50 @@ static void use_resolved_address(struct postgres *postgres, const char *recorded
 /* After a restart of the sidecar, recovers the role settings from postgresql.conf. Later calls keep
  * the settings in memory while the server runs. A synchronous_standby_names that pgvigil did not
  * write is reported as foreign until a step writes the file (S2). */
-void conf_adopt_disk(struct postgres *postgres)
+void conf_load_role_from_disk(struct postgres *postgres)
 {
-    const struct datadir *dir = &postgres->look.found.dir;
+    const struct datadir *dir = &postgres->scan.result.dir;
     struct conf_role *role = &postgres->role;
     if (dir->dir != DATA_DIR_VALID || postgres->writing)
         return;
-    postgres->ssn_disk = dir->conf.ssn_kind;
-    postgres->ssn_disk_names = dir->conf.ssn_names;
-    postgres->ssn_disk_any = dir->conf.ssn_any;
-    if (postgres->role_known && postgres->lives.running) {
+    postgres->sync_names_disk = dir->conf.sync_names_kind;
+    postgres->sync_names_disk_list = dir->conf.sync_names_list;
+    postgres->sync_names_disk_any = dir->conf.sync_names_any;
+    if (postgres->role_known && postgres->starts.running) {
         conf_compare(postgres);
         return;
     }
     use_recorded_address(postgres, &dir->conf);
     use_resolved_address(postgres, dir->conf.local_host);
     *role = (struct conf_role){ .standby = dir->standby_signal,
-                                .ssn = dir->conf.ssn_kind,
-                                .ssn_names = dir->conf.ssn_names,
-                                .ssn_any = dir->conf.ssn_any,
+                                .sync_names = dir->conf.sync_names_kind,
+                                .sync_names_list = dir->conf.sync_names_list,
+                                .sync_names_any = dir->conf.sync_names_any,
                                 .upstream_port = dir->conf.upstream_port };
     memcpy(role->upstream, dir->conf.upstream, sizeof(role->upstream));
     memcpy(role->upstream_host, dir->conf.upstream_host, sizeof(role->upstream_host));
-    upstream_address_adopt(postgres, &dir->conf);
+    upstream_address_load(postgres, &dir->conf);
     postgres_role_changed(postgres);
-    probe_look(postgres->probe);
+    probe_run_now(postgres->probe);
 }
 
 /* Updates the role settings when the server's recovery state changes, also after a promotion by
  * another program. A primary has no upstream. */
-void conf_follow_role(struct postgres *postgres)
+void conf_update_role(struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->probe);
     struct conf_role *role = &postgres->role;
     if (!probe->queryable || !postgres->role_known || role->standby == probe->view.in_recovery)
         return;
     /* Keep the value that is currently in the file. */
-    role->ssn =
-        role->standby && standby_holds_placeholder(postgres) ? SSN_NOBODY : conf_ssn_kind(role);
+    role->sync_names = role->standby && standby_holds_placeholder(postgres)
+                           ? SYNC_NAMES_PLACEHOLDER
+                           : conf_sync_names_kind(role);
     role->standby = probe->view.in_recovery;
     if (!role->standby) {
         role->upstream[0] = '\0';
         role->upstream_host[0] = '\0';
-        role->end_blockers = false;
+        role->cancel_blocking_queries = false;
     }
     postgres_role_changed(postgres);
 }

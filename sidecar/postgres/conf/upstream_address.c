@@ -54,7 +54,8 @@ bool hostaddr_same(const char *a, const char *b)
 
 static bool follows_member(const struct conf_role *role)
 {
-    return role->standby && role->upstream_host[0] != '\0' && !remote_is_named(role->upstream);
+    return role->standby && role->upstream_host[0] != '\0' &&
+           !remote_is_remote_name(role->upstream);
 }
 
 const char *upstream_address_list(const struct postgres *postgres)
@@ -65,7 +66,7 @@ const char *upstream_address_list(const struct postgres *postgres)
     return applies ? address->list : "";
 }
 
-void upstream_address_adopt(struct postgres *postgres, const struct conf_state *conf)
+void upstream_address_load(struct postgres *postgres, const struct conf_state *conf)
 {
     struct upstream_address *address = &postgres->upstream_address;
     memcpy(address->host, conf->upstream_host, sizeof(address->host));
@@ -124,15 +125,15 @@ bool upstream_address_probed(struct postgres *postgres)
     return changed;
 }
 
-void upstream_address_see_members(struct postgres *postgres, const struct view *view)
+void upstream_address_resolve_members(struct postgres *postgres, const struct view *view)
 {
     struct upstream_address *address = &postgres->upstream_address;
     if (mono_before(view->now, address->resolve_at))
         return;
-    for (size_t i = 0; i < view->store.n_peers; i++) {
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
         char host[LIMIT_URL];
         int port;
-        const struct member *member = &view->store.peers[i].member;
+        const struct member *member = &view->dcs.peers[i].member;
         if (text_equal(member->name, view->self) || !conf_parse_url(member->conn_url, host, &port))
             continue;
         (void)http_host_addresses(postgres->parts.http, host, false);

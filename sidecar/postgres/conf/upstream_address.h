@@ -27,11 +27,11 @@ bool hostaddr_same(const char *a, const char *b);
 const char *upstream_address_list(const struct postgres *postgres);
 /* Restores the addresses from postgresql.conf, so that they survive a sidecar restart during a DNS
  * outage. */
-void upstream_address_adopt(struct postgres *postgres, const struct conf_state *conf);
+void upstream_address_load(struct postgres *postgres, const struct conf_state *conf);
 /* Before the files are rendered for writing. */
 void upstream_address_writing(struct postgres *postgres, bool starting);
 /* After each probe. True if the list has changed. */
 bool upstream_address_probed(struct postgres *postgres);
 /* Once per cycle: resolves every data member's name, because any of them can become the
  * upstream. */
-void upstream_address_see_members(struct postgres *postgres, const struct view *view);
+void upstream_address_resolve_members(struct postgres *postgres, const struct view *view);

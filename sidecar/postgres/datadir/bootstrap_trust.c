@@ -7,12 +7,12 @@
 
 static const char comment[] = " # pgvigil: until the password is set\n";
 
-static const char *trust_path(char buffer[LIMIT_PATH], const struct place *paths)
+static const char *trust_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     return path_join(buffer, paths->state_dir, "bootstrap_trust");
 }
 
-char *bootstrap_trust_line(const struct place *paths, const struct config_login *superuser)
+char *bootstrap_trust_line(const struct pg_paths *paths, const struct config_login *superuser)
 {
     if (superuser->password == NULL || text_equal(superuser->channel_binding, "require") ||
         strpbrk(superuser->username, "\"\r\n") != NULL)
@@ -24,7 +24,7 @@ char *bootstrap_trust_line(const struct place *paths, const struct config_login 
     return text_take(&line);
 }
 
-enum err_code bootstrap_trust_begin(const struct place *paths, const char *line, struct err *err)
+enum err_code bootstrap_trust_begin(const struct pg_paths *paths, const char *line, struct err *err)
 {
     char path[LIMIT_PATH];
     trust_path(path, paths);
@@ -32,13 +32,13 @@ enum err_code bootstrap_trust_begin(const struct place *paths, const char *line,
                         : file_replace(path, line, strlen(line), 0600, err);
 }
 
-bool bootstrap_trust_is_on(const struct place *paths)
+bool bootstrap_trust_is_on(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     return file_exists(trust_path(path, paths));
 }
 
-static enum err_code set_first_line(const struct place *paths, const char *line, struct err *err)
+static enum err_code set_first_line(const struct pg_paths *paths, const char *line, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text old = text_new(LIMIT_FILE);
@@ -55,7 +55,7 @@ static enum err_code set_first_line(const struct place *paths, const char *line,
     return file_replace(path, text_str(&hba), hba.len, 0600, err);
 }
 
-enum err_code bootstrap_trust_apply(const struct place *paths, struct err *err)
+enum err_code bootstrap_trust_apply(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text line = text_new(LIMIT_PATH);
@@ -65,7 +65,7 @@ enum err_code bootstrap_trust_apply(const struct place *paths, struct err *err)
     return code == ERR_OK ? set_first_line(paths, text_str(&line), err) : code;
 }
 
-enum err_code bootstrap_trust_end(const struct place *paths, struct err *err)
+enum err_code bootstrap_trust_end(const struct pg_paths *paths, struct err *err)
 {
     if (!bootstrap_trust_is_on(paths))
         return ERR_OK;

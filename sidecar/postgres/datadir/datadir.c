@@ -11,9 +11,9 @@
 #include "base/text.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/marker.h"
+#include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
@@ -25,23 +25,23 @@ static bool exists_in(const char *directory, const char *name)
 
 static enum data_dir report_broken(struct datadir *dir, const char *problem, const char *path)
 {
-    snprintf(dir->trouble, sizeof(dir->trouble), "%.200s %s", path, problem);
+    snprintf(dir->error, sizeof(dir->error), "%.200s %s", path, problem);
     return DATA_DIR_BROKEN;
 }
 
-static enum data_dir classify_without_data(const struct place *paths, struct datadir *dir)
+static enum data_dir classify_without_data(const struct pg_paths *paths, struct datadir *dir)
 {
-    const char *waiting = fill_waiting(paths);
-    dir->staged = waiting == paths->fresh_data;
-    return waiting != NULL ? DATA_DIR_FRESH : DATA_DIR_EMPTY;
+    const char *waiting = populate_pending_bootstrap(paths);
+    dir->staged = waiting == paths->staging_data;
+    return waiting != NULL ? DATA_DIR_STAGED : DATA_DIR_EMPTY;
 }
 
 /* The directory may be a partial copy or the only complete one, so it is neither started nor
  * replaced. */
-static enum data_dir report_possibly_incomplete(const struct place *paths, struct datadir *dir,
+static enum data_dir report_possibly_incomplete(const struct pg_paths *paths, struct datadir *dir,
                                                 const char *marker_file)
 {
-    snprintf(dir->trouble, sizeof(dir->trouble),
+    snprintf(dir->error, sizeof(dir->error),
              "%.150s may be incomplete: a clone or bootstrap was interrupted, and its files have "
              "changed since. If you have put whole data there, remove %.200s",
              paths->data, marker_file);
@@ -50,13 +50,13 @@ static enum data_dir report_possibly_incomplete(const struct place *paths, struc
 
 /* The contents are read before the marker, because the marker is written before them and removed
  * after them. */
-static enum data_dir classify_data_dir(const struct place *paths, struct datadir *dir)
+static enum data_dir classify_data_dir(const struct pg_paths *paths, struct datadir *dir)
 {
     char path[LIMIT_PATH];
     bool empty = true;
     struct err err = { .code = ERR_OK };
 
-    const char *obstacle = data_dir_obstacle(paths->data);
+    const char *obstacle = data_dir_problem(paths->data);
     if (obstacle != NULL)
         return report_broken(dir, obstacle, paths->data);
     if (!paths->fixed && data_dir_is_fixed(paths->data))
@@ -70,8 +70,8 @@ static enum data_dir classify_data_dir(const struct place *paths, struct datadir
             "cannot be replaced because its parent directory is not writable; check "
             "the volume and its mount options",
             paths->data);
-    if (fill_is_vacant(paths, &empty, &err) != ERR_OK) {
-        snprintf(dir->trouble, sizeof(dir->trouble), "%s", err.text);
+    if (populate_check_empty(paths, &empty, &err) != ERR_OK) {
+        snprintf(dir->error, sizeof(dir->error), "%s", err.text);
         return DATA_DIR_BROKEN;
     }
     enum marker marker = marker_read(paths);
@@ -85,9 +85,9 @@ static enum data_dir classify_data_dir(const struct place *paths, struct datadir
         return report_possibly_incomplete(paths, dir, marker_path(path, paths));
     if (empty || marker != MARKER_NONE)
         return classify_without_data(paths, dir);
-    if (paths->fixed && file_exists(paths->fresh))
-        return report_possibly_incomplete(paths, dir, paths->fresh);
-    if ((dir->manual_restore = manual_restore_sign(paths)) != NULL)
+    if (paths->fixed && file_exists(paths->staging))
+        return report_possibly_incomplete(paths, dir, paths->staging);
+    if ((dir->manual_restore = manual_restore_evidence(paths)) != NULL)
         return report_broken(dir, "was restored by hand and is left untouched", paths->data);
     if (!exists_in(paths->data, "PG_VERSION") || !exists_in(paths->data, "global/pg_control"))
         return report_broken(
@@ -111,13 +111,13 @@ static int read_major_version(const char *directory)
     return major > 0 && major < 100 ? (int)major : 0;
 }
 
-void datadir_look(const struct place *paths, struct datadir *ret)
+void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
 {
     struct datadir dir = { .dir = DATA_DIR_UNKNOWN };
     dir.dir = classify_data_dir(paths, &dir);
     dir.major = dir.dir == DATA_DIR_EMPTY
                     ? 0
-                    : read_major_version(dir.staged ? paths->fresh_data : paths->data);
+                    : read_major_version(dir.staged ? paths->staging_data : paths->data);
     if (dir.dir == DATA_DIR_VALID) {
         dir.standby_signal = exists_in(paths->data, "standby.signal");
         dir.restoring =
@@ -131,7 +131,7 @@ void datadir_look(const struct place *paths, struct datadir *ret)
 }
 
 /* The PID may have been reused, so the process counts only if its working directory is PGDATA. */
-enum err_code datadir_check_unused(const struct place *paths, struct err *err)
+enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     struct stat data;
@@ -153,7 +153,7 @@ enum err_code datadir_check_unused(const struct place *paths, struct err *err)
                    pid, paths->data);
 }
 
-char *datadir_config(const struct place *paths)
+char *datadir_config(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     struct text text = text_new(LIMIT_HTTP_BODY);
@@ -163,7 +163,7 @@ char *datadir_config(const struct place *paths)
     return NULL;
 }
 
-static enum err_code read_history(const struct place *paths, uint32_t tli, struct text *text,
+static enum err_code read_history(const struct pg_paths *paths, uint32_t tli, struct text *text,
                                   struct err *err)
 {
     char name[64];
@@ -172,7 +172,7 @@ static enum err_code read_history(const struct place *paths, uint32_t tli, struc
     return tli == 1 ? ERR_OK : file_read(path_join(path, paths->data, name), text, err);
 }
 
-enum err_code datadir_history(const struct place *paths, uint32_t tli, struct timeline *ret,
+enum err_code datadir_history(const struct pg_paths *paths, uint32_t tli, struct timeline *ret,
                               struct err *err)
 {
     auto_text struct text text = text_new(TIMELINE_FILE_MAX);
@@ -180,7 +180,7 @@ enum err_code datadir_history(const struct place *paths, uint32_t tli, struct ti
     return code == ERR_OK ? timeline_parse(tli, text_str(&text), ret, err) : code;
 }
 
-char *datadir_history_file(const struct place *paths, uint32_t tli)
+char *datadir_history_file(const struct pg_paths *paths, uint32_t tli)
 {
     auto_text struct text text = text_new(TIMELINE_FILE_MAX);
     return read_history(paths, tli, &text, NULL) == ERR_OK ? text_take(&text) : NULL;
@@ -195,7 +195,7 @@ static uint32_t segment_timeline(const struct timeline *timeline, lsn_t segment_
     return timeline->tli;
 }
 
-enum err_code datadir_wal_end(const struct place *paths, const struct controldata *control,
+enum err_code datadir_wal_end(const struct pg_paths *paths, const struct controldata *control,
                               struct wal_end *ret_end, struct err *err)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];

@@ -13,38 +13,38 @@
 struct datadir {
     enum data_dir dir;
     int major;   /* from PG_VERSION; 0: not known */
-    bool staged; /* with DATA_DIR_FRESH: the new cluster is still in the staging directory */
+    bool staged; /* with DATA_DIR_STAGED: the new cluster is still in the staging directory */
     bool standby_signal;
     bool restoring; /* created by bootstrap.<method>, and its recovery has not finished */
     /* The copy was never started, so pg_control describes the server that it was taken from. */
     bool backup_label;
     bool rewinding; /* pg_rewind was interrupted, so only a clone can repair the data */
     char newest_segment[WAL_NAME_MAX]; /* the newest that is marked .ready or .done */
-    char trouble[512];                 /* with DATA_DIR_BROKEN: the problem and its remedy */
-    const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_sign() */
+    char error[512];                   /* with DATA_DIR_BROKEN: the problem and its remedy */
+    const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_evidence() */
     struct conf_state conf;            /* the state that pgvigil has recorded in postgresql.conf */
 };
 
 /* Blocks: call it in the thread pool. */
-void datadir_look(const struct place *paths, struct datadir *ret);
+void datadir_inspect(const struct pg_paths *paths, struct datadir *ret);
 
 /* Checks that no unmanaged postmaster is using the data directory. The lock (G3) does not exclude
  * one that was started earlier, such as the one that a paused Patroni leaves running. The caller
  * must know that the guard has no child. Blocks. Errors: ERR_CONFLICT. */
-enum err_code datadir_check_unused(const struct place *paths, struct err *err);
+enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err);
 
 /* Returns the copy of etcd's /config that pgvigil or Patroni last saved in the data directory, or
  * NULL. The caller frees it. Blocks. */
-char *datadir_config(const struct place *paths);
+char *datadir_config(const struct pg_paths *paths);
 
 /* The history of a timeline from <data>/pg_wal. Timeline 1 has none. Blocks.
  * Errors: ERR_NOT_FOUND (not there yet), ERR_PROTOCOL, ERR_SYSTEM. */
-enum err_code datadir_history(const struct place *paths, uint32_t tli, struct timeline *ret,
+enum err_code datadir_history(const struct pg_paths *paths, uint32_t tli, struct timeline *ret,
                               struct err *err);
 
 /* Returns the text of a timeline's history file, or NULL if it cannot be read. The caller frees it.
  * Blocks. */
-char *datadir_history_file(const struct place *paths, uint32_t tli);
+char *datadir_history_file(const struct pg_paths *paths, uint32_t tli);
 
 struct wal_end {
     lsn_t position;    /* the start of the first missing segment */
@@ -53,5 +53,5 @@ struct wal_end {
 
 /* Finds the end of the consecutive segments in <data>/pg_wal, from the point where recovery starts.
  * Blocks. Errors: as for datadir_history. */
-enum err_code datadir_wal_end(const struct place *paths, const struct controldata *control,
+enum err_code datadir_wal_end(const struct pg_paths *paths, const struct controldata *control,
                               struct wal_end *ret_end, struct err *err);

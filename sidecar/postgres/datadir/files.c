@@ -64,7 +64,7 @@ enum err_code dir_fsync(const char *path, struct err *err)
     return ERR_OK;
 }
 
-enum err_code dir_sync_system(const char *path, struct err *err)
+enum err_code dir_sync_filesystem(const char *path, struct err *err)
 {
     auto_close int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0 || syncfs(fd) != 0)
@@ -120,8 +120,8 @@ enum err_code file_replace(const char *path, const char *content, size_t len, mo
     return replace_if_changed(path, &durable, err);
 }
 
-enum err_code file_replace_soon(const char *path, const char *content, size_t len, mode_t mode,
-                                struct err *err)
+enum err_code file_replace_unsynced(const char *path, const char *content, size_t len, mode_t mode,
+                                    struct err *err)
 {
     const struct content unsynced = { content, len, mode, false };
     return replace_if_changed(path, &unsynced, err);

@@ -16,8 +16,8 @@ enum err_code file_replace(const char *path, const char *content, size_t len, mo
                            struct err *err);
 
 /* Like file_replace, but without fsync. After a host crash, either version may be there. */
-enum err_code file_replace_soon(const char *path, const char *content, size_t len, mode_t mode,
-                                struct err *err);
+enum err_code file_replace_unsynced(const char *path, const char *content, size_t len, mode_t mode,
+                                    struct err *err);
 
 /* A missing file is not an error. */
 enum err_code file_remove(const char *path, struct err *err);
@@ -27,7 +27,7 @@ bool file_is_absent(const char *path);
 
 enum err_code dir_fsync(const char *path, struct err *err);
 /* Flushes the whole file system that contains `path` (syncfs). */
-enum err_code dir_sync_system(const char *path, struct err *err);
+enum err_code dir_sync_filesystem(const char *path, struct err *err);
 /* Does not create missing parents. An existing directory is not an error. */
 enum err_code dir_make(const char *path, mode_t mode, struct err *err);
 /* Like dir_make, but also creates missing parents. */
@@ -41,5 +41,5 @@ enum err_code dir_remove(const char *path, struct err *err);
 enum err_code dir_rename(const char *from, const char *to, struct err *err);
 
 /* Writes "<directory>/<name>" to `buffer`, which has LIMIT_PATH bytes, and returns it. A path that
- * does not fit gives ""; place_init rejects configured paths that are long enough for that. */
+ * does not fit gives ""; pg_paths_init rejects configured paths that are long enough for that. */
 const char *path_join(char *buffer, const char *directory, const char *name);

@@ -6,12 +6,12 @@
 #include "base/log.h"
 #include "sidecar/postgres/datadir/files.h"
 
-static const char *removal_marker_path(char buffer[LIMIT_PATH], const struct place *paths)
+static const char *removal_marker_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     return path_join(buffer, paths->state_dir, "lost+found.removed");
 }
 
-void lost_found_make_readable(const struct place *paths)
+void lost_found_make_readable(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     if (access(path_join(path, paths->data, LOST_AND_FOUND), R_OK | X_OK) == 0 || errno != EACCES)
@@ -24,14 +24,14 @@ void lost_found_make_readable(const struct place *paths)
                  path);
 }
 
-void lost_found_hide(const struct place *paths)
+void lost_found_hide(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     if (rmdir(path_join(path, paths->data, LOST_AND_FOUND)) == 0)
         (void)file_replace(removal_marker_path(path, paths), "", 0, 0600, NULL);
 }
 
-void lost_found_restore(const struct place *paths)
+void lost_found_restore(const struct pg_paths *paths)
 {
     char marker[LIMIT_PATH], path[LIMIT_PATH];
     if (file_exists(removal_marker_path(marker, paths)) &&

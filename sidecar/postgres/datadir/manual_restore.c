@@ -47,7 +47,7 @@ static bool has_recovery_target(const char *directory, const char *name)
 }
 
 /* pg_rewind leaves a backup_label, too, and copies the source's settings. */
-static bool was_rewound(const struct place *paths)
+static bool was_rewound(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     auto_text struct text label = text_new(LIMIT_FILE);
@@ -58,7 +58,7 @@ static bool was_rewound(const struct place *paths)
 
 /* A base backup with standby.signal and no recovery target is a manually created standby, not a
  * restore. */
-const char *manual_restore_sign(const struct place *paths)
+const char *manual_restore_evidence(const struct pg_paths *paths)
 {
     const char *data = paths->data;
     bool standby = exists_in(data, "standby.signal");
@@ -81,9 +81,10 @@ const char *manual_restore_sign(const struct place *paths)
     return NULL;
 }
 
-enum err_code manual_restore_check(const struct place *paths, struct err *err)
+enum err_code manual_restore_check(const struct pg_paths *paths, struct err *err)
 {
-    const char *evidence = marker_read(paths) == MARKER_NONE ? manual_restore_sign(paths) : NULL;
+    const char *evidence =
+        marker_read(paths) == MARKER_NONE ? manual_restore_evidence(paths) : NULL;
     if (evidence == NULL)
         return ERR_OK;
     return err_set(err, ERR_REFUSED, "%s was restored by hand (it has %s) and is left untouched",
@@ -104,7 +105,7 @@ static enum err_code remove_recovery_targets(const char *data, const char *name,
     return code == ERR_OK ? file_replace(path, text_str(&kept), kept.len, 0600, err) : code;
 }
 
-enum err_code manual_restore_disown(const char *data, struct err *err)
+enum err_code manual_restore_reset_to_standby(const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = remove_recovery_targets(data, "postgresql.auto.conf", err);

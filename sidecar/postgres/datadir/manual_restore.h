@@ -5,13 +5,13 @@
 #include "sidecar/postgres/datadir/paths.h"
 
 /* Returns a static description of the evidence of a manual restore, or NULL if there is none. */
-const char *manual_restore_sign(const struct place *paths);
+const char *manual_restore_evidence(const struct pg_paths *paths);
 
 /* Call before a step changes the directory, which may have been restored since the last scan.
  * Errors: ERR_REFUSED. */
-enum err_code manual_restore_check(const struct place *paths, struct err *err);
+enum err_code manual_restore_check(const struct pg_paths *paths, struct err *err);
 
 /* Writes standby.signal, and removes recovery.signal and recovery targets so that the directory is
  * not mistaken for a manual restore. For the result of a replica method, or a demoted primary that
  * still has the recovery target of its bootstrap. */
-enum err_code manual_restore_disown(const char *data, struct err *err);
+enum err_code manual_restore_reset_to_standby(const char *data, struct err *err);

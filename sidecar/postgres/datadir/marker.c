@@ -15,7 +15,7 @@
  * remove>". */
 static const char partial[] = "partial\n", bootstrapped[] = "bootstrapped\n";
 
-const char *marker_path(char buffer[LIMIT_PATH], const struct place *paths)
+const char *marker_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     return path_join(buffer, paths->state_dir, MARKER_FILE);
 }
@@ -37,7 +37,7 @@ static int64_t file_time_ns(const char *path, unsigned kind)
 /* Each postmaster start writes postmaster.opts. Backup tools omit it, and marker_write removes it.
  * If a command has copied it, it is a new file with an old modification time, which does not
  * count. */
-static bool has_been_used(const struct place *paths, int64_t marked_at)
+static bool has_been_used(const struct pg_paths *paths, int64_t marked_at)
 {
     char path[LIMIT_PATH];
     int64_t created_at = file_time_ns(path_join(path, paths->data, "postmaster.opts"), STATX_BTIME);
@@ -45,7 +45,7 @@ static bool has_been_used(const struct place *paths, int64_t marked_at)
            (created_at != 0 && created_at < marked_at);
 }
 
-enum marker marker_read(const struct place *paths)
+enum marker marker_read(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
@@ -97,7 +97,7 @@ static void add_recorded_links(struct text *lines, const char *path)
         text_add(lines, end + 1);
 }
 
-enum err_code marker_write(const struct place *paths, enum marker marker, const char *owner,
+enum err_code marker_write(const struct pg_paths *paths, enum marker marker, const char *owner,
                            struct err *err)
 {
     char path[LIMIT_PATH], opts[LIMIT_PATH];
@@ -117,7 +117,7 @@ enum err_code marker_write(const struct place *paths, enum marker marker, const 
     return code == ERR_OK ? file_replace(path, text_str(&text), text.len, 0600, err) : code;
 }
 
-enum err_code marker_remove(const struct place *paths, struct err *err)
+enum err_code marker_remove(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     return file_remove(marker_path(path, paths), err);
@@ -164,7 +164,7 @@ static enum err_code clear_folders(const struct text *lines, int64_t since, stru
     return code;
 }
 
-enum err_code marker_clear_linked(const struct place *paths, struct err *err)
+enum err_code marker_clear_linked(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text recorded = text_new(LIMIT_FILE);

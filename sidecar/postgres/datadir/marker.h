@@ -14,17 +14,17 @@ enum marker {
     MARKER_UNREADABLE,   /* I2: it is not known whether a marker exists */
 };
 
-enum marker marker_read(const struct place *paths);
-const char *marker_path(char buffer[LIMIT_PATH], const struct place *paths);
+enum marker marker_read(const struct pg_paths *paths);
+const char *marker_path(char buffer[LIMIT_PATH], const struct pg_paths *paths);
 
 /* `owner` is NULL, or a data directory whose separate WAL directory and tablespaces are recorded
  * for removal with the incomplete data. Those that an earlier marker recorded are kept in the
  * list. */
-enum err_code marker_write(const struct place *paths, enum marker marker, const char *owner,
+enum err_code marker_write(const struct pg_paths *paths, enum marker marker, const char *owner,
                            struct err *err);
-enum err_code marker_remove(const struct place *paths, struct err *err);
+enum err_code marker_remove(const struct pg_paths *paths, struct err *err);
 
 /* Empties the WAL directory and tablespaces that the marker records. From other directories that
  * the data directory links to, removes only files created after the marker, because older ones may
  * belong to a backup. */
-enum err_code marker_clear_linked(const struct place *paths, struct err *err);
+enum err_code marker_clear_linked(const struct pg_paths *paths, struct err *err);

@@ -34,14 +34,14 @@ static enum err_code copy_absolute_path(const char *from, const char *key, char 
         len--;
     if (len < 2 || from[0] != '/')
         return err_set(err, ERR_INVALID, "%s: must be an absolute path", key);
-    if (len > PLACE_MAX_PATH)
-        return err_set(err, ERR_INVALID, "%s: longer than %d bytes", key, PLACE_MAX_PATH);
+    if (len > PG_PATHS_MAX_LEN)
+        return err_set(err, ERR_INVALID, "%s: longer than %d bytes", key, PG_PATHS_MAX_LEN);
     memcpy(to, from, len);
     to[len] = '\0';
     return ERR_OK;
 }
 
-static enum err_code copy_configured_paths(const struct config *config, struct place *paths,
+static enum err_code copy_configured_paths(const struct config *config, struct pg_paths *paths,
                                            struct err *err)
 {
     const struct config_postgresql *pg = &config->postgresql;
@@ -56,7 +56,7 @@ static enum err_code copy_configured_paths(const struct config *config, struct p
     return code;
 }
 
-bool place_take_address(const struct config *config, struct place *paths)
+bool pg_paths_set_address(const struct config *config, struct pg_paths *paths)
 {
     char hosts[LIMIT_URL];
     if (!config_split_address(config->postgresql.listen, 5432, hosts, &paths->port))
@@ -66,9 +66,10 @@ bool place_take_address(const struct config *config, struct place *paths)
     return true;
 }
 
-enum err_code place_init(const struct config *config, struct place *ret_paths, struct err *err)
+enum err_code pg_paths_init(const struct config *config, struct pg_paths *ret_paths,
+                            struct err *err)
 {
-    struct place paths = { .port = 0 };
+    struct pg_paths paths = { .port = 0 };
     enum err_code code = copy_configured_paths(config, &paths, err);
     if (code != ERR_OK)
         return code;
@@ -76,22 +77,22 @@ enum err_code place_init(const struct config *config, struct place *ret_paths, s
     snprintf(paths.parent, sizeof(paths.parent), "%.*s",
              slash == paths.data ? 1 : (int)(slash - paths.data), paths.data);
     paths.fixed = data_dir_is_fixed(paths.data);
-    snprintf(paths.fresh, sizeof(paths.fresh), "%.*s%s", PLACE_MAX_PATH, paths.data,
-             paths.fixed ? "/" PLACE_STAGING : ".new");
-    path_join(paths.fresh_data, paths.fresh, "data");
-    path_join(paths.fresh_mark, paths.fresh, "pgvigil");
-    path_join(paths.fresh_done, paths.fresh, "complete");
+    snprintf(paths.staging, sizeof(paths.staging), "%.*s%s", PG_PATHS_MAX_LEN, paths.data,
+             paths.fixed ? "/" STAGING_DIR_NAME : ".new");
+    path_join(paths.staging_data, paths.staging, "data");
+    path_join(paths.staging_marker, paths.staging, "pgvigil");
+    path_join(paths.staging_done, paths.staging, "complete");
     path_join(paths.rewinding, paths.state_dir, "rewinding");
     path_join(paths.post_bootstrap, paths.state_dir, "post_bootstrap");
     path_join(paths.slots, paths.state_dir, "slots");
-    if (!place_take_address(config, &paths))
+    if (!pg_paths_set_address(config, &paths))
         return err_set(err, ERR_INVALID, "postgresql.listen: expected host:port, not '%s'",
                        config->postgresql.listen);
     *ret_paths = paths;
     return ERR_OK;
 }
 
-const char *place_host_name(const char *address)
+const char *local_tls_host_name(const char *address)
 {
     bool loopback = text_starts_with(address, "127.") || strcmp(address, "::1") == 0;
     return loopback ? "localhost" : address;

@@ -17,9 +17,9 @@
 /* The file in PGDATA with the last /config seen in etcd. Patroni also reads and writes it. */
 #define DATADIR_DYNAMIC "patroni.dynamic.json"
 
-#define PLACE_STAGING "pgvigil.new"
+#define STAGING_DIR_NAME "pgvigil.new"
 
-struct place {
+struct pg_paths {
     char data[LIMIT_PATH]; /* PGDATA, without a trailing slash */
     char parent[LIMIT_PATH];
     bool fixed;                /* PGDATA cannot be renamed; see data_dir_is_fixed */
@@ -27,10 +27,10 @@ struct place {
     char state_dir[LIMIT_PATH];
     char pgpass[LIMIT_PATH];
     /* The staging directory: <data>.new, or <data>/pgvigil.new if PGDATA cannot be renamed. */
-    char fresh[LIMIT_PATH];
-    char fresh_data[LIMIT_PATH];     /* <data>.new/data */
-    char fresh_mark[LIMIT_PATH];     /* <data>.new/pgvigil: pgvigil may delete the directory */
-    char fresh_done[LIMIT_PATH];     /* <data>.new/complete: "initdb" or "clone" */
+    char staging[LIMIT_PATH];
+    char staging_data[LIMIT_PATH];   /* <data>.new/data */
+    char staging_marker[LIMIT_PATH]; /* <data>.new/pgvigil: pgvigil may delete the directory */
+    char staging_done[LIMIT_PATH];   /* <data>.new/complete: "initdb" or "clone" */
     char rewinding[LIMIT_PATH];      /* <state_dir>/rewinding: pg_rewind has not finished */
     char post_bootstrap[LIMIT_PATH]; /* <state_dir>/post_bootstrap: it has not finished */
     char slots[LIMIT_PATH];          /* <state_dir>/slots: the slots that pgvigil created */
@@ -38,26 +38,27 @@ struct place {
     int port;
 };
 
-enum { PLACE_MAX_PATH = LIMIT_PATH - 64 };
+enum { PG_PATHS_MAX_LEN = LIMIT_PATH - 64 };
 
 /* Accesses the disk, so call it before the loop runs. Errors: ERR_INVALID, naming the option. */
-enum err_code place_init(const struct config *config, struct place *ret_paths, struct err *err);
+enum err_code pg_paths_init(const struct config *config, struct pg_paths *ret_paths,
+                            struct err *err);
 /* Sets the local host and port of a server that is started with `config`. Returns false if
  * postgresql.listen is invalid. */
-bool place_take_address(const struct config *config, struct place *paths);
+bool pg_paths_set_address(const struct config *config, struct pg_paths *paths);
 
 /* Returns the directory for files that must survive the replacement of the data directory. */
-static inline const char *place_outside(const struct place *paths)
+static inline const char *pg_paths_outside_data(const struct pg_paths *paths)
 {
     return paths->fixed ? paths->state_dir : paths->parent;
 }
 
 /* Returns an existing directory on the data volume. */
-static inline const char *place_volume(const struct place *paths)
+static inline const char *pg_paths_data_volume(const struct pg_paths *paths)
 {
     return paths->fixed ? paths->data : paths->parent;
 }
 
 /* Returns the host name to verify in the local server's certificate: "localhost" for a loopback
  * address, as in Patroni, and otherwise `address` itself. */
-const char *place_host_name(const char *address);
+const char *local_tls_host_name(const char *address);

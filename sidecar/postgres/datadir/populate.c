@@ -6,9 +6,9 @@
 
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/marker.h"
+#include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/storage/tree.h"
 
 static bool exists_in(const char *directory, const char *name)
@@ -17,7 +17,7 @@ static bool exists_in(const char *directory, const char *name)
     return file_exists(path_join(path, directory, name));
 }
 
-static bool has_marker(const struct place *paths)
+static bool has_marker(const struct pg_paths *paths)
 {
     enum marker marker = marker_read(paths);
     return marker != MARKER_NONE && marker != MARKER_UNREADABLE;
@@ -25,12 +25,13 @@ static bool has_marker(const struct place *paths)
 
 /* Returns whether `name` is an entry that an empty data directory may have if it cannot be
  * renamed. */
-static bool is_ignored_entry(const struct place *paths, const char *name)
+static bool is_ignored_entry(const struct pg_paths *paths, const char *name)
 {
-    return paths->fixed && (strcmp(name, LOST_AND_FOUND) == 0 || strcmp(name, PLACE_STAGING) == 0);
+    return paths->fixed &&
+           (strcmp(name, LOST_AND_FOUND) == 0 || strcmp(name, STAGING_DIR_NAME) == 0);
 }
 
-enum err_code fill_is_vacant(const struct place *paths, bool *ret_empty, struct err *err)
+enum err_code populate_check_empty(const struct pg_paths *paths, bool *ret_empty, struct err *err)
 {
     auto_dir DIR *dir = opendir(paths->data);
     if (dir == NULL && errno != ENOENT)
@@ -57,7 +58,7 @@ static enum err_code remove_entry(const char *path, struct err *err)
     return dir_remove(path, err);
 }
 
-static enum err_code remove_contents(const struct place *paths, struct err *err)
+static enum err_code remove_contents(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
@@ -74,7 +75,7 @@ static enum err_code remove_contents(const struct place *paths, struct err *err)
 
 /* The control file is removed first, so that the rest cannot be started even if the marker is
  * lost. */
-static enum err_code remove_incomplete_data(const struct place *paths, struct err *err)
+static enum err_code remove_incomplete_data(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     if (!has_marker(paths))
@@ -95,15 +96,15 @@ static enum err_code remove_incomplete_data(const struct place *paths, struct er
     return marker_remove(paths, err);
 }
 
-enum err_code fill_abandon(const struct place *paths, struct err *err)
+enum err_code populate_remove_leftovers(const struct pg_paths *paths, struct err *err)
 {
-    enum err_code code = fresh_remove(paths, err);
+    enum err_code code = staging_remove(paths, err);
     return code == ERR_OK ? remove_incomplete_data(paths, err) : code;
 }
 
 /* pgBackRest refuses a directory that has postmaster.pid. The caller has checked that no server
  * runs. */
-static enum err_code prepare_for_command(const struct place *paths, struct err *err)
+static enum err_code prepare_for_command(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = marker_write(paths, MARKER_PARTIAL, NULL, err);
@@ -114,32 +115,34 @@ static enum err_code prepare_for_command(const struct place *paths, struct err *
     return code;
 }
 
-enum err_code fill_begin(const struct place *paths, enum fill_by by, struct err *err)
+enum err_code populate_begin(const struct pg_paths *paths, enum populate_mode by, struct err *err)
 {
     bool empty = true;
-    enum err_code code = fill_is_vacant(paths, &empty, err);
+    enum err_code code = populate_check_empty(paths, &empty, err);
     if (code == ERR_OK && !empty && !has_marker(paths))
         return err_set(err, ERR_REFUSED, "%s is not empty; refusing to overwrite it", paths->data);
     if (code == ERR_OK)
-        code = by == FILL_BY_DELTA ? fresh_remove(paths, err) : fill_abandon(paths, err);
-    if (code == ERR_OK && (by == FILL_BY_TOOL || !paths->fixed))
-        code = fresh_prepare(paths, err);
+        code = by == POPULATE_BY_DELTA ? staging_remove(paths, err)
+                                       : populate_remove_leftovers(paths, err);
+    if (code == ERR_OK && (by == POPULATE_BY_TOOL || !paths->fixed))
+        code = staging_prepare(paths, err);
     if (code != ERR_OK)
         return code;
-    return by == FILL_BY_TOOL ? fresh_begin(paths, true, err) : prepare_for_command(paths, err);
+    return by == POPULATE_BY_TOOL ? staging_begin_attempt(paths, true, err)
+                                  : prepare_for_command(paths, err);
 }
 
 /* ---- the result ---- */
 
-static bool is_staged(const struct place *paths)
+static bool is_staged(const struct pg_paths *paths)
 {
-    return exists_in(paths->fresh_data, "PG_VERSION");
+    return exists_in(paths->staging_data, "PG_VERSION");
 }
 
-const char *fill_result(const struct place *paths)
+const char *populate_result_path(const struct pg_paths *paths)
 {
     if (is_staged(paths))
-        return paths->fresh_data;
+        return paths->staging_data;
     bool complete =
         exists_in(paths->data, "PG_VERSION") && exists_in(paths->data, "global/pg_control");
     return complete && has_marker(paths) ? paths->data : NULL;
@@ -149,36 +152,36 @@ const char *fill_result(const struct place *paths)
 static enum err_code sync_result(const char *data, struct err *err)
 {
     char path[LIMIT_PATH], link[LIMIT_PATH];
-    enum err_code code = dir_sync_system(data, err);
+    enum err_code code = dir_sync_filesystem(data, err);
     if (code == ERR_OK && path_is_link(path_join(link, data, "pg_wal")))
-        code = dir_sync_system(link, err);
+        code = dir_sync_filesystem(link, err);
     auto_dir DIR *dir = opendir(path_join(path, data, "pg_tblspc"));
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
-        code = dir_sync_system(path_join(link, path, name), err);
+        code = dir_sync_filesystem(path_join(link, path, name), err);
     return code;
 }
 
 /* Moves the staged entries into a data directory that cannot be renamed. The source's lost+found is
  * not part of the database and is skipped. */
-static enum err_code move_staged_entries(const struct place *paths, struct err *err)
+static enum err_code move_staged_entries(const struct pg_paths *paths, struct err *err)
 {
     char from[LIMIT_PATH], to[LIMIT_PATH];
-    enum err_code code = marker_write(paths, MARKER_PARTIAL, paths->fresh_data, err);
+    enum err_code code = marker_write(paths, MARKER_PARTIAL, paths->staging_data, err);
     if (code == ERR_OK)
-        code = fresh_disown(paths, err);
-    auto_dir DIR *dir = opendir(paths->fresh_data);
+        code = staging_keep_linked_dirs(paths, err);
+    auto_dir DIR *dir = opendir(paths->staging_data);
     if (code == ERR_OK && dir == NULL)
-        return err_errno(err, errno, "cannot open directory %s", paths->fresh_data);
+        return err_errno(err, errno, "cannot open directory %s", paths->staging_data);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
         if (!is_ignored_entry(paths, name))
-            code = dir_rename(path_join(from, paths->fresh_data, name),
+            code = dir_rename(path_join(from, paths->staging_data, name),
                               path_join(to, paths->data, name), err);
-    return code == ERR_OK ? fresh_remove(paths, err) : code;
+    return code == ERR_OK ? staging_remove(paths, err) : code;
 }
 
 /* Clears the data directory after a command has populated the staging directory. Linked directories
  * are kept, because the new data may link to the same ones as the old. */
-static enum err_code clear_for_staged_data(const struct place *paths, struct err *err)
+static enum err_code clear_for_staged_data(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = remove_contents(paths, err);
     return code == ERR_OK ? marker_remove(paths, err) : code;
@@ -186,9 +189,9 @@ static enum err_code clear_for_staged_data(const struct place *paths, struct err
 
 /* Makes the result durable. Afterwards it is either in the staging directory, or in the data
  * directory with the marker file present. */
-static enum err_code persist_result(const struct place *paths, struct err *err)
+static enum err_code persist_result(const struct pg_paths *paths, struct err *err)
 {
-    const char *result = fill_result(paths);
+    const char *result = populate_result_path(paths);
     bool by_command = has_marker(paths);
     if (result == NULL)
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
@@ -197,46 +200,47 @@ static enum err_code persist_result(const struct place *paths, struct err *err)
     if (code != ERR_OK)
         return code;
     if (!is_staged(paths))
-        return fresh_remove(paths, err);
+        return staging_remove(paths, err);
     code = by_command ? clear_for_staged_data(paths, err) : ERR_OK;
     return code == ERR_OK && paths->fixed ? move_staged_entries(paths, err) : code;
 }
 
-static enum err_code remove_marker(const struct place *paths, struct err *err)
+static enum err_code remove_marker(const struct pg_paths *paths, struct err *err)
 {
     lost_found_restore(paths);
     return marker_remove(paths, err);
 }
 
-enum err_code fill_finish_clone(const struct place *paths, struct err *err)
+enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = persist_result(paths, err);
     if (code != ERR_OK)
         return code;
     if (has_marker(paths))
         return remove_marker(paths, err);
-    code = fresh_complete(paths, "clone", err);
-    return code == ERR_OK ? fresh_adopt(paths, err) : code;
+    code = staging_mark_complete(paths, "clone", err);
+    return code == ERR_OK ? staging_install(paths, err) : code;
 }
 
-enum err_code fill_finish_bootstrap(const struct place *paths, struct err *err)
+enum err_code populate_finish_bootstrap(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = persist_result(paths, err);
     if (code != ERR_OK)
         return code;
     return has_marker(paths) ? marker_write(paths, MARKER_BOOTSTRAPPED, NULL, err)
-                             : fresh_complete(paths, "initdb", err);
+                             : staging_mark_complete(paths, "initdb", err);
 }
 
-const char *fill_waiting(const struct place *paths)
+const char *populate_pending_bootstrap(const struct pg_paths *paths)
 {
     enum marker marker = marker_read(paths);
     if (marker == MARKER_BOOTSTRAPPED && exists_in(paths->data, "PG_VERSION"))
         return paths->data;
-    return marker == MARKER_NONE && fresh_is_complete(paths, "initdb") ? paths->fresh_data : NULL;
+    return marker == MARKER_NONE && staging_is_complete(paths, "initdb") ? paths->staging_data
+                                                                         : NULL;
 }
 
-enum err_code fill_adopt(const struct place *paths, struct err *err)
+enum err_code populate_install_bootstrap(const struct pg_paths *paths, struct err *err)
 {
     enum marker marker = marker_read(paths);
     if (marker == MARKER_BOOTSTRAPPED)
@@ -244,21 +248,22 @@ enum err_code fill_adopt(const struct place *paths, struct err *err)
     if (marker != MARKER_NONE)
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
                        paths->data);
-    return fresh_adopt(paths, err);
+    return staging_install(paths, err);
 }
 
 /* ---- discarding the data ---- */
 
-enum err_code fill_discard(const struct place *paths, bool keep, bool *ret_kept, struct err *err)
+enum err_code populate_discard_data(const struct pg_paths *paths, bool keep, bool *ret_kept,
+                                    struct err *err)
 {
     enum marker marker = marker_read(paths);
     *ret_kept = keep && exists_in(paths->data, "PG_VERSION");
     if (!*ret_kept && !paths->fixed && marker == MARKER_NONE)
-        return fresh_remove_data(paths, err);
+        return staging_remove_data_dir(paths, err);
     /* The links of a partial copy may lead into a backup. */
     const char *owner = marker == MARKER_NONE ? paths->data : NULL;
     enum err_code code = marker_write(paths, MARKER_PARTIAL, owner, err);
     if (code == ERR_OK)
         code = file_remove(paths->rewinding, err);
-    return code == ERR_OK && !*ret_kept ? fill_abandon(paths, err) : code;
+    return code == ERR_OK && !*ret_kept ? populate_remove_leftovers(paths, err) : code;
 }

@@ -9,32 +9,34 @@
  * with the lock (G3). */
 #include "sidecar/postgres/datadir/paths.h"
 
-enum fill_by {
-    FILL_BY_TOOL, /* initdb, pg_basebackup or pgvigil-restore */
-    FILL_BY_COMMAND,
-    FILL_BY_DELTA, /* a command with keep_data */
+enum populate_mode {
+    POPULATE_BY_TOOL, /* initdb, pg_basebackup or pgvigil-restore */
+    POPULATE_BY_COMMAND,
+    POPULATE_BY_DELTA, /* a command with keep_data */
 };
 
 /* Checks whether the data directory is empty, apart from lost+found and the staging directory. */
-enum err_code fill_is_vacant(const struct place *paths, bool *ret_empty, struct err *err);
+enum err_code populate_check_empty(const struct pg_paths *paths, bool *ret_empty, struct err *err);
 
 /* Call before each attempt. Errors: ERR_REFUSED if the data directory has contents that no marker
  * file declares incomplete. */
-enum err_code fill_begin(const struct place *paths, enum fill_by by, struct err *err);
+enum err_code populate_begin(const struct pg_paths *paths, enum populate_mode by, struct err *err);
 /* Removes what failed attempts have left. */
-enum err_code fill_abandon(const struct place *paths, struct err *err);
+enum err_code populate_remove_leftovers(const struct pg_paths *paths, struct err *err);
 /* After a successful attempt, returns the path of the new data directory; NULL if there is none. */
-const char *fill_result(const struct place *paths);
+const char *populate_result_path(const struct pg_paths *paths);
 
-/* Installs the directory from fill_result as a standby's data directory. */
-enum err_code fill_finish_clone(const struct place *paths, struct err *err);
-/* Marks the directory from fill_result as a bootstrapped cluster. It is kept, even across a
- * restart, until fill_adopt installs it. */
-enum err_code fill_finish_bootstrap(const struct place *paths, struct err *err);
-/* Returns the path of a bootstrapped cluster that is waiting for fill_adopt, or NULL. */
-const char *fill_waiting(const struct place *paths);
-enum err_code fill_adopt(const struct place *paths, struct err *err);
+/* Installs the directory from populate_result_path as a standby's data directory. */
+enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *err);
+/* Marks the directory from populate_result_path as a bootstrapped cluster. It is kept, even across
+ * a restart, until populate_install_bootstrap installs it. */
+enum err_code populate_finish_bootstrap(const struct pg_paths *paths, struct err *err);
+/* Returns the path of a bootstrapped cluster that is waiting for populate_install_bootstrap, or
+ * NULL. */
+const char *populate_pending_bootstrap(const struct pg_paths *paths);
+enum err_code populate_install_bootstrap(const struct pg_paths *paths, struct err *err);
 
 /* Discards the data. With `keep`, the files stay for a command with keep_data, and *ret_kept
  * reports whether there were any. */
-enum err_code fill_discard(const struct place *paths, bool keep, bool *ret_kept, struct err *err);
+enum err_code populate_discard_data(const struct pg_paths *paths, bool keep, bool *ret_kept,
+                                    struct err *err);

@@ -17,7 +17,7 @@ enum { RESCAN_MS = 5000, RETRY_MS = 500, CONTROL_MS = 10000 };
 
 struct scan_job {
     struct postgres *postgres;
-    struct place paths;
+    struct pg_paths paths;
     struct datadir dir;
     uint32_t tli;
     struct timeline timeline;
@@ -35,7 +35,7 @@ static struct scan_job *new_job(struct postgres *postgres)
 {
     struct scan_job *job = mem_struct(struct scan_job);
     job->postgres = postgres;
-    job->paths = postgres->place;
+    job->paths = postgres->paths;
     return job;
 }
 
@@ -58,10 +58,10 @@ static void read_history(void *arg)
 static void on_history(void *arg)
 {
     struct scan_job *job = arg;
-    struct look *scan = &job->postgres->look;
+    struct datadir_scan *scan = &job->postgres->scan;
     scan->work = source_free(scan->work);
     if (job->code == ERR_OK)
-        scan->coming.timeline = job->timeline;
+        scan->partial.timeline = job->timeline;
     else
         log_debug("could not read the timeline history: %s", job->err.text);
     finish_scan(job->postgres);
@@ -71,10 +71,10 @@ static void on_history(void *arg)
 static void load_history(struct postgres *postgres)
 {
     struct scan_job *job = new_job(postgres);
-    job->tli = controldata_timeline(&postgres->look.coming.control);
-    if (postgres->look.coming.dir.staged)
-        text_copy(job->paths.data, sizeof(job->paths.data), postgres->place.fresh_data);
-    postgres->look.work = loop_work(postgres->parts.loop, read_history, on_history, free_job, job);
+    job->tli = controldata_timeline(&postgres->scan.partial.control);
+    if (postgres->scan.partial.dir.staged)
+        text_copy(job->paths.data, sizeof(job->paths.data), postgres->paths.staging_data);
+    postgres->scan.work = loop_work(postgres->parts.loop, read_history, on_history, free_job, job);
 }
 
 /* ---- pg_controldata ---- */
@@ -83,11 +83,11 @@ static void load_history(struct postgres *postgres)
  * version. */
 static void set_control_file_error(struct postgres *postgres, const char *why)
 {
-    struct datadir *dir = &postgres->look.coming.dir;
-    snprintf(postgres->look.trouble, sizeof(postgres->look.trouble), "%.500s", why);
+    struct datadir *dir = &postgres->scan.partial.dir;
+    snprintf(postgres->scan.last_error, sizeof(postgres->scan.last_error), "%.500s", why);
     if (dir->dir == DATA_DIR_VALID) {
         dir->dir = DATA_DIR_BROKEN;
-        snprintf(dir->trouble, sizeof(dir->trouble), "%.200s: %.300s", postgres->place.data, why);
+        snprintf(dir->error, sizeof(dir->error), "%.200s: %.300s", postgres->paths.data, why);
     }
 }
 
@@ -96,10 +96,10 @@ static void set_control_file_error(struct postgres *postgres, const char *why)
 static void log_program_not_run(struct postgres *postgres, const struct tool_result *result,
                                 const char *why)
 {
-    struct look *scan = &postgres->look;
+    struct datadir_scan *scan = &postgres->scan;
     const char *bin_dir = postgres->parts.config->postgresql.bin_dir;
     bool locked_out = !guard_client_status(postgres->parts.guard)->lock_held;
-    char text[sizeof(scan->trouble)];
+    char text[sizeof(scan->last_error)];
     if (result->code == ERR_REFUSED && locked_out)
         snprintf(text, sizeof(text),
                  "another guard or its child holds the lock on this data directory; only "
@@ -109,19 +109,19 @@ static void log_program_not_run(struct postgres *postgres, const struct tool_res
     else
         snprintf(text, sizeof(text), "%.250s (postgresql.bin_dir is %.200s)", why,
                  bin_dir != NULL ? bin_dir : "not set");
-    if (strcmp(text, scan->trouble) != 0)
+    if (strcmp(text, scan->last_error) != 0)
         log_error("%s; retrying", text);
-    memcpy(scan->trouble, text, sizeof(text));
+    memcpy(scan->last_error, text, sizeof(text));
 }
 
 /* Ends the scan without a result, and schedules a retry. */
 static void abort_scan(struct postgres *postgres)
 {
-    struct look *scan = &postgres->look;
+    struct datadir_scan *scan = &postgres->scan;
     scan->dir_known = false;
     scan->running = false;
     source_arm_in(scan->timer, RETRY_MS);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
 /* The program failed or could not be executed; the guard itself is fine. */
@@ -133,19 +133,19 @@ static bool is_program_failure(const struct tool_result *result)
 static void on_controldata(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
-    struct look *scan = &postgres->look;
+    struct datadir_scan *scan = &postgres->scan;
     struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "pg_controldata", &err);
+    enum err_code code = tool_check_result(result, "pg_controldata", &err);
     bool ran = result->code == ERR_OK && result->exit_code != 127;
     bool corrupt = strstr(result->output, "Calculated CRC checksum does not match") != NULL;
     if (code == ERR_OK && corrupt)
         code = err_set(&err, ERR_INVALID, "global/pg_control is corrupt (its checksum is wrong)");
     if (code == ERR_OK)
-        code = controldata_parse(result->output, &scan->coming.control, &err);
+        code = controldata_parse(result->output, &scan->partial.control, &err);
     scan->tool = tool_call_free(scan->tool);
-    scan->coming.control_known = code == ERR_OK;
+    scan->partial.control_known = code == ERR_OK;
     /* The programs may have been replaced since they were looked up. */
-    if (code != ERR_OK && !scan->coming.looked_up && is_program_failure(result)) {
+    if (code != ERR_OK && !scan->partial.programs_located && is_program_failure(result)) {
         locate_programs(postgres);
         return;
     }
@@ -155,7 +155,7 @@ static void on_controldata(void *arg, const struct tool_result *result)
         abort_scan(postgres);
         return;
     }
-    scan->trouble[0] = '\0';
+    scan->last_error[0] = '\0';
     if (code == ERR_OK) {
         load_history(postgres);
         return;
@@ -166,8 +166,9 @@ static void on_controldata(void *arg, const struct tool_result *result)
 
 static void run_controldata(struct postgres *postgres)
 {
-    bool staged = postgres->look.coming.dir.staged;
-    const char *const args[] = { staged ? postgres->place.fresh_data : postgres->place.data, NULL };
+    bool staged = postgres->scan.partial.dir.staged;
+    const char *const args[] = { staged ? postgres->paths.staging_data : postgres->paths.data,
+                                 NULL };
     const struct tool_spec spec = {
         .program = "pg_controldata",
         .args = args,
@@ -175,7 +176,7 @@ static void run_controldata(struct postgres *postgres)
         .done = on_controldata,
         .arg = postgres,
     };
-    postgres->look.tool = tools_run(postgres->tools, &spec);
+    postgres->scan.tool = tools_run(postgres->tools, &spec);
 }
 
 /* ---- the programs ---- */
@@ -184,26 +185,26 @@ static void run_controldata(struct postgres *postgres)
  * directory as corrupt. */
 static void check_programs(struct postgres *postgres)
 {
-    struct findings *result = &postgres->look.coming;
+    struct scan_result *result = &postgres->scan.partial;
     struct err err = { .code = ERR_OK };
-    if (result->dir.dir == DATA_DIR_FRESH ||
+    if (result->dir.dir == DATA_DIR_STAGED ||
         programs_check(postgres, result->dir.major, "the data directory", &err) == ERR_OK) {
         run_controldata(postgres);
         return;
     }
     result->wrong_version = true;
     result->dir.dir = DATA_DIR_BROKEN;
-    text_copy(result->dir.trouble, sizeof(result->dir.trouble), err.text);
-    postgres->look.trouble[0] = '\0';
+    text_copy(result->dir.error, sizeof(result->dir.error), err.text);
+    postgres->scan.last_error[0] = '\0';
     finish_scan(postgres);
 }
 
 static void on_programs_located(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
-    struct look *scan = &postgres->look;
+    struct datadir_scan *scan = &postgres->scan;
     struct err err = { .code = ERR_OK };
-    enum err_code code = programs_take(postgres, result, scan->coming.dir.major, &err);
+    enum err_code code = programs_store_lookup(postgres, result, scan->partial.dir.major, &err);
     scan->tool = tool_call_free(scan->tool);
     if (code == ERR_OK) {
         check_programs(postgres);
@@ -214,11 +215,11 @@ static void on_programs_located(void *arg, const struct tool_result *result)
     if (is_program_failure(result))
         postgres->binary_version = 0;
     /* The usual cause is a bin_dir that names the version of the previous image. */
-    if (is_program_failure(result) && scan->coming.dir.major != 0)
+    if (is_program_failure(result) && scan->partial.dir.major != 0)
         alarm_raise(&postgres->alarms, ALARM_VERSION_MISMATCH,
                     "the data directory needs PostgreSQL %d, which cannot be run: %s. Restore the "
                     "image (helm rollback) or packages, or correct postgresql.bin_dir",
-                    scan->coming.dir.major, scan->trouble);
+                    scan->partial.dir.major, scan->last_error);
     abort_scan(postgres);
 }
 
@@ -228,8 +229,8 @@ static void locate_programs(struct postgres *postgres)
     spec.deadline = mono_add(loop_now(postgres->parts.loop), CONTROL_MS);
     spec.done = on_programs_located;
     spec.arg = postgres;
-    postgres->look.coming.looked_up = true;
-    postgres->look.tool = tools_run(postgres->tools, &spec);
+    postgres->scan.partial.programs_located = true;
+    postgres->scan.tool = tools_run(postgres->tools, &spec);
 }
 
 /* ---- the directory ---- */
@@ -237,7 +238,7 @@ static void locate_programs(struct postgres *postgres)
 static void inspect_directory(void *arg)
 {
     struct scan_job *job = arg;
-    datadir_look(&job->paths, &job->dir);
+    datadir_inspect(&job->paths, &job->dir);
     if (job->dir.dir != DATA_DIR_VALID)
         return;
     job->config = datadir_config(&job->paths);
@@ -248,16 +249,16 @@ static void on_directory_inspected(void *arg)
 {
     struct scan_job *job = arg;
     struct postgres *postgres = job->postgres;
-    struct look *scan = &postgres->look;
+    struct datadir_scan *scan = &postgres->scan;
     scan->work = source_free(scan->work);
-    scan->coming = (struct findings){ .dir = job->dir };
+    scan->partial = (struct scan_result){ .dir = job->dir };
     free(scan->config);
     scan->config = take(job->config);
     fallback_loaded(postgres, job->saved);
     free_job(job);
-    if (scan->coming.dir.dir != DATA_DIR_VALID && scan->coming.dir.dir != DATA_DIR_FRESH)
+    if (scan->partial.dir.dir != DATA_DIR_VALID && scan->partial.dir.dir != DATA_DIR_STAGED)
         finish_scan(postgres);
-    else if (programs_are(postgres, scan->coming.dir.major))
+    else if (programs_match_version(postgres, scan->partial.dir.major))
         check_programs(postgres);
     else
         locate_programs(postgres);
@@ -266,7 +267,7 @@ static void on_directory_inspected(void *arg)
 static void start_scan(void *arg)
 {
     struct postgres *postgres = arg;
-    struct look *scan = &postgres->look;
+    struct datadir_scan *scan = &postgres->scan;
     if (scan->running)
         return;
     /* Postpone a periodic scan. The guard runs one program at a time, and pg_rewind can take longer
@@ -295,55 +296,55 @@ static void update_restore_alarm(struct postgres *postgres, const char *evidence
 
 static void finish_scan(struct postgres *postgres)
 {
-    struct look *scan = &postgres->look;
-    const struct datadir *dir = &scan->found.dir;
+    struct datadir_scan *scan = &postgres->scan;
+    const struct datadir *dir = &scan->result.dir;
     scan->running = false;
     if (scan->wanted) {
         start_scan(postgres);
         return;
     }
-    scan->found = scan->coming;
+    scan->result = scan->partial;
     update_restore_alarm(postgres, dir->manual_restore);
     if (!scan->dir_known && dir->dir == DATA_DIR_BROKEN)
-        log_error("cannot start PostgreSQL on this data directory: %s", dir->trouble);
-    if (!scan->looked && dir->dir == DATA_DIR_VALID &&
+        log_error("cannot start PostgreSQL on this data directory: %s", dir->error);
+    if (!scan->scanned && dir->dir == DATA_DIR_VALID &&
         text_equal(postgres->parts.config->bootstrap.method, "restore"))
         log_info("restore: skipped, because this member has data; a restore never replaces data");
-    scan->looked = true;
+    scan->scanned = true;
     scan->dir_known = true;
-    postgres->pending_for = 0; /* the minimum parameter values in pg_control may have changed */
-    conf_adopt_disk(postgres);
+    postgres->pending_round = 0; /* the minimum parameter values in pg_control may have changed */
+    conf_load_role_from_disk(postgres);
     if (postgres->state == PG_DOWN)
         source_arm_in(scan->timer, RESCAN_MS);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
-void look_begin(struct postgres *postgres)
+void datadir_scan_init(struct postgres *postgres)
 {
-    postgres->look.timer = loop_timer(postgres->parts.loop, start_scan, postgres);
-    look_again(postgres);
+    postgres->scan.timer = loop_timer(postgres->parts.loop, start_scan, postgres);
+    datadir_rescan(postgres);
 }
 
-void look_end(struct postgres *postgres)
+void datadir_scan_done(struct postgres *postgres)
 {
-    source_free(postgres->look.work);
-    source_free(postgres->look.timer);
-    tool_call_free(postgres->look.tool);
-    free(postgres->look.config);
+    source_free(postgres->scan.work);
+    source_free(postgres->scan.timer);
+    tool_call_free(postgres->scan.tool);
+    free(postgres->scan.config);
 }
 
-void look_again(struct postgres *postgres)
+void datadir_rescan(struct postgres *postgres)
 {
-    postgres->look.dir_known = false;
-    postgres->look.wanted = true;
-    if (!postgres->look.running)
-        source_arm_in(postgres->look.timer, 0);
+    postgres->scan.dir_known = false;
+    postgres->scan.wanted = true;
+    if (!postgres->scan.running)
+        source_arm_in(postgres->scan.timer, 0);
 }
 
 void postgres_data_changed(struct postgres *postgres)
 {
-    postgres->wal_read = postgres->end_sought = false;
-    if (postgres->usable)
-        look_again(postgres);
-    postgres_changed(postgres);
+    postgres->wal_read = postgres->fork_checked = false;
+    if (postgres->paths_valid)
+        datadir_rescan(postgres);
+    postgres_notify_changed(postgres);
 }

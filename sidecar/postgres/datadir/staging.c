@@ -17,15 +17,15 @@ enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 static const char marker_text[] = "This directory was made by pgvigil and is deleted by it.\n";
 
 /* Succeeds if the staging directory has pgvigil's marker file, or is empty or missing. */
-static enum err_code check_created_by_pgvigil(const struct place *paths, struct err *err)
+static enum err_code check_created_by_pgvigil(const struct pg_paths *paths, struct err *err)
 {
     bool empty = true;
-    if (file_exists(paths->fresh_mark))
+    if (file_exists(paths->staging_marker))
         return ERR_OK;
-    enum err_code code = dir_is_empty(paths->fresh, &empty, err);
+    enum err_code code = dir_is_empty(paths->staging, &empty, err);
     if (code == ERR_OK && !empty)
         return err_set(err, ERR_REFUSED, "%s was not created by pgvigil; move it elsewhere",
-                       paths->fresh);
+                       paths->staging);
     return code;
 }
 
@@ -119,9 +119,9 @@ static enum err_code remove_without_links(const char *data, struct err *err)
 
 /* The file "own" exists while initdb or pg_basebackup is responsible for <data>.new/data. It lists
  * the tablespace directories, because pg_basebackup populates them before it links to them. */
-static const char *tablespace_list_path(char *buffer, const struct place *paths)
+static const char *tablespace_list_path(char *buffer, const struct pg_paths *paths)
 {
-    return path_join(buffer, paths->fresh, "own");
+    return path_join(buffer, paths->staging, "own");
 }
 
 /* Splits a line such as "/space/PG_17_" into the directory "/space" and the name prefix "PG_17_",
@@ -153,20 +153,21 @@ static enum err_code remove_listed_tablespaces(const char *own, struct err *err)
     return code;
 }
 
-static enum err_code remove_staged_data(const struct place *paths, struct err *err)
+static enum err_code remove_staged_data(const struct pg_paths *paths, struct err *err)
 {
     char own[LIMIT_PATH];
     if (!file_exists(tablespace_list_path(own, paths)))
-        return remove_without_links(paths->fresh_data, err);
+        return remove_without_links(paths->staging_data, err);
     enum err_code code = remove_listed_tablespaces(own, err);
     if (code == ERR_OK)
-        code = remove_linked_wal(paths->fresh_data, err);
+        code = remove_linked_wal(paths->staging_data, err);
     if (code == ERR_OK)
-        code = remove_without_links(paths->fresh_data, err);
+        code = remove_without_links(paths->staging_data, err);
     return code == ERR_OK ? file_remove(own, err) : code;
 }
 
-enum err_code fresh_expect(const struct place *paths, const char *folders, struct err *err)
+enum err_code staging_record_tablespaces(const struct pg_paths *paths, const char *folders,
+                                         struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text empty_ones = text_new(LIMIT_FILE);
@@ -182,7 +183,7 @@ enum err_code fresh_expect(const struct place *paths, const char *folders, struc
                         PRIVATE_FILE, err);
 }
 
-enum err_code fresh_begin(const struct place *paths, bool own, struct err *err)
+enum err_code staging_begin_attempt(const struct pg_paths *paths, bool own, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = remove_staged_data(paths, err);
@@ -191,89 +192,89 @@ enum err_code fresh_begin(const struct place *paths, bool own, struct err *err)
                : code;
 }
 
-enum err_code fresh_remove(const struct place *paths, struct err *err)
+enum err_code staging_remove(const struct pg_paths *paths, struct err *err)
 {
     char removed[LIMIT_PATH];
     enum err_code code = check_created_by_pgvigil(paths, err);
     if (code == ERR_OK)
-        code = file_remove(paths->fresh_done, err);
+        code = file_remove(paths->staging_done, err);
     if (code == ERR_OK)
         code = remove_staged_data(paths, err);
     if (code == ERR_OK)
-        code = remove_with_links(path_join(removed, paths->fresh, "removed"), err);
+        code = remove_with_links(path_join(removed, paths->staging, "removed"), err);
     /* The marker file is removed last. */
-    return code == ERR_OK ? dir_remove(paths->fresh, err) : code;
+    return code == ERR_OK ? dir_remove(paths->staging, err) : code;
 }
 
-static enum err_code create_with_marker(const struct place *paths, struct err *err)
+static enum err_code create_with_marker(const struct pg_paths *paths, struct err *err)
 {
-    enum err_code code = dir_make_all(paths->fresh, PRIVATE_DIR, err);
-    return code == ERR_OK ? file_replace(paths->fresh_mark, marker_text, strlen(marker_text),
+    enum err_code code = dir_make_all(paths->staging, PRIVATE_DIR, err);
+    return code == ERR_OK ? file_replace(paths->staging_marker, marker_text, strlen(marker_text),
                                          PRIVATE_FILE, err)
                           : code;
 }
 
-enum err_code fresh_prepare(const struct place *paths, struct err *err)
+enum err_code staging_prepare(const struct pg_paths *paths, struct err *err)
 {
-    enum err_code code = fresh_remove(paths, err);
+    enum err_code code = staging_remove(paths, err);
     return code == ERR_OK ? create_with_marker(paths, err) : code;
 }
 
-enum err_code fresh_disown(const struct place *paths, struct err *err)
+enum err_code staging_keep_linked_dirs(const struct pg_paths *paths, struct err *err)
 {
     char own[LIMIT_PATH];
     return file_remove(tablespace_list_path(own, paths), err);
 }
 
-enum err_code fresh_complete(const struct place *paths, const char *kind, struct err *err)
+enum err_code staging_mark_complete(const struct pg_paths *paths, const char *kind, struct err *err)
 {
-    enum err_code code = dir_fsync(paths->fresh_data, err);
-    return code == ERR_OK ? file_replace(paths->fresh_done, kind, strlen(kind), PRIVATE_FILE, err)
+    enum err_code code = dir_fsync(paths->staging_data, err);
+    return code == ERR_OK ? file_replace(paths->staging_done, kind, strlen(kind), PRIVATE_FILE, err)
                           : code;
 }
 
-bool fresh_is_complete(const struct place *paths, const char *kind)
+bool staging_is_complete(const struct pg_paths *paths, const char *kind)
 {
     struct text content = text_new(64);
     char version[LIMIT_PATH];
-    bool complete = file_exists(paths->fresh_mark) &&
-                    file_exists(path_join(version, paths->fresh_data, "PG_VERSION")) &&
-                    file_read(paths->fresh_done, &content, NULL) == ERR_OK &&
+    bool complete = file_exists(paths->staging_marker) &&
+                    file_exists(path_join(version, paths->staging_data, "PG_VERSION")) &&
+                    file_read(paths->staging_done, &content, NULL) == ERR_OK &&
                     strcmp(text_str(&content), kind) == 0;
     text_done(&content);
     return complete;
 }
 
-enum err_code fresh_adopt(const struct place *paths, struct err *err)
+enum err_code staging_install(const struct pg_paths *paths, struct err *err)
 {
     bool empty = true;
     enum err_code code = dir_is_empty(paths->data, &empty, err);
     if (code != ERR_OK)
         return code;
-    if (!empty && file_exists(paths->fresh_data))
+    if (!empty && file_exists(paths->staging_data))
         return err_set(err, ERR_REFUSED, "%s is not empty", paths->data);
-    if (empty && !fresh_is_complete(paths, "initdb") && !fresh_is_complete(paths, "clone"))
+    if (empty && !staging_is_complete(paths, "initdb") && !staging_is_complete(paths, "clone"))
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
-                       paths->fresh);
+                       paths->staging);
     if (empty) {
         if (rmdir(paths->data) != 0 && errno != ENOENT)
             return err_errno(err, errno, "cannot replace %s", paths->data);
-        code = fresh_disown(paths, err);
+        code = staging_keep_linked_dirs(paths, err);
         if (code == ERR_OK)
-            code = dir_rename(paths->fresh_data, paths->data, err);
+            code = dir_rename(paths->staging_data, paths->data, err);
     }
-    return code == ERR_OK ? fresh_remove(paths, err) : code;
+    return code == ERR_OK ? staging_remove(paths, err) : code;
 }
 
-enum err_code fresh_remove_data(const struct place *paths, struct err *err)
+enum err_code staging_remove_data_dir(const struct pg_paths *paths, struct err *err)
 {
     char removed[LIMIT_PATH];
     if (!file_exists(paths->data))
-        return fresh_remove(paths, err);
-    enum err_code code = fresh_prepare(paths, err);
+        return staging_remove(paths, err);
+    enum err_code code = staging_prepare(paths, err);
     if (code == ERR_OK)
-        code = dir_rename(paths->data, path_join(removed, paths->fresh, "removed"), err);
+        code = dir_rename(paths->data, path_join(removed, paths->staging, "removed"), err);
     if (code == ERR_OK)
         code = file_remove(paths->rewinding, err);
-    return code == ERR_OK ? fresh_remove(paths, err) : code;
+    return code == ERR_OK ? staging_remove(paths, err) : code;
 }

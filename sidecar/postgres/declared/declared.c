@@ -48,7 +48,7 @@ static int64_t retry_delay_ms(const struct declared *declared)
 
 static void poll_later(struct declared *declared)
 {
-    source_arm_loosely(declared->timer, POLL_MS, POLL_SLACK_MS);
+    source_arm_with_slack(declared->timer, POLL_MS, POLL_SLACK_MS);
 }
 
 static void retry_later(struct declared *declared)
@@ -62,7 +62,7 @@ static void finish_pass(struct declared *declared, const char *revision)
 {
     declared->finished = true;
     (void)text_copy(declared->revision, sizeof(declared->revision), revision);
-    postgres_changed(declared->postgres);
+    postgres_notify_changed(declared->postgres);
 }
 
 static void on_pass_done(void *arg, size_t failures, const char *first)
@@ -111,8 +111,8 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
     }
     declared->pass = pass_new(&(struct pass_spec){
         .loop = loop_of(declared),
-        .host = postgres->place.local_host,
-        .port = &postgres->place.port,
+        .host = postgres->paths.local_host,
+        .port = &postgres->paths.port,
         .config = &postgres->parts.config,
         .declared = file->spec,
         .bootstrap = file->bootstrap,
@@ -156,7 +156,7 @@ static void on_timer(void *arg)
     declared->forced = false;
     struct load *load = mem_struct(struct load);
     load->declared = declared;
-    load->file = declared_file_new(postgres->parts.config, postgres->place.post_bootstrap,
+    load->file = declared_file_new(postgres->parts.config, postgres->paths.post_bootstrap,
                                    due ? NULL : declared->file->stamps);
     declared->work = loop_work(loop_of(declared), load_work, on_loaded, load_free, load);
 }
@@ -177,7 +177,7 @@ static bool is_configured(const struct declared *declared)
     return declared->postgres->parts.config->roles_file != NULL;
 }
 
-void declared_see(struct declared *declared, const struct view *view)
+void declared_update(struct declared *declared, const struct view *view)
 {
     bool wanted = is_configured(declared) && view_is_primary(view) && view->pg.state == PG_UP &&
                   view_self_leads(view);
@@ -207,7 +207,7 @@ bool declared_pending(const struct declared *declared)
     return is_configured(declared) && !declared->finished;
 }
 
-void declared_fill(const struct declared *declared, struct pg_facts *facts)
+void declared_fill_facts(const struct declared *declared, struct pg_facts *facts)
 {
     (void)text_copy(facts->roles_revision, sizeof(facts->roles_revision), declared->revision);
     (void)text_copy(facts->roles_error, sizeof(facts->roles_error),

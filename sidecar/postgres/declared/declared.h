@@ -15,10 +15,10 @@ struct declared *declared_new(struct postgres *postgres);
 struct declared *declared_free(struct declared *declared);
 
 /* Call in each cycle. Abandons a running pass if this member is no longer the primary. */
-void declared_see(struct declared *declared, const struct view *view);
+void declared_update(struct declared *declared, const struct view *view);
 void declared_reload(struct declared *declared);
 /* True if roles_file is set and no pass has ended, with or without failures, since this member
  * became the primary. */
 bool declared_pending(const struct declared *declared);
 /* Sets roles_revision and roles_error. */
-void declared_fill(const struct declared *declared, struct pg_facts *facts);
+void declared_fill_facts(const struct declared *declared, struct pg_facts *facts);

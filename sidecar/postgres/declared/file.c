@@ -22,7 +22,7 @@ struct declared_file *declared_file_new(const struct config *config, const char 
                                 pg->rewind.username };
     struct declared_file *file = mem_struct(struct declared_file);
     file->path = mem_strdup(config->roles_file);
-    file->mark = mem_strdup(marker);
+    file->bootstrap_marker = mem_strdup(marker);
     file->stamps = json_deep_copy(stamps);
     size_t n = 0;
     for (size_t i = 0; i < sizeof(own) / sizeof(own[0]); i++)
@@ -40,7 +40,7 @@ struct declared_file *declared_file_free(struct declared_file *file)
     declared_spec_free(file->spec);
     json_decref(file->stamps);
     free(file->path);
-    free(file->mark);
+    free(file->bootstrap_marker);
     free(file);
     return NULL;
 }
@@ -105,7 +105,7 @@ static enum err_code read_spec(struct declared_file *file, struct err *err)
     /* Try JSON first, because libyaml rejects JSON's surrogate pairs. JSON errors quote the input,
      * so they are discarded. */
     if (code == ERR_OK && json_parse(text_str(&text), text.len, file->path, &tree, NULL) != ERR_OK)
-        code = yaml_parse_written(text_str(&text), text.len, file->path, &tree, NULL, err);
+        code = yaml_parse_hand_edited(text_str(&text), text.len, file->path, &tree, NULL, err);
     if (code != ERR_OK)
         return code;
     code = declared_spec_new(tree, (const char *const *)file->reserved, &file->spec, err);
@@ -119,7 +119,7 @@ void declared_file_load(struct declared_file *file)
     json_decref(file->stamps);
     file->stamps = json_object();
     file->loaded = true;
-    file->bootstrap = record_stamp(file, file->mark);
+    file->bootstrap = record_stamp(file, file->bootstrap_marker);
     (void)record_stamp(file, file->path);
     if (read_spec(file, &file->err) != ERR_OK)
         return;

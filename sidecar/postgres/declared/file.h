@@ -7,7 +7,8 @@
 
 struct declared_file {
     char *path;
-    char *mark;        /* path of the marker file that exists until post_bootstrap has succeeded */
+    /* path of the marker file that exists until post_bootstrap has succeeded */
+    char *bootstrap_marker;
     char *reserved[5]; /* pgvigil's own role names, NULL-terminated */
     json_t *stamps;    /* by path: inode, size and ctime of each file when it was read */
 

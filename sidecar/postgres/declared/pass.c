@@ -78,7 +78,7 @@ static void fail_task(struct pass *pass, const char *cause, const char *remedy)
         text_addf(&pass->first_failures, "%.600s", text_str(&line));
     else if (pass->first_failures.len + 2 + line.len <= pass->first_failures.max)
         text_addf(&pass->first_failures, ". %s", text_str(&line));
-    pass->no_ledger |= task->kind == TASK_LEDGER;
+    pass->no_ledger |= task->kind == TASK_RECORD_TABLES;
     if ((task->kind == TASK_ROLE || task->kind == TASK_DATABASE) && task->problem == NULL &&
         !pass->present)
         skip_dependents(pass);
@@ -117,7 +117,8 @@ static void apply_change(struct pass *pass, const json_t *state)
 {
     const struct task *task = current_task(pass);
     auto_free char *verifier =
-        task->password != NULL ? session_verifier(pass->session, task->name, task->password) : NULL;
+        task->password != NULL ? session_scram_verifier(pass->session, task->name, task->password)
+                               : NULL;
     const struct task_facts facts = { state, pass->spec.bootstrap, verifier };
     auto_text struct text sql = text_new(SQL_MAX);
     struct err err;
@@ -161,7 +162,7 @@ static void on_state(void *arg, const struct session_answer *answer)
 static void query_state(struct pass *pass)
 {
     auto_text struct text sql = text_new(SQL_MAX);
-    declared_sql_observe(current_task(pass), &sql);
+    declared_sql_query_state(current_task(pass), &sql);
     session_query(pass->session, &(struct session_query){
                                      .sql = text_str(&sql),
                                      .shape = SESSION_ROW,

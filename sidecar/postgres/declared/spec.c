@@ -221,7 +221,7 @@ static void add_roles(struct declared_spec *spec, const json_t *roles, const cha
     const json_t *entry;
     struct err err;
     if (json_array_size(roles) > 0)
-        add_task(spec, TASK_LEDGER, NULL, NULL);
+        add_task(spec, TASK_RECORD_TABLES, NULL, NULL);
     json_array_foreach (roles, at, entry) {
         const char *name = text_of(entry, "name");
         struct task *role = add_task(spec, TASK_ROLE, name, entry);
@@ -320,7 +320,7 @@ bool task_has_password(const struct task *task)
 void task_describe(const struct task *task, struct text *to)
 {
     switch (task->kind) {
-    case TASK_LEDGER:
+    case TASK_RECORD_TABLES:
         text_add(to, "schema \"pgvigil\"");
         break;
     case TASK_ROLE:

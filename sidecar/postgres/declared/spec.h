@@ -4,7 +4,7 @@
 #include "json/json.h"
 
 enum task_kind {
-    TASK_LEDGER, /* the tables that record which passwords and memberships pgvigil has set */
+    TASK_RECORD_TABLES, /* the tables that record which passwords and memberships pgvigil has set */
     TASK_ROLE,
     TASK_PASSWORD,
     TASK_REVOKE, /* the memberships that were removed from a role's entry */

@@ -65,11 +65,11 @@ static void add_grant_query(const struct task *task, struct text *sql)
         task->name, task->item, task->name, task->item);
 }
 
-void declared_sql_observe(const struct task *task, struct text *sql)
+void declared_sql_query_state(const struct task *task, struct text *sql)
 {
     text_add(sql, "SELECT coalesce((SELECT to_json(s) FROM (");
     switch (task->kind) {
-    case TASK_LEDGER:
+    case TASK_RECORD_TABLES:
         add_sql(
             sql,
             "SELECT true AS present, r.rolsuper AS trusted, (SELECT count(*) = 2 FROM pg_class"
@@ -308,7 +308,7 @@ enum err_code declared_sql_change(const struct task *task, const struct task_fac
                                   struct text *sql, struct err *err)
 {
     switch (task->kind) {
-    case TASK_LEDGER:
+    case TASK_RECORD_TABLES:
         return create_record_tables(facts->state, sql, err);
     case TASK_ROLE:
         change_role(task, facts, sql);

@@ -5,7 +5,7 @@
 #include "sidecar/postgres/declared/spec.h"
 
 /* Appends a query that returns the current state of the task's object as one JSON value. */
-void declared_sql_observe(const struct task *task, struct text *sql);
+void declared_sql_query_state(const struct task *task, struct text *sql);
 
 struct task_facts {
     const json_t *state;

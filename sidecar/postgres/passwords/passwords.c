@@ -57,7 +57,7 @@ static void switch_passwords(struct passwords *passwords, const char *output)
         conf_compare(passwords->pg);
 }
 
-void passwords_tool_ended(struct passwords *passwords, const char *output)
+void passwords_tool_exited(struct passwords *passwords, const char *output)
 {
     /* libpq appends this text to SQLSTATE 28P01. A running standby switches in
      * switch_if_not_streaming() instead. */
@@ -130,8 +130,8 @@ static bool is_in_effect(const struct passwords *passwords, const struct config_
     return match == PASSWORD_SAME;
 }
 
-static enum password_move decide_password_action(struct passwords *passwords, size_t at,
-                                                 const char *stored)
+static enum password_action decide_password_action(struct passwords *passwords, size_t at,
+                                                   const char *stored)
 {
     const struct config_login *login = passwords_login(passwords, at);
     struct role_state *state = &passwords->roles[at];
@@ -148,7 +148,7 @@ static enum password_move decide_password_action(struct passwords *passwords, si
         state->differs_since = (struct mono){ 0 };
     else if (state->differs_since.ms == 0)
         state->differs_since = now_of(passwords);
-    return password_move(&(struct password_facts){
+    return password_action(&(struct password_facts){
         .leads = passwords->leads,
         .from_file = login->password_file != NULL,
         .in_force = in_force,
@@ -175,7 +175,7 @@ static void accept_password(struct passwords *passwords, size_t at, const char *
         conf_compare(passwords->pg);
 }
 
-static void report_mismatch(struct passwords *passwords, size_t at, enum password_move action)
+static void report_mismatch(struct passwords *passwords, size_t at, enum password_action action)
 {
     const struct config_login *login = passwords_login(passwords, at);
     if (passwords->roles[at].reported)
@@ -185,7 +185,7 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
         log_warn(
             "passwords: the password of role %s was changed elsewhere and differs from %s; it will be "
             "set from that file when the file changes, or in %d s",
-            login->username, login->password_file, PASSWORD_PATIENCE_MS / 1000);
+            login->username, login->password_file, PASSWORD_PROPAGATION_MS / 1000);
     else if (passwords_previous(passwords, login) != NULL)
         log_warn(
             "passwords: role %s has neither the previous nor the new configured password, so it is "
@@ -205,13 +205,13 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
     const struct config_login *login = passwords_login(passwords, at);
     const char *stored = PQgetvalue(rows, (int)at, 0);
     bool usable = PQgetvalue(rows, (int)at, 1)[0] == 't';
-    bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PATIENCE_MS;
+    bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PROPAGATION_MS;
     if (passwords->leads && login->password_file != NULL) {
         schedule_check(passwords, RECHECK_MS);
         if (!usable && !passwords->roles[at].set)
             own_role_add_sql(sql, &passwords->pg->parts.config->postgresql, login->username);
     }
-    enum password_move action = decide_password_action(passwords, at, stored);
+    enum password_action action = decide_password_action(passwords, at, stored);
     switch (action) {
     case PASSWORD_ACCEPT:
         accept_password(passwords, at, stored);
@@ -242,11 +242,11 @@ static void restart_check(struct passwords *passwords, int64_t in_ms)
 
 static void report_failure(struct passwords *passwords, const struct session_answer *answer)
 {
-    if (passwords->leads && strcmp(passwords->complaint, answer->err->text) != 0)
+    if (passwords->leads && strcmp(passwords->last_error, answer->err->text) != 0)
         log_warn(
             "passwords: could not check or set the passwords of pgvigil's roles: %s; will retry",
             answer->err->text);
-    (void)text_copy(passwords->complaint, sizeof(passwords->complaint), answer->err->text);
+    (void)text_copy(passwords->last_error, sizeof(passwords->last_error), answer->err->text);
     restart_check(passwords, RETRY_MS);
 }
 
@@ -263,7 +263,7 @@ static void count_failed_write(struct passwords *passwords, const char *cause)
 
 static void forget_failures(struct passwords *passwords)
 {
-    passwords->complaint[0] = '\0';
+    passwords->last_error[0] = '\0';
     passwords->failed_writes = 0;
     alarm_clear(&passwords->pg->alarms, ALARM_PASSWORD_FAILED);
 }
@@ -309,8 +309,8 @@ static void on_rows(void *arg, const struct session_answer *answer)
 void passwords_observe(struct passwords *passwords, const struct view *view)
 {
     /* The bootstrap creates the roles itself. */
-    bool leads = view_is_primary(view) && view_self_leads(view) && view->store.config_exists &&
-                 view->store.initialize != 0;
+    bool leads = view_is_primary(view) && view_self_leads(view) && view->dcs.config_exists &&
+                 view->dcs.initialize != 0;
     switch_if_not_streaming(passwords, view);
     if (leads != passwords->leads || view->pg.state != PG_UP) {
         passwords->leads = leads;
@@ -326,7 +326,7 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
 
 /* ---- setup and cleanup ---- */
 
-void passwords_take_config(struct postgres *postgres, struct config *config)
+void passwords_update_config(struct postgres *postgres, struct config *config)
 {
     struct passwords *passwords = postgres->passwords;
     struct config_postgresql *pg = &config->postgresql;
@@ -360,8 +360,8 @@ struct passwords *passwords_new(struct postgres *postgres)
     passwords->pg = postgres;
     /* Its commits do not wait for a standby (session_settings.c), which may need the new password
      * to connect. */
-    passwords->session = upkeep_session(postgres, "-c statement_timeout=4000");
-    passwords->accepted = accepted_new(postgres->parts.loop, postgres->place.state_dir);
+    passwords->session = maintenance_session(postgres, "-c statement_timeout=4000");
+    passwords->accepted = accepted_new(postgres->parts.loop, postgres->paths.state_dir);
     return passwords;
 }
 

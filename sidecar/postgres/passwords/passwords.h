@@ -14,13 +14,13 @@ struct passwords *passwords_new(struct postgres *postgres);
 struct passwords *passwords_free(struct passwords *passwords);
 
 /* Fills previous_password in the logins of `config`. Call it before `config` comes into use. */
-void passwords_take_config(struct postgres *postgres, struct config *config);
+void passwords_update_config(struct postgres *postgres, struct config *config);
 /* Call in every cycle, once the view is complete. */
 void passwords_observe(struct passwords *passwords, const struct view *view);
 /* Puts the passwords that are expected to work into the password file. */
 void passwords_apply(const struct passwords *passwords, struct conf_files *files);
 /* If a tool's output shows that a password was refused, switches between the previous and the new
  * password for the next tool. */
-void passwords_tool_ended(struct passwords *passwords, const char *output);
+void passwords_tool_exited(struct passwords *passwords, const char *output);
 /* Call after initdb or a restore, when nothing is known about the passwords in the data. */
 void passwords_forget(struct passwords *passwords);

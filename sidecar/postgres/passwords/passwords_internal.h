@@ -25,7 +25,7 @@ struct passwords {
     struct mono pending_from; /* when the configuration last changed */
     struct mono stalled_from; /* when the standby last streamed or switched passwords */
     unsigned failed_writes;   /* consecutive failures */
-    char complaint[ERR_TEXT_MAX];
+    char last_error[ERR_TEXT_MAX];
 };
 
 /* Returns login number `at`; NULL if it has no password, or is the same role as an earlier

@@ -91,7 +91,7 @@ bool role_password_add_sql(struct text *sql, const struct session *session, cons
 {
     if (password_matches(role, password, stored) == PASSWORD_SAME)
         return false;
-    auto_free char *verifier = session_verifier(session, role, password);
+    auto_free char *verifier = session_scram_verifier(session, role, password);
     if (verifier == NULL)
         return false;
     auto_free char *name = session_quote_identifier(role);

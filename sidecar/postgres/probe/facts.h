@@ -80,9 +80,9 @@ struct pg_facts {
     struct pg_slot_fact *slots; /* all but temporary ones, sorted by name */
     size_t n_pending;           /* > 0: pending_restart */
     struct pg_pending *pending;
-    bool hide_pending;             /* the values of pending parameters must not be published */
-    char ssn[LIMIT_SSN];           /* synchronous_standby_names as the session shows it */
-    char collations[LIMIT_REASON]; /* databases with a collation version mismatch, or "" */
+    bool hide_pending;                 /* the values of pending parameters must not be published */
+    char sync_names[LIMIT_SYNC_NAMES]; /* synchronous_standby_names as the session shows it */
+    char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */
     bool data_checksums;
     bool wal_log_hints;
     enum archive_mode archive_mode;
@@ -91,7 +91,7 @@ struct pg_facts {
 
     enum member_state state; /* Patroni's state text */
     enum member_role role;   /* the role in PostgreSQL, regardless of the leader key */
-    char trouble[512];       /* why PostgreSQL is not running or replicating, for display; or "" */
+    char last_error[512];    /* why PostgreSQL is not running or replicating, for display; or "" */
     int clone_percent;       /* progress of a running base backup; -1: none */
     char roles_revision[LIMIT_NAME]; /* of the roles_file that was last reconciled; "": none */
     char roles_error[LIMIT_REASON];  /* "": the roles file is fully applied */

@@ -22,7 +22,7 @@ static enum member_state member_state_of(const struct postgres *postgres)
     case PG_UP:
         return MEMBER_RUNNING;
     case PG_STARTING:
-        return postgres->lives.answered && probe_state(postgres->probe)->stale
+        return postgres->starts.answered && probe_state(postgres->probe)->stale
                    ? MEMBER_STATE_UNKNOWN
                    : MEMBER_STARTING;
     case PG_STOPPING:
@@ -32,12 +32,12 @@ static enum member_state member_state_of(const struct postgres *postgres)
     }
     if (postgres->unmanaged.running)
         return answers_queries(postgres) ? MEMBER_RUNNING : MEMBER_STARTING;
-    if (postgres->lives.failures > 0)
+    if (postgres->starts.failures > 0)
         return MEMBER_START_FAILED;
     if (postgres->parts.settings->pause) /* an immediate shutdown looks like a crash */
         return MEMBER_STOPPED;
-    if (postgres->look.found.control_known && !controldata_clean(&postgres->look.found.control) &&
-        postgres->lives.answered)
+    if (postgres->scan.result.control_known && !controldata_clean(&postgres->scan.result.control) &&
+        postgres->starts.answered)
         return MEMBER_CRASHED;
     return MEMBER_STOPPED;
 }
@@ -45,7 +45,7 @@ static enum member_state member_state_of(const struct postgres *postgres)
 static enum member_role member_role_of(const struct postgres *postgres,
                                        const struct probe_state *probe)
 {
-    const struct look *scan = &postgres->look;
+    const struct datadir_scan *scan = &postgres->scan;
     bool standby = postgres->state == PG_UP ? probe->view.in_recovery : postgres->role.standby;
     if (postgres->state != PG_DOWN && standby && postgres->remote.leads)
         return MEMBER_ROLE_STANDBY_LEADER;
@@ -55,10 +55,10 @@ static enum member_role member_role_of(const struct postgres *postgres,
         return postgres->role.standby ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
     /* Other members may bootstrap a new cluster if this one reports "uninitialized", so a directory
      * that is unusable or not yet scanned must not be reported as such. */
-    enum data_dir dir = scan->dir_known ? scan->found.dir.dir : DATA_DIR_UNKNOWN;
-    if (dir == DATA_DIR_EMPTY || dir == DATA_DIR_FRESH)
+    enum data_dir dir = scan->dir_known ? scan->result.dir.dir : DATA_DIR_UNKNOWN;
+    if (dir == DATA_DIR_EMPTY || dir == DATA_DIR_STAGED)
         return MEMBER_ROLE_UNINITIALIZED;
-    return findings_was_primary(&scan->found) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
+    return scan_result_was_primary(&scan->result) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
 }
 
 /* ---- parameters that wait for a restart ---- */
@@ -86,7 +86,7 @@ static void add_pending(struct postgres *postgres, const struct probe_setting *s
                         const char *wanted)
 {
     struct pg_pending *pending =
-        list_append(postgres->pending, postgres->n_pending, postgres->pending_room);
+        list_append(postgres->pending, postgres->n_pending, postgres->pending_capacity);
     *pending = (struct pg_pending){ .name = "" };
     text_copy(pending->name, sizeof(pending->name), setting->name);
     text_copy(pending->old_value, sizeof(pending->old_value), setting->value);
@@ -98,10 +98,10 @@ static void add_pending(struct postgres *postgres, const struct probe_setting *s
 static void find_pending_restart(struct postgres *postgres, const struct probe_state *probe)
 {
     struct parameters parameters = { .n = 0 };
-    if (postgres->pending_for == probe->settings_round &&
+    if (postgres->pending_round == probe->settings_round &&
         postgres->pending_settings == postgres->parts.settings)
         return;
-    postgres->pending_for = probe->settings_round;
+    postgres->pending_round = probe->settings_round;
     postgres->pending_settings = postgres->parts.settings;
     postgres->n_pending = 0;
     postgres_parameters(postgres, !probe->view.in_recovery, &parameters);
@@ -154,12 +154,12 @@ static void fill_pending(struct postgres *postgres, const struct probe_state *pr
 
 static const char *current_error(const struct postgres *postgres)
 {
-    const struct look *scan = &postgres->look;
-    if (postgres->state == PG_DOWN && scan->dir_known && scan->found.dir.dir == DATA_DIR_BROKEN)
-        return scan->found.dir.trouble;
-    if (postgres->trouble[0] != '\0')
-        return postgres->trouble;
-    return postgres->state == PG_DOWN ? scan->trouble : "";
+    const struct datadir_scan *scan = &postgres->scan;
+    if (postgres->state == PG_DOWN && scan->dir_known && scan->result.dir.dir == DATA_DIR_BROKEN)
+        return scan->result.dir.error;
+    if (postgres->last_error[0] != '\0')
+        return postgres->last_error;
+    return postgres->state == PG_DOWN ? scan->last_error : "";
 }
 
 /* Refusing connections is part of a normal start. Any other error of the probe raises
@@ -169,20 +169,20 @@ static void report_slow_start(const struct postgres *postgres, const struct prob
 {
     enum { STARTING_MINUTES = 5 };
     int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->state_since);
-    if (facts->trouble[0] != '\0' || postgres->state != PG_STARTING || probe->stale ||
+    if (facts->last_error[0] != '\0' || postgres->state != PG_STARTING || probe->stale ||
         for_ms < STARTING_MINUTES * INT64_C(60000))
         return;
-    snprintf(facts->trouble, sizeof(facts->trouble),
+    snprintf(facts->last_error, sizeof(facts->last_error),
              "PostgreSQL has not accepted connections for over %d minutes (%.300s); see in the "
              "server log whether recovery advances",
-             STARTING_MINUTES, probe->trouble);
+             STARTING_MINUTES, probe->last_error);
 }
 
 static void report_replay_paused(const struct postgres *postgres, struct pg_facts *facts)
 {
-    if (facts->trouble[0] != '\0' || !facts->queryable || !facts->paused)
+    if (facts->last_error[0] != '\0' || !facts->queryable || !facts->paused)
         return;
-    text_copy(facts->trouble, sizeof(facts->trouble),
+    text_copy(facts->last_error, sizeof(facts->last_error),
               postgres_replay_held(postgres)
                   ? "replay is paused because the primary has higher parameter settings than "
                     "this standby; a restart applies them"
@@ -199,10 +199,10 @@ static void report_not_streaming(const struct postgres *postgres, const struct p
     const struct conf_role *role = &postgres->role;
     int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), probe->not_streaming_since);
     bool standby = facts->queryable && probe->view.in_recovery && role->upstream_host[0] != '\0';
-    if (facts->trouble[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS ||
+    if (facts->last_error[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS ||
         !probe->view.wal_exhausted)
         return;
-    snprintf(facts->trouble, sizeof(facts->trouble),
+    snprintf(facts->last_error, sizeof(facts->last_error),
              "not streaming from %s (%.200s:%d); see the server log for the cause "
              "(password, pg_hba.conf, slot, WAL or network)",
              role->upstream, role->upstream_host, role->upstream_port);
@@ -220,9 +220,9 @@ void facts_fill(struct postgres *postgres)
     facts->state = member_state_of(postgres);
     facts->role = member_role_of(postgres, probe);
     facts->clone_percent = postgres->clone_percent;
-    declared_fill(postgres->declared, facts);
+    declared_fill_facts(postgres->declared, facts);
     fill_pending(postgres, probe);
-    text_copy(facts->trouble, sizeof(facts->trouble), current_error(postgres));
+    text_copy(facts->last_error, sizeof(facts->last_error), current_error(postgres));
     report_slow_start(postgres, probe, facts);
     report_replay_paused(postgres,
                          facts); /* first, because a paused standby does not request WAL */

@@ -27,12 +27,12 @@ static void set_wal_missing(struct postgres *postgres, bool missing)
     if (missing)
         log_error("%s no longer has the WAL that this standby needs to resume streaming",
                   postgres->role.upstream);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
-bool upstream_must_ask_again(const struct upstream *upstream, bool archive)
+bool upstream_must_recheck(const struct upstream *upstream, bool archive)
 {
-    return upstream->gone != LSN_NONE && !upstream->wal_missing && !archive;
+    return upstream->removed_lsn != LSN_NONE && !upstream->wal_missing && !archive;
 }
 
 static void set_check_result(struct postgres *postgres, enum upstream_check check,
@@ -40,7 +40,7 @@ static void set_check_result(struct postgres *postgres, enum upstream_check chec
 {
     postgres->upstream.check = check;
     text_copy(postgres->upstream.fault, sizeof(postgres->upstream.fault), fault);
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
 /* Returns the slot that this standby streams from; "" if there is none or its name is invalid. */
@@ -48,7 +48,7 @@ static void upstream_slot_name(const struct postgres *postgres, char ret_slot[LI
 {
     const char *remote = postgres->parts.settings->standby.primary_slot_name;
     ret_slot[0] = '\0';
-    if (!remote_is_named(postgres->role.upstream)) {
+    if (!remote_is_remote_name(postgres->role.upstream)) {
         if (postgres->parts.settings->use_slots)
             member_slot_name(postgres->parts.config->name, ret_slot);
     } else if (remote != NULL &&
@@ -81,8 +81,8 @@ static void on_wal_checked(void *arg, const struct tool_result *result)
     struct upstream *upstream = &postgres->upstream;
     struct err err = { .code = ERR_OK };
     const char *bar = strchr(result->output, '|');
-    if (tool_verdict(result, "psql", &err) == ERR_OK && bar != NULL && bar > result->output) {
-        upstream->gone = bar[-1] == 't' && upstream->needs_wal ? upstream->next : LSN_NONE;
+    if (tool_check_result(result, "psql", &err) == ERR_OK && bar != NULL && bar > result->output) {
+        upstream->removed_lsn = bar[-1] == 't' && upstream->needs_wal ? upstream->next : LSN_NONE;
         check_slot_result(postgres, bar + 1);
     } else if (result->code == ERR_TIMEOUT) {
         set_check_result(postgres, UPSTREAM_REFUSES, "it does not respond to a query");
@@ -91,10 +91,10 @@ static void on_wal_checked(void *arg, const struct tool_result *result)
         set_check_result(postgres, UPSTREAM_SERVES, "");
     }
     upstream->tool = tool_call_free(upstream->tool);
-    if (upstream->gone == LSN_NONE)
+    if (upstream->removed_lsn == LSN_NONE)
         set_wal_missing(postgres, false);
-    if (upstream_must_ask_again(upstream, postgres_reads_archive(postgres)))
-        upstream->asked_at = (struct mono){ 0 };
+    if (upstream_must_recheck(upstream, postgres_reads_archive(postgres)))
+        upstream->checked_at = (struct mono){ 0 };
 }
 
 /* The WAL at `position` was removed if the upstream is past it and pg_wal lacks its segment. The
@@ -125,7 +125,7 @@ static void query_upstream(struct postgres *postgres, struct conf_target target,
     target.application_name = "pgvigil_upstream";
     target.version = postgres_version(postgres);
     postgres_conninfo(postgres, postgres->role.upstream, &target, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo), sql);
+    arguments_add_psql_query(&arguments, text_str(&conninfo), sql);
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
@@ -168,7 +168,7 @@ static void on_identified(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
     struct err err = { .code = ERR_OK };
-    bool connected = tool_verdict(result, "psql", &err) == ERR_OK;
+    bool connected = tool_check_result(result, "psql", &err) == ERR_OK;
     bool behind = connected && is_upstream_behind(postgres, result->output);
     bool ran = result->code == ERR_OK || result->code == ERR_TIMEOUT;
     if (result->code == ERR_TIMEOUT)
@@ -191,8 +191,8 @@ static void check_upstream_from(struct postgres *postgres, lsn_t position, bool 
                                         .walsender = true };
     upstream->next = position;
     upstream->needs_wal = needs_wal;
-    set_wal_missing(postgres,
-                    needs_wal && upstream->gone != LSN_NONE && upstream->gone == position);
+    set_wal_missing(postgres, needs_wal && upstream->removed_lsn != LSN_NONE &&
+                                  upstream->removed_lsn == position);
     query_upstream(postgres, target, "IDENTIFY_SYSTEM", on_identified);
 }
 
@@ -200,7 +200,7 @@ static void check_upstream_from(struct postgres *postgres, lsn_t position, bool 
 
 struct files_job {
     struct postgres *postgres;
-    struct place paths;
+    struct pg_paths paths;
     struct controldata control;
     struct wal_end end;
     bool has_label;
@@ -247,8 +247,8 @@ static void on_controldata(void *arg, const struct tool_result *result)
     struct upstream *upstream = &postgres->upstream;
     struct files_job *job = mem_struct(struct files_job);
     job->postgres = postgres;
-    job->paths = postgres->place;
-    enum err_code code = tool_verdict(result, "pg_controldata", &job->err);
+    job->paths = postgres->paths;
+    enum err_code code = tool_check_result(result, "pg_controldata", &job->err);
     if (code == ERR_OK)
         code = controldata_parse(result->output, &job->control, &job->err);
     upstream->tool = tool_call_free(upstream->tool);
@@ -263,7 +263,7 @@ static void on_controldata(void *arg, const struct tool_result *result)
 
 static void run_controldata(struct postgres *postgres)
 {
-    const char *const args[] = { postgres->place.data, NULL };
+    const char *const args[] = { postgres->paths.data, NULL };
     const struct tool_spec spec = {
         .program = "pg_controldata",
         .args = args,
@@ -276,27 +276,27 @@ static void run_controldata(struct postgres *postgres)
 
 /* ---- scheduling ---- */
 
-void upstream_forget(struct postgres *postgres)
+void upstream_reset(struct postgres *postgres)
 {
     tool_call_free(postgres->upstream.tool);
     source_free(postgres->upstream.work);
     postgres->upstream = (struct upstream){ .wal_missing = false };
 }
 
-void upstream_look(struct postgres *postgres, bool stuck)
+void upstream_check_if_stuck(struct postgres *postgres, bool stuck)
 {
     struct upstream *upstream = &postgres->upstream;
     struct mono now = loop_now(postgres->parts.loop);
     if (!stuck) {
-        upstream_forget(postgres);
+        upstream_reset(postgres);
         return;
     }
     bool recently =
-        upstream->asked_at.ms != 0 && mono_diff(now, upstream->asked_at) < CHECK_INTERVAL_MS;
+        upstream->checked_at.ms != 0 && mono_diff(now, upstream->checked_at) < CHECK_INTERVAL_MS;
     bool busy = upstream->tool != NULL || upstream->work != NULL || tools_busy(postgres->tools);
     if (recently || busy || postgres->role.upstream_host[0] == '\0')
         return;
-    upstream->asked_at = now;
+    upstream->checked_at = now;
     if (postgres->state == PG_UP)
         check_upstream_from(postgres, probe_state(postgres->probe)->view.position, true);
     else

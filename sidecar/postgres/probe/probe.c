@@ -31,7 +31,7 @@ enum {
 
 struct history_job {
     struct probe *probe;
-    struct place paths;
+    struct pg_paths paths;
     uint32_t tli;
     struct timeline timeline;
     char *file;
@@ -41,7 +41,7 @@ struct history_job {
 
 struct probe {
     struct loop *loop;
-    const struct place *paths;
+    const struct pg_paths *paths;
     probe_changed_fn *changed;
     void *arg;
     struct session *session;
@@ -56,7 +56,7 @@ struct probe {
     bool repeat; /* a round was requested while one was running */
     bool settings_due;
     struct mono settings_again;     /* a reload takes time, so read the parameters again then */
-    unsigned identified_connection; /* the connection on which probe_hello_sql ran */
+    unsigned identified_connection; /* the connection on which probe_server_info_sql ran */
     unsigned failures;
     struct mono stale_at; /* MONO_NEVER: the last round did not fail */
     struct mono deadline; /* of this round */
@@ -80,7 +80,7 @@ static struct probe_state empty_state(void)
 }
 
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
-                        const struct place *paths, probe_changed_fn *changed, void *arg)
+                        const struct pg_paths *paths, probe_changed_fn *changed, void *arg)
 {
     struct probe *probe = mem_struct(struct probe);
     struct session_options options = {
@@ -124,7 +124,7 @@ const struct probe_state *probe_state(const struct probe *probe)
     return &probe->state;
 }
 
-void probe_see_members(struct probe *probe, const struct store_view *dcs)
+void probe_set_members(struct probe *probe, const struct dcs_view *dcs)
 {
     probe->members.n = 0;
     for (size_t i = 0; i < dcs->n_peers; i++)
@@ -139,7 +139,8 @@ static int64_t round_interval_ms(const struct probe *probe)
         return probe->failures < FAST_RETRIES ? RETRY_MS : SLOW_RETRY_MS;
     if (probe->busy)
         return BUSY_MS;
-    bool watched = !probe->state.view.in_recovery && probe->state.view.ssn != SSN_EMPTY;
+    bool watched =
+        !probe->state.view.in_recovery && probe->state.view.sync_names != SYNC_NAMES_EMPTY;
     return watched || probe->state.not_streaming_since.ms != MONO_NEVER.ms ? WATCH_MS : IDLE_MS;
 }
 
@@ -151,7 +152,7 @@ static void end_round(struct probe *probe)
     probe->changed(probe->arg);
 }
 
-void probe_look(struct probe *probe)
+void probe_run_now(struct probe *probe)
 {
     if (!probe->running)
         return;
@@ -168,19 +169,19 @@ void probe_set_busy(struct probe *probe, bool busy)
     probe->busy = busy;
 }
 
-void probe_look_at_settings(struct probe *probe)
+void probe_refresh_settings(struct probe *probe)
 {
     probe->settings_due = true;
     probe->settings_again = mono_add(loop_now(probe->loop), SETTINGS_AGAIN_MS);
-    probe_look(probe);
+    probe_run_now(probe);
 }
 
-void probe_restart_follow(struct probe *probe)
+void probe_reset_streaming(struct probe *probe)
 {
     probe->state.not_streaming_since = MONO_NEVER;
     probe->round.next.not_streaming_since = MONO_NEVER;
     probe->state.view.final_position = probe->round.next.view.final_position = LSN_NONE;
-    probe_look(probe);
+    probe_run_now(probe);
 }
 
 static void stop_probing(struct probe *probe)
@@ -213,16 +214,16 @@ void probe_set_running(struct probe *probe, bool running, uint64_t child)
 /* The server closed the idle session: it is shutting down, or the backend was terminated. */
 static void on_session_lost(void *arg)
 {
-    probe_look(arg);
+    probe_run_now(arg);
 }
 
 /* ---- the end of a round ---- */
 
 static void record_error(struct probe *probe, const char *text)
 {
-    if (strcmp(probe->state.trouble, text) != 0)
+    if (strcmp(probe->state.last_error, text) != 0)
         log_debug("probe: %s", text);
-    snprintf(probe->state.trouble, sizeof(probe->state.trouble), "%.500s", text);
+    snprintf(probe->state.last_error, sizeof(probe->state.last_error), "%.500s", text);
 }
 
 /* Returns whether the server is gone, starting, stopping or rejecting the login, rather than merely
@@ -278,7 +279,7 @@ static void publish_round(struct probe *probe)
     next->stale = false;
     probe->stale_at = MONO_NEVER;
     next->answered_at = next->viewed_at = loop_now(probe->loop);
-    next->trouble[0] = '\0';
+    next->last_error[0] = '\0';
     next->view.position = probe->round.position;
     next->view.stalled_ms = stalled_ms(&probe->state, next);
     next->facts.queryable = true;
@@ -353,7 +354,7 @@ static void send_query(struct probe *probe, struct session *session, const char 
 {
     const struct session_query query = {
         .sql = sql,
-        .again = sql == probe_main_sql,
+        .prepare = sql == probe_main_sql,
         .shape = SESSION_ROW,
         .columns = columns,
         .deadline = probe->deadline,
@@ -417,7 +418,7 @@ static void on_main_result(void *arg, const struct session_answer *answer)
         return;
     }
     if (session_connections(probe->session) != probe->identified_connection) {
-        probe->repeat = true; /* the session has reconnected since probe_hello_sql ran */
+        probe->repeat = true; /* the session has reconnected since probe_server_info_sql ran */
         probe->identified_connection = 0;
         end_round(probe);
         return;
@@ -457,7 +458,7 @@ static void on_server_info(void *arg, const struct session_answer *answer)
         return;
     }
     probe->identified_connection = session_connections(probe->session);
-    probe_read_hello(answer->result, &probe->round.next);
+    probe_read_server_info(answer->result, &probe->round.next);
     send_query(probe, probe->session, probe_collations_sql, 1, on_collations);
 }
 
@@ -470,7 +471,8 @@ static void begin_round(void *arg)
                                          .lists = &probe->round_lists,
                                          .members = &probe->members };
     if (probe->identified_connection == 0 || session_backend_pid(probe->session) == 0)
-        send_query(probe, probe->session, probe_hello_sql, PROBE_HELLO_COLUMNS, on_server_info);
+        send_query(probe, probe->session, probe_server_info_sql, PROBE_SERVER_INFO_COLUMNS,
+                   on_server_info);
     else
         send_main_query(probe);
 }

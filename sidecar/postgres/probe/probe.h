@@ -44,13 +44,13 @@ struct probe_state {
     lsn_t stream_lost_at;              /* the replay position at that time */
     struct mono stream_seen_since;     /* 0: the last round saw no streaming */
     struct mono shown_streaming_until; /* MONO_NEVER while it streams; 0: it never did */
-    char trouble[512];                 /* why the server cannot be queried, or "" */
+    char last_error[512];              /* why the server cannot be queried, or "" */
 };
 
 /* `config` is as in session_options, and `paths` is borrowed. `changed` is called after every
  * round, even a failed one. */
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
-                        const struct place *paths, probe_changed_fn *changed, void *arg);
+                        const struct pg_paths *paths, probe_changed_fn *changed, void *arg);
 struct probe *probe_free(struct probe *probe);
 const struct probe_state *probe_state(const struct probe *probe);
 /* The server's history file, if it may have more entries than the view; else NULL. */
@@ -60,13 +60,13 @@ const char *probe_history_file(const struct probe *probe);
  * the state. `child` distinguishes one postmaster from the next. */
 void probe_set_running(struct probe *probe, bool running, uint64_t child);
 /* Call once per cycle. Sets the members whose WAL senders must be in the view. */
-void probe_see_members(struct probe *probe, const struct store_view *dcs);
+void probe_set_members(struct probe *probe, const struct dcs_view *dcs);
 /* While `busy` is set, rounds run at a short interval. */
 void probe_set_busy(struct probe *probe, bool busy);
 /* Starts a round now, or right after the current one. */
-void probe_look(struct probe *probe);
-/* Like probe_look, and also reads the parameters that are pending a restart. Call after a reload or
- * a change of the settings. */
-void probe_look_at_settings(struct probe *probe);
+void probe_run_now(struct probe *probe);
+/* Like probe_run_now, and also reads the parameters that are pending a restart. Call after a reload
+ * or a change of the settings. */
+void probe_refresh_settings(struct probe *probe);
 /* Resets the time since which the standby has not streamed. Call when its upstream changes. */
-void probe_restart_follow(struct probe *probe);
+void probe_reset_streaming(struct probe *probe);

@@ -68,7 +68,7 @@ enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json
     if (!json_is_array(rows))
         return err_set(err, ERR_PROTOCOL, "cannot read the list of replication slots");
     facts->n_slots = json_array_size(rows);
-    facts->slots = list_reserve(lists->slots, lists->slots_room, facts->n_slots);
+    facts->slots = list_reserve(lists->slots, lists->slots_capacity, facts->n_slots);
     for (size_t i = 0; i < facts->n_slots; i++)
         read_slot(json_array_get(rows, i), &facts->slots[i]);
     named_sort(facts->slots, facts->n_slots, sizeof(*facts->slots));
@@ -140,7 +140,7 @@ static enum rank sender_rank(const char *name, const struct names *members,
 {
     if (is_among(members, name))
         return RANK_MEMBER;
-    return is_among(&view->ssn_names, name) ? RANK_SYNCHRONOUS : RANK_OTHER;
+    return is_among(&view->sync_names_list, name) ? RANK_SYNCHRONOUS : RANK_OTHER;
 }
 
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
@@ -150,7 +150,8 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
     auto_json json_t *rows = parse_rows(json);
     if (!json_is_array(rows))
         return err_set(err, ERR_PROTOCOL, "cannot read the list of WAL senders");
-    facts->walsenders = list_reserve(lists->senders, lists->senders_room, json_array_size(rows));
+    facts->walsenders =
+        list_reserve(lists->senders, lists->senders_capacity, json_array_size(rows));
     facts->n_walsenders = view->n_walsenders = 0;
     for (enum rank rank = 0; rank < RANKS; rank++) {
         for (size_t i = 0; i < json_array_size(rows); i++) {
@@ -169,7 +170,7 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
 
 void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state)
 {
-    list_reserve(lists->settings, lists->settings_room, state->n_settings);
+    list_reserve(lists->settings, lists->settings_capacity, state->n_settings);
     for (size_t i = 0; i < state->n_settings; i++)
         lists->settings[i] = state->settings[i];
     state->settings = lists->settings;
@@ -180,7 +181,7 @@ void probe_lists_read_settings(struct probe_lists *lists, const char *json,
 {
     auto_json json_t *rows = parse_rows(json);
     state->n_settings = json_array_size(rows);
-    state->settings = list_reserve(lists->settings, lists->settings_room, state->n_settings);
+    state->settings = list_reserve(lists->settings, lists->settings_capacity, state->n_settings);
     for (size_t i = 0; i < state->n_settings; i++) {
         const json_t *row = json_array_get(rows, i);
         struct probe_setting *setting = &state->settings[i];

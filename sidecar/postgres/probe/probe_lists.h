@@ -7,11 +7,11 @@
 /* The storage that the lists in `struct probe_state` point into. */
 struct probe_lists {
     struct pg_slot_fact *slots;
-    size_t slots_room;
+    size_t slots_capacity;
     struct pg_walsender_fact *senders;
-    size_t senders_room;
+    size_t senders_capacity;
     struct probe_setting *settings;
-    size_t settings_room;
+    size_t settings_capacity;
 };
 
 void probe_lists_done(struct probe_lists *lists);

@@ -9,7 +9,7 @@
 
 enum { SHOWN_STREAMING_MS = 1000, STEADY_STREAM_MS = 2000 };
 
-const char *const probe_hello_sql =
+const char *const probe_server_info_sql =
     "SELECT current_setting('server_version_num'),"
     " (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,"
     " (SELECT system_identifier FROM pg_control_system()),"
@@ -127,7 +127,7 @@ static lsn_t to_lsn(const char *text)
     return text != NULL && lsn_parse(text, &lsn) ? lsn : LSN_NONE;
 }
 
-void probe_read_hello(const PGresult *result, struct probe_state *ret)
+void probe_read_server_info(const PGresult *result, struct probe_state *ret)
 {
     struct pg_facts *facts = &ret->facts;
     facts->server_version = (int)to_number(PQgetvalue(result, 0, 0));
@@ -197,8 +197,8 @@ static void read_primary(const PGresult *result, struct probe_round *round)
 static void track_streaming(struct probe_state *next, bool has_upstream, struct mono now)
 {
     const struct pg_facts *facts = &next->facts;
-    mono_keep_since(&next->stream_seen_since, facts->streaming, now);
-    bool works = mono_is_so_for(next->stream_seen_since, now, STEADY_STREAM_MS) ||
+    mono_track_since(&next->stream_seen_since, facts->streaming, now);
+    bool works = mono_true_for(next->stream_seen_since, now, STEADY_STREAM_MS) ||
                  (facts->streaming && facts->replayed != next->stream_lost_at);
     if (works || !has_upstream) {
         next->not_streaming_since = MONO_NEVER;
@@ -292,8 +292,9 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     probe_lists_keep_settings(ret->lists, &ret->next);
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
-    text_copy(facts->ssn, sizeof(facts->ssn), column(result, COL_SYNC_NAMES));
-    view->ssn = ssn_parse(facts->ssn, &view->ssn_names, &view->ssn_any);
+    text_copy(facts->sync_names, sizeof(facts->sync_names), column(result, COL_SYNC_NAMES));
+    view->sync_names =
+        sync_names_parse(facts->sync_names, &view->sync_names_list, &view->sync_names_any);
     view->final_position = to_lsn(column(result, COL_FINAL));
     if (probe_lists_read_slots(ret->lists, column(result, COL_SLOTS), facts, err) != ERR_OK ||
         probe_lists_read_senders(ret->lists, column(result, COL_SENDERS), ret->members, facts, view,

@@ -6,11 +6,11 @@
 #include "sidecar/postgres/probe/probe.h"
 #include "sidecar/postgres/probe/probe_lists.h"
 
-extern const char *const probe_hello_sql;
+extern const char *const probe_server_info_sql;
 extern const char *const probe_collations_sql;
 extern const char *const probe_main_sql;
 extern const char *const probe_pending_sql;
-enum { PROBE_HELLO_COLUMNS = 6, PROBE_MAIN_COLUMNS = 22 };
+enum { PROBE_SERVER_INFO_COLUMNS = 6, PROBE_MAIN_COLUMNS = 22 };
 
 /* The results that a round collects before they are published. */
 struct probe_round {
@@ -23,6 +23,6 @@ struct probe_round {
 };
 
 /* The state to fill must start as a copy of the previous one. `now` is the time of the response. */
-void probe_read_hello(const PGresult *result, struct probe_state *ret);
+void probe_read_server_info(const PGresult *result, struct probe_state *ret);
 enum err_code probe_read_main(const PGresult *result, struct mono now, struct probe_round *ret,
                               struct err *err);

@@ -201,7 +201,7 @@ static enum want connect_start(struct session *session)
     snprintf(port, sizeof(port), "%d", *session->port);
     char name[LIMIT_URL];
     bool named = !local && config_listen_name(pg->listen, name);
-    add_keyword(&keywords, "host", named ? name : place_host_name(session->host));
+    add_keyword(&keywords, "host", named ? name : local_tls_host_name(session->host));
     add_keyword(&keywords, "hostaddr",
                 local ? NULL : session->host); /* the name is not looked up */
     add_keyword(&keywords, "port", port);
@@ -523,7 +523,7 @@ static void wait_for_socket(struct session *session, int interest)
         session->socket =
             loop_fd(session->loop, PQsocket(session->conn), interest, on_socket, session);
     else
-        source_interest(session->socket, interest);
+        source_set_interest(session->socket, interest);
 }
 
 static void advance_session(void *arg)
@@ -588,7 +588,7 @@ void session_query(struct session *session, const struct session_query *query)
     session->timed_out = false;
     session->use_previous_password = false;
     session->sql = mem_strdup(query->sql);
-    session->prepare = query->again;
+    session->prepare = query->prepare;
     session->messages = query->messages;
     session->n_messages = query->n_messages;
     session->shape = query->shape;
@@ -601,7 +601,7 @@ void session_query(struct session *session, const struct session_query *query)
 
 /* ---- strings ---- */
 
-char *session_verifier(const struct session *session, const char *user, const char *password)
+char *session_scram_verifier(const struct session *session, const char *user, const char *password)
 {
     if (session_backend_pid(session) == 0)
         return NULL;
@@ -635,7 +635,7 @@ char *session_quote_identifier(const char *text)
     return quote(text, '"', "");
 }
 
-void session_text(const PGresult *result, int column, char *ret_text, size_t size)
+void session_copy_column(const PGresult *result, int column, char *ret_text, size_t size)
 {
     text_copy(ret_text, size, PQgetvalue(result, 0, column));
 }

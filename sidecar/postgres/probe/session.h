@@ -58,7 +58,7 @@ struct session_query {
     const char *sql; /* copied */
     /* Runs `sql`, a frequently repeated SELECT, as a prepared statement, because planning is most
      * of its cost. A connection keeps only the last such statement. */
-    bool again;
+    bool prepare;
     /* If the command starts streaming, these are sent and the stream is ended. Borrowed until
      * `done`. */
     const struct session_message *messages;
@@ -90,10 +90,10 @@ unsigned session_connections(const struct session *session);
 
 /* Returns the SCRAM verifier of a password, so that the password itself is never sent, or NULL
  * while not connected. The caller frees it. */
-char *session_verifier(const struct session *session, const char *user, const char *password);
+char *session_scram_verifier(const struct session *session, const char *user, const char *password);
 
 /* These quote `text` for SQL. The caller frees the result. */
 char *session_quote_literal(const char *text);
 char *session_quote_identifier(const char *text);
 /* Copies a column of the first row into `ret_text`, truncating it. SQL NULL gives "". */
-void session_text(const PGresult *result, int column, char *ret_text, size_t size);
+void session_copy_column(const PGresult *result, int column, char *ret_text, size_t size);

@@ -13,9 +13,9 @@ struct postgres;
 struct upstream {
     struct tool_call *tool;
     struct source *work;
-    struct mono asked_at; /* start of the last check; 0: the next one is due at once */
-    lsn_t next;           /* the end of the local WAL, where streaming must resume */
-    lsn_t gone;           /* an LSN whose segment the upstream has removed; LSN_NONE: none */
+    struct mono checked_at; /* start of the last check; 0: the next one is due at once */
+    lsn_t next;             /* the end of the local WAL, where streaming must resume */
+    lsn_t removed_lsn;      /* an LSN whose segment the upstream has removed; LSN_NONE: none */
     bool wal_missing;
     int64_t changed_s; /* during startup: modification time of the WAL at the last check */
     bool needs_wal;    /* replay cannot continue without the WAL from `next` on */
@@ -28,9 +28,9 @@ struct upstream {
  * removing it, so it counts as missing only if a second check finds the same position. Fetching
  * from an archive takes longer, so with `archive` the second check waits for the regular
  * interval. */
-bool upstream_must_ask_again(const struct upstream *upstream, bool archive);
+bool upstream_must_recheck(const struct upstream *upstream, bool archive);
 /* Call after each probe round. Starts a check if the standby is `stuck` and one is due. */
-void upstream_look(struct postgres *postgres, bool stuck);
+void upstream_check_if_stuck(struct postgres *postgres, bool stuck);
 /* Cancels the check and discards its results, when the upstream has changed or they are
  * obsolete. */
-void upstream_forget(struct postgres *postgres);
+void upstream_reset(struct postgres *postgres);

@@ -21,7 +21,7 @@ static void finish_check(struct postgres *postgres, bool advanced, int64_t pause
     drain->not_before = mono_add(now, pause_ms);
     if (advanced)
         drain->advanced_at = now;
-    postgres_changed(postgres);
+    postgres_notify_changed(postgres);
 }
 
 /* ---- the remote ---- */
@@ -214,15 +214,15 @@ static void fetch_next(struct postgres *postgres, const struct view *view)
         drain->search = (struct archive_end){
             .timeline = view->pg.timeline,
             .position = view->pg.position,
-            .segment_size = postgres->look.found.control.segment_size,
-            .vouched = drain->seen.remote == REMOTE_IS_STANDBY,
+            .segment_size = postgres->scan.result.control.segment_size,
+            .remote_confirmed = drain->seen.remote == REMOTE_IS_STANDBY,
             .streams = view->pg.streaming,
         };
     drain->searching = true;
     text_add(&command, "PGVIGIL_FETCH=");
     expand_command(postgres->parts.settings->standby.restore_command,
                    archive_end_file(&drain->search, name), &command);
-    const char *const args[] = { "-c", fetch_script, postgres->place.data, name, NULL };
+    const char *const args[] = { "-c", fetch_script, postgres->paths.data, name, NULL };
     const char *const env[] = { text_str(&command), NULL };
     const struct tool_spec spec = {
         .program = "/bin/sh",
@@ -273,7 +273,7 @@ static void continue_checks(struct postgres *postgres, const struct view *view)
         postgres->drain.searching = false;
         if (!answered)
             query_remote_hosts(postgres, view->now);
-    } else if (view->policy.remote_archive && postgres->look.found.control_known) {
+    } else if (view->policy.remote_archive && postgres->scan.result.control_known) {
         fetch_next(postgres, view);
     }
 }

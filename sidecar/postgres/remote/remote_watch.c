@@ -31,7 +31,7 @@ static void query_remote(struct postgres *postgres, const char *command, tool_do
         .primary = true,
     };
     postgres_conninfo(postgres, REMOTE_NAME, &target, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo), command);
+    arguments_add_psql_query(&arguments, text_str(&conninfo), command);
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
@@ -48,10 +48,10 @@ static void finish_query(struct postgres *postgres, enum err_code code, const st
     struct remote_watch *watch = &postgres->remote;
     if (code != ERR_OK)
         log_debug("could not read the remote primary's timeline history: %s", err->text);
-    watch->told = code == ERR_OK ? watch->coming : (struct remote_view){ 0 };
+    watch->result = code == ERR_OK ? watch->partial : (struct remote_view){ 0 };
     watch->tool = tool_call_free(watch->tool);
-    watch->asked_at = loop_now(postgres->parts.loop);
-    postgres_changed(postgres);
+    watch->queried_at = loop_now(postgres->parts.loop);
+    postgres_notify_changed(postgres);
 }
 
 /* The reply is "<file name>|<content>". Of a long reply only the end is kept, which starts inside a
@@ -59,11 +59,11 @@ static void finish_query(struct postgres *postgres, enum err_code code, const st
 static void on_history(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
-    struct timeline *timeline = &postgres->remote.coming.timeline;
+    struct timeline *timeline = &postgres->remote.partial.timeline;
     struct err err = { .code = ERR_OK };
     bool cut = strlen(result->output) > LIMIT_PROCESS_OUTPUT / 2;
     const char *bar = strchr(result->output, cut ? '\n' : '|');
-    enum err_code code = tool_verdict(result, "psql", &err);
+    enum err_code code = tool_check_result(result, "psql", &err);
     if (code == ERR_OK)
         code = bar != NULL ? timeline_parse(timeline->tli, bar + 1, timeline, &err)
                            : err_set(&err, ERR_PROTOCOL, "unexpected reply to TIMELINE_HISTORY");
@@ -74,13 +74,13 @@ static void on_history(void *arg, const struct tool_result *result)
 static void on_identified(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
-    struct remote_view *partial = &postgres->remote.coming;
+    struct remote_view *partial = &postgres->remote.partial;
     struct err err = { .code = ERR_OK };
     char command[LIMIT_NAME], *rest;
     *partial = (struct remote_view){ .system_id = strtoull(result->output, &rest, 10) };
     if (*rest == '|')
         partial->timeline.tli = (uint32_t)strtoul(rest + 1, NULL, 10);
-    enum err_code code = tool_verdict(result, "psql", &err);
+    enum err_code code = tool_check_result(result, "psql", &err);
     if (code != ERR_OK || partial->timeline.tli <= 1) {
         finish_query(postgres, code, &err);
         return;
@@ -93,9 +93,9 @@ static void on_identified(void *arg, const struct tool_result *result)
 static void reset_watch(struct remote_watch *watch)
 {
     watch->tool = tool_call_free(watch->tool);
-    watch->told.system_id = 0;
-    watch->told.timeline.tli = watch->told.timeline.n = 0;
-    watch->asked_at = (struct mono){ 0 };
+    watch->result.system_id = 0;
+    watch->result.timeline.tli = watch->result.timeline.n = 0;
+    watch->queried_at = (struct mono){ 0 };
 }
 
 static json_t *recovery_parameters(const struct standby_cluster *standby)
@@ -117,13 +117,13 @@ static void update_remote_address(struct postgres *postgres)
     if (!standby->active || postgres->writing)
         return;
     bool moved =
-        remote_is_named(role->upstream) &&
+        remote_is_remote_name(role->upstream) &&
         (strcmp(role->upstream_host, standby->host) != 0 || role->upstream_port != standby->port);
     if (moved) {
         memcpy(role->upstream_host, standby->host, sizeof(role->upstream_host));
         role->upstream_port = (int)standby->port;
-        probe_restart_follow(postgres->probe);
-        upstream_forget(postgres);
+        probe_reset_streaming(postgres->probe);
+        upstream_reset(postgres);
         reset_watch(watch);
         conf_compare(postgres);
     }
@@ -144,13 +144,13 @@ void remote_watch_update(struct postgres *postgres, struct view *view)
     watch->leads = view_self_leads(view) && view->pg.in_recovery &&
                    (view->policy.standby_cluster || watch->leads);
     update_remote_address(postgres);
-    if (!remote_is_wanted(view))
+    if (!remote_history_is_needed(view))
         reset_watch(watch);
     else if (watch->tool == NULL && !tools_busy(postgres->tools) &&
-             (watch->asked_at.ms == 0 ||
-              mono_diff(view->now, watch->asked_at) >= QUERY_INTERVAL_MS))
+             (watch->queried_at.ms == 0 ||
+              mono_diff(view->now, watch->queried_at) >= QUERY_INTERVAL_MS))
         query_remote(postgres, "IDENTIFY_SYSTEM", on_identified);
-    view->remote = watch->told;
+    view->remote = watch->result;
     drain_update(postgres, view);
 }
 

@@ -10,8 +10,8 @@ struct remote_watch {
     bool leads;       /* the role is standby_leader, until the promotion is complete */
     json_t *recovery; /* standby_cluster's recovery parameters; kept until promotion */
     struct tool_call *tool;
-    struct mono asked_at;
-    struct remote_view coming, told;
+    struct mono queried_at;
+    struct remote_view partial, result;
 };
 
 /* Call once per cycle, after view->pg is filled. Sets view->remote and view->drain. If the local

@@ -82,7 +82,7 @@ static bool poll_again(struct slot_fetch *fetch)
 {
     if (!mono_before(loop_now(fetch->pg->parts.loop), fetch->until))
         return false;
-    probe_look(fetch->pg->probe);
+    probe_run_now(fetch->pg->probe);
     source_arm_in(fetch->timer, POLL_MS);
     return true;
 }
@@ -224,7 +224,7 @@ static void save_snapshot(struct slot_fetch *fetch)
     job->seed = fetch->spec.seed;
     text_copy(job->slot, sizeof(job->slot), fetch->spec.slot.name);
     text_copy(job->directory, sizeof(job->directory),
-              job->seed ? fetch->pg->place.data : fetch->pg->place.state_dir);
+              job->seed ? fetch->pg->paths.data : fetch->pg->paths.state_dir);
     fetch->work = loop_work(fetch->pg->parts.loop, write_snapshot, on_snapshot, free, job);
 }
 
@@ -339,7 +339,7 @@ static void on_primary_result(void *arg, const struct tool_result *result)
 {
     struct slot_fetch *fetch = arg;
     struct err err = { .code = ERR_OK };
-    if (tool_verdict(result, "psql", &err) != ERR_OK)
+    if (tool_check_result(result, "psql", &err) != ERR_OK)
         err_wrap(&err, "cannot read it from the primary");
     else if (!parse_primary_result(fetch, result->output))
         err_set(&err, ERR_NOT_FOUND, "the primary has no usable slot of this name; see its alarms");
@@ -393,9 +393,9 @@ static void query_primary(struct slot_fetch *fetch, const char *host, int port)
         .application_name = "pgvigil_upstream",
         .version = postgres_version(postgres),
     };
-    conf_conninfo(&postgres->place, &target, &conninfo);
+    conf_conninfo(&postgres->paths, &target, &conninfo);
     build_primary_query(fetch, &sql);
-    arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
+    arguments_add_psql_query(&arguments, text_str(&conninfo), text_str(&sql));
     const struct tool_spec spec = {
         .program = "psql",
         .args = (const char *const *)arguments.item,
@@ -415,8 +415,8 @@ struct slot_fetch *slot_fetch_start(struct postgres *postgres, const struct slot
     fetch->pg = postgres;
     fetch->spec = *spec;
     fetch->timer = loop_timer(postgres->parts.loop, on_timer, fetch);
-    fetch->session = upkeep_session(postgres, "-c statement_timeout=10000");
-    fetch->anchor = upkeep_session_to(postgres, NULL, true, NULL);
+    fetch->session = maintenance_session(postgres, "-c statement_timeout=10000");
+    fetch->anchor = maintenance_session_to(postgres, NULL, true, NULL);
     if (conf_parse_url(spec->conn_url, host, &port))
         query_primary(fetch, host, port);
     else

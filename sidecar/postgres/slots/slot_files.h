@@ -18,7 +18,7 @@ struct slot_file {
 
 /* Owns its array. A zero-initialized struct is an empty list. */
 struct slot_files {
-    size_t n, room;
+    size_t n, capacity;
     struct slot_file *item;
 };
 

@@ -13,8 +13,8 @@
 
 enum {
     QUICK_MS = 3000,
-    SLOW_MS = 600000, /* a new logical slot waits for all running transactions */
-    PACE_MS = 2000,   /* between two tasks of one kind for one slot */
+    SLOW_MS = 600000,   /* a new logical slot waits for all running transactions */
+    INTERVAL_MS = 2000, /* between two tasks of one kind for one slot */
     RETRY_MS = 1000,
     RETRY_MAX_MS = 10000,
     WAKE_AFTER_MS = 3000,
@@ -31,11 +31,11 @@ enum {
 /* Retry and error state of one slot's task. */
 struct task_state {
     char name[LIMIT_NAME];
-    enum slot_act act;
+    enum slot_action act;
     bool planned; /* in this cycle */
     bool permanent;
     bool unbatched; /* its batch failed, possibly because of this slot, so it runs unbatched */
-    lsn_t stuck_at; /* SLOT_WAKE: the position at which synchronization is stuck */
+    lsn_t stuck_at; /* SLOT_WAKE_SYNC: the position at which synchronization is stuck */
     int64_t retry_ms;
     struct mono not_before;
     struct mono restart_not_before;
@@ -82,17 +82,17 @@ static const struct slot_task *first_task(const struct lane *lane)
 /* Finds or adds the task's state. The pointer is valid until the next call. */
 static struct task_state *state_of(struct slot_runner *runner, const struct slot_task *task)
 {
-    struct task_states *states = task->act == SLOT_ADVANCE ? &runner->advances : &runner->others;
+    struct task_states *states = task->action == SLOT_ADVANCE ? &runner->advances : &runner->others;
     size_t before = states->n;
     struct task_state *state = named_add(states->item, states->n, states->room, task->slot.name);
     if (states->n != before)
-        state->act = SLOT_COMPLAIN; /* so that any other action is seen as a new task */
+        state->act = SLOT_RAISE_ALARM; /* so that any other action is seen as a new task */
     return state;
 }
 
 static void set_error(struct task_state *state, const char *error, struct mono now)
 {
-    mono_keep_since(&state->error_since, true, now);
+    mono_track_since(&state->error_since, true, now);
     text_copy(state->error, sizeof(state->error), error);
 }
 
@@ -109,7 +109,7 @@ static void back_off(struct task_state *state, struct mono now)
 static void end_batch(struct lane *lane, const char *error)
 {
     struct slot_runner *runner = lane->runner;
-    bool advances = first_task(lane)->act == SLOT_ADVANCE;
+    bool advances = first_task(lane)->action == SLOT_ADVANCE;
     for (size_t i = 0; i < lane->batch.n; i++) {
         struct task_state *state = state_of(runner, &lane->batch.item[i]);
         state->unbatched = advances && error != NULL;
@@ -124,9 +124,9 @@ static void end_batch(struct lane *lane, const char *error)
         }
     }
     if (!advances)
-        probe_look(runner->pg->probe);
+        probe_run_now(runner->pg->probe);
     if (!advances || lane->backlog)
-        postgres_changed(runner->pg);
+        postgres_notify_changed(runner->pg);
 }
 
 static void forget_finished(struct task_states *states, struct mono now)
@@ -154,7 +154,7 @@ static size_t count_failing(const struct task_states *states, struct mono now,
     for (size_t i = 0; i < states->n; i++) {
         const struct task_state *state = &states->item[i];
         if (!state->planned || !state->permanent ||
-            !mono_is_so_for(state->error_since, now, ALARM_AFTER_MS))
+            !mono_true_for(state->error_since, now, ALARM_AFTER_MS))
             continue;
         if (*first == NULL)
             *first = state;
@@ -199,7 +199,7 @@ void slot_runner_retry(struct slot_runner *runner)
 
 static bool needs_decoding(const struct slot_task *task)
 {
-    return task->slot.logical && (task->act == SLOT_CREATE || task->act == SLOT_ADVANCE);
+    return task->slot.logical && (task->action == SLOT_CREATE || task->action == SLOT_ADVANCE);
 }
 
 static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
@@ -228,7 +228,7 @@ static void on_disconnected(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
     auto_text struct text sql = text_new(256);
-    slot_sql_adopt(&sql, first_task(lane)->slot.name);
+    slot_sql_enable_failover(&sql, first_task(lane)->slot.name);
     if (answer->code != ERR_OK || PQntuples(answer->result) == 0) {
         on_answered(lane, answer);
         return;
@@ -238,11 +238,11 @@ static void on_disconnected(void *arg, const struct session_answer *answer)
 
 static void log_task(const struct slot_task *task)
 {
-    if (task->act == SLOT_CREATE)
+    if (task->action == SLOT_CREATE)
         log_info("creating replication slot %s", task->slot.name);
-    else if (task->act == SLOT_DROP)
+    else if (task->action == SLOT_DROP)
         log_info("dropping replication slot %s: %s", task->slot.name, task->why);
-    else if (task->act == SLOT_ADOPT)
+    else if (task->action == SLOT_ENABLE_FAILOVER)
         log_info("enabling failover for replication slot %s; a streaming consumer has to reconnect",
                  task->slot.name);
 }
@@ -254,10 +254,12 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     bool slow = needs_decoding(task);
     slot_sql_add(&sql, &lane->batch, facts);
     if (task->slot.logical)
-        lane->session = upkeep_session_to(
-            lane->runner->pg, slow ? task->slot.database : NULL, task->act == SLOT_ADOPT,
-            slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500");
-    send_sql(lane, text_str(&sql), task->act == SLOT_ADOPT ? on_disconnected : on_answered);
+        lane->session = maintenance_session_to(lane->runner->pg, slow ? task->slot.database : NULL,
+                                               task->action == SLOT_ENABLE_FAILOVER,
+                                               slow ? "-c statement_timeout=600000"
+                                                    : "-c statement_timeout=2500");
+    send_sql(lane, text_str(&sql),
+             task->action == SLOT_ENABLE_FAILOVER ? on_disconnected : on_answered);
 }
 
 static void on_sync_ended(void *arg, const struct session_answer *answer)
@@ -267,10 +269,10 @@ static void on_sync_ended(void *arg, const struct session_answer *answer)
         log_debug("could not end slot synchronization: %s", answer->err->text);
 }
 
-void slot_runner_end_sync(struct slot_runner *runner)
+void slot_runner_stop_sync(struct slot_runner *runner)
 {
     if (!session_busy(runner->physical.session))
-        send_sql(&runner->physical, slot_sql_end_sync, on_sync_ended);
+        send_sql(&runner->physical, slot_sql_stop_sync, on_sync_ended);
 }
 
 /* ---- files ---- */
@@ -283,7 +285,7 @@ static void stage_file(struct slot_runner *runner, const struct slot_task *task,
              file->len > 0 ? "copied from the primary" : "removed");
     if (files->n == 0)
         runner->files_at = now_of(runner);
-    *list_append(files->item, files->n, files->room) = *file;
+    *list_append(files->item, files->n, files->capacity) = *file;
     state_of(runner, task)->restart_not_before = mono_add(now_of(runner), RESTART_MS);
 }
 
@@ -310,10 +312,10 @@ static void on_fetched(void *arg, const struct err *err, const struct slot_file 
 
 static void begin_fetch(struct slot_runner *runner, const struct view *view)
 {
-    const struct peer *leader = view_peer(view, view->store.leader);
+    const struct peer *leader = view_peer(view, view->dcs.leader);
     const struct slot_fetch_spec spec = {
         .slot = first_task(&runner->logical)->slot,
-        .seed = first_task(&runner->logical)->act == SLOT_SEED,
+        .seed = first_task(&runner->logical)->action == SLOT_SEED,
         .conn_url = leader != NULL ? leader->member.conn_url : "",
         .reserved = runner->files.n,
         .done = on_fetched,
@@ -337,24 +339,24 @@ void slot_runner_take_files(struct slot_runner *runner, struct slot_files *ret_f
 
 static bool needs_restart(const struct slot_task *task)
 {
-    return task->act == SLOT_COPY || task->act == SLOT_UNLOAD;
+    return task->action == SLOT_COPY || task->action == SLOT_REMOVE_FILES;
 }
 
 static void update_task_state(struct task_state *state, const struct slot_task *task,
                               struct mono now, bool restart_due)
 {
-    bool is_new =
-        state->act != task->act || (task->act == SLOT_WAKE && state->stuck_at != task->lsn);
+    bool is_new = state->act != task->action ||
+                  (task->action == SLOT_WAKE_SYNC && state->stuck_at != task->lsn);
     state->planned = true;
     state->permanent = task->permanent;
     if (is_new) {
-        state->act = task->act;
+        state->act = task->action;
         state->stuck_at = task->lsn;
         state->retry_ms = 0;
         state->error_since = (struct mono){ 0 };
-        state->not_before = mono_add(now, task->act == SLOT_WAKE ? WAKE_AFTER_MS : 0);
+        state->not_before = mono_add(now, task->action == SLOT_WAKE_SYNC ? WAKE_AFTER_MS : 0);
     }
-    if (task->act == SLOT_COMPLAIN)
+    if (task->action == SLOT_RAISE_ALARM)
         set_error(state, task->why, now);
     else if (needs_restart(task) && !restart_due && mono_before(now, state->restart_not_before))
         set_error(state, "its files are replaced at a restart, at most once in 5 minutes", now);
@@ -362,7 +364,7 @@ static void update_task_state(struct task_state *state, const struct slot_task *
 
 static bool is_due(const struct task_state *state, const struct slot_task *task, struct mono now)
 {
-    return task->act != SLOT_COMPLAIN && !mono_before(now, state->not_before) &&
+    return task->action != SLOT_RAISE_ALARM && !mono_before(now, state->not_before) &&
            !(needs_restart(task) && mono_before(now, state->restart_not_before));
 }
 
@@ -397,10 +399,10 @@ static const struct slot_task *next_task(struct lane *lane, const struct slot_ta
 static bool can_join_batch(struct lane *lane, const struct slot_task *task)
 {
     const struct slot_task *first = first_task(lane);
-    if (task->act != first->act)
+    if (task->action != first->action)
         return false;
-    if (task->act != SLOT_ADVANCE)
-        return task->act == SLOT_WAKE || task->act == SLOT_UNLOAD;
+    if (task->action != SLOT_ADVANCE)
+        return task->action == SLOT_WAKE_SYNC || task->action == SLOT_REMOVE_FILES;
     return lane->batch.n < (task->slot.logical ? LOGICAL_BATCH : PHYSICAL_BATCH) &&
            strcmp(task->slot.database, first->slot.database) == 0 &&
            !state_of(lane->runner, first)->unbatched && !state_of(lane->runner, task)->unbatched;
@@ -409,13 +411,13 @@ static bool can_join_batch(struct lane *lane, const struct slot_task *task)
 static void add_to_batch(struct lane *lane, const struct slot_task *task, struct mono now)
 {
     struct task_state *state = state_of(lane->runner, task);
-    state->not_before = mono_add(now, task->act == SLOT_WAKE ? RETRY_MAX_MS : PACE_MS);
+    state->not_before = mono_add(now, task->action == SLOT_WAKE_SYNC ? RETRY_MAX_MS : INTERVAL_MS);
     if (state->error_since.ms == 0)
         log_task(task);
-    *list_append(lane->batch.item, lane->batch.n, lane->batch.room) = *task;
+    *list_append(lane->batch.item, lane->batch.n, lane->batch.capacity) = *task;
 }
 
-static void begin_batch(struct lane *lane, const struct slot_scene *input,
+static void begin_batch(struct lane *lane, const struct slot_input *input,
                         const struct slot_tasks *tasks)
 {
     struct slot_runner *runner = lane->runner;
@@ -435,15 +437,15 @@ static void begin_batch(struct lane *lane, const struct slot_scene *input,
         else
             lane->backlog = true;
     }
-    if (first->act == SLOT_UNLOAD)
+    if (first->action == SLOT_REMOVE_FILES)
         stage_removals(runner, &lane->batch);
-    else if (first->act == SLOT_SEED || first->act == SLOT_COPY)
+    else if (first->action == SLOT_SEED || first->action == SLOT_COPY)
         begin_fetch(runner, input->view);
     else
         run_sql(lane, input->facts);
 }
 
-static void drop_outdated_work(struct slot_runner *runner, const struct slot_scene *input)
+static void drop_outdated_work(struct slot_runner *runner, const struct slot_input *input)
 {
     struct mono now = input->view->now;
     struct lane *lane = &runner->physical;
@@ -456,7 +458,7 @@ static void drop_outdated_work(struct slot_runner *runner, const struct slot_sce
         session_close(lane->session);
 }
 
-void slot_runner_run(struct slot_runner *runner, const struct slot_scene *input,
+void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
                      const struct slot_tasks *tasks)
 {
     struct mono now = input->view->now;
@@ -482,7 +484,7 @@ struct slot_runner *slot_runner_new(struct postgres *postgres)
     struct slot_runner *runner = mem_struct(struct slot_runner);
     runner->pg = postgres;
     runner->physical.runner = runner->logical.runner = runner;
-    runner->physical.session = upkeep_session(postgres, "-c statement_timeout=2500");
+    runner->physical.session = maintenance_session(postgres, "-c statement_timeout=2500");
     return runner;
 }
 

@@ -13,12 +13,12 @@ struct slot_runner *slot_runner_new(struct postgres *postgres);
 struct slot_runner *slot_runner_free(struct slot_runner *runner);
 
 /* Call in every cycle, with all tasks that remain to be done. */
-void slot_runner_run(struct slot_runner *runner, const struct slot_scene *input,
+void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
                      const struct slot_tasks *tasks);
 /* Retries failed tasks without delay. Call it after a change that may have removed their cause. */
 void slot_runner_retry(struct slot_runner *runner);
-/* Stops slot synchronization. Call in every cycle of a promotion; see slot_sql_end_sync. */
-void slot_runner_end_sync(struct slot_runner *runner);
+/* Stops slot synchronization. Call in every cycle of a promotion; see slot_sql_stop_sync. */
+void slot_runner_stop_sync(struct slot_runner *runner);
 
 /* True if staged slot files are ready to be installed by a restart of PostgreSQL. */
 bool slot_runner_wants_restart(const struct slot_runner *runner);

@@ -3,7 +3,7 @@
 #include "base/clean.h"
 #include "sidecar/postgres/probe/session.h"
 
-const char *const slot_sql_end_sync =
+const char *const slot_sql_stop_sync =
     "SELECT pg_terminate_backend(pid) FROM pg_stat_get_activity(NULL)"
     " WHERE wait_event ILIKE 'libpqwalreceiver%' AND pg_is_in_recovery()"
     " AND (backend_type = 'slotsync worker' OR application_name = 'pgvigil_sweep')";
@@ -38,7 +38,7 @@ void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct
 {
     const struct slot_task *task = &tasks->item[0];
     const char *name = task->slot.name;
-    switch (task->act) {
+    switch (task->action) {
     case SLOT_CREATE:
         add_create(sql, &task->slot, facts);
         break;
@@ -51,28 +51,29 @@ void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct
     case SLOT_ADVANCE:
         add_advance(sql, tasks);
         break;
-    case SLOT_ADOPT:
+    case SLOT_ENABLE_FAILOVER:
         text_addf(sql,
                   "SELECT pg_terminate_backend(active_pid) FROM pg_replication_slots"
                   " WHERE slot_name = '%s' AND NOT failover AND (NOT active"
                   " OR active_pid IN (SELECT pid FROM pg_stat_replication))",
                   name);
         break;
-    case SLOT_WAKE: /* an idle worker sleeps for up to 30 s, and a failed one is down for 10 s */
+    case SLOT_WAKE_SYNC:
+        /* an idle worker sleeps for up to 30 s, and a failed one is down for 10 s */
         text_add(sql, "SELECT CASE WHEN EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
                       " WHERE backend_type = 'slotsync worker') THEN pg_reload_conf()::text"
                       " ELSE pg_sync_replication_slots()::text END WHERE true");
         break;
     case SLOT_SEED:
     case SLOT_COPY:
-    case SLOT_UNLOAD:
-    case SLOT_COMPLAIN:
+    case SLOT_REMOVE_FILES:
+    case SLOT_RAISE_ALARM:
         return;
     }
     text_addf(sql, " AND %spg_is_in_recovery();", facts->in_recovery ? "" : "NOT ");
 }
 
-void slot_sql_adopt(struct text *sql, const char *name)
+void slot_sql_enable_failover(struct text *sql, const char *name)
 {
     text_addf(sql, "ALTER_REPLICATION_SLOT \"%s\" (FAILOVER true)", name);
 }

@@ -4,13 +4,13 @@
 #include "base/text.h"
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 
-/* Appends the statement for a batch: one task, or several SLOT_ADVANCE or SLOT_WAKE tasks. The
- * statement for SLOT_ADOPT only disconnects the consumer; run slot_sql_adopt() next if it returns a
- * row. */
+/* Appends the statement for a batch: one task, or several SLOT_ADVANCE or SLOT_WAKE_SYNC tasks. The
+ * statement for SLOT_ENABLE_FAILOVER only disconnects the consumer; run slot_sql_enable_failover()
+ * next if it returns a row. */
 void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct pg_facts *facts);
 /* Appends the replication command that enables `failover`. It waits until the slot is inactive. */
-void slot_sql_adopt(struct text *sql, const char *name);
+void slot_sql_enable_failover(struct text *sql, const char *name);
 
 /* Terminates slot synchronization. A promotion waits for it, and it may be waiting for the lost
  * primary. */
-extern const char *const slot_sql_end_sync;
+extern const char *const slot_sql_stop_sync;

@@ -41,7 +41,7 @@ struct slot_upkeep *slot_upkeep_new(struct postgres *postgres)
     upkeep->pg = postgres;
     upkeep->runner = slot_runner_new(postgres);
     upkeep->managed = slots_new(postgres->parts.loop,
-                                path_join(path, postgres->place.state_dir, "permanent_slots"));
+                                path_join(path, postgres->paths.state_dir, "permanent_slots"));
     slot_upkeep_settings_changed(upkeep);
     return upkeep;
 }
@@ -61,7 +61,7 @@ struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep)
     return NULL;
 }
 
-void slot_upkeep_see_status(struct slot_upkeep *upkeep, const char *value, int64_t revision)
+void slot_upkeep_set_status(struct slot_upkeep *upkeep, const char *value, int64_t revision)
 {
     if (revision != upkeep->status_revision &&
         status_from_json(value, strlen(value), &upkeep->status, NULL) == ERR_OK)
@@ -69,7 +69,7 @@ void slot_upkeep_see_status(struct slot_upkeep *upkeep, const char *value, int64
 }
 
 /* Earlier versions send no positions. */
-void slot_upkeep_see_failsafe(struct slot_upkeep *upkeep, const json_t *slots)
+void slot_upkeep_set_failsafe_slots(struct slot_upkeep *upkeep, const json_t *slots)
 {
     if (json_object_size(slots) > 0)
         status_slots_from_json(slots, &upkeep->status);
@@ -80,7 +80,7 @@ void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct statu
     upkeep->acknowledged = positions;
 }
 
-static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *input)
+static void track_slots(struct slot_upkeep *upkeep, const struct slot_input *input)
 {
     const struct slot_records records = { upkeep->pg->slots, upkeep->managed, &upkeep->seen };
     enum slot_role role = slot_role_of(input);
@@ -91,7 +91,7 @@ static void track_slots(struct slot_upkeep *upkeep, const struct slot_scene *inp
         slots_save(records.members);
 }
 
-static void update_parameters(struct postgres *postgres, const struct slot_scene *input)
+static void update_parameters(struct postgres *postgres, const struct slot_input *input)
 {
     struct slot_parameters wanted = slot_rules_parameters(input);
     wanted.sync = wanted.sync && postgres_version(postgres) >= 170000;
@@ -106,7 +106,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
 {
     struct postgres *postgres = upkeep->pg;
     const struct settings *settings = postgres->parts.settings;
-    const struct slot_scene input = {
+    const struct slot_input input = {
         .view = view,
         .facts = &probe_state(postgres->probe)->facts,
         .queryable = probe_state(postgres->probe)->queryable,
@@ -122,7 +122,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .use_slots = settings->use_slots,
         .standby_cluster = settings->standby.active,
         .wal_logical = upkeep->pg->parts.settings->wal_logical,
-        .config_known = view->store.loaded && view->store.config_exists && settings->config != NULL,
+        .config_known = view->dcs.loaded && view->dcs.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };
     if (input.facts->postmaster_start_us != upkeep->postmaster_start_us)
@@ -140,7 +140,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
             LIMIT_PERMANENT_SLOTS, upkeep->specs.excess);
     if (postgres->slot_sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
-        slot_runner_end_sync(upkeep->runner);
+        slot_runner_stop_sync(upkeep->runner);
     if (slot_role_of(&input) == SLOT_ROLE_LEADER && settings->config != NULL)
         slot_rules_status(&input, &upkeep->published);
     else if (view_self_leads(view))

@@ -15,14 +15,14 @@ struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep);
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep);
 
 /* Passes the value of the /status key. Call before slot_upkeep_run(). */
-void slot_upkeep_see_status(struct slot_upkeep *upkeep, const char *value, int64_t revision);
+void slot_upkeep_set_status(struct slot_upkeep *upkeep, const char *value, int64_t revision);
 /* Passes `slots` from an accepted POST /failsafe, which replaces /status while etcd is
  * unreachable. */
-void slot_upkeep_see_failsafe(struct slot_upkeep *upkeep, const json_t *slots);
+void slot_upkeep_set_failsafe_slots(struct slot_upkeep *upkeep, const json_t *slots);
 /* The positions that members report to this leader in failsafe mode; borrowed. */
 void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct status *positions);
 
-/* In every cycle, after slots_see_members. Sets view->pg.slot_files_due. */
+/* In every cycle, after slots_update_members. Sets view->pg.slot_files_due. */
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view);
 
 /* The slots to publish in /status if this member is the leader; each cycle updates them in

@@ -43,7 +43,7 @@ static void on_read(void *arg)
         if (len < sizeof(name)) {
             memcpy(name, line, len);
             name[len] = '\0';
-            slot_owners_claim(slots, name, loop_now(slots->loop));
+            slot_owners_set_managed(slots, name, loop_now(slots->loop));
         }
         line += len + (line[len] == '\n');
     }
@@ -112,14 +112,14 @@ void slots_cancel(struct slots *slots)
     slots->done = NULL;
 }
 
-void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
-                    void *arg)
+void slots_save_plan(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
+                     void *arg)
 {
     for (size_t i = 0; i < plan->n_create; i++)
-        slot_owners_claim(slots, plan->create[i], loop_now(slots->loop));
+        slot_owners_set_managed(slots, plan->create[i], loop_now(slots->loop));
     struct slots_job *job = new_job(slots);
     for (size_t i = 0; i < slots->n; i++)
-        if (slots->owners[i].made)
+        if (slots->owners[i].managed)
             text_addf(&job->content, "%s\n", slots->owners[i].name);
     source_free(slots->work);
     slots->unsaved = false;
@@ -132,5 +132,5 @@ void slots_save(struct slots *slots)
 {
     static const struct slot_plan nothing = { .n_create = 0 };
     if (slots->unsaved && slots->read && slots->work == NULL)
-        slots_remember(slots, &nothing, NULL, NULL);
+        slots_save_plan(slots, &nothing, NULL, NULL);
 }

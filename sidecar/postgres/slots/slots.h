@@ -33,17 +33,17 @@ struct slots *slots_free(struct slots *slots);
  * also creates slots for recently seen members, above all the former primary, which will need the
  * WAL since the fork. `ttl_s` is member_slots_ttl; it does not elapse while the cluster is
  * paused. */
-void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl_s);
+void slots_update_members(struct slots *slots, const struct view *view, int64_t ttl_s);
 
-/* On a standby, after slots_see_members(): adds the absent members in the leader's retain_slots,
+/* On a standby, after slots_update_members(): adds the absent members in the leader's retain_slots,
  * which this process may never have seen. */
-void slots_see_retained(struct slots *slots, const struct view *view, const struct status *status);
-/* The slot does not expire until the next slots_see_members. */
+void slots_add_retained(struct slots *slots, const struct view *view, const struct status *status);
+/* The slot does not expire until the next slots_update_members. */
 void slots_pin(struct slots *slots, const char *name);
 
 struct slot_member {
     char name[LIMIT_NAME]; /* name of the member's slot */
-    bool made;             /* pgvigil manages the slot, and may drop it */
+    bool managed;          /* pgvigil manages the slot, and may drop it */
     bool expected;         /* present, or absent for less than member_slots_ttl */
 };
 /* Returns false if `index` is past the last member, or if the file has not been read yet. */
@@ -52,13 +52,13 @@ bool slots_member_at(const struct slots *slots, size_t index, struct mono now, i
 
 /* On a standby, where member slots are inactive: manages exactly the physical slots that are named
  * after a member. */
-void slots_adopt_all(struct slots *slots, const struct pg_facts *facts);
+void slots_manage_by_member_name(struct slots *slots, const struct pg_facts *facts);
 /* Starts managing each slot that its member streams from, even if Patroni created it before a
  * migration. */
-void slots_adopt(struct slots *slots, const struct pg_facts *facts);
+void slots_manage_streamed(struct slots *slots, const struct pg_facts *facts);
 
 /* Lists the slots to create and drop on a primary. `now` is the time of the last
- * slots_see_members(). An absent member's slot is kept for `ttl_s`, and then dropped once it is
+ * slots_update_members(). An absent member's slot is kept for `ttl_s`, and then dropped once it is
  * inactive. The plan is empty until the file has been read. */
 void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
                 int64_t ttl_s, struct slot_plan *ret_plan);
@@ -66,24 +66,24 @@ void slots_plan(const struct slots *slots, struct mono now, const struct pg_fact
 /* An administrator has declared the slot's member permanently lost. The primary's next plan drops
  * the slot without waiting for `ttl_s`, unless the member has returned or the slot is active.
  * Returns false if pgvigil manages no slot of this name. */
-bool slots_drop_soon(struct slots *slots, const char *name);
+bool slots_expire_now(struct slots *slots, const char *name);
 
 /* Durably records the slots that `plan` creates as managed. Call it before creating them. `done`
  * runs from the loop, with an error if the file could not be written; it is not called after
  * slots_free(). */
 typedef void slots_done_fn(void *arg, enum err_code code, const struct err *err);
-void slots_remember(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
-                    void *arg);
-/* `done` of the last slots_remember will not be called. */
+void slots_save_plan(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
+                     void *arg);
+/* `done` of the last slots_save_plan will not be called. */
 void slots_cancel(struct slots *slots);
 /* Stop managing slots that no longer exist. The file is updated with the next write. */
 void slots_forget(struct slots *slots, const char *name);
 void slots_forget_absent(struct slots *slots, const struct pg_facts *facts);
 /* Starts managing an existing slot. */
-void slots_mark(struct slots *slots, const char *name);
+void slots_mark_managed(struct slots *slots, const char *name);
 /* Writes the file if the set of managed slots has changed, unless a write is in progress. */
 void slots_save(struct slots *slots);
 
-bool slots_is_members(const struct slots *slots, const char *name);
+bool slots_is_managed(const struct slots *slots, const char *name);
 /* NULL if the server has no such slot. */
 const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name);

@@ -33,13 +33,13 @@ static void on_socket(void *arg, int events)
     if (error == ETIMEDOUT)
         end_attempt(attempt);
     else if (error == 0 && (events & LOOP_READ) == 0 && shutdown(attempt->fd, SHUT_WR) == 0)
-        source_interest(attempt->source, LOOP_READ);
+        source_set_interest(attempt->source, LOOP_READ);
     else
         connect_check_end(attempt->check);
 }
 
 /* Returns the size of the address, or 0 if there is none. */
-static socklen_t find_address(const struct place *paths, struct sockaddr_storage *ret_address)
+static socklen_t find_address(const struct pg_paths *paths, struct sockaddr_storage *ret_address)
 {
     if (paths->local_host[0] == '/') {
         struct sockaddr_un local = { .sun_family = AF_UNIX };
@@ -61,7 +61,8 @@ static socklen_t find_address(const struct place *paths, struct sockaddr_storage
     return size;
 }
 
-void connect_check_begin(struct connect_check *check, struct loop *loop, const struct place *paths)
+void connect_check_begin(struct connect_check *check, struct loop *loop,
+                         const struct pg_paths *paths)
 {
     struct connect_attempt *attempt = &check->attempts[check->attempts[0].source != NULL];
     struct sockaddr_storage address = { .ss_family = AF_UNSPEC };
@@ -71,7 +72,7 @@ void connect_check_begin(struct connect_check *check, struct loop *loop, const s
     if (fd < 0)
         return;
     int error = connect(fd, (struct sockaddr *)&address, size) == 0 ? 0 : errno;
-    mono_keep_since(&check->since, true, loop_now(loop));
+    mono_track_since(&check->since, true, loop_now(loop));
     if (error == 0 || error == EINPROGRESS) {
         *attempt = (struct connect_attempt){ .check = check, .fd = fd };
         attempt->source = loop_fd(loop, fd, LOOP_WRITE, on_socket, attempt);

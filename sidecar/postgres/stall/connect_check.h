@@ -19,5 +19,6 @@ struct connect_check {
     struct connect_attempt attempts[2];
 };
 
-void connect_check_begin(struct connect_check *check, struct loop *loop, const struct place *paths);
+void connect_check_begin(struct connect_check *check, struct loop *loop,
+                         const struct pg_paths *paths);
 void connect_check_end(struct connect_check *check);

@@ -37,7 +37,7 @@ static void on_written(void *arg, const void *value);
 
 static void begin_write(struct disk_check *check)
 {
-    const struct place *paths = check->place;
+    const struct pg_paths *paths = check->paths;
     struct test_write job = { .passed = false };
     if (check->volume == VOLUME_WAL)
         path_join(job.directory, paths->data, "pg_wal");
@@ -46,7 +46,7 @@ static void begin_write(struct disk_check *check)
                         check->volume == VOLUME_DATA ? paths->data : paths->state_dir);
     check->write =
         detached_start(check->loop, write_and_sync, &job, sizeof(job), on_written, check);
-    mono_keep_since(&check->since, check->write != NULL, loop_now(check->loop));
+    mono_track_since(&check->since, check->write != NULL, loop_now(check->loop));
 }
 
 static void on_written(void *arg, const void *value)

@@ -11,7 +11,7 @@ typedef void disk_check_done_fn(void *arg, bool passed);
 
 struct disk_check {
     struct loop *loop;
-    const struct place *place;
+    const struct pg_paths *paths;
     disk_check_done_fn *done;
     void *arg;
 

@@ -95,13 +95,13 @@ static void test_commit(struct stall_watch *watch)
     struct mono now = current_time(watch);
     const struct probe_state *probe = probe_state(watch->pg->probe);
     bool standby = probe->answered ? probe->view.in_recovery : watch->pg->role.standby;
-    bool waits = mono_is_so_for(run->tracker.io_since, now, watch->policy.ttl_ms / 4);
+    bool waits = mono_true_for(run->tracker.io_since, now, watch->policy.ttl_ms / 4);
     bool silent = is_probe_unanswered(watch);
     run->committed &= run->tracker.last.io_waits;
     if (standby || watch->pg->state == PG_STOPPING || mono_before(now, run->commit_at))
         return;
     if (silent)
-        mono_keep_since(&run->facts.wal_since, true, now);
+        mono_track_since(&run->facts.wal_since, true, now);
     bool useful = silent || (waits && !run->committed && run->facts.wal_since.ms == 0);
     if (!useful || session_busy(watch->commit))
         return;
@@ -122,7 +122,7 @@ static void on_synced(void *arg, const struct session_answer *answer)
     if (answer->code != ERR_TIMEOUT)
         watch->run.facts.fsync_since = (struct mono){ 0 };
     session_close(watch->fsync);
-    postgres_changed(watch->pg);
+    postgres_notify_changed(watch->pg);
 }
 
 static void on_disk_checked(void *arg, bool passed)
@@ -133,7 +133,7 @@ static void on_disk_checked(void *arg, bool passed)
     if (!passed || !(watch->verifies || due) || session_busy(watch->fsync))
         return;
     watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
-    mono_keep_since(&watch->run.facts.fsync_since, true, current_time(watch));
+    mono_track_since(&watch->run.facts.fsync_since, true, current_time(watch));
     send_query(watch, watch->fsync, fsync_sql, on_synced);
 }
 
@@ -142,8 +142,8 @@ static bool suspects_disk_stall(const struct stall_watch *watch)
     const struct stall_run *run = &watch->run;
     struct mono now = current_time(watch);
     int64_t after_ms = watch->policy.ttl_ms / 4;
-    return run->facts.fsync_since.ms != 0 || mono_is_so_for(run->tracker.io_since, now, after_ms) ||
-           mono_is_so_for(run->tracker.sync_since, now, after_ms) ||
+    return run->facts.fsync_since.ms != 0 || mono_true_for(run->tracker.io_since, now, after_ms) ||
+           mono_true_for(run->tracker.sync_since, now, after_ms) ||
            (watch->pg->state != PG_UP && mono_diff(now, watch->pg->state_since) > after_ms);
 }
 
@@ -168,7 +168,7 @@ static void test_connect(struct stall_watch *watch)
     if (queued && mono_before(now, watch->run.connect_at))
         return;
     watch->run.connect_at = mono_add(now, stall_test_interval_ms(&watch->policy));
-    connect_check_begin(&watch->connect, watch->pg->parts.loop, &watch->pg->place);
+    connect_check_begin(&watch->connect, watch->pg->parts.loop, &watch->pg->paths);
 }
 
 static void take_sample(struct stall_watch *watch)
@@ -205,7 +205,7 @@ static void apply_guard_status(struct stall_watch *watch, const struct guard_sta
                                    .facts.killed_since = killed_since };
     }
     bool lingers = guard->connected && guard->child == GUARD_CHILD_DYING && !guard->exiting;
-    mono_keep_since(&run->facts.killed_since, lingers, current_time(watch));
+    mono_track_since(&run->facts.killed_since, lingers, current_time(watch));
 }
 
 static bool has_outstanding_test(const struct stall_watch *watch)
@@ -219,7 +219,7 @@ static void on_tick(void *arg)
 {
     struct stall_watch *watch = arg;
     if (has_outstanding_test(watch))
-        postgres_changed(watch->pg);
+        postgres_notify_changed(watch->pg);
 }
 
 void stall_watch_probed(struct stall_watch *watch)
@@ -233,7 +233,7 @@ void stall_watch_probed(struct stall_watch *watch)
     test_commit(watch);
     test_disk(watch);
     if (has_outstanding_test(watch) && !source_armed(watch->tick))
-        source_arm_loosely(watch->tick, TICK_MS, TICK_MS);
+        source_arm_with_slack(watch->tick, TICK_MS, TICK_MS);
 }
 
 /* A primary that does not answer the sidecar may still serve clients, and then its standbys receive
@@ -241,8 +241,8 @@ void stall_watch_probed(struct stall_watch *watch)
 static void reset_if_standbys_advance(struct stall_watch *watch, const struct view *view)
 {
     lsn_t received = 0;
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        received += view->store.peers[i].member.receive_lsn;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        received += view->dcs.peers[i].member.receive_lsn;
     if (received > watch->run.received && !view->pg.in_recovery && is_probe_unanswered(watch))
         stall_track_reset(&watch->run.tracker, &watch->run.facts);
     watch->run.received = received;
@@ -264,7 +264,7 @@ void stall_watch_update(struct stall_watch *watch, struct view *view)
     if (mono_diff(view->now, watch->updated_at) > TIME_JUMP_MS)
         watch->resumed_at = view->now;
     watch->updated_at = view->now;
-    stall_facts_discount(&view->pg.stall, watch->resumed_at);
+    stall_facts_restart_timing(&view->pg.stall, watch->resumed_at);
     if (stall_find(view).cause != STALL_NONE)
         view->pg.stall.stalled_at = facts->stalled_at = view->now;
 }
@@ -274,10 +274,10 @@ struct stall_watch *stall_watch_new(struct postgres *postgres)
     struct stall_watch *watch = mem_struct(struct stall_watch);
     watch->pg = postgres;
     watch->tick = loop_timer(postgres->parts.loop, on_tick, watch);
-    watch->commit = upkeep_session(postgres, "");
-    watch->fsync = upkeep_session(postgres, "");
+    watch->commit = maintenance_session(postgres, "");
+    watch->fsync = maintenance_session(postgres, "");
     watch->disk = (struct disk_check){ .loop = postgres->parts.loop,
-                                       .place = &postgres->place,
+                                       .paths = &postgres->paths,
                                        .done = on_disk_checked,
                                        .arg = watch };
     return watch;

@@ -52,7 +52,7 @@ int64_t op_elapsed_ms(const struct pg_op *op)
     return mono_diff(loop_now(op->pg->parts.loop), op->began);
 }
 
-bool op_is_late(const struct pg_op *op)
+bool op_deadline_passed(const struct pg_op *op)
 {
     return !mono_before(loop_now(op->pg->parts.loop), op->deadline);
 }
@@ -63,11 +63,11 @@ struct op_job *op_job_new(struct pg_op *op)
 {
     struct op_job *job = mem_struct(struct op_job);
     job->op = op;
-    job->place = op->pg->place;
-    job->alone = op_guard(op)->child == GUARD_CHILD_NONE && op_guard(op)->lock_held;
-    job->spares_restore = job->alone && op->writes && !op->reinit &&
-                          op->step.kind != STEP_BASE_BACKUP && op->step.kind != STEP_INITDB &&
-                          op->step.kind != STEP_ADOPT_NEW;
+    job->paths = op->pg->paths;
+    job->no_server = op_guard(op)->child == GUARD_CHILD_NONE && op_guard(op)->lock_held;
+    job->refuse_manual_restore =
+        job->no_server && op->writes && !op->reinit && op->step.kind != STEP_BASE_BACKUP &&
+        op->step.kind != STEP_INITDB && op->step.kind != STEP_INSTALL_NEW_CLUSTER;
     return job;
 }
 
@@ -88,9 +88,9 @@ static void free_job(void *arg)
 static void run_job(void *arg)
 {
     struct op_job *job = arg;
-    job->code = job->alone ? datadir_check_unused(&job->place, &job->err) : ERR_OK;
-    if (job->code == ERR_OK && job->spares_restore)
-        job->code = manual_restore_check(&job->place, &job->err);
+    job->code = job->no_server ? datadir_check_unused(&job->paths, &job->err) : ERR_OK;
+    if (job->code == ERR_OK && job->refuse_manual_restore)
+        job->code = manual_restore_check(&job->paths, &job->err);
     if (job->code == ERR_OK)
         job->code = job->work(job, &job->err);
 }
@@ -101,7 +101,7 @@ static void apply_conf_survey(struct postgres *postgres, struct conf_survey *sur
         log_warn("configuration: postgresql.conf was edited and has been generated again; the "
                  "edited file is kept as %s/" CONF_EDITED "*. Use \"pgvigilctl edit-config\" or "
                  "postgresql.base.conf instead",
-                 postgres->place.conf_dir);
+                 postgres->paths.conf_dir);
     watch_surveyed(postgres, survey);
 }
 
@@ -114,7 +114,7 @@ static void on_job_done(void *arg)
     memcpy(op->name, job->name, sizeof(op->name));
     if (job->survey != NULL)
         apply_conf_survey(op->pg, take(job->survey));
-    op->worked(op, job->code, &job->err);
+    op->after_work(op, job->code, &job->err);
     free_job(job);
 }
 
@@ -122,7 +122,7 @@ static enum err_code fail_without_lock(struct op_job *job, struct err *err)
 {
     return err_set(err, ERR_UNREACHABLE,
                    "cannot modify %s: lost the connection to the guard that held its lock",
-                   job->place.data);
+                   job->paths.data);
 }
 
 void op_work(struct pg_op *op, struct op_job *job,
@@ -130,7 +130,7 @@ void op_work(struct pg_op *op, struct op_job *job,
 {
     assert(op->work == NULL);
     job->work = op->writes && !lock_is_ours(op) ? fail_without_lock : work;
-    op->worked = after;
+    op->after_work = after;
     op->work = loop_work(op->pg->parts.loop, run_job, on_job_done, free_job, job);
 }
 
@@ -148,7 +148,7 @@ static void on_tool_done(void *arg, const struct tool_result *result)
     struct pg_op *op = arg;
     struct tool_call *ended = op->tool;
     op->tool = NULL; /* `after` may run another one */
-    passwords_tool_ended(op->pg->passwords, result->output);
+    passwords_tool_exited(op->pg->passwords, result->output);
     op->tool_done(op, result);
     tool_call_free(ended);
 }
@@ -192,14 +192,14 @@ void op_kill(struct pg_op *op, op_after_fn *after)
     guard_kill(op->pg->parts.guard, on_guard, new_ticket(op, after));
 }
 
-void op_handed_over(struct pg_op *op, op_after_fn *after)
+void op_report_handed_over(struct pg_op *op, op_after_fn *after)
 {
     guard_handed_over(op->pg->parts.guard, on_guard, new_ticket(op, after));
 }
 
-void op_lift(struct pg_op *op, op_after_fn *after)
+void op_suspend_fencing(struct pg_op *op, op_after_fn *after)
 {
-    guard_lift_deadline(op->pg->parts.guard, op->cookie, on_guard, new_ticket(op, after));
+    guard_suspend_deadline(op->pg->parts.guard, op->cookie, on_guard, new_ticket(op, after));
 }
 
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after)
@@ -231,10 +231,10 @@ void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int c
                      after);
 }
 
-void op_query_again(struct pg_op *op, const char *sql, int columns, op_answer_fn *after)
+void op_query_prepared(struct pg_op *op, const char *sql, int columns, op_answer_fn *after)
 {
     const struct session_query query = {
-        .sql = sql, .again = true, .shape = SESSION_ROW, .columns = columns
+        .sql = sql, .prepare = true, .shape = SESSION_ROW, .columns = columns
     };
     send_admin_query(op, query, after);
 }
@@ -265,13 +265,13 @@ void op_probe_commit(struct pg_op *op, op_answer_fn *after)
 static void on_tick(void *arg)
 {
     struct pg_op *op = arg;
-    if (op_is_late(op))
+    if (op_deadline_passed(op))
         op_fail(op, ERR_TIMEOUT, "timed out");
     else
         op->tick(op);
 }
 
-void op_later(struct pg_op *op, int64_t ms, op_fn *fn)
+void op_run_after(struct pg_op *op, int64_t ms, op_fn *fn)
 {
     op->tick = fn;
     if (op->timer == NULL)

@@ -21,20 +21,20 @@ typedef void op_line_fn(struct pg_op *op, const char *line);
  * state. */
 struct op_job {
     struct pg_op *op; /* may be used only on the loop thread */
-    struct place place;
+    struct pg_paths paths;
     struct conf_files files;
     struct conf_survey *survey; /* output of conf_write; passed to conf_watch.h afterwards */
     struct slot_files slot_files;
     enum conf_signal signal;
     bool starting;
-    bool alone;            /* the guard holds PGDATA's lock and has no child */
-    bool spares_restore;   /* fail if the directory was restored by hand */
-    bool flag;             /* a result whose meaning depends on the job */
-    enum fill_by by;       /* how the data directory will be populated */
-    char *text;            /* heap; owned by the job */
-    char *recovery;        /* heap; recovery settings for a new cluster */
-    char name[LIMIT_NAME]; /* like `flag`, copied to the operation after the work */
-    char *trust;           /* heap: see bootstrap_trust_line */
+    bool no_server;             /* the guard holds PGDATA's lock and has no child */
+    bool refuse_manual_restore; /* fail if the directory was restored by hand */
+    bool flag;                  /* a result whose meaning depends on the job */
+    enum populate_mode by;      /* how the data directory will be populated */
+    char *text;                 /* heap; owned by the job */
+    char *recovery;             /* heap; recovery settings for a new cluster */
+    char name[LIMIT_NAME];      /* like `flag`, copied to the operation after the work */
+    char *trust;                /* heap: see bootstrap_trust_line */
     uint64_t number;
     struct controldata control;
     enum err_code code;
@@ -44,10 +44,10 @@ struct op_job {
 
 struct steps_postgres {
     struct postgres *postgres;
-    struct session *admin; /* superuser, for one operation at a time */
-    struct session *probe; /* for the probe commits of S2 */
-    struct source *rest;   /* timer that keeps the admin session connected */
-    struct pg_op *op;      /* the running operation; a plan runs one step at a time */
+    struct session *admin;    /* superuser, for one operation at a time */
+    struct session *probe;    /* for the probe commits of S2 */
+    struct source *keepalive; /* timer that keeps the admin session connected */
+    struct pg_op *op;         /* the running operation; a plan runs one step at a time */
 };
 
 struct pg_op {
@@ -67,7 +67,7 @@ struct pg_op {
     struct source *timer;
     op_fn *tick;
     struct source *work;
-    op_after_fn *worked;
+    op_after_fn *after_work;
     struct tool_call *tool;
     op_tool_fn *tool_done;
     op_line_fn *tool_line;
@@ -88,18 +88,18 @@ struct pg_op {
     bool from_leader;      /* that reinit must use pg_basebackup from the leader */
     struct guard_cookie cookie;
     struct slot_plan slots;
-    size_t index;    /* step-specific counter, such as the method being tried */
-    enum fill_by by; /* the way of populating that the data directory was prepared for */
+    size_t index;          /* step-specific counter, such as the method being tried */
+    enum populate_mode by; /* the way of populating that the data directory was prepared for */
     bool flag;
     char name[LIMIT_NAME];
-    struct conf_role former; /* the role to restore if writing the files fails */
+    struct conf_role previous_role; /* the role to restore if writing the files fails */
     enum conf_signal signal;
     bool starting;
     op_after_fn *checked;      /* continuation of pg_write_checked */
     op_fn *rewrite, *verified; /* continuations of pg_verify_reload */
     unsigned rewrites;
     char loaded_at[LIMIT_NAME]; /* RELOAD: PG_LOAD_TIME before the signal; "": not known */
-    op_fn *versioned;           /* continuation of pg_ask_version and pg_match_source */
+    op_fn *after_version;       /* continuation of pg_ensure_version and pg_match_source_version */
     int source_major;
     bool old_source; /* see pg_retry_older_source */
     op_fn *restored; /* continuation of restore_run */
@@ -130,22 +130,23 @@ void op_command(struct pg_op *op, const char *program, const char *const *args,
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
-void op_handed_over(struct pg_op *op, op_after_fn *after);
-void op_lift(struct pg_op *op, op_after_fn *after); /* suspends the fencing deadline (L8) */
+void op_report_handed_over(struct pg_op *op, op_after_fn *after);
+void op_suspend_fencing(struct pg_op *op,
+                        op_after_fn *after); /* suspends the fencing deadline (L8) */
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
 
-/* These run a query on the admin session. op_query_again uses a prepared statement and expects one
- * row. */
+/* These run a query on the admin session. op_query_prepared uses a prepared statement and expects
+ * one row. */
 void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int columns,
               op_answer_fn *after);
-void op_query_again(struct pg_op *op, const char *sql, int columns, op_answer_fn *after);
+void op_query_prepared(struct pg_op *op, const char *sql, int columns, op_answer_fn *after);
 /* Makes a commit that waits for synchronous standbys as a client's would, on its own session
  * (S2). */
 void op_probe_commit(struct pg_op *op, op_answer_fn *after);
 
 /* Runs `fn` after `ms`. If the deadline comes first, the operation fails with ERR_TIMEOUT. */
-void op_later(struct pg_op *op, int64_t ms, op_fn *fn);
-bool op_is_late(const struct pg_op *op);
+void op_run_after(struct pg_op *op, int64_t ms, op_fn *fn);
+bool op_deadline_passed(const struct pg_op *op);
 int64_t op_elapsed_ms(const struct pg_op *op);
 
 static inline const struct guard_status *op_guard(const struct pg_op *op)
@@ -175,12 +176,12 @@ struct argv {
 };
 /* Calls then() once the version of PostgreSQL's programs is known. The version determines which
  * parameters the files may contain. */
-void pg_ask_version(struct pg_op *op, op_fn *then);
-/* pg_match_source selects the programs of the major version that member step.name runs and calls
- * then(), or fails if they are not installed. `output` is psql's output for PG_SHOW_VERSION on that
- * member. If it has no version, nothing is checked. */
+void pg_ensure_version(struct pg_op *op, op_fn *then);
+/* pg_match_source_version selects the programs of the major version that member step.name runs and
+ * calls then(), or fails if they are not installed. `output` is psql's output for PG_SHOW_VERSION
+ * on that member. If it has no version, nothing is checked. */
 #define PG_SHOW_VERSION "SHOW server_version_num"
-void pg_match_source(struct pg_op *op, const char *output, op_fn *then);
+void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then);
 /* A server before version 17 rejects the session settings of later versions. Returns true, at most
  * once, if the caller should retry with a connection string for pg_source_version. */
 bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result);

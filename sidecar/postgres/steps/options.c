@@ -44,16 +44,17 @@ void arguments_add_shell(struct arguments *arguments, const char *command, const
     arguments_add(arguments, "%s", getcwd(directory, sizeof(directory)) != NULL ? directory : "/");
 }
 
-enum err_code command_verdict(const struct tool_result *result, const char *name, struct err *err)
+enum err_code command_check_result(const struct tool_result *result, const char *name,
+                                   struct err *err)
 {
     if (result->code != ERR_OK || result->exit_code != 127)
-        return tool_verdict(result, name, err);
+        return tool_check_result(result, name, err);
     return err_set(err, ERR_INVALID,
                    "%s: %.*s (a relative path starts at the sidecar's working directory)", name,
                    (int)strcspn(result->output, "\n"), result->output);
 }
 
-void arguments_add_question(struct arguments *arguments, const char *conninfo, const char *sql)
+void arguments_add_psql_query(struct arguments *arguments, const char *conninfo, const char *sql)
 {
     arguments_add(arguments, "--no-psqlrc");
     arguments_add(arguments, "--no-password");

@@ -20,10 +20,12 @@ void arguments_done(struct arguments *arguments);
 /* For /bin/sh: runs a user's `command` in the sidecar's working directory, with the arguments that
  * are added next. `name` is its name in the shell's messages. */
 void arguments_add_shell(struct arguments *arguments, const char *command, const char *name);
-/* Like tool_verdict, for a user's command. If it is not found, the error does not blame bin_dir. */
-enum err_code command_verdict(const struct tool_result *result, const char *name, struct err *err);
+/* Like tool_check_result, for a user's command. If it is not found, the error does not blame
+ * bin_dir. */
+enum err_code command_check_result(const struct tool_result *result, const char *name,
+                                   struct err *err);
 /* Adds the psql arguments that run `sql` and print its result unaligned, as in "a|b". */
-void arguments_add_question(struct arguments *arguments, const char *conninfo, const char *sql);
+void arguments_add_psql_query(struct arguments *arguments, const char *conninfo, const char *sql);
 /* Adds --name or --name=value for each; those in `refused` (NULL-terminated) are left out. */
 void arguments_add_options(struct arguments *arguments, const json_t *options,
                            const char *const *refused);

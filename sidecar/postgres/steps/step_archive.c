@@ -17,12 +17,12 @@ static void archive_next_file(struct pg_op *op);
 static enum err_code save_to_spool(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
-    return spool_save(&job->place, path_join(wal, job->place.data, "pg_wal"), NULL, job->name, err);
+    return spool_save(&job->paths, path_join(wal, job->paths.data, "pg_wal"), NULL, job->name, err);
 }
 
 static void spool_remaining_files(struct pg_op *op)
 {
-    const struct findings *found = &op->pg->look.found;
+    const struct scan_result *found = &op->pg->scan.result;
     struct op_job *job = op_job_new(op);
     if (found->control_known)
         controldata_redo_file(&found->control, job->name);
@@ -33,7 +33,7 @@ static void after_archive_command(struct pg_op *op, const struct tool_result *re
 {
     struct err err = { .code = ERR_OK };
     op->deadline = MONO_NEVER;
-    if (tool_verdict(result, "archive_command", &err) != ERR_OK) {
+    if (tool_check_result(result, "archive_command", &err) != ERR_OK) {
         log_warn("archive: could not archive %s: %s; keeping the unarchived files for a retry",
                  op->name, err.text);
         spool_remaining_files(op);
@@ -49,7 +49,7 @@ static void run_archive_command(struct pg_op *op, const char *command)
     auto_text struct text script = text_new(LIMIT_FILE);
     text_add(&script, "cd \"$0\" && ");
     archive_shell_command(command, path_join(path, "pg_wal", op->name), op->name, &script);
-    const char *const args[] = { "-c", text_str(&script), op->pg->place.data, NULL };
+    const char *const args[] = { "-c", text_str(&script), op->pg->paths.data, NULL };
     op->deadline = mono_add(loop_now(op->pg->parts.loop), COMMAND_MS);
     op_command(op, "/bin/sh", args, NULL, NULL, after_archive_command);
 }
@@ -58,7 +58,7 @@ static void run_archive_command(struct pg_op *op, const char *command)
  * appear to continue. */
 static bool is_past_fork(const struct pg_op *op)
 {
-    uint64_t size = op->pg->look.found.control.segment_size;
+    uint64_t size = op->pg->scan.result.control.segment_size;
     struct wal_file file;
     return op->step.lsn != LSN_NONE && wal_file_parse(op->name, size, &file) &&
            file.segment * size >= op->step.lsn;
@@ -91,8 +91,8 @@ static enum err_code mark_done_and_find_next(struct op_job *job, struct err *err
 {
     char wal[LIMIT_PATH];
     struct spool_scan scan;
-    enum err_code code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), job->name, err);
-    spool_scan(&job->place, &(struct spool_question){ .tli = 0 }, &scan);
+    enum err_code code = wal_mark_done(path_join(wal, job->paths.data, "pg_wal"), job->name, err);
+    spool_scan(&job->paths, &(struct spool_query){ .tli = 0 }, &scan);
     (void)text_copy(job->name, sizeof(job->name), scan.oldest_ready);
     return code;
 }
@@ -107,14 +107,14 @@ static void archive_next_file(struct pg_op *op)
 /* Another cluster's WAL, or a half-copied segment, must not reach the archive. */
 void pg_archive_wal(struct pg_op *op)
 {
-    const struct look *scan = &op->pg->look;
+    const struct datadir_scan *scan = &op->pg->scan;
     if (!scan->dir_known && op_elapsed_ms(op) < COMMAND_MS)
-        op_later(op, 10, pg_archive_wal);
+        op_run_after(op, 10, pg_archive_wal);
     else if (!scan->dir_known)
         op_fail(op, ERR_TIMEOUT,
                 "the data directory could not be inspected, and may have unarchived WAL");
-    else if (scan->found.control_known && scan->found.control.system_id == op->system_id &&
-             !scan->found.dir.rewinding)
+    else if (scan->result.control_known && scan->result.control.system_id == op->system_id &&
+             !scan->result.dir.rewinding)
         archive_next_file(op);
     else
         op_done(op);

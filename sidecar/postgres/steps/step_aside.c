@@ -1,4 +1,4 @@
-/* STEP_CHECK_ROOM and STEP_SET_ASIDE: an automatic reclone keeps the old data. */
+/* STEP_CHECK_DISK_SPACE and STEP_SET_ASIDE: an automatic reclone keeps the old data. */
 #include <stdlib.h>
 
 #include "base/clean.h"
@@ -10,14 +10,14 @@ enum { CHECK_AGAIN_MS = 20000 };
 
 static enum err_code check_free_space(struct op_job *job, struct err *err)
 {
-    return aside_check_room(&job->place, job->number, err);
+    return aside_check_space(&job->paths, job->number, err);
 }
 
 static void after_space_check(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    op->pg->no_room_until = code == ERR_LIMIT
-                                ? mono_add(loop_now(op->pg->parts.loop), CHECK_AGAIN_MS)
-                                : (struct mono){ 0 };
+    op->pg->no_space_until = code == ERR_LIMIT
+                                 ? mono_add(loop_now(op->pg->parts.loop), CHECK_AGAIN_MS)
+                                 : (struct mono){ 0 };
     op_finish(op, code, err);
 }
 
@@ -29,7 +29,7 @@ static void after_size_query(struct pg_op *op, const struct tool_result *result)
     op_work(op, job, check_free_space, after_space_check);
 }
 
-void pg_check_room(struct pg_op *op)
+void pg_check_disk_space(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
     struct arguments arguments = { .n = 0 };
@@ -44,15 +44,15 @@ void pg_check_room(struct pg_op *op)
         .version = postgres_version(op->pg),
     };
     postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo),
-                           "SELECT pg_tablespace_size('pg_default')");
+    arguments_add_psql_query(&arguments, text_str(&conninfo),
+                             "SELECT pg_tablespace_size('pg_default')");
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_size_query);
     arguments_done(&arguments);
 }
 
 static enum err_code move_data_aside(struct op_job *job, struct err *err)
 {
-    return aside_move(&job->place, err);
+    return aside_move(&job->paths, err);
 }
 
 static void after_move(struct pg_op *op, enum err_code code, const struct err *err)

@@ -10,8 +10,8 @@
 #include "settings/methods.h"
 #include "sidecar/postgres/conf/conf_inherited.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
+#include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/aside.h"
@@ -57,18 +57,18 @@ static bool find_usable_method(struct pg_op *op)
     return false;
 }
 
-static enum fill_by populate_mode_of(struct method method)
+static enum populate_mode populate_mode_of(struct method method)
 {
     if (method.basebackup)
-        return FILL_BY_TOOL;
-    return method.keep_data ? FILL_BY_DELTA : FILL_BY_COMMAND;
+        return POPULATE_BY_TOOL;
+    return method.keep_data ? POPULATE_BY_DELTA : POPULATE_BY_COMMAND;
 }
 
 /* ---- after a failure ---- */
 
 static enum err_code remove_failed_clone(struct op_job *job, struct err *err)
 {
-    return fill_abandon(&job->place, err);
+    return populate_remove_leftovers(&job->paths, err);
 }
 
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
@@ -97,7 +97,7 @@ static void try_next_method(struct pg_op *op, const struct err *failure)
  * none may be cleaned up. */
 static enum err_code keep_tablespaces(struct op_job *job, struct err *err)
 {
-    return fresh_expect(&job->place, "", err);
+    return staging_record_tablespaces(&job->paths, "", err);
 }
 
 static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const struct err *err)
@@ -113,20 +113,20 @@ static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const s
 
 static enum err_code install_clone(struct op_job *job, struct err *err)
 {
-    job->flag = fill_result(&job->place) == NULL;
+    job->flag = populate_result_path(&job->paths) == NULL;
     if (job->flag)
         return err_set(err, ERR_INVALID, "clone: the method did not create a data directory in %s",
-                       job->place.data);
-    enum err_code code = file_remove(job->place.post_bootstrap, err);
+                       job->paths.data);
+    enum err_code code = file_remove(job->paths.post_bootstrap, err);
     if (code == ERR_OK)
-        code = file_remove(job->place.rewinding, err);
+        code = file_remove(job->paths.rewinding, err);
     if (code == ERR_OK && job->text != NULL)
-        code = inherited_adopt(fill_result(&job->place), job->text, err);
+        code = inherited_clean_files(populate_result_path(&job->paths), job->text, err);
     if (code == ERR_OK)
-        code = manual_restore_disown(fill_result(&job->place), err);
+        code = manual_restore_reset_to_standby(populate_result_path(&job->paths), err);
     if (code == ERR_OK)
-        code = fill_finish_clone(&job->place, err);
-    return code == ERR_OK ? obstacles_restore(&job->place, err) : code;
+        code = populate_finish_clone(&job->paths, err);
+    return code == ERR_OK ? rewind_obstacles_restore(&job->paths, err) : code;
 }
 
 static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
@@ -161,8 +161,8 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
 {
     bool basebackup = current_method(op).basebackup;
     struct err err = { .code = ERR_OK };
-    enum err_code code =
-        basebackup ? tool_verdict(result, "clone", &err) : command_verdict(result, "clone", &err);
+    enum err_code code = basebackup ? tool_check_result(result, "clone", &err)
+                                    : command_check_result(result, "clone", &err);
     if (code == ERR_OK) {
         struct op_job *job = op_job_new(op);
         if (op->remote)
@@ -191,7 +191,7 @@ static void add_source_conninfo(const struct pg_op *op, const struct config_logi
         .port = op->port,
         .database = database,
         .application_name = "pgvigil_clone",
-        .copies = true,
+        .long_transfer = true,
         .version = postgres_version(op->pg),
     };
     postgres_conninfo(op->pg, op->step.name, &source, conninfo);
@@ -217,7 +217,7 @@ static void run_base_backup(struct pg_op *op)
     bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
     add_source_conninfo(op, &pg->replication, NULL, &conninfo);
     source_slot(op, slot);
-    arguments_add(&arguments, "--pgdata=%s", op->pg->place.fresh_data);
+    arguments_add(&arguments, "--pgdata=%s", op->pg->paths.staging_data);
     arguments_add(&arguments, "--dbname=%s", text_str(&conninfo));
     arguments_add(&arguments, "--wal-method=stream");
     arguments_add(&arguments, "--checkpoint=%s", small ? "fast" : "spread");
@@ -247,7 +247,7 @@ static void after_tablespaces_recorded(struct pg_op *op, enum err_code code, con
 
 static enum err_code record_tablespaces(struct op_job *job, struct err *err)
 {
-    return fresh_expect(&job->place, job->text, err);
+    return staging_record_tablespaces(&job->paths, job->text, err);
 }
 
 static enum err_code move_orphans_and_record_tablespaces(struct op_job *job, struct err *err)
@@ -260,7 +260,7 @@ static enum err_code move_orphans_and_record_tablespaces(struct op_job *job, str
         if (slash == NULL)
             continue;
         *slash = '\0';
-        code = orphan_move_tablespace(&job->place, line, slash + 1, err);
+        code = orphan_move_tablespace(&job->paths, line, slash + 1, err);
     }
     return code == ERR_OK ? record_tablespaces(job, err) : code;
 }
@@ -291,7 +291,7 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
     if (result->cut)
         (void)err_set(&err, ERR_LIMIT, "their locations take more than %d kB",
                       LIMIT_PROCESS_OUTPUT >> 10);
-    bool known = !result->cut && tool_verdict(result, "psql", &err) == ERR_OK;
+    bool known = !result->cut && tool_check_result(result, "psql", &err) == ERR_OK;
     if (!known)
         log_warn("clone: could not list the tablespaces: %s; if the clone fails, remove "
                  "its tablespace files manually",
@@ -330,7 +330,7 @@ static void query_tablespaces_and_slot(struct pg_op *op)
               slot_is_free, slot);
     add_source_conninfo(op, pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
                         pg->database, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo), text_str(&sql));
+    arguments_add_psql_query(&arguments, text_str(&conninfo), text_str(&sql));
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_query);
     arguments_done(&arguments);
 }
@@ -349,14 +349,14 @@ static void run_command(struct pg_op *op, const struct method *method)
     if (op->host[0] != '\0')
         add_source_conninfo(op, &config->postgresql.replication, config->postgresql.database,
                             &conninfo);
-    text_addf(&passfile, "PGPASSFILE=%s", op->pg->place.pgpass);
+    text_addf(&passfile, "PGPASSFILE=%s", op->pg->paths.pgpass);
     const char *const env[] = { text_str(&passfile), NULL };
     arguments_add_shell(&arguments, method->command != NULL ? method->command : method->name,
                         method->name);
     if (!method->no_params) {
         arguments_add(&arguments, "--scope=%s", config->scope);
         arguments_add(&arguments, "--role=replica");
-        arguments_add(&arguments, "--datadir=%s", op->pg->place.data);
+        arguments_add(&arguments, "--datadir=%s", op->pg->paths.data);
         arguments_add(&arguments, "--connstring=%s", text_str(&conninfo));
     }
     arguments_add_section(&arguments, method->section,
@@ -397,8 +397,8 @@ static void run_method(struct pg_op *op)
 
 static enum err_code prepare_clone(struct op_job *job, struct err *err)
 {
-    enum err_code code = fill_begin(&job->place, job->by, err);
-    return code == ERR_OK ? conf_write_pgpass(&job->place, &job->files, err) : code;
+    enum err_code code = populate_begin(&job->paths, job->by, err);
+    return code == ERR_OK ? conf_write_pgpass(&job->paths, &job->files, err) : code;
 }
 
 /* A failed query is not an error here, because a user's own method may not need the source. */
@@ -407,7 +407,7 @@ static void after_source_version(struct pg_op *op, const struct tool_result *res
     if (pg_retry_older_source(op, result))
         query_source_version(op);
     else
-        pg_match_source(op, result->output, run_method);
+        pg_match_source_version(op, result->output, run_method);
 }
 
 static void query_source_version(struct pg_op *op)
@@ -423,7 +423,7 @@ static void query_source_version(struct pg_op *op)
         .walsender = true,
     };
     postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo), PG_SHOW_VERSION);
+    arguments_add_psql_query(&arguments, text_str(&conninfo), PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_version);
     arguments_done(&arguments);
 }
@@ -443,14 +443,14 @@ static void begin_method(struct pg_op *op)
     struct op_job *job = op_job_new(op);
     job->by = op->by = populate_mode_of(current_method(op));
     postgres_set_activity(op->pg, MEMBER_CREATING_REPLICA);
-    postgres_render(op->pg, &job->files);
+    postgres_render_conf(op->pg, &job->files);
     op_work(op, job, prepare_clone, after_prepare);
 }
 
 void pg_base_backup(struct pg_op *op)
 {
     if (find_usable_method(op))
-        pg_ask_version(op, begin_method); /* the connection string depends on the version */
+        pg_ensure_version(op, begin_method); /* the connection string depends on the version */
     else if (op->step.name[0] != '\0')
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
     else
@@ -462,11 +462,12 @@ void pg_base_backup(struct pg_op *op)
 static enum err_code remove_data(struct op_job *job, struct err *err)
 {
     bool kept = false;
-    enum err_code code = fill_discard(&job->place, job->by == FILL_BY_DELTA, &kept, err);
+    enum err_code code =
+        populate_discard_data(&job->paths, job->by == POPULATE_BY_DELTA, &kept, err);
     if (code == ERR_OK && kept)
-        log_info("keeping the files in %s for a replica method with keep_data", job->place.data);
+        log_info("keeping the files in %s for a replica method with keep_data", job->paths.data);
     return code == ERR_OK && !kept && job->text != NULL
-               ? orphan_clear_wal(&job->place, job->text, job->number, err)
+               ? orphan_clear_wal(&job->paths, job->text, job->number, err)
                : code;
 }
 
@@ -494,11 +495,11 @@ void pg_remove_data(struct pg_op *op)
     struct op_job *job = op_job_new(op);
     /* Only a reinit honors keep_data. The remove_data_directory_on_* settings always remove the
      * files. */
-    job->by = op->reinit ? populate_mode_of(current_method(op)) : FILL_BY_TOOL;
-    log_warn("%s data directory %s", job->by == FILL_BY_DELTA ? "replacing" : "removing",
-             op->pg->place.data);
+    job->by = op->reinit ? populate_mode_of(current_method(op)) : POPULATE_BY_TOOL;
+    log_warn("%s data directory %s", job->by == POPULATE_BY_DELTA ? "replacing" : "removing",
+             op->pg->paths.data);
     job->text = configured_waldir(op);
     job->number = op->system_id;
-    op->pg->clear_orphans = op->pg->look.found.dir.dir != DATA_DIR_VALID;
+    op->pg->clear_orphans = op->pg->scan.result.dir.dir != DATA_DIR_VALID;
     op_work(op, job, remove_data, finish_and_rescan);
 }

@@ -15,17 +15,17 @@
 static enum err_code write_files(struct op_job *job, struct err *err)
 {
     const struct conf_write write = {
-        .place = &job->place,
+        .paths = &job->paths,
         .files = &job->files,
         .signal = job->signal,
         .starting = job->starting,
-        .alone = job->starting && job->alone,
+        .exclusive = job->starting && job->no_server,
         .ret_survey = &job->survey,
     };
     auto_close int lock_fd = -1;
-    enum err_code code = write_turn_take(&job->place, &lock_fd, err);
+    enum err_code code = write_lock_acquire(&job->paths, &lock_fd, err);
     if (code == ERR_OK)
-        code = slot_files_write(job->place.data, job->place.state_dir, &job->slot_files, err);
+        code = slot_files_write(job->paths.data, job->paths.state_dir, &job->slot_files, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
@@ -34,7 +34,7 @@ void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op
     struct op_job *job = op_job_new(op);
     op->pg->writing = true; /* until the operation is freed */
     upstream_address_writing(op->pg, starting);
-    postgres_render(op->pg, &job->files);
+    postgres_render_conf(op->pg, &job->files);
     hba_writing(op->pg, &job->files);
     if (starting)
         fallback_starting(op->pg);
@@ -54,7 +54,7 @@ static void write_and_validate(struct pg_op *op);
 static void after_validation(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "postgres -C", &err);
+    enum err_code code = tool_check_result(result, "postgres -C", &err);
     if (code != ERR_OK && result->code == ERR_OK && op->checks < CHECKS_MAX &&
         reject_output(op->pg, result->output)) {
         write_and_validate(op);
@@ -134,9 +134,9 @@ static void write_and_reload(struct pg_op *op)
 
 static void after_reload_verified(struct pg_op *op)
 {
-    probe_look_at_settings(op->pg->probe);
+    probe_refresh_settings(op->pg->probe);
     watch_reloaded(op->pg, op->step.kind == STEP_RELOAD);
-    if (op->step.kind == STEP_END_BLOCKERS)
+    if (op->step.kind == STEP_END_REPLAY_BLOCKERS)
         terminate_blocking_sessions(op);
     else
         op_done(op);
@@ -155,13 +155,13 @@ static void after_signal(struct pg_op *op, enum err_code code, const struct err 
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK) {
-        op->pg->role = op->former;
+        op->pg->role = op->previous_role;
         op_fail_with(op, code, err);
         return false;
     }
     op->pg->role_known = true;
     op->pg->files_differ = false;
-    postgres_note_ssn(op->pg);
+    postgres_note_sync_names(op->pg);
     return true;
 }
 
@@ -180,7 +180,7 @@ static void after_write(struct pg_op *op, enum err_code code, const struct err *
  * lost. */
 static bool may_write(struct pg_op *op)
 {
-    op->former = op->pg->role;
+    op->previous_role = op->pg->role;
     if (op->pg->role_known)
         return true;
     op_fail(op, ERR_CONFLICT, "the configuration files have not been read yet");
@@ -188,15 +188,15 @@ static bool may_write(struct pg_op *op)
 }
 
 /* S2: synchronous_standby_names is on disk before the reload. */
-void pg_set_ssn(struct pg_op *op)
+void pg_set_sync_names(struct pg_op *op)
 {
     if (!may_write(op))
         return;
-    if (op->pg->role.ssn != SSN_NOBODY)
-        op->pg->role.ssn_former = op->pg->role.ssn_names;
-    op->pg->role.ssn = op->step.ssn;
-    op->pg->role.ssn_names = op->step.names;
-    op->pg->role.ssn_any = op->step.any;
+    if (op->pg->role.sync_names != SYNC_NAMES_PLACEHOLDER)
+        op->pg->role.sync_names_former = op->pg->role.sync_names_list;
+    op->pg->role.sync_names = op->step.sync_names;
+    op->pg->role.sync_names_list = op->step.names;
+    op->pg->role.sync_names_any = op->step.any;
     write_and_reload(op);
 }
 
@@ -214,10 +214,10 @@ void pg_follow(struct pg_op *op)
     memcpy(role->upstream, op->step.name, sizeof(role->upstream));
     memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
     role->upstream_port = op->port;
-    role->end_blockers = false;
-    role->ssn = SSN_EMPTY; /* may be left from an abandoned promotion */
-    probe_restart_follow(op->pg->probe);
-    upstream_forget(op->pg);
+    role->cancel_blocking_queries = false;
+    role->sync_names = SYNC_NAMES_EMPTY; /* may be left from an abandoned promotion */
+    probe_reset_streaming(op->pg->probe);
+    upstream_reset(op->pg);
     if (op->pg->state == PG_UP)
         write_and_reload(op);
     else /* no session can verify the reload */
@@ -226,10 +226,10 @@ void pg_follow(struct pg_op *op)
 
 static enum err_code write_files_unsynced(struct op_job *job, struct err *err)
 {
-    const struct conf_write write = { .place = &job->place,
+    const struct conf_write write = { .paths = &job->paths,
                                       .files = &job->files,
                                       .ret_survey = &job->survey };
-    return conf_write_soon(&write, err);
+    return conf_write_unsynced(&write, err);
 }
 
 /* If all received WAL is replayed, no session blocks replay, and the failover need not wait for a
@@ -245,16 +245,16 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
         op_done(op);
         return;
     }
-    op->pg->role.end_blockers = true;
+    op->pg->role.cancel_blocking_queries = true;
     op->pg->writing = true;
     job = op_job_new(op);
-    postgres_render(op->pg, &job->files);
+    postgres_render_conf(op->pg, &job->files);
     op_work(op, job, write_files_unsynced, after_write);
 }
 
 /* Ends the sessions that block replay, by reloading with max_standby_*_delay = 0. A role change or
  * the next reload undoes the setting. */
-void pg_end_blockers(struct pg_op *op)
+void pg_end_replay_blockers(struct pg_op *op)
 {
     if (may_write(op))
         op_query(op, "SELECT pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()", SESSION_ROW, 1,
@@ -270,7 +270,7 @@ static void write_conf(struct pg_op *op)
 void pg_write_conf(struct pg_op *op)
 {
     if (postgres_version(op->pg) == 0) /* the server may be refusing the sidecar's sessions */
-        pg_ask_version(op, write_conf);
+        pg_ensure_version(op, write_conf);
     else
         write_conf(op);
 }
@@ -278,7 +278,7 @@ void pg_write_conf(struct pg_op *op)
 static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
-        session_text(answer->result, 0, op->loaded_at, sizeof(op->loaded_at));
+        session_copy_column(answer->result, 0, op->loaded_at, sizeof(op->loaded_at));
     op_signal(op, SIGHUP, after_signal);
 }
 

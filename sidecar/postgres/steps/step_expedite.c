@@ -39,13 +39,13 @@ static void after_controldata(struct pg_op *op, const struct tool_result *result
 
 static void after_senders_terminated(struct pg_op *op, const struct tool_result *result)
 {
-    const char *const args[] = { op->pg->place.data, NULL };
+    const char *const args[] = { op->pg->paths.data, NULL };
     bool standbys_done = result->exit_code == 0 && result->output[0] == '\0';
     if (standbys_done)
         op_tool(op, "pg_controldata", args, NULL, NULL, after_controldata);
 }
 
-void pg_hurry_stop(struct pg_op *op)
+void pg_expedite_stop(struct pg_op *op)
 {
     const struct pg_facts *facts = &probe_state(op->pg->probe)->facts;
     auto_text struct text spare = text_new(LIMIT_LOG_LINE);
@@ -58,7 +58,7 @@ void pg_hurry_stop(struct pg_op *op)
     for (size_t i = 0; i < facts->n_walsenders; i++)
         if (names_has(&op->step.names, facts->walsenders[i].application_name))
             text_addf(&spare, "%d ", facts->walsenders[i].pid);
-    const char *const args[] = { "-c", TERMINATE_WALSENDERS, op->pg->place.data, NULL };
+    const char *const args[] = { "-c", TERMINATE_WALSENDERS, op->pg->paths.data, NULL };
     const char *const env[] = { text_str(&spare), NULL };
     op_tool(op, "/bin/sh", args, env, NULL, after_senders_terminated);
 }

@@ -1,7 +1,7 @@
-/* STEP_SEEK_END checks whether a stopped server has WAL past the point where the leader's timeline
- * forked. If a crashed primary has none, no page on its disk is newer than that point, and it can
- * follow without crash recovery and pg_rewind. STEP_TRIM_WAL removes such WAL from a standby that
- * has not replayed it, so that the standby can follow. */
+/* STEP_CHECK_WAL_PAST_FORK checks whether a stopped server has WAL past the point where the
+ * leader's timeline forked. If a crashed primary has none, no page on its disk is newer than that
+ * point, and it can follow without crash recovery and pg_rewind. STEP_TRIM_WAL removes such WAL
+ * from a standby that has not replayed it, so that the standby can follow. */
 #include <errno.h>
 #include <string.h>
 #include <unistd.h>
@@ -18,22 +18,22 @@
  * timeline that was read, so the absence of a record proves nothing. */
 static void record_search_result(struct pg_op *op, enum fact has_record)
 {
-    const struct controldata *control = &op->pg->look.found.control;
+    const struct controldata *control = &op->pg->scan.result.control;
     bool ends =
         has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
     char position[LSN_TEXT_MAX];
     if (ends)
         log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
                  lsn_format(op->step.lsn, position));
-    op->pg->end_sought = true;
+    op->pg->fork_checked = true;
     op->pg->ends_by = ends ? op->step.lsn : LSN_NONE;
     op->pg->continues_at = has_record == FACT_TRUE ? op->step.lsn : LSN_NONE;
-    postgres_changed(op->pg);
+    postgres_notify_changed(op->pg);
 }
 
 static void record_timeout(struct pg_op *op)
 {
-    if (op_is_late(op))
+    if (op_deadline_passed(op))
         record_search_result(op, FACT_UNKNOWN);
 }
 
@@ -64,8 +64,8 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
     }
     arguments_add(&arguments, "--quiet");
     arguments_add(&arguments, "--limit=1");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->pg->place.data);
-    arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->pg->look.found.control));
+    arguments_add(&arguments, "--path=%s/pg_wal", op->pg->paths.data);
+    arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->pg->scan.result.control));
     arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
     arguments_done(&arguments);
@@ -79,7 +79,7 @@ static enum err_code find_fork_segment(struct op_job *job, struct err *err)
     const struct controldata *control = &job->control;
     const struct wal_file fork = { controldata_timeline(control),
                                    job->number / control->segment_size };
-    wal_remove_blank(path_join(wal, job->place.data, "pg_wal"), control->segment_size,
+    wal_remove_blank(path_join(wal, job->paths.data, "pg_wal"), control->segment_size,
                      controldata_position(control));
     if (access(path_join(path, wal, wal_file_name(fork, control->segment_size, name)), F_OK) == 0)
         return ERR_OK;
@@ -92,15 +92,15 @@ static enum err_code find_fork_segment(struct op_job *job, struct err *err)
 static struct op_job *job_at_fork(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
-    job->control = op->pg->look.found.control;
+    job->control = op->pg->scan.result.control;
     job->number = op->step.lsn;
     return job;
 }
 
-void pg_seek_end(struct pg_op *op)
+void pg_check_wal_past_fork(struct pg_op *op)
 {
     op->cleanup = record_timeout;
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !op->pg->look.found.control_known) {
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !op->pg->scan.result.control_known) {
         record_search_result(op, FACT_UNKNOWN);
         op_done(op);
         return;
@@ -110,10 +110,10 @@ void pg_seek_end(struct pg_op *op)
 
 static enum err_code trim_wal_at_fork(struct op_job *job, struct err *err)
 {
-    enum err_code code = datadir_check_unused(&job->place, err);
+    enum err_code code = datadir_check_unused(&job->paths, err);
     if (code != ERR_OK)
         return code;
-    return wal_trim(&job->place, controldata_timeline(&job->control), job->control.segment_size,
+    return wal_trim(&job->paths, controldata_timeline(&job->control), job->control.segment_size,
                     job->number, err);
 }
 
@@ -126,11 +126,12 @@ static void rescan_data_dir(struct pg_op *op)
  * fork. */
 void pg_trim_wal(struct pg_op *op)
 {
-    const struct look *scan = &op->pg->look;
+    const struct datadir_scan *scan = &op->pg->scan;
     char position[LSN_TEXT_MAX];
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known || !scan->found.control_known ||
-        findings_in_backup(&scan->found) || findings_was_primary(&scan->found) ||
-        controldata_position(&scan->found.control) > op->step.lsn) {
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known ||
+        !scan->result.control_known || scan_result_in_backup(&scan->result) ||
+        scan_result_was_primary(&scan->result) ||
+        controldata_position(&scan->result.control) > op->step.lsn) {
         op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
         return;
     }

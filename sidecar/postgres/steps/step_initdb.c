@@ -20,7 +20,7 @@
 static const char *const refused[] = { "pgdata",   "nosync",  "no-sync", "pwfile", "sync-only",
                                        "username", "version", "help",    NULL };
 
-static const char *pwfile_path(char *buffer, const struct place *paths)
+static const char *pwfile_path(char *buffer, const struct pg_paths *paths)
 {
     return path_join(buffer, paths->state_dir, "pwfile");
 }
@@ -73,20 +73,20 @@ static enum err_code convert_standby_signal(const char *data, struct err *err)
 static enum err_code remove_failed_bootstrap(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = file_remove(pwfile_path(path, &job->place), err);
-    return code == ERR_OK ? fill_abandon(&job->place, err) : code;
+    enum err_code code = file_remove(pwfile_path(path, &job->paths), err);
+    return code == ERR_OK ? populate_remove_leftovers(&job->paths, err) : code;
 }
 
 static enum err_code complete_data_dir(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
-    const char *data = fill_result(&job->place);
+    const char *data = populate_result_path(&job->paths);
     if (data == NULL) {
         (void)remove_failed_bootstrap(job, NULL);
         return err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
-                       job->place.data);
+                       job->paths.data);
     }
-    enum err_code code = file_remove(pwfile_path(path, &job->place), err);
+    enum err_code code = file_remove(pwfile_path(path, &job->paths), err);
     if (code == ERR_OK && job->text != NULL)
         code = append_pg_hba(job, data, err);
     if (code == ERR_OK && job->recovery != NULL)
@@ -96,11 +96,11 @@ static enum err_code complete_data_dir(struct op_job *job, struct err *err)
     if (code == ERR_OK) /* a restored backup has its source cluster's dynamic configuration */
         code = file_remove(path_join(path, data, DATADIR_DYNAMIC), err);
     if (code == ERR_OK) /* a restored database does not need post_bootstrap */
-        code = job->flag ? file_remove(job->place.post_bootstrap, err)
-                         : file_replace(job->place.post_bootstrap, "", 0, 0600, err);
+        code = job->flag ? file_remove(job->paths.post_bootstrap, err)
+                         : file_replace(job->paths.post_bootstrap, "", 0, 0600, err);
     if (code == ERR_OK)
-        code = bootstrap_trust_begin(&job->place, job->trust, err);
-    return code == ERR_OK ? fill_finish_bootstrap(&job->place, err) : code;
+        code = bootstrap_trust_begin(&job->paths, job->trust, err);
+    return code == ERR_OK ? populate_finish_bootstrap(&job->paths, err) : code;
 }
 
 static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
@@ -161,7 +161,7 @@ static void finish_bootstrap(struct pg_op *op)
     const json_t *section = method_for_bootstrap(config).section;
     job->number = method_flag(section, "keep_existing_recovery_conf");
     if (runs_command(&config->bootstrap))
-        job->trust = bootstrap_trust_line(&op->pg->place, &config->postgresql.superuser);
+        job->trust = bootstrap_trust_line(&op->pg->paths, &config->postgresql.superuser);
     job->flag = restore_is_method(&op->pg->parts.config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
     if (op->pg->parts.settings->pg_hba.n == 0)
@@ -174,7 +174,7 @@ static void finish_bootstrap(struct pg_op *op)
 static void after_initdb(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "initdb", &err);
+    enum err_code code = tool_check_result(result, "initdb", &err);
     if (code == ERR_OK)
         finish_bootstrap(op);
     else if (result->exit_code == 1 && op->pg->parts.config->bootstrap.initdb != NULL)
@@ -202,10 +202,10 @@ static void run_initdb(struct pg_op *op)
     struct arguments arguments = { .n = 0 };
     const struct config *config = op->pg->parts.config;
     bool password = config->postgresql.superuser.password != NULL;
-    arguments_add(&arguments, "--pgdata=%s", op->pg->place.fresh_data);
+    arguments_add(&arguments, "--pgdata=%s", op->pg->paths.staging_data);
     arguments_add(&arguments, "--username=%s", config->postgresql.superuser.username);
     if (password) {
-        arguments_add(&arguments, "--pwfile=%s", pwfile_path(path, &op->pg->place));
+        arguments_add(&arguments, "--pwfile=%s", pwfile_path(path, &op->pg->paths));
         arguments_add(&arguments, "--auth=scram-sha-256");
     }
     if (config->bootstrap.initdb != NULL)
@@ -229,7 +229,7 @@ static void after_cleanup(struct pg_op *op, enum err_code code, const struct err
 
 static void after_command(struct pg_op *op, const struct tool_result *result)
 {
-    op->code = command_verdict(result, "bootstrap command", &op->err);
+    op->code = command_check_result(result, "bootstrap command", &op->err);
     if (op->code == ERR_OK)
         finish_bootstrap(op);
     else
@@ -252,7 +252,7 @@ static void run_command(struct pg_op *op, const struct method *method)
     arguments_add_shell(&arguments, method->command, "bootstrap");
     if (!method->no_params) {
         arguments_add(&arguments, "--scope=%s", op->pg->parts.config->scope);
-        arguments_add(&arguments, "--datadir=%s", op->pg->place.data);
+        arguments_add(&arguments, "--datadir=%s", op->pg->paths.data);
     }
     arguments_add_section(&arguments, method->section, reserved);
     postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
@@ -268,15 +268,15 @@ static enum err_code prepare_bootstrap(struct op_job *job, struct err *err)
     char path[LIMIT_PATH];
     /* Reuse a cluster that was created before a crash. Another run would only change the system
      * ID. */
-    job->flag = fill_waiting(&job->place) != NULL;
+    job->flag = populate_pending_bootstrap(&job->paths) != NULL;
     if (job->flag)
         return ERR_OK;
-    enum err_code code = fill_begin(&job->place, job->by, err);
+    enum err_code code = populate_begin(&job->paths, job->by, err);
     if (code == ERR_OK)
-        code = conf_write_pgpass(&job->place, &job->files, err);
+        code = conf_write_pgpass(&job->paths, &job->files, err);
     if (code == ERR_OK && job->text != NULL)
         code =
-            file_replace(pwfile_path(path, &job->place), job->text, strlen(job->text), 0600, err);
+            file_replace(pwfile_path(path, &job->paths), job->text, strlen(job->text), 0600, err);
     return code;
 }
 
@@ -291,7 +291,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     else if (op->flag)
         op_done(op);
     else if (restore_is_method(bootstrap))
-        restore_run(op, pwfile_path(path, &op->pg->place), finish_bootstrap);
+        restore_run(op, pwfile_path(path, &op->pg->paths), finish_bootstrap);
     else if (custom && method.command == NULL)
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
     else if (custom)
@@ -305,25 +305,26 @@ static void begin_bootstrap(struct pg_op *op)
     const char *password = op->pg->parts.config->postgresql.superuser.password;
     struct op_job *job = op_job_new(op);
     postgres_set_activity(op->pg, MEMBER_INITDB);
-    postgres_render(op->pg, &job->files);
+    postgres_render_conf(op->pg, &job->files);
     job->text = mem_strdup(password);
-    job->by = runs_command(&op->pg->parts.config->bootstrap) ? FILL_BY_COMMAND : FILL_BY_TOOL;
+    job->by =
+        runs_command(&op->pg->parts.config->bootstrap) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
     op_work(op, job, prepare_bootstrap, after_prepare);
 }
 
 void pg_initdb(struct pg_op *op)
 {
-    pg_ask_version(op, begin_bootstrap);
+    pg_ensure_version(op, begin_bootstrap);
 }
 
-/* ---- ADOPT_NEW ---- */
+/* ---- INSTALL_NEW_CLUSTER ---- */
 
 static enum err_code install_new_cluster(struct op_job *job, struct err *err)
 {
-    return fill_adopt(&job->place, err);
+    return populate_install_bootstrap(&job->paths, err);
 }
 
-void pg_adopt_new(struct pg_op *op)
+void pg_install_new_cluster(struct pg_op *op)
 {
     op_work(op, op_job_new(op), install_new_cluster, finish_and_rescan);
 }

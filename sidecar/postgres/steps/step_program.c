@@ -27,10 +27,10 @@ void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv)
 {
     struct parameters parameters = { .n = 0 };
     struct argv *argv = ret_argv;
-    argv->n = tools_program(op->pg->tools, "postgres", argv->item);
+    argv->n = tools_program_argv(op->pg->tools, "postgres", argv->item);
     add_arg(argv, "-D");
-    add_arg(argv, "%s", op->pg->place.data);
-    add_arg(argv, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
+    add_arg(argv, "%s", op->pg->paths.data);
+    add_arg(argv, "--config-file=%s/postgresql.conf", op->pg->paths.conf_dir);
     postgres_parameters(op->pg, primary, &parameters);
     for (size_t i = 0; i < parameters.n; i++)
         if (parameters.item[i].command_line)
@@ -48,7 +48,7 @@ static void locate_programs(struct pg_op *op, op_tool_fn *after)
 static bool store_programs(struct pg_op *op, const struct tool_result *result, int major)
 {
     struct err err = { .code = ERR_OK };
-    enum err_code code = programs_take(op->pg, result, major, &err);
+    enum err_code code = programs_store_lookup(op->pg, result, major, &err);
     if (code != ERR_OK)
         op_fail_with(op, code, &err);
     return code == ERR_OK;
@@ -56,14 +56,14 @@ static bool store_programs(struct pg_op *op, const struct tool_result *result, i
 
 static void after_programs_located(struct pg_op *op, const struct tool_result *result)
 {
-    if (store_programs(op, result, op->pg->look.found.dir.major))
-        op->versioned(op);
+    if (store_programs(op, result, op->pg->scan.result.dir.major))
+        op->after_version(op);
 }
 
-void pg_ask_version(struct pg_op *op, op_fn *then)
+void pg_ensure_version(struct pg_op *op, op_fn *then)
 {
-    op->versioned = then;
-    if (programs_are(op->pg, 0))
+    op->after_version = then;
+    if (programs_match_version(op->pg, 0))
         then(op);
     else
         locate_programs(op, after_programs_located);
@@ -75,7 +75,7 @@ static void check_source_version(struct pg_op *op)
     struct err err = { .code = ERR_OK };
     (void)snprintf(owner, sizeof(owner), "member %s", op->step.name);
     if (programs_check(op->pg, op->source_major, owner, &err) == ERR_OK)
-        op->versioned(op);
+        op->after_version(op);
     else
         op_fail_with(op, err.code, &err);
 }
@@ -98,13 +98,13 @@ static int parse_major_version(const char *output)
     return 0;
 }
 
-void pg_match_source(struct pg_op *op, const char *output, op_fn *then)
+void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then)
 {
-    op->versioned = then;
+    op->after_version = then;
     op->source_major = parse_major_version(output);
     if (op->source_major == 0)
         then(op);
-    else if (programs_are(op->pg, op->source_major))
+    else if (programs_match_version(op->pg, op->source_major))
         check_source_version(op);
     else
         locate_programs(op, after_source_programs_located);

@@ -16,7 +16,7 @@ static void after_identify(struct pg_op *op, const struct tool_result *result)
         identify_leader(op);
         return;
     }
-    if (tool_verdict(result, "psql", &err) != ERR_OK) {
+    if (tool_check_result(result, "psql", &err) != ERR_OK) {
         op_fail(op, ERR_UNREACHABLE, "could not connect to %s as a primary: %s", op->step.name,
                 err.text);
         return;
@@ -28,7 +28,7 @@ static void after_identify(struct pg_op *op, const struct tool_result *result)
                 "identifier %llu, expected %llu)",
                 op->host, op->port, op->step.name, id, (unsigned long long)op->system_id);
     else
-        pg_match_source(op, result->output, op_done);
+        pg_match_source_version(op, result->output, op_done);
 }
 
 static void identify_leader(struct pg_op *op)
@@ -45,7 +45,7 @@ static void identify_leader(struct pg_op *op)
         .primary = !op->source_recovers,
     };
     postgres_conninfo(op->pg, op->step.name, &leader, &conninfo);
-    arguments_add_question(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
+    arguments_add_psql_query(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
     arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_identify);
     arguments_done(&arguments);
@@ -53,7 +53,7 @@ static void identify_leader(struct pg_op *op)
 
 static enum err_code write_pgpass(struct op_job *job, struct err *err)
 {
-    return conf_write_pgpass(&job->place, &job->files, err);
+    return conf_write_pgpass(&job->paths, &job->files, err);
 }
 
 static void after_pgpass_written(struct pg_op *op, enum err_code code, const struct err *err)
@@ -61,7 +61,7 @@ static void after_pgpass_written(struct pg_op *op, enum err_code code, const str
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        pg_ask_version(op, identify_leader);
+        pg_ensure_version(op, identify_leader);
 }
 
 void pg_reach_leader(struct pg_op *op)
@@ -71,6 +71,6 @@ void pg_reach_leader(struct pg_op *op)
         return;
     }
     struct op_job *job = op_job_new(op);
-    postgres_render(op->pg, &job->files);
+    postgres_render_conf(op->pg, &job->files);
     op_work(op, job, write_pgpass, after_pgpass_written);
 }

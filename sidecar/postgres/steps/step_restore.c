@@ -27,7 +27,7 @@ bool restore_is_method(const struct config_bootstrap *bootstrap)
 
 static void fail_with_last_error(struct pg_op *op)
 {
-    op_fail(op, ERR_SYSTEM, "%s", op->pg->trouble);
+    op_fail(op, ERR_SYSTEM, "%s", op->pg->last_error);
 }
 
 /* The cause is reported at once, as the alarm operation-failed. */
@@ -39,9 +39,9 @@ static void fail_after_backoff(struct pg_op *op, const char *cause, size_t len)
     pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
     (void)err_set(&err, ERR_SYSTEM, "restore failed: %.*s", (int)len, cause);
     log_error("%s; retrying in %lld s", err.text, (long long)(pause_ms / 1000));
-    postgres_set_trouble(op->pg, err.text);
+    postgres_set_last_error(op->pg, err.text);
     postgres_set_activity(op->pg, MEMBER_STATE_UNKNOWN);
-    op_later(op, pause_ms, fail_with_last_error);
+    op_run_after(op, pause_ms, fail_with_last_error);
 }
 
 /* ---- the program ---- */
@@ -54,7 +54,7 @@ static void on_output_line(struct pg_op *op, const char *line)
     if (!text_starts_with(line, "restoring ") && !text_starts_with(line, "replaying "))
         return;
     postgres_set_progress(op->pg, line, -1);
-    postgres_changed(op->pg);
+    postgres_notify_changed(op->pg);
 }
 
 static const char *last_line(const char *output)
@@ -71,7 +71,7 @@ static void after_program(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
     const char *line = last_line(result->output);
-    if (tool_verdict(result, "pgvigil-restore", &err) == ERR_OK) {
+    if (tool_check_result(result, "pgvigil-restore", &err) == ERR_OK) {
         op->restored(op);
         return;
     }
@@ -123,7 +123,7 @@ static void add_defaults(const struct pg_op *op, struct arguments *arguments)
     if (preload != NULL && preload[0] != '\0')
         arguments_add(arguments, "--preload=%s", preload);
     parameters_done(&parameters);
-    arguments_add(arguments, "--datadir=%s", op->pg->place.fresh_data);
+    arguments_add(arguments, "--datadir=%s", op->pg->paths.staging_data);
     arguments_add(arguments, "--user=%s", config->postgresql.superuser.username);
     arguments_add(arguments, "--stanza=%s", config->scope);
     if (tools_bin_dir(op->pg->tools)[0] != '\0')

@@ -48,9 +48,9 @@ static lsn_t parse_fork_lsn(const char *output)
 static enum err_code restore_wal(const struct op_job *job, struct err *err)
 {
     lsn_t start = LSN_NONE, fork = job->number;
-    if (wal_backup_start(&job->place, &start, NULL) != ERR_OK)
+    if (wal_backup_start(&job->paths, &start, NULL) != ERR_OK)
         fork = LSN_NONE; /* nothing was rewound */
-    return wal_pin_restore(&job->place, job->control.segment_size, start, fork, err);
+    return wal_pin_restore(&job->paths, job->control.segment_size, start, fork, err);
 }
 
 /* If pg_rewind only ran crash recovery, it did so without fsync. The control file then shows a
@@ -59,17 +59,17 @@ static enum err_code restore_wal(const struct op_job *job, struct err *err)
 static enum err_code clean_up_after_rewind(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
-    enum err_code code = obstacles_restore(&job->place, err);
+    enum err_code code = rewind_obstacles_restore(&job->paths, err);
     if (code == ERR_OK)
         code = restore_wal(job, err);
     /* pg_rewind copies the source's .ready files, which the source archives. */
     if (code == ERR_OK)
-        code = wal_mark_done(path_join(wal, job->place.data, "pg_wal"), NULL, err);
+        code = wal_mark_done(path_join(wal, job->paths.data, "pg_wal"), NULL, err);
     if (code == ERR_OK && job->text != NULL)
-        code = inherited_adopt(job->place.data, job->text, err);
+        code = inherited_clean_files(job->paths.data, job->text, err);
     if (code == ERR_OK)
-        code = dir_sync_system(job->place.data, err);
-    return code == ERR_OK ? file_remove(job->place.rewinding, err) : code;
+        code = dir_sync_filesystem(job->paths.data, err);
+    return code == ERR_OK ? file_remove(job->paths.rewinding, err) : code;
 }
 
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
@@ -108,7 +108,7 @@ static bool switch_to_superuser(struct pg_op *op, const char *output)
 static void after_rewind(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    op->code = tool_verdict(result, "pg_rewind", &err);
+    op->code = tool_check_result(result, "pg_rewind", &err);
     if (op->code != ERR_OK && is_connection_failure(result->output))
         err.code = op->code = ERR_UNREACHABLE;
     op->err = err;
@@ -125,7 +125,7 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     bool again = op->code != ERR_OK && (switch_to_superuser(op, result->output) ||
                                         fallback_after_recovery(op->pg, result->output));
     struct op_job *job = op_job_new(op);
-    job->control = op->pg->look.found.control;
+    job->control = op->pg->scan.result.control;
     job->number = parse_fork_lsn(result->output);
     if (op->remote && op->code == ERR_OK)
         job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
@@ -165,15 +165,15 @@ static void run_rewind(struct pg_op *op)
         .port = op->port,
         .database = pg->database,
         .application_name = "pgvigil_rewind",
-        .copies = true,
+        .long_transfer = true,
         .version = postgres_version(op->pg),
     };
     postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
     postgres_parameters(op->pg, false, &parameters);
-    arguments_add(&arguments, "--target-pgdata=%s", op->pg->place.data);
+    arguments_add(&arguments, "--target-pgdata=%s", op->pg->paths.data);
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));
-    if (strcmp(op->pg->place.conf_dir, op->pg->place.data) != 0)
-        arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
+    if (strcmp(op->pg->paths.conf_dir, op->pg->paths.data) != 0)
+        arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->paths.conf_dir);
     /* Crash recovery would add a checkpoint record to a standby's WAL, and so make it diverge. */
     if (!op->step.recovers)
         arguments_add(&arguments, "--no-ensure-shutdown");
@@ -189,19 +189,19 @@ static void run_rewind(struct pg_op *op)
 static enum err_code write_for_recovery(struct op_job *job, struct err *err)
 {
     const struct conf_write write = {
-        .place = &job->place,
+        .paths = &job->paths,
         .files = &job->files,
         .signal = CONF_SIGNAL_NONE,
         .starting = true,
-        .alone = job->alone,
+        .exclusive = job->no_server,
         .ret_survey = &job->survey,
     };
-    if (file_exists(job->place.rewinding))
+    if (file_exists(job->paths.rewinding))
         return err_set(err, ERR_CONFLICT,
                        "an interrupted pg_rewind cannot be continued; clone this member again "
                        "with \"pgvigilctl reinit\"");
     enum err_code code =
-        wal_pin_restore(&job->place, job->control.segment_size, LSN_NONE, UINT64_MAX, err);
+        wal_pin_restore(&job->paths, job->control.segment_size, LSN_NONE, UINT64_MAX, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
@@ -217,10 +217,10 @@ static enum err_code prepare_rewind(struct op_job *job, struct err *err)
     static const char content[] = "pg_rewind\n";
     enum err_code code = write_for_recovery(job, err);
     if (code == ERR_OK)
-        code = obstacles_remove(&job->place, err);
+        code = rewind_obstacles_remove(&job->paths, err);
     if (code == ERR_OK)
-        wal_pin(&job->place);
-    return code == ERR_OK ? file_replace(job->place.rewinding, content, strlen(content), 0600, err)
+        wal_pin(&job->paths);
+    return code == ERR_OK ? file_replace(job->paths.rewinding, content, strlen(content), 0600, err)
                           : code;
 }
 
@@ -235,8 +235,8 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 static struct op_job *job_with_files(struct pg_op *op)
 {
     struct op_job *job = op_job_new(op);
-    job->control = op->pg->look.found.control;
-    postgres_render(op->pg, &job->files);
+    job->control = op->pg->scan.result.control;
+    postgres_render_conf(op->pg, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
     struct text conf = text_new(CONF_FILE_MAX);
     text_add(&conf, job->files.conf);
@@ -261,7 +261,7 @@ void pg_rewind(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    pg_ask_version(op, write_files); /* the parameters in the files depend on the version */
+    pg_ensure_version(op, write_files); /* the parameters in the files depend on the version */
 }
 
 /* ---- crash recovery ahead of pg_rewind ---- */
@@ -269,7 +269,7 @@ void pg_rewind(struct pg_op *op)
 static void after_recovery(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    op_finish(op, tool_verdict(result, "postgres --single", &err), &err);
+    op_finish(op, tool_check_result(result, "postgres --single", &err), &err);
 }
 
 /* Unlike pg_rewind's own crash recovery, this one uses fsync, so it may be interrupted at any
@@ -282,8 +282,8 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
         return;
     }
     arguments_add(&arguments, "--single");
-    arguments_add(&arguments, "-D%s", op->pg->place.data);
-    arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->place.conf_dir);
+    arguments_add(&arguments, "-D%s", op->pg->paths.data);
+    arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->paths.conf_dir);
     arguments_add(&arguments, "template1");
     op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
             after_recovery);
@@ -306,5 +306,5 @@ void pg_recover(struct pg_op *op)
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "cannot run crash recovery while PostgreSQL is running");
     else
-        pg_ask_version(op, prepare_recovery);
+        pg_ensure_version(op, prepare_recovery);
 }

@@ -42,7 +42,7 @@ static void reload_hba(struct pg_op *op, enum err_code code, const struct err *e
 
 static enum err_code remove_trust_line(struct op_job *job, struct err *err)
 {
-    return bootstrap_trust_end(&job->place, err);
+    return bootstrap_trust_end(&job->paths, err);
 }
 
 static void after_password_set(struct pg_op *op, const struct session_answer *answer)
@@ -77,7 +77,7 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
 static enum err_code check_trust_line(struct op_job *job, struct err *err)
 {
     (void)err;
-    job->flag = bootstrap_trust_is_on(&job->place);
+    job->flag = bootstrap_trust_is_on(&job->paths);
     return ERR_OK;
 }
 
@@ -108,7 +108,7 @@ static void after_marker_removed(struct pg_op *op, enum err_code code, const str
 
 static enum err_code remove_marker(struct op_job *job, struct err *err)
 {
-    return file_remove(job->place.post_bootstrap, err);
+    return file_remove(job->paths.post_bootstrap, err);
 }
 
 static void report_failure(struct pg_op *op, const struct tool_result *result)
@@ -139,7 +139,7 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
 static void run_command(struct pg_op *op)
 {
     if (declared_pending(op->pg->declared)) { /* the script may use the declared roles */
-        op_later(op, 50, run_command);
+        op_run_after(op, 50, run_command);
         return;
     }
     const struct config *config = op->pg->parts.config;
@@ -153,14 +153,14 @@ static void run_command(struct pg_op *op)
     const struct conf_target target = {
         .login = &config->postgresql.superuser,
         .host = listen_name_host(op->pg),
-        .port = op->pg->place.port,
+        .port = op->pg->paths.port,
         .database = config->postgresql.database,
         .application_name = "pgvigil_bootstrap",
-        .plain = true,
+        .no_session_options = true,
         .version = postgres_version(op->pg),
     };
-    conf_conninfo(&op->pg->place, &target, &conninfo);
-    text_addf(&passfile, "PGPASSFILE=%s", op->pg->place.pgpass);
+    conf_conninfo(&op->pg->paths, &target, &conninfo);
+    text_addf(&passfile, "PGPASSFILE=%s", op->pg->paths.pgpass);
     env[0] = text_str(&passfile);
     arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));
@@ -171,7 +171,7 @@ static void run_command(struct pg_op *op)
 static enum err_code check_marker(struct op_job *job, struct err *err)
 {
     (void)err;
-    job->flag = file_exists(job->place.post_bootstrap);
+    job->flag = file_exists(job->paths.post_bootstrap);
     return ERR_OK;
 }
 

@@ -19,8 +19,8 @@ static void send_start(struct pg_op *op);
 static void after_start(struct pg_op *op, enum err_code code, const struct err *err)
 {
     /* The guard is running a short program, such as pg_controldata. Retry when it has finished. */
-    if (code == ERR_REFUSED && tools_busy(op->pg->tools) && !op_is_late(op)) {
-        op_later(op, RETRY_MS, send_start);
+    if (code == ERR_REFUSED && tools_busy(op->pg->tools) && !op_deadline_passed(op)) {
+        op_run_after(op, RETRY_MS, send_start);
         return;
     }
     if (code != ERR_OK) {
@@ -46,7 +46,7 @@ static void send_start(struct pg_op *op)
     const struct guard_start start = {
         .argv = (const char *const *)argv.item,
         .env = env,
-        .cwd = op->pg->place.parent,
+        .cwd = op->pg->paths.parent,
         .primary = primary,
         .cookie = primary ? op->cookie : (struct guard_cookie){ 0 },
     };
@@ -65,12 +65,12 @@ static enum conf_signal signal_file_for(const struct pg_op *op)
 {
     if (op->step.kind != STEP_START_PRIMARY)
         return CONF_SIGNAL_STANDBY;
-    return op->pg->look.found.dir.restoring ? CONF_SIGNAL_RECOVERY : CONF_SIGNAL_NONE;
+    return op->pg->scan.result.dir.restoring ? CONF_SIGNAL_RECOVERY : CONF_SIGNAL_NONE;
 }
 
 static void write_files(struct pg_op *op)
 {
-    (void)place_take_address(op->pg->parts.config, &op->pg->place); /* already validated */
+    (void)pg_paths_set_address(op->pg->parts.config, &op->pg->paths); /* already validated */
     listen_name_resolve(op->pg, true);
     pg_write_checked(op, signal_file_for(op), true, after_files_written);
 }
@@ -81,7 +81,7 @@ static void check_version_and_write(struct pg_op *op)
 {
     int version = op->pg->binary_version;
     bool synchronous = op->pg->parts.settings->synchronous_mode != SYNC_OFF;
-    if (version == 0 || !synchronous || version_waits_from_the_start(version)) {
+    if (version == 0 || !synchronous || version_has_sync_startup_fix(version)) {
         write_files(op);
         return;
     }
@@ -96,30 +96,30 @@ static void check_version_and_write(struct pg_op *op)
 /* Waits for a current scan of the data directory, which a clone or rewind may just have changed. */
 static void wait_for_scan(struct pg_op *op)
 {
-    const struct look *scan = &op->pg->look;
+    const struct datadir_scan *scan = &op->pg->scan;
     if (!scan->dir_known || op->pg->fallback.failed) {
-        op_later(op, POLL_MS, wait_for_scan);
+        op_run_after(op, POLL_MS, wait_for_scan);
         return;
     }
-    if (scan->found.dir.dir != DATA_DIR_VALID) {
+    if (scan->result.dir.dir != DATA_DIR_VALID) {
         op_fail(op, ERR_INVALID, "%s",
-                scan->found.dir.trouble[0] != '\0' ? scan->found.dir.trouble
-                                                   : "there is no data directory");
+                scan->result.dir.error[0] != '\0' ? scan->result.dir.error
+                                                  : "there is no data directory");
         return;
     }
-    if (scan->found.dir.rewinding) {
+    if (scan->result.dir.rewinding) {
         op_fail(op, ERR_INVALID,
                 "pg_rewind was interrupted and has left %s unusable; clone this member "
                 "again with \"pgvigilctl reinit\"",
-                op->pg->place.data);
+                op->pg->paths.data);
         return;
     }
-    pg_ask_version(op, check_version_and_write);
+    pg_ensure_version(op, check_version_and_write);
 }
 
 static bool may_start(struct pg_op *op)
 {
-    op->former = op->pg->role;
+    op->previous_role = op->pg->role;
     if (op_guard(op)->child == GUARD_CHILD_NONE) {
         /* keeps a scan from replacing the new role with the one on disk */
         op->pg->writing = true;
@@ -138,16 +138,16 @@ void pg_start_standby(struct pg_op *op)
     if (!may_start(op))
         return;
     role->standby = true;
-    role->ssn = SSN_EMPTY;
-    role->ssn_names = (struct names){ .n = 0 };
-    role->end_blockers = false;
+    role->sync_names = SYNC_NAMES_EMPTY;
+    role->sync_names_list = (struct names){ .n = 0 };
+    role->cancel_blocking_queries = false;
     if (op->host[0] != '\0' || op->remote) {
         memcpy(role->upstream, op->step.name, sizeof(role->upstream));
         memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
         role->upstream_port = op->port;
     } else if (op->step.name[0] != '\0') {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
-        *role = op->former;
+        *role = op->previous_role;
         return;
     } else if (op->nostream) {
         role->upstream[0] = role->upstream_host[0] = '\0';
@@ -160,11 +160,11 @@ void pg_start_primary(struct pg_op *op)
 {
     if (!may_start(op))
         return;
-    op->pg->role = (struct conf_role){ .ssn = op->step.ssn,
-                                       .ssn_names = op->step.names,
-                                       .ssn_any = op->step.any };
-    if (op->step.ssn == SSN_EMPTY && op->step.names.n > 0)
-        op->pg->role.ssn = SSN_NAMES;
+    op->pg->role = (struct conf_role){ .sync_names = op->step.sync_names,
+                                       .sync_names_list = op->step.names,
+                                       .sync_names_any = op->step.any };
+    if (op->step.sync_names == SYNC_NAMES_EMPTY && op->step.names.n > 0)
+        op->pg->role.sync_names = SYNC_NAMES_LIST;
     wait_for_scan(op);
 }
 
@@ -172,7 +172,7 @@ void pg_start_primary(struct pg_op *op)
 
 static bool is_shut_down(const struct pg_op *op)
 {
-    return op->step.until_inert && op->pg->shutdown_at != LSN_NONE;
+    return op->step.until_no_commits && op->pg->shutdown_at != LSN_NONE;
 }
 
 /* G1: the server counts as stopped only when the guard reports it, or the shutdown checkpoint is
@@ -181,15 +181,15 @@ static void wait_until_stopped(struct pg_op *op)
 {
     const struct guard_status *guard = op_guard(op);
     if (guard->child == GUARD_CHILD_NONE || is_shut_down(op) ||
-        (op->step.until_inert && guard->exiting)) {
+        (op->step.until_no_commits && guard->exiting)) {
         op_done(op);
         return;
     }
-    if (op->step.hurry)
-        pg_hurry_stop(op);
-    if (op->step.until_inert && op->step.kind == STEP_STOP_FAST)
+    if (op->step.urgent)
+        pg_expedite_stop(op);
+    if (op->step.until_no_commits && op->step.kind == STEP_STOP_FAST)
         pg_watch_shutdown(op);
-    op_later(op, op->step.until_inert ? INERT_POLL_MS : POLL_MS, wait_until_stopped);
+    op_run_after(op, op->step.until_no_commits ? INERT_POLL_MS : POLL_MS, wait_until_stopped);
 }
 
 static void after_stop(struct pg_op *op, enum err_code code, const struct err *err)
@@ -216,7 +216,7 @@ void pg_stop_fast(struct pg_op *op)
 {
     if (finish_if_nothing_to_stop(op))
         return;
-    postgres_told_to_stop(op->pg);
+    postgres_note_stop_requested(op->pg);
     op_signal(op, SIGINT, after_stop);
 }
 
@@ -241,16 +241,16 @@ void pg_kill_tree(struct pg_op *op)
         return;
     }
     if (op_guard(op)->child != GUARD_CHILD_NONE)
-        postgres_told_to_stop(op->pg);
+        postgres_note_stop_requested(op->pg);
     op_kill(op, after_kill);
 }
 
 void pg_hand_over(struct pg_op *op)
 {
-    op_handed_over(op, op_finish);
+    op_report_handed_over(op, op_finish);
 }
 
-void pg_lift_deadline(struct pg_op *op)
+void pg_suspend_fencing(struct pg_op *op)
 {
-    op_lift(op, op_finish);
+    op_suspend_fencing(op, op_finish);
 }

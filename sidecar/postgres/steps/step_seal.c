@@ -13,9 +13,9 @@
 static enum err_code mark_last_segment_ready(struct op_job *job, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = manual_restore_disown(job->place.data, err);
+    enum err_code code = manual_restore_reset_to_standby(job->paths.data, err);
     return code == ERR_OK
-               ? wal_mark_ready(path_join(path, job->place.data, "pg_wal"), job->name, err)
+               ? wal_mark_ready(path_join(path, job->paths.data, "pg_wal"), job->name, err)
                : code;
 }
 
@@ -39,7 +39,7 @@ static bool is_archiving_enabled(const struct postgres *postgres)
 
 void pg_seal_wal(struct pg_op *op)
 {
-    const struct findings *found = &op->pg->look.found;
+    const struct scan_result *found = &op->pg->scan.result;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !found->control_known ||
         found->control.state != CONTROL_SHUT_DOWN || !is_archiving_enabled(op->pg)) {
         op_done(op);

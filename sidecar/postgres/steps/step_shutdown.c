@@ -25,11 +25,11 @@ static enum err_code peek_control_state(struct op_job *job, struct err *err)
     uint32_t state = 0;
     (void)err;
     auto_close int fd =
-        open(path_join(path, job->place.data, "global/pg_control"), O_RDONLY | O_CLOEXEC);
+        open(path_join(path, job->paths.data, "global/pg_control"), O_RDONLY | O_CLOEXEC);
     if (fd < 0 || pread(fd, &state, sizeof(state), STATE_OFFSET) != sizeof(state) ||
         state != STATE_SHUT_DOWN)
         return ERR_OK;
-    spool_scan(&job->place, &(struct spool_question){ .tli = 0 }, &scan);
+    spool_scan(&job->paths, &(struct spool_query){ .tli = 0 }, &scan);
     job->flag = scan.readable && scan.ready == 0;
     return ERR_OK;
 }
@@ -49,7 +49,7 @@ static void after_controldata(struct pg_op *op, const struct tool_result *result
 
 static void after_peek(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const char *const args[] = { op->pg->place.data, NULL };
+    const char *const args[] = { op->pg->paths.data, NULL };
     (void)err;
     if (code == ERR_OK && op->flag && op->tool == NULL &&
         op_guard(op)->child == GUARD_CHILD_RUNNING)

@@ -29,7 +29,7 @@ static void poll_recovery_state(struct pg_op *op);
 
 static void finish_promotion(struct pg_op *op)
 {
-    probe_look(op->pg->probe);
+    probe_run_now(op->pg->probe);
     op_done(op);
 }
 
@@ -54,17 +54,17 @@ static void after_recovery_polled(struct pg_op *op, const struct session_answer 
         op->flag = true;
         op_signal(op, SIGHUP, after_reload);
     } else {
-        op_later(op, PROMOTE_POLL_MS, poll_recovery_state);
+        op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
     }
 }
 
 static void poll_recovery_state(struct pg_op *op)
 {
-    op_query_again(op,
-                   "SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
-                   " WHERE backend_type = 'startup'"
-                   " AND wait_event = 'RecoveryRetrieveRetryInterval')",
-                   2, after_recovery_polled);
+    op_query_prepared(op,
+                      "SELECT pg_is_in_recovery(), EXISTS (SELECT FROM pg_stat_get_activity(NULL)"
+                      " WHERE backend_type = 'startup'"
+                      " AND wait_event = 'RecoveryRetrieveRetryInterval')",
+                      2, after_recovery_polled);
 }
 
 static void after_promotion_requested(struct pg_op *op, const struct session_answer *answer)
@@ -73,7 +73,7 @@ static void after_promotion_requested(struct pg_op *op, const struct session_ans
         op_fail_with(op, answer->code, answer->err);
         return;
     }
-    op_later(op, PROMOTE_POLL_MS, poll_recovery_state);
+    op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
 }
 
 static void request_promotion(struct pg_op *op)
@@ -84,7 +84,7 @@ static void request_promotion(struct pg_op *op)
 
 static enum err_code reserve_timelines(struct op_job *job, struct err *err)
 {
-    return timelines_reserve(job->place.data, (uint32_t)(job->number >> 32), (uint32_t)job->number,
+    return timelines_reserve(job->paths.data, (uint32_t)(job->number >> 32), (uint32_t)job->number,
                              err);
 }
 
@@ -116,8 +116,8 @@ static void after_checkpoint(struct pg_op *op, const struct session_answer *answ
     int64_t previous_ms = op->round_ms;
     op->round_ms = op_elapsed_ms(op) - op->rounds_ms;
     op->rounds_ms += op->round_ms;
-    if (answer->code == ERR_OK && op->step.hurry &&
-        checkpoint_repeats(++op->checks, previous_ms, op->round_ms))
+    if (answer->code == ERR_OK && op->step.urgent &&
+        checkpoint_should_repeat(++op->checks, previous_ms, op->round_ms))
         pg_checkpoint(op);
     else
         finish_with_answer(op, answer);
@@ -129,7 +129,7 @@ void pg_checkpoint(struct pg_op *op)
 }
 
 /* S2: verifies that a probe commit completes without waiting. */
-void pg_probe_free(struct pg_op *op)
+void pg_verify_commit_completes(struct pg_op *op)
 {
     op_probe_commit(op, finish_with_answer);
 }
@@ -166,7 +166,7 @@ static void after_commit_wait_polled(struct pg_op *op, const struct session_answ
     if (waits && no_sync_standby)
         terminate_probe(op);
     else
-        op_later(op, PROBE_POLL_MS, poll_commit_wait);
+        op_run_after(op, PROBE_POLL_MS, poll_commit_wait);
 }
 
 /* Polls until the probe commit waits in SyncRep and every WAL sender has sync_priority 0. */
@@ -178,7 +178,7 @@ static void poll_commit_wait(struct pg_op *op)
     if (!asked)
         op_probe_commit(op, after_probe_commit_returned);
     if (!asked || pid == 0) {
-        op_later(op, PROBE_POLL_MS, poll_commit_wait);
+        op_run_after(op, PROBE_POLL_MS, poll_commit_wait);
         return;
     }
     snprintf(
@@ -198,7 +198,7 @@ static void after_probe_commit_returned(struct pg_op *op, const struct session_a
         op_fail_with(op, answer->code, answer->err);
 }
 
-void pg_probe_waits(struct pg_op *op)
+void pg_verify_commit_waits(struct pg_op *op)
 {
     poll_commit_wait(op);
 }
@@ -234,11 +234,11 @@ static void after_sync_standbys_polled(struct pg_op *op, const struct session_an
     if (answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
     else if (strtol(PQgetvalue(answer->result, 0, 0), NULL, 10) >=
-             ssn_rule(&op->step.names, op->step.any).needed)
+             sync_names_rule(&op->step.names, op->step.any).needed)
         op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY, 0,
                  finish_with_answer);
     else
-        op_later(op, PROBE_POLL_MS, poll_sync_standbys);
+        op_run_after(op, PROBE_POLL_MS, poll_sync_standbys);
 }
 
 /* A WAL sender releases waiting commits only after it has itself reloaded
@@ -261,7 +261,7 @@ static void after_slots_changed(struct pg_op *op, const struct session_answer *a
     if (answer->code == ERR_OK)
         for (size_t i = 0; i < op->slots.n_drop; i++)
             slots_forget(op->pg->slots, op->slots.drop[i]);
-    probe_look(op->pg->probe);
+    probe_run_now(op->pg->probe);
     finish_with_answer(op, answer);
 }
 
@@ -310,5 +310,5 @@ static void cancel_slot_recording(struct pg_op *op)
 void pg_slots(struct pg_op *op)
 {
     op->cleanup = cancel_slot_recording;
-    slots_remember(op->pg->slots, &op->slots, after_slots_recorded, op);
+    slots_save_plan(op->pg->slots, &op->slots, after_slots_recorded, op);
 }

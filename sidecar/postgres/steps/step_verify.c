@@ -13,7 +13,8 @@ static void poll_settings(struct pg_op *op);
  * wait. */
 static bool must_confirm_commit_wait(const struct pg_op *op)
 {
-    return op->step.kind == STEP_SET_SSN && op->step.ssn == SSN_NOBODY && op->pg->role.standby;
+    return op->step.kind == STEP_SET_SYNC_NAMES && op->step.sync_names == SYNC_NAMES_PLACEHOLDER &&
+           op->pg->role.standby;
 }
 
 /* A failed query is usually not an error: later steps observe the effect, and a reload must also
@@ -44,7 +45,7 @@ static void after_errors_read(struct pg_op *op, const struct session_answer *ans
     if (answer->code != ERR_OK)
         handle_query_failure(op, answer);
     else if (!reject_rows(op->pg, answer->result))
-        op_later(op, POLL_MS, poll_settings);
+        op_run_after(op, POLL_MS, poll_settings);
     else if (op->rewrite != NULL && op->rewrites++ < REWRITES_MAX)
         op->rewrite(op);
     else if (op->rewrite != NULL)
@@ -95,7 +96,7 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
         op_query(op, REJECT_ROWS_SQL " FROM pg_file_settings WHERE error IS NOT NULL", SESSION_ANY,
                  0, after_errors_read);
     else
-        op_later(op, POLL_MS, poll_settings);
+        op_run_after(op, POLL_MS, poll_settings);
 }
 
 static void poll_settings(struct pg_op *op)

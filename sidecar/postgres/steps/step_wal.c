@@ -10,14 +10,14 @@
 static void record_verified_lsn(struct pg_op *op, lsn_t verified_to)
 {
     op->pg->wal_read = true;
-    op->pg->wal_whole = verified_to;
-    postgres_changed(op->pg);
+    op->pg->wal_verified_to = verified_to;
+    postgres_notify_changed(op->pg);
 }
 
 /* A read that timed out proves nothing, and is not repeated. */
 static void record_timeout(struct pg_op *op)
 {
-    if (op_is_late(op))
+    if (op_deadline_passed(op))
         record_verified_lsn(op, LSN_NONE);
 }
 
@@ -25,7 +25,7 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
 {
     char position[LSN_TEXT_MAX];
     struct err err = { .code = ERR_OK };
-    enum err_code code = tool_verdict(result, "pg_waldump", &err);
+    enum err_code code = tool_check_result(result, "pg_waldump", &err);
     if (result->code != ERR_OK) { /* the guard disconnected, or a stop interrupted the program */
         op_fail_with(op, code, &err);
         return;
@@ -46,19 +46,19 @@ static enum err_code remove_blank_segments(struct op_job *job, struct err *err)
 {
     char wal[LIMIT_PATH];
     (void)err;
-    wal_remove_blank(path_join(wal, job->place.data, "pg_wal"), job->control.segment_size,
+    wal_remove_blank(path_join(wal, job->paths.data, "pg_wal"), job->control.segment_size,
                      controldata_position(&job->control));
     return ERR_OK;
 }
 
 static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct controldata *control = &op->pg->look.found.control;
+    const struct controldata *control = &op->pg->scan.result.control;
     struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
     (void)code, (void)err;
     arguments_add(&arguments, "--quiet");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->pg->place.data);
+    arguments_add(&arguments, "--path=%s/pg_wal", op->pg->paths.data);
     arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
     arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
@@ -68,10 +68,10 @@ static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct
 
 void pg_read_wal(struct pg_op *op)
 {
-    const struct look *scan = &op->pg->look;
-    const struct controldata *control = &scan->found.control;
+    const struct datadir_scan *scan = &op->pg->scan;
+    const struct controldata *control = &scan->result.control;
     op->cleanup = record_timeout;
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->found.control_known) {
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->result.control_known) {
         op_fail(op, ERR_CONFLICT,
                 "cannot verify WAL: PostgreSQL is running or pg_control has not been "
                 "read yet");

@@ -14,9 +14,9 @@ static void on_finish(void *arg)
 {
     struct pg_op *op = arg;
     if (op->code == ERR_OK)
-        postgres_set_trouble(op->pg, "");
+        postgres_set_last_error(op->pg, "");
     else if (!op->step.optional)
-        postgres_set_trouble(op->pg, op->err.text);
+        postgres_set_last_error(op->pg, op->err.text);
     op->done(op->arg, op->code, &op->err);
 }
 
@@ -33,7 +33,7 @@ static void free_op(struct step_op *base)
          * contain. */
         bool unfinished = op->work != NULL;
         if (unfinished)
-            op->pg->role = op->former;
+            op->pg->role = op->previous_role;
         /* A scan that finished during the write was not applied, so scan again. */
         if (unfinished || op->code != ERR_OK)
             postgres_data_changed(op->pg);
@@ -68,7 +68,7 @@ static void keep_connected(void *arg)
 {
     struct steps_postgres *steps = arg;
     struct session *admin = steps->admin;
-    source_arm_loosely(steps->rest, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
+    source_arm_with_slack(steps->keepalive, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
     if (steps->op != NULL || session_busy(admin))
         return;
     if (steps->postgres->state != PG_UP) {
@@ -90,8 +90,8 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
 {
     struct steps_postgres *steps = mem_struct(struct steps_postgres);
     struct session_options options = {
-        .host = postgres->place.local_host,
-        .port = &postgres->place.port,
+        .host = postgres->paths.local_host,
+        .port = &postgres->paths.port,
         .config = &postgres->parts.config,
         .application_name = "pgvigil_steps",
         .settings = "-c lock_timeout=5000",
@@ -101,8 +101,8 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
     options.application_name = "pgvigil_probe";
     options.settings = "-c synchronous_commit=on";
     steps->probe = session_new(postgres->parts.loop, &options, NULL, NULL);
-    steps->rest = loop_timer(postgres->parts.loop, keep_connected, steps);
-    source_arm_loosely(steps->rest, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
+    steps->keepalive = loop_timer(postgres->parts.loop, keep_connected, steps);
+    source_arm_with_slack(steps->keepalive, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
     return steps;
 }
 
@@ -114,7 +114,7 @@ struct steps_postgres *steps_postgres_free(struct steps_postgres *steps)
         free_op(&steps->op->base);
     session_free(steps->admin);
     session_free(steps->probe);
-    source_free(steps->rest);
+    source_free(steps->keepalive);
     free(steps);
     return NULL;
 }
@@ -128,7 +128,7 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     else
         op->host[0] = '\0';
     op->nostream = view->tags.nostream;
-    op->remote = remote_is_named(op->step.name);
+    op->remote = remote_is_remote_name(op->step.name);
     op->source_recovers = peer != NULL && peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
     if (op->remote) {
         const struct standby_cluster *standby = &op->pg->parts.settings->standby;
@@ -136,10 +136,10 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
         op->port = (int)standby->port;
         op->source_recovers = true; /* remote_watch has seen a primary before a rewind */
     }
-    op->system_id = view->store.initialize;
-    op->confirmed = view->store.confirmed_lsn;
-    op->reinit = view->orders.reinit;
-    op->from_leader = view->orders.reinit && view->orders.from_leader;
+    op->system_id = view->dcs.initialize;
+    op->confirmed = view->dcs.confirmed_lsn;
+    op->reinit = view->requests.reinit;
+    op->from_leader = view->requests.reinit && view->requests.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
     if (op->step.kind == STEP_SLOTS)
         slots_plan(op->pg->slots, view->now, &probe_state(op->pg->probe)->facts,
@@ -158,15 +158,15 @@ static const struct {
     [STEP_KILL_TREE] = { .begin = pg_kill_tree },
     [STEP_STOP_UNMANAGED] = { .begin = pg_stop_unmanaged },
     [STEP_HANDED_OVER] = { .begin = pg_hand_over },
-    [STEP_GUARD_LIFT] = { .begin = pg_lift_deadline },
+    [STEP_SUSPEND_FENCING] = { .begin = pg_suspend_fencing },
     [STEP_INITDB] = { .begin = pg_initdb, .writes = true },
-    [STEP_ADOPT_NEW] = { .begin = pg_adopt_new, .writes = true },
+    [STEP_INSTALL_NEW_CLUSTER] = { .begin = pg_install_new_cluster, .writes = true },
     [STEP_CREATE_ROLES] = { .begin = pg_create_roles, .writes = true },
     [STEP_POST_BOOTSTRAP] = { .begin = pg_post_bootstrap, .writes = true }, /* its marker file */
     [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },     /* the password file */
     [STEP_BASE_BACKUP] = { .begin = pg_base_backup, .writes = true },
     [STEP_REMOVE_DATA] = { .begin = pg_remove_data, .writes = true },
-    [STEP_CHECK_ROOM] = { .begin = pg_check_room },
+    [STEP_CHECK_DISK_SPACE] = { .begin = pg_check_disk_space },
     [STEP_SET_ASIDE] = { .begin = pg_set_aside, .writes = true },
     [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
     [STEP_BYPASS_ARCHIVE] = { .begin = pg_bypass_archive },
@@ -174,19 +174,19 @@ static const struct {
     [STEP_RECOVER] = { .begin = pg_recover, .writes = true },
     [STEP_REWIND] = { .begin = pg_rewind, .writes = true },
     [STEP_FOLLOW] = { .begin = pg_follow, .writes = true },
-    [STEP_END_BLOCKERS] = { .begin = pg_end_blockers, .writes = true },
+    [STEP_END_REPLAY_BLOCKERS] = { .begin = pg_end_replay_blockers, .writes = true },
     [STEP_PROMOTE] = { .begin = pg_promote },
     [STEP_CHECKPOINT] = { .begin = pg_checkpoint },
     [STEP_WAKE_WAITERS] = { .begin = pg_wake_waiters },
-    [STEP_PROBE_FREE] = { .begin = pg_probe_free },
-    [STEP_SET_SSN] = { .begin = pg_set_ssn, .writes = true },
-    [STEP_PROBE_WAITS] = { .begin = pg_probe_waits },
+    [STEP_VERIFY_COMMIT_COMPLETES] = { .begin = pg_verify_commit_completes },
+    [STEP_SET_SYNC_NAMES] = { .begin = pg_set_sync_names, .writes = true },
+    [STEP_VERIFY_COMMIT_WAITS] = { .begin = pg_verify_commit_waits },
     [STEP_READ_FLUSH] = { .begin = pg_read_flush },
     [STEP_WRITE_CONF] = { .begin = pg_write_conf, .writes = true },
     [STEP_RELOAD] = { .begin = pg_reload },
     [STEP_SLOTS] = { .begin = pg_slots },
     [STEP_READ_WAL] = { .begin = pg_read_wal, .writes = true },
-    [STEP_SEEK_END] = { .begin = pg_seek_end, .writes = true },
+    [STEP_CHECK_WAL_PAST_FORK] = { .begin = pg_check_wal_past_fork, .writes = true },
     [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
 };
 
@@ -202,7 +202,7 @@ static void after_lock(struct pg_op *op, enum err_code code, const struct err *e
     if (lock_is_ours(op))
         step_handlers[op->step.kind].begin(op);
     else
-        op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "cannot modify %s: %s", op->pg->place.data,
+        op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "cannot modify %s: %s", op->pg->paths.data,
                 err->text[0] != '\0' ? err->text : "the guard does not hold its lock");
 }
 
@@ -233,6 +233,6 @@ struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct 
     copy_from_view(op, call->view);
     if (session_busy(steps->admin)) /* only keep_connected can be using it */
         session_close(steps->admin);
-    op_later(op, 0, begin_operation);
+    op_run_after(op, 0, begin_operation);
     return &op->base;
 }

@@ -12,7 +12,7 @@ enum { TRIES = 200, PAUSE_MS = 5 };
 
 /* Locks "global", because the guard may lock the data directory itself (G3). On a file system
  * without flock, writers are not serialized. */
-enum err_code write_turn_take(const struct place *paths, int *ret_fd, struct err *err)
+enum err_code write_lock_acquire(const struct pg_paths *paths, int *ret_fd, struct err *err)
 {
     char path[LIMIT_PATH];
     int fd = open(path_join(path, paths->data, "global"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);

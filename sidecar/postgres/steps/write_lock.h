@@ -7,4 +7,4 @@
 
 /* Call in the thread pool. Waits briefly for an earlier writer. Closing *ret_fd, which may be -1,
  * releases the lock. */
-enum err_code write_turn_take(const struct place *paths, int *ret_fd, struct err *err);
+enum err_code write_lock_acquire(const struct pg_paths *paths, int *ret_fd, struct err *err);

@@ -80,7 +80,7 @@ static void run_archive_command(struct archive_push *push)
     auto_text struct text script = text_new(LIMIT_FILE);
     auto_text struct text sql = text_new(LIMIT_HTTP_BODY);
     if (push->spooled)
-        spool_shell_path(&push->pg->place, push->name, &script, &path);
+        spool_shell_path(&push->pg->paths, push->name, &script, &path);
     else
         text_addf(&path, "pg_wal/%s", push->name);
     if (push->present && push->archive_command[0] != '\0') {
@@ -139,7 +139,7 @@ static void on_settings(void *arg, const struct session_answer *answer)
     job->push = push;
     job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
     job->always = probe_state(push->pg->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
-    path_join(job->wal, push->pg->place.data, "pg_wal");
+    path_join(job->wal, push->pg->paths.data, "pg_wal");
     memcpy(job->name, push->name, sizeof(job->name));
     push->work = loop_work(push->pg->parts.loop, locate_file, on_located, free, job);
 }
@@ -158,7 +158,8 @@ struct archive_push *archive_push_new(struct postgres *postgres, push_done_fn *d
 {
     struct archive_push *push = mem_struct(struct archive_push);
     *push = (struct archive_push){ .pg = postgres, .done = done, .arg = arg };
-    push->session = upkeep_session(postgres, "-c statement_timeout=60000 -c log_min_messages=log");
+    push->session =
+        maintenance_session(postgres, "-c statement_timeout=60000 -c log_min_messages=log");
     return push;
 }
 

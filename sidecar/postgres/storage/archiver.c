@@ -26,11 +26,11 @@ enum {
 /* An optional change on disk, followed by a scan. */
 struct scan_job {
     struct archiver *archiver;
-    struct place paths;
+    struct pg_paths paths;
     char save[WAL_NAME_MAX], redo[WAL_NAME_MAX], remove[WAL_NAME_MAX];
     uint64_t received; /* for wal_mark_received; 0: not due */
     struct err err;
-    struct spool_question query;
+    struct spool_query query;
     struct wal_file writing; /* the leader's current segment before the scan; tli 0: not leading */
     struct spool_scan scan;
 };
@@ -50,8 +50,8 @@ struct archiver {
     bool received_marked; /* wal_mark_received has run since this standby began to stream */
     int64_t leader_key;   /* create_revision of the leader key while we own `ledger`; 0: none */
     struct archive_ledger ledger; /* our own as the leader, otherwise a copy of keys.ledger */
-    struct wal_file
-        written_to; /* end of this member's complete segments when it last was primary */
+    /* end of this member's complete segments when it last was primary */
+    struct wal_file written_to;
     struct archive_report report;
 
     bool pushing, from_spool;
@@ -139,8 +139,8 @@ static void update_backlog_alarm(struct archiver *archiver)
             alarms, ALARM_ARCHIVE_FAILING,
             "could not archive %u WAL files from this member's time as primary; they are kept in "
             "%s/%s and retried. Check archive_command and the server log",
-            scan->spooled, place_outside(&archiver->pg->place),
-            spool_name(&archiver->pg->place, spool));
+            scan->spooled, pg_paths_outside_data(&archiver->pg->paths),
+            spool_name(&archiver->pg->paths, spool));
     else
         alarm_clear(alarms, ALARM_ARCHIVE_FAILING);
 }
@@ -197,7 +197,7 @@ static void on_pushed(void *arg, enum push_result result)
     else
         archiver->retry_at = mono_add(now_of(archiver), RETRY_MS);
     archiver->scan_at = now_of(archiver);
-    postgres_changed(archiver->pg);
+    postgres_notify_changed(archiver->pg);
 }
 
 static bool former_primary_is_busy(const struct archiver *archiver)
@@ -299,7 +299,7 @@ static void on_scanned(void *arg)
         archiver->scan_at = now_of(archiver);
     if (before != archiver->ledger.next + archiver->report.next ||
         !mono_before(now_of(archiver), archiver->scan_at))
-        postgres_changed(archiver->pg);
+        postgres_notify_changed(archiver->pg);
 }
 
 static void start_scan(struct archiver *archiver, const struct view *view)
@@ -308,8 +308,8 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     bool idle = view->pg.state == PG_UP && mode == ARCHIVE_OFF;
     struct scan_job *job = mem_struct(struct scan_job);
     job->archiver = archiver;
-    job->paths = archiver->pg->place;
-    job->query = (struct spool_question){ archiver->segment_size, archiver->written_to.tli };
+    job->paths = archiver->pg->paths;
+    job->query = (struct spool_query){ archiver->segment_size, archiver->written_to.tli };
     memcpy(job->query.after, archiver->spooled, WAL_NAME_MAX);
     if (archiver->spooled_done)
         memcpy(job->remove, archiver->spooled, WAL_NAME_MAX);
@@ -320,7 +320,7 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     if (streams && !archiver->received_marked)
         job->received = view->pg.position / archiver->segment_size;
     archiver->received_marked = streams;
-    controldata_redo_file(&archiver->pg->look.found.control, job->redo);
+    controldata_redo_file(&archiver->pg->scan.result.control, job->redo);
     if (archiver->leads && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
@@ -337,8 +337,8 @@ static void record_demotion(struct archiver *archiver, const struct view *view)
     struct wal_file end;
     const struct pg_view *pg = &view->pg;
     if (pg->state != PG_DOWN || !pg->was_primary || pg->rewinding ||
-        pg->system_id != view->store.initialize ||
-        !wal_file_parse(archiver->pg->look.found.dir.newest_segment, archiver->segment_size,
+        pg->system_id != view->dcs.initialize ||
+        !wal_file_parse(archiver->pg->scan.result.dir.newest_segment, archiver->segment_size,
                         &end) ||
         end.tli != pg->timeline.tli)
         return;
@@ -353,7 +353,7 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
 {
     struct archive_ledger *ledger = &archiver->ledger;
     struct wal_file ignored = ignored_before(archiver);
-    archiver->leader_key = view->store.leader_create_revision;
+    archiver->leader_key = view->dcs.leader_create_revision;
     if (probe_of(archiver)->facts.archive_mode == ARCHIVE_OFF)
         *ledger = (struct archive_ledger){ .tli = 0 };
     if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
@@ -374,11 +374,11 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys)
 {
-    const struct findings *found = &archiver->pg->look.found;
+    const struct scan_result *found = &archiver->pg->scan.result;
     bool up = view->pg.state == PG_UP;
     if (found->control_known)
         archiver->segment_size = found->control.segment_size;
-    archiver->keys_known = view->store.loaded && archiver->segment_size != 0;
+    archiver->keys_known = view->dcs.loaded && archiver->segment_size != 0;
     if (!archiver->keys_known)
         return;
     archiver->keys = *keys;
@@ -386,7 +386,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     archiver->leads_standby_cluster = remote_self_leads(view);
     archiver->follows =
         (up && view->pg.in_recovery && view_other_leads(view)) || archiver->leads_standby_cluster;
-    if (archiver->leader_key == 0 || archiver->leader_key != view->store.leader_create_revision)
+    if (archiver->leader_key == 0 || archiver->leader_key != view->dcs.leader_create_revision)
         archiver->ledger = keys->ledger;
     if (archiver->leads_standby_cluster)
         archiver->ledger = (struct archive_ledger){ .tli = 0 };
@@ -418,12 +418,12 @@ const struct archive_ledger *archiver_known_ledger(const struct archiver *archiv
     return archiver->keys_known ? &archiver->ledger : NULL;
 }
 
-void archiver_note_foreign(struct archiver *archiver, uint32_t tli)
+void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
 {
     if (!archiver->leads || archiver->ledger.foreign == tli)
         return;
     archiver->ledger.foreign = tli;
-    postgres_changed(archiver->pg);
+    postgres_notify_changed(archiver->pg);
 }
 
 const struct archive_report *archiver_report(const struct archiver *archiver)
@@ -443,7 +443,7 @@ uint64_t archiver_lag_s(const struct archiver *archiver)
     return archiver->scan.ready > 0 && age_s > 0 ? (uint64_t)age_s : 0;
 }
 
-bool archiver_needs(const struct archiver *archiver, lsn_t *ret_lsn)
+bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
     bool needs = ledger->tli != 0 && (!archiver->leads || ledger->n > 0);

@@ -32,11 +32,11 @@ const struct archive_report *archiver_report(const struct archiver *archiver);
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);
 /* On the leader, records the newest timeline that another server has archived; see struct
  * archive_ledger. */
-void archiver_note_foreign(struct archiver *archiver, uint32_t tli);
+void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli);
 
 /* The number of files that this member is responsible for and has not archived. */
 uint64_t archiver_backlog(const struct archiver *archiver);
 uint64_t archiver_lag_s(const struct archiver *archiver);
 /* Sets *ret_lsn to the oldest WAL that this member may have to archive for another primary, or to
  * LSN_NONE. Returns false while that is not known. */
-bool archiver_needs(const struct archiver *archiver, lsn_t *ret_lsn);
+bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn);

@@ -20,21 +20,21 @@ static const char *aside_name(char buffer[LIMIT_PATH], const char *path)
 {
     char at[CLOCK_ISO_MAX];
     clock_iso(clock_wall(), at);
-    (void)snprintf(buffer, LIMIT_PATH, "%.*s" ASIDE_INFIX "%.13s%.2s%.2sZ", PLACE_MAX_PATH, path,
+    (void)snprintf(buffer, LIMIT_PATH, "%.*s" ASIDE_INFIX "%.13s%.2s%.2sZ", PG_PATHS_MAX_LEN, path,
                    at, at + 14, at + 17);
     return buffer;
 }
 
 /* Returns the path of the data directory, resolving the configured path if it is a symbolic
  * link. */
-static char *real_data_path(char buffer[LIMIT_PATH], const struct place *paths)
+static char *real_data_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     auto_free char *real = paths->fixed ? realpath(paths->data, NULL) : NULL;
     (void)text_copy(buffer, LIMIT_PATH, real != NULL ? real : paths->data);
     return buffer;
 }
 
-unsigned aside_count(const struct place *paths)
+unsigned aside_count(const struct pg_paths *paths)
 {
     char parent[LIMIT_PATH], base[LIMIT_PATH];
     char *slash = strrchr(real_data_path(parent, paths), '/');
@@ -61,7 +61,7 @@ static bool can_create_sibling_dir(const char *directory)
 
 /* The old data must go beside the data directory. Inside it, backups would copy the old data and
  * pg_rewind would delete it. */
-static enum err_code check_can_move_aside(const struct place *paths, struct err *err)
+static enum err_code check_can_move_aside(const struct pg_paths *paths, struct err *err)
 {
     if (!paths->fixed || (can_create_sibling_dir(paths->data) && !path_is_mount_point(paths->data)))
         return ERR_OK;
@@ -86,7 +86,7 @@ static enum err_code move_entries(const char *from, const char *prefix, const ch
 /* ---- directories that PGDATA links to ---- */
 
 struct linked {
-    const struct place *paths;
+    const struct pg_paths *paths;
     char link[LIMIT_PATH];
     char prefix[32]; /* name prefix of our entries; another major version may share a tablespace */
     uint64_t bytes;  /* check_linked() adds the bytes that the data volume must take */
@@ -122,7 +122,7 @@ static enum err_code for_each_linked_dir(struct linked *linked, linked_fn *fn, s
 
 static enum err_code require_space(const char *path, uint64_t bytes, struct err *err)
 {
-    struct volume volume = volume_of(path);
+    struct volume volume = volume_measure(path);
     uint64_t required = space_required(volume, bytes);
     if (volume.free >= required)
         return ERR_OK;
@@ -134,13 +134,15 @@ static enum err_code require_space(const char *path, uint64_t bytes, struct err 
 
 static enum err_code check_linked(struct linked *linked, const char *directory, struct err *err)
 {
-    if (can_create_sibling_dir(directory) && !same_volume(directory, place_volume(linked->paths)))
+    if (can_create_sibling_dir(directory) &&
+        !same_volume(directory, pg_paths_data_volume(linked->paths)))
         return require_space(directory, tree_size(directory), err);
     linked->bytes += tree_size(directory);
     return ERR_OK;
 }
 
-enum err_code aside_check_room(const struct place *paths, uint64_t source_bytes, struct err *err)
+enum err_code aside_check_space(const struct pg_paths *paths, uint64_t source_bytes,
+                                struct err *err)
 {
     char path[LIMIT_PATH];
     struct linked linked = { .paths = paths };
@@ -149,7 +151,8 @@ enum err_code aside_check_room(const struct place *paths, uint64_t source_bytes,
     enum err_code code = check_can_move_aside(paths, err);
     if (code == ERR_OK)
         code = for_each_linked_dir(&linked, check_linked, err);
-    return code == ERR_OK ? require_space(place_volume(paths), bytes + linked.bytes, err) : code;
+    return code == ERR_OK ? require_space(pg_paths_data_volume(paths), bytes + linked.bytes, err)
+                          : code;
 }
 
 /* Afterwards the old data directory no longer refers to the directory that the clone will use. */
@@ -172,7 +175,7 @@ static enum err_code move_linked(struct linked *linked, const char *directory, s
 }
 
 /* The marker file of a rewind keeps PostgreSQL from being started on a partly moved directory. */
-enum err_code aside_move(const struct place *paths, struct err *err)
+enum err_code aside_move(const struct pg_paths *paths, struct err *err)
 {
     char to[LIMIT_PATH], real[LIMIT_PATH];
     struct linked linked = { .paths = paths };
@@ -228,8 +231,8 @@ static bool belongs_to_wal(const char *path, const char *name, uint64_t system_i
            (id == 0 || id == system_id);
 }
 
-enum err_code orphan_clear_wal(const struct place *paths, const char *directory, uint64_t system_id,
-                               struct err *err)
+enum err_code orphan_clear_wal(const struct pg_paths *paths, const char *directory,
+                               uint64_t system_id, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_dir DIR *dir = opendir(directory);
@@ -250,7 +253,7 @@ enum err_code orphan_clear_wal(const struct place *paths, const char *directory,
     return code;
 }
 
-enum err_code orphan_move_tablespace(const struct place *paths, const char *directory,
+enum err_code orphan_move_tablespace(const struct pg_paths *paths, const char *directory,
                                      const char *prefix, struct err *err)
 {
     char to[LIMIT_PATH], inside[LIMIT_PATH];
@@ -266,7 +269,7 @@ enum err_code orphan_move_tablespace(const struct place *paths, const char *dire
         char real[LIMIT_PATH];
         code = check_can_move_aside(paths, err);
         if (code == ERR_OK)
-            code = require_space(place_volume(paths), tree_size(directory), err);
+            code = require_space(pg_paths_data_volume(paths), tree_size(directory), err);
         if (code == ERR_OK)
             code = dir_make(aside_name(inside, real_data_path(real, paths)), 0700, err);
         if (code != ERR_OK)

@@ -9,17 +9,18 @@
 
 #define ASIDE_INFIX ".old-"
 
-unsigned aside_count(const struct place *paths);
+unsigned aside_count(const struct pg_paths *paths);
 /* ERR_LIMIT if a clone does not fit beside the old data. `source_bytes`: the size of the source's
  * default tablespace, or 0. */
-enum err_code aside_check_room(const struct place *paths, uint64_t source_bytes, struct err *err);
-enum err_code aside_move(const struct place *paths, struct err *err);
+enum err_code aside_check_space(const struct pg_paths *paths, uint64_t source_bytes,
+                                struct err *err);
+enum err_code aside_move(const struct pg_paths *paths, struct err *err);
 
 /* For a WAL directory or tablespace whose data directory is lost. Both refuse a directory that a
  * running server uses. orphan_clear_wal() saves the unarchived files and then deletes the WAL of
  * cluster `system_id`. orphan_move_tablespace() moves the entries that start with `prefix`
  * aside. */
-enum err_code orphan_clear_wal(const struct place *paths, const char *directory, uint64_t system_id,
-                               struct err *err);
-enum err_code orphan_move_tablespace(const struct place *paths, const char *directory,
+enum err_code orphan_clear_wal(const struct pg_paths *paths, const char *directory,
+                               uint64_t system_id, struct err *err);
+enum err_code orphan_move_tablespace(const struct pg_paths *paths, const char *directory,
                                      const char *prefix, struct err *err);

@@ -24,12 +24,12 @@ struct retention {
     struct mono next_change_at; /* earliest time for the next change of the archive slot */
     struct storage_usage usage;
     struct slot_usage *slots; /* storage for usage.slots */
-    size_t slots_room;
+    size_t slots_capacity;
 };
 
 struct measure_job {
     struct retention *retention;
-    struct place paths;
+    struct pg_paths paths;
     struct volume data, wal;
     unsigned set_aside;
 };
@@ -42,7 +42,7 @@ static void on_executed(void *arg, const struct session_answer *answer)
         retention->next_change_at = mono_add(loop_now(retention->pg->parts.loop), 10 * RETRY_MS);
     }
     session_close(retention->session);
-    probe_look(retention->pg->probe);
+    probe_run_now(retention->pg->probe);
 }
 
 static void execute(struct retention *retention, const char *sql)
@@ -82,7 +82,7 @@ static void maintain_archive_slot(struct retention *retention, const struct pg_f
     auto_text struct text sql = text_new(256);
     char position[LSN_TEXT_MAX];
     lsn_t needed;
-    if (!archiver_needs(retention->pg->archiver, &needed))
+    if (!archiver_oldest_needed_lsn(retention->pg->archiver, &needed))
         return;
     if (slot != NULL && (needed == LSN_NONE || slot->restart_lsn == LSN_NONE))
         text_add(&sql, "SELECT pg_drop_replication_slot('" ARCHIVE_SLOT "')");
@@ -139,11 +139,12 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
     lsn_t end = facts->in_recovery ? facts->received : facts->location;
     bool retains = false;
     uint64_t keep_size = UINT64_MAX;
-    retention->usage.slots = list_reserve(retention->slots, retention->slots_room, facts->n_slots);
+    retention->usage.slots =
+        list_reserve(retention->slots, retention->slots_capacity, facts->n_slots);
     for (size_t i = 0; i < facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &facts->slots[i];
         struct slot_usage *usage = &retention->usage.slots[retention->usage.n_slots++];
-        bool member = slot->physical && slots_is_members(retention->pg->slots, slot->name);
+        bool member = slot->physical && slots_is_managed(retention->pg->slots, slot->name);
         bool ours = member || strcmp(slot->name, ARCHIVE_SLOT) == 0;
         bool reserves = slot->restart_lsn != LSN_NONE;
         memcpy(usage->name, slot->name, sizeof(usage->name));
@@ -167,7 +168,7 @@ static void check_space(struct retention *retention)
                     "the volume of %s%s has %" PRIu64 " of %" PRIu64
                     " MB free, and PostgreSQL stops when it is full. "
                     "Enlarge it or free space%s; never delete files in pg_wal",
-                    retention->pg->place.data, data_low ? "" : "/pg_wal", volume.free >> 20,
+                    retention->pg->paths.data, data_low ? "" : "/pg_wal", volume.free >> 20,
                     volume.size >> 20,
                     usage->set_aside > 0 ? " (old data directories are kept as *" ASIDE_INFIX "*)"
                                          : "");
@@ -179,8 +180,8 @@ static void measure_volumes(void *arg)
 {
     struct measure_job *job = arg;
     char path[LIMIT_PATH];
-    job->data = volume_of(place_volume(&job->paths));
-    job->wal = volume_of(path_join(path, job->paths.data, "pg_wal"));
+    job->data = volume_measure(pg_paths_data_volume(&job->paths));
+    job->wal = volume_measure(path_join(path, job->paths.data, "pg_wal"));
     job->set_aside = aside_count(&job->paths);
 }
 
@@ -197,13 +198,13 @@ static void on_measured(void *arg)
     check_space(retention);
     alarm_clear(&postgres->alarms, ALARM_SLOT_RETENTION);
     if (up && check_slots(retention, facts) && job->wal.free < low_space_bytes) {
-        probe_look(postgres->probe);
-        postgres_changed(postgres);
+        probe_run_now(postgres->probe);
+        postgres_notify_changed(postgres);
         source_arm_in(retention->timer, URGENT_MS);
     } else if (up && job->wal.free < low_space_bytes / 4) {
-        source_arm_loosely(retention->timer, URGENT_MS, 2 * URGENT_MS);
+        source_arm_with_slack(retention->timer, URGENT_MS, 2 * URGENT_MS);
     } else {
-        source_arm_loosely(retention->timer, IDLE_MS, SLACK_MS);
+        source_arm_with_slack(retention->timer, IDLE_MS, SLACK_MS);
     }
     if (up && !session_busy(retention->session) &&
         !mono_before(loop_now(postgres->parts.loop), retention->next_change_at))
@@ -215,7 +216,7 @@ static void on_timer(void *arg)
     struct retention *retention = arg;
     struct measure_job *job = mem_struct(struct measure_job);
     job->retention = retention;
-    job->paths = retention->pg->place;
+    job->paths = retention->pg->paths;
     retention->work = loop_work(retention->pg->parts.loop, measure_volumes, on_measured, free, job);
 }
 
@@ -223,9 +224,9 @@ struct retention *retention_new(struct postgres *postgres)
 {
     struct retention *retention = mem_struct(struct retention);
     retention->pg = postgres;
-    retention->session = upkeep_session(postgres, NULL);
+    retention->session = maintenance_session(postgres, NULL);
     retention->timer = loop_timer(postgres->parts.loop, on_timer, retention);
-    if (postgres->usable)
+    if (postgres->paths_valid)
         source_arm_in(retention->timer, 0);
     return retention;
 }

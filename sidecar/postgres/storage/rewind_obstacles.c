@@ -9,9 +9,9 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
-static const char *kept_path(char buffer[LIMIT_PATH], const struct place *paths)
+static const char *kept_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
-    (void)snprintf(buffer, LIMIT_PATH, "%.512s%.256s.rewind-kept", place_outside(paths),
+    (void)snprintf(buffer, LIMIT_PATH, "%.512s%.256s.rewind-kept", pg_paths_outside_data(paths),
                    strrchr(paths->data, '/'));
     return buffer;
 }
@@ -78,13 +78,13 @@ static enum err_code restore_originals(const char *kept, const char *directory, 
     return code;
 }
 
-enum err_code obstacles_remove(const struct place *paths, struct err *err)
+enum err_code rewind_obstacles_remove(const struct pg_paths *paths, struct err *err)
 {
     char kept[LIMIT_PATH];
     return move_obstacles(paths->data, kept_path(kept, paths), err);
 }
 
-enum err_code obstacles_restore(const struct place *paths, struct err *err)
+enum err_code rewind_obstacles_restore(const struct pg_paths *paths, struct err *err)
 {
     char kept[LIMIT_PATH];
     return restore_originals(kept_path(kept, paths), paths->data, err);

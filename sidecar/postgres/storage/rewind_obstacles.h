@@ -4,6 +4,6 @@
  * <data>.rewind-kept while pg_rewind works on writable copies. Thread pool only. */
 #include "sidecar/postgres/datadir/paths.h"
 
-enum err_code obstacles_remove(const struct place *paths, struct err *err);
+enum err_code rewind_obstacles_remove(const struct pg_paths *paths, struct err *err);
 /* Moves the originals back after a rewind, or after the clone that follows an interrupted one. */
-enum err_code obstacles_restore(const struct place *paths, struct err *err);
+enum err_code rewind_obstacles_restore(const struct pg_paths *paths, struct err *err);

@@ -14,7 +14,7 @@
 
 enum { SEGMENT_NAME_LEN = 24 };
 
-const char *spool_name(const struct place *paths, char ret_name[LIMIT_PATH])
+const char *spool_name(const struct pg_paths *paths, char ret_name[LIMIT_PATH])
 {
     auto_text struct text name = text_new(LIMIT_PATH - 1);
     for (const char *c = strrchr(paths->data, '/') + 1; *c != '\0'; c++) {
@@ -28,7 +28,7 @@ const char *spool_name(const struct place *paths, char ret_name[LIMIT_PATH])
 
 /* %p is not quoted, so a directory with special characters in its path is opened as descriptor 9
  * and reached through /proc. */
-void spool_shell_path(const struct place *paths, const char *name, struct text *script,
+void spool_shell_path(const struct pg_paths *paths, const char *name, struct text *script,
                       struct text *path)
 {
     char spool[LIMIT_PATH];
@@ -66,10 +66,10 @@ void archive_shell_command(const char *command, const char *path, const char *na
     text_add(to, "\n)");
 }
 
-static const char *spool_path(char buffer[LIMIT_PATH], const struct place *paths)
+static const char *spool_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     char name[LIMIT_PATH];
-    return path_join(buffer, place_outside(paths), spool_name(paths, name));
+    return path_join(buffer, pg_paths_outside_data(paths), spool_name(paths, name));
 }
 
 static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const char *name,
@@ -106,7 +106,7 @@ static void keep_lowest_name(char first[WAL_NAME_MAX], const char *name)
         (void)text_copy(first, WAL_NAME_MAX, name);
 }
 
-static void record_file(const struct spool_question *query, const char *name, bool ready,
+static void record_file(const struct spool_query *query, const char *name, bool ready,
                         struct spool_scan *scan)
 {
     struct wal_file file;
@@ -121,7 +121,7 @@ static void record_file(const struct spool_question *query, const char *name, bo
 }
 
 /* pg_wal is scanned before the spool, so that a file that is being saved is seen at least once. */
-void spool_scan(const struct place *paths, const struct spool_question *query,
+void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
                 struct spool_scan *ret_scan)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX], first[WAL_NAME_MAX] = "";
@@ -147,7 +147,7 @@ void spool_scan(const struct place *paths, const struct spool_question *query,
     *ret_scan = scan;
 }
 
-void spool_newest_complete(const struct place *paths, char ret_name[WAL_NAME_MAX])
+void spool_newest_complete(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX])
 {
     static const char *const suffixes[] = { ".ready", ".done" };
     char wal[LIMIT_PATH], name[WAL_NAME_MAX];
@@ -203,12 +203,12 @@ void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end)
     for (const char *name; (name = dir_next(dir)) != NULL;)
         if (wal_file_parse(name, segment_size, &file) && file.segment < end &&
             !wal_is_ready(wal, name) && !file_exists(status_path(done, wal, name, ".done")))
-            (void)file_replace_soon(done, "", 0, 0600, NULL);
+            (void)file_replace_unsynced(done, "", 0, 0600, NULL);
 }
 
 /* A copy is preferred because pg_rewind may read segments before the redo point. A hard link would
  * be overwritten when PostgreSQL recycles the segment. */
-static enum err_code save_file(const struct place *paths, const char *wal, const char *name,
+static enum err_code save_file(const struct pg_paths *paths, const char *wal, const char *name,
                                const char *redo, struct err *err)
 {
     char spool[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
@@ -218,7 +218,7 @@ static enum err_code save_file(const struct place *paths, const char *wal, const
     if (code != ERR_OK)
         return code;
     path_join(to, spool, name);
-    struct volume volume = volume_of(spool);
+    struct volume volume = volume_measure(spool);
     bool move =
         strlen(name) == SEGMENT_NAME_LEN && strcmp(name, redo) < 0 && volume.free < volume.size / 2;
     if (!move || dir_rename(from, to, NULL) != ERR_OK)
@@ -232,7 +232,7 @@ static enum err_code save_file(const struct place *paths, const char *wal, const
     return code == ERR_OK ? mark_done(wal, name, err) : code;
 }
 
-enum err_code spool_save(const struct place *paths, const char *wal, const char *name,
+enum err_code spool_save(const struct pg_paths *paths, const char *wal, const char *name,
                          const char *redo, struct err *err)
 {
     char next[WAL_NAME_MAX];
@@ -248,7 +248,7 @@ enum err_code spool_save(const struct place *paths, const char *wal, const char 
     return code;
 }
 
-enum err_code spool_remove(const struct place *paths, const char *name, struct err *err)
+enum err_code spool_remove(const struct pg_paths *paths, const char *name, struct err *err)
 {
     char spool[LIMIT_PATH], path[LIMIT_PATH];
     enum err_code code = file_remove(path_join(path, spool_path(spool, paths), name), err);

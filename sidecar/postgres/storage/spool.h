@@ -8,16 +8,16 @@
 #include "sidecar/postgres/datadir/paths.h"
 
 /* The spool's directory name. It is safe to substitute for %p without quoting. */
-const char *spool_name(const struct place *paths, char ret_name[LIMIT_PATH]);
+const char *spool_name(const struct pg_paths *paths, char ret_name[LIMIT_PATH]);
 /* Appends the path of a spooled file, for %p, to `path`. Appends the shell commands that must run
  * before it is used to `script`. */
-void spool_shell_path(const struct place *paths, const char *name, struct text *script,
+void spool_shell_path(const struct pg_paths *paths, const char *name, struct text *script,
                       struct text *path);
 /* archive_command or restore_command with %p and %f substituted, to be run in PGDATA. */
 void archive_shell_command(const char *command, const char *path, const char *name,
                            struct text *to);
 
-struct spool_question {
+struct spool_query {
     uint64_t segment_size;
     uint32_t tli;             /* for oldest_of_timeline */
     char after[WAL_NAME_MAX]; /* for next_spooled */
@@ -36,18 +36,18 @@ struct spool_scan {
     uint64_t oldest_of_timeline;
 };
 
-void spool_scan(const struct place *paths, const struct spool_question *query,
+void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
                 struct spool_scan *ret_scan);
 /* The newest segment that is marked .ready or .done; "" if there is none. */
-void spool_newest_complete(const struct place *paths, char ret_name[WAL_NAME_MAX]);
+void spool_newest_complete(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX]);
 
 /* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short,
  * a segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready
  * files. */
 #define SPOOL_MOVE_ANY "G" /* as `redo`: sorts after every segment */
-enum err_code spool_save(const struct place *paths, const char *wal, const char *name,
+enum err_code spool_save(const struct pg_paths *paths, const char *wal, const char *name,
                          const char *redo, struct err *err);
-enum err_code spool_remove(const struct place *paths, const char *name, struct err *err);
+enum err_code spool_remove(const struct pg_paths *paths, const char *name, struct err *err);
 
 /* Marks a .ready file as .done, or all .ready files if `name` is NULL. */
 enum err_code wal_mark_done(const char *wal, const char *name, struct err *err);

@@ -43,7 +43,7 @@ bool wal_segment_is_current(const char *directory, const char *name, uint64_t se
     return read_start_lsn(directory, name, segment_size, &found, &named) && found == named;
 }
 
-bool wal_segment_is_spare(const char *directory, const char *name, uint64_t segment_size)
+bool wal_segment_is_unused(const char *directory, const char *name, uint64_t segment_size)
 {
     lsn_t found, named;
     return read_start_lsn(directory, name, segment_size, &found, &named) && found != named;
@@ -77,7 +77,7 @@ static enum err_code zero_from(const char *path, uint64_t offset, uint64_t size,
 
 /* The first record past `end` is erased last, so that an interrupted trim is detected and
  * repeated. */
-enum err_code wal_trim(const struct place *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
+enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
                        struct err *err)
 {
     char wal[LIMIT_PATH], path[LIMIT_PATH], last[WAL_NAME_MAX];
@@ -99,7 +99,7 @@ enum err_code wal_trim(const struct place *paths, uint32_t tli, uint64_t segment
     return zero_from(path, end % segment_size, segment_size, err);
 }
 
-enum err_code wal_backup_start(const struct place *paths, lsn_t *ret_start, struct err *err)
+enum err_code wal_backup_start(const struct pg_paths *paths, lsn_t *ret_start, struct err *err)
 {
     char path[LIMIT_PATH], position[LSN_TEXT_MAX];
     auto_text struct text label = text_new(LIMIT_FILE);

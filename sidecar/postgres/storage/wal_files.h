@@ -7,15 +7,15 @@
  * alone is no proof, because PostgreSQL recycles old segments by renaming them. */
 bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size);
 /* True if the file is a recycled or preallocated segment that has not been written to yet. */
-bool wal_segment_is_spare(const char *directory, const char *name, uint64_t segment_size);
+bool wal_segment_is_unused(const char *directory, const char *name, uint64_t segment_size);
 /* Removes the preallocated segments past `after` that hold only zeros. pg_waldump reads the segment
  * size from whichever file it lists first, and fails if that file is zeroed. */
 void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after);
 
 /* Discards the WAL of timeline `tli` from `end` on. An interrupted call can be repeated. */
-enum err_code wal_trim(const struct place *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
+enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
                        struct err *err);
 
 /* Reads from backup_label the LSN at which recovery of a base backup or a rewound directory starts.
  * Errors: ERR_NOT_FOUND (there is no backup_label), ERR_PROTOCOL, ERR_SYSTEM. */
-enum err_code wal_backup_start(const struct place *paths, lsn_t *ret_start, struct err *err);
+enum err_code wal_backup_start(const struct pg_paths *paths, lsn_t *ret_start, struct err *err);

@@ -21,7 +21,7 @@ static bool is_segment_name(const char *name)
     return strlen(name) == 24 && strspn(name, "0123456789ABCDEF") == 24;
 }
 
-void wal_pin(const struct place *paths)
+void wal_pin(const struct pg_paths *paths)
 {
     char wal[LIMIT_PATH], pins[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
     (void)mkdir(path_join(pins, paths->data, pin_directory), 0700);
@@ -42,12 +42,12 @@ static enum err_code remove_recycled(const char *wal, uint64_t segment_size, str
     auto_dir DIR *dir = opendir(wal);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
         if (is_segment_name(name) && stat(path_join(path, wal, name), &st) == 0 &&
-            st.st_nlink > 1 && wal_segment_is_spare(wal, name, segment_size))
+            st.st_nlink > 1 && wal_segment_is_unused(wal, name, segment_size))
             code = file_remove(path, err);
     return code;
 }
 
-enum err_code wal_pin_restore(const struct place *paths, uint64_t segment_size, lsn_t from,
+enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_size, lsn_t from,
                               lsn_t to, struct err *err)
 {
     char wal[LIMIT_PATH], pins[LIMIT_PATH], pin[LIMIT_PATH], path[LIMIT_PATH];
@@ -70,7 +70,7 @@ enum err_code wal_pin_restore(const struct place *paths, uint64_t segment_size, 
 
 struct pin_job {
     struct wal_pins *pins; /* not to be used in the worker thread */
-    struct place paths;
+    struct pg_paths paths;
     bool pin;
 };
 
@@ -91,7 +91,7 @@ static void on_job_done(void *arg)
     free(job);
 }
 
-void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct place *paths,
+void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
                      const struct view *view)
 {
     bool primary = view_is_primary(view);

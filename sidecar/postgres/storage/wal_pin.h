@@ -10,10 +10,10 @@
 
 /* Pins every segment in pg_wal. Best effort: without pins, a rewind may have to be followed by a
  * clone. */
-void wal_pin(const struct place *paths);
+void wal_pin(const struct pg_paths *paths);
 /* With the server stopped: restores the missing segments from the one that contains `from` up to
  * the last that ends at or before `to`, and removes all pins. */
-enum err_code wal_pin_restore(const struct place *paths, uint64_t segment_size, lsn_t from,
+enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_size, lsn_t from,
                               lsn_t to, struct err *err);
 
 /* ---- a running server ---- */
@@ -28,6 +28,6 @@ struct wal_pins {
 
 /* Call once per cycle. Pins the WAL while the primary may be about to lose its lease, and removes
  * the pins once the lease is renewed or the server streams as a standby. */
-void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct place *paths,
+void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
                      const struct view *view);
 void wal_pins_end(struct wal_pins *pins);

@@ -173,7 +173,7 @@ START_TEST(a_mistake_in_the_first_installation)
     never_ready("db-0");
     never_ready("db-1");
     objects("new");
-    etcd_server_kill(&world.store, 0);
+    etcd_server_kill(&world.dcs, 0);
     (void)world_begin(&world, 0, "c-0");
     ck_assert(until(world.loop, is_gone, (void *)(uintptr_t)WORLD_PODS "db-0", 50000));
     ck_assert_ptr_nonnull(kube_api_get(world.api, WORLD_PODS "db-1"));
@@ -247,7 +247,7 @@ static char *secret(const char *name, const char *key_name)
         return NULL;
     size_t len = strlen(encoded);
     char *text = calloc(1, len + 4);
-    ck_assert_int_eq(codec_base64(encoded, len, text, &len, NULL), ERR_OK);
+    ck_assert_int_eq(codec_decode_base64(encoded, len, text, &len, NULL), ERR_OK);
     return text;
 }
 
@@ -327,7 +327,7 @@ static void expect_trust(const char *signer, const char *other)
     text_addf(&both, "%s%s", signer, other);
     ck_assert(until(world.loop, trusts, (void *)(uintptr_t)text_str(&both), 10000));
     auto_free char *cert = secret("server", "tls.crt");
-    ck_assert(!pki_leaf_is_due(cert, signer, &leaf, clock_wall()));
+    ck_assert(!pki_leaf_needs_renewal(cert, signer, &leaf, clock_wall()));
 }
 
 /* Takes the reference: its texts by key. */

@@ -122,9 +122,9 @@ START_TEST(without_etcd_and_without_the_api)
 {
     (void)world_begin(&world, 0, "c-0");
     world_expect_labels(&world, "primary,replica");
-    etcd_server_kill(&world.store, 0);
+    etcd_server_kill(&world.dcs, 0);
     world_expect_labels_stay(&world, "primary,replica", 2500);
-    etcd_server_start(&world.store, 0);
+    etcd_server_start(&world.dcs, 0);
     kube_api_fail(world.api, "", 503, -1);
     kube_api_hang_up(world.api);
     world_key(&world, "leader", "db-1");

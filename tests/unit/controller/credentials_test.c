@@ -40,7 +40,7 @@ START_TEST(only_usable_passwords_are_written)
     auto_json json_t *before = parse(changes[_i].before);
     auto_json json_t *existing = parse(changes[_i].existing);
     auto_json json_t *news =
-        credentials_news(&(struct credentials_input){ own, before, existing, changes[_i].keep });
+        credentials_updates(&(struct credentials_input){ own, before, existing, changes[_i].keep });
     const char *expected = changes[_i].written;
     const char *written = json_string_value(json_object_get(news, "superuser-password"));
     ck_assert_uint_eq(json_object_size(news), expected != NULL ? 1 : 0);

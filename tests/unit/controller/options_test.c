@@ -74,7 +74,7 @@ START_TEST(values_are_normalized)
     ck_assert_int_eq(options->certificates, CERTIFICATES_MAKE);
     ck_assert_str_eq(options->listen_host, "::1");
     ck_assert_int_eq(options->listen_port, 9000);
-    ck_assert(options->manages_roll && options->manages_events && !options->manages_secrets);
+    ck_assert(options->manages_rollout && options->manages_events && !options->manages_secrets);
 }
 END_TEST
 

@@ -85,25 +85,25 @@ START_TEST(a_rollout_waits_for_the_primary_only_if_something_is_declared)
     auto_json json_t *old = parse("pgvigil_roles: {revision: q, error: ''}");
     auto_json json_t *failed = parse("pgvigil_roles: {revision: r, error: cause}");
     auto_json json_t *applied = parse("pgvigil_roles: {revision: r, error: ''}");
-    ck_assert_ptr_null(roles_file_obstacle(none, "r", NULL));
-    ck_assert_ptr_nonnull(roles_file_obstacle(none, "s", NULL));
-    ck_assert_ptr_nonnull(roles_file_obstacle(some, "r", NULL));
-    ck_assert_ptr_nonnull(roles_file_obstacle(some, "r", old));
-    ck_assert_pstr_eq(roles_file_obstacle(some, "r", failed), "cause");
-    ck_assert_ptr_null(roles_file_obstacle(some, "r", applied));
+    ck_assert_ptr_null(roles_file_wait_reason(none, "r", NULL));
+    ck_assert_ptr_nonnull(roles_file_wait_reason(none, "s", NULL));
+    ck_assert_ptr_nonnull(roles_file_wait_reason(some, "r", NULL));
+    ck_assert_ptr_nonnull(roles_file_wait_reason(some, "r", old));
+    ck_assert_pstr_eq(roles_file_wait_reason(some, "r", failed), "cause");
+    ck_assert_ptr_null(roles_file_wait_reason(some, "r", applied));
 }
 END_TEST
 
 START_TEST(uris_follow_the_password_and_keep_their_options)
 {
     const struct login_defaults defaults = { "db", "ns", 5432, "a b", "d/e", NULL };
-    auto_json json_t *data = login_secret_news(NULL, &defaults);
-    auto_json json_t *again = login_secret_news(data, &defaults);
+    auto_json json_t *data = login_secret_updates(NULL, &defaults);
+    auto_json json_t *again = login_secret_updates(data, &defaults);
     ck_assert_uint_eq(json_object_size(data), 7);
     ck_assert_uint_eq(json_object_size(again), 0);
     json_object_set_new(data, "password", json_string("p@&\n"));
     json_object_set_new(data, "uri", json_string("postgresql://a%20b:old@h/d?sslmode=require"));
-    auto_json json_t *news = login_secret_news(data, &defaults);
+    auto_json json_t *news = login_secret_updates(data, &defaults);
     auto_json json_t *expected =
         parse("{uri: 'postgresql://a%20b:p%40%26@h/d?sslmode=require', jdbc-uri:"
               " 'jdbc:postgresql://db-primary.ns.svc:5432/d%2Fe?user=a%20b&password=p%40%26'}");
@@ -114,13 +114,13 @@ END_TEST
 START_TEST(an_existing_secret_gets_the_pooler_uris)
 {
     struct login_defaults defaults = { "db", "ns", 5432, "app", "app", "old" };
-    auto_json json_t *data = login_secret_news(NULL, &defaults);
+    auto_json json_t *data = login_secret_updates(NULL, &defaults);
     defaults.pooler = true;
-    auto_json json_t *news = login_secret_news(data, &defaults);
+    auto_json json_t *news = login_secret_updates(data, &defaults);
     ck_assert_uint_eq(json_object_size(news), 3);
     json_object_update(data, news);
     defaults.password = "new";
-    auto_json json_t *rotated = login_secret_news(data, &defaults);
+    auto_json json_t *rotated = login_secret_updates(data, &defaults);
     ck_assert_str_eq(json_string_value(json_object_get(rotated, "pooler-uri")),
                      "postgresql://app:new@db-pooler.ns.svc:5432/app");
 }

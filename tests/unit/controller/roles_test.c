@@ -46,7 +46,7 @@ static void read_secret(const char *path, const char *key, struct text *to)
         return;
     auto_free char *decoded = mem_new(strlen(encoded) + 1);
     size_t len;
-    ck_assert_int_eq(codec_base64(encoded, strlen(encoded), decoded, &len, NULL), ERR_OK);
+    ck_assert_int_eq(codec_decode_base64(encoded, strlen(encoded), decoded, &len, NULL), ERR_OK);
     text_add_bytes(to, decoded, len);
 }
 

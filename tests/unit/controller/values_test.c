@@ -67,7 +67,7 @@ START_TEST(what_is_remembered)
         auto_json json_t *before = json_loads(rows[i].before, 0, NULL);
         auto_json json_t *now = json_loads(rows[i].now, 0, NULL);
         auto_json json_t *config = json_loads(rows[i].config, 0, NULL);
-        auto_json json_t *noted = values_note(before, now, config);
+        auto_json json_t *noted = values_applied_record(before, now, config);
         auto_text struct text text = text_new(1000);
         json_write(&text, noted);
         ck_assert_str_eq(text_str(&text), rows[i].noted);
@@ -81,11 +81,11 @@ START_TEST(whose_restart_it_is)
     auto_json json_t *ours = json_loads("{\"x\":{},\"max_connections\":{}}", 0, NULL);
     auto_json json_t *dropped = json_loads("{\"a\":{}}", 0, NULL);
     auto_json json_t *another = json_loads("{\"x\":{}}", 0, NULL);
-    ck_assert(values_asked_for(noted, ours));
-    ck_assert(values_asked_for(noted, dropped));
-    ck_assert(!values_asked_for(noted, another));
-    ck_assert(!values_asked_for(noted, NULL));
-    ck_assert(!values_asked_for(NULL, ours));
+    ck_assert(values_cause_restart(noted, ours));
+    ck_assert(values_cause_restart(noted, dropped));
+    ck_assert(!values_cause_restart(noted, another));
+    ck_assert(!values_cause_restart(noted, NULL));
+    ck_assert(!values_cause_restart(NULL, ours));
 }
 END_TEST
 

@@ -61,7 +61,7 @@ START_TEST(patronictls_file)
                 rows[i].yaml);
         fclose(file);
         setenv("PATRONICTL_CONFIG_FILE", path, 1);
-        struct ctl ctl = { .args = { .verb = "list" } };
+        struct ctl ctl = { .args = { .subcommand = "list" } };
         if (rows[i].cluster != NULL)
             ctl.args.names[ctl.args.n_names++] = rows[i].cluster;
         ck_assert_msg((ctl_open(&ctl, &err) == ERR_OK) == (rows[i].prefix != NULL), "%s", err.text);
@@ -82,22 +82,23 @@ START_TEST(takes_the_name_of_the_cluster)
 {
     char scope[] = "demo";
     struct ctl ctl = { .scope = scope,
-                       .args = { .verb = "switchover", .names = { "demo" }, .n_names = 1 } };
-    ck_assert(ctl_take_cluster_name(&ctl, false));
+                       .args = { .subcommand = "switchover", .names = { "demo" }, .n_names = 1 } };
+    ck_assert(ctl_consume_cluster_name(&ctl, false));
     ck_assert_uint_eq(ctl.args.n_names, 0);
-    ck_assert(ctl_take_cluster_name(&ctl, false));
-    ctl.args = (struct ctl_args){ .verb = "switchover", .names = { "dmeo" }, .n_names = 1 };
-    ck_assert(!ctl_take_cluster_name(&ctl, false));
-    ctl.args = (struct ctl_args){ .verb = "list", .names = { "demo", "n1" }, .n_names = 2 };
-    ck_assert(!ctl_take_cluster_name(&ctl, false));
-    ctl.args = (struct ctl_args){ .verb = "restart", .names = { "demo", "n1" }, .n_names = 2 };
-    ck_assert(ctl_take_cluster_name(&ctl, true));
+    ck_assert(ctl_consume_cluster_name(&ctl, false));
+    ctl.args = (struct ctl_args){ .subcommand = "switchover", .names = { "dmeo" }, .n_names = 1 };
+    ck_assert(!ctl_consume_cluster_name(&ctl, false));
+    ctl.args = (struct ctl_args){ .subcommand = "list", .names = { "demo", "n1" }, .n_names = 2 };
+    ck_assert(!ctl_consume_cluster_name(&ctl, false));
+    ctl.args =
+        (struct ctl_args){ .subcommand = "restart", .names = { "demo", "n1" }, .n_names = 2 };
+    ck_assert(ctl_consume_cluster_name(&ctl, true));
     ck_assert_uint_eq(ctl.args.n_names, 1);
     ck_assert_str_eq(ctl.args.names[0], "n1");
-    ck_assert(ctl_take_cluster_name(&ctl, true)); /* n1 itself is the verb's to look at */
+    ck_assert(ctl_consume_cluster_name(&ctl, true)); /* n1 itself is the verb's to look at */
     ck_assert_uint_eq(ctl.args.n_names, 1);
-    ctl = (struct ctl){ .args = { .verb = "list", .names = { "demo" }, .n_names = 1 } };
-    ck_assert(ctl_take_cluster_name(&ctl, false));
+    ctl = (struct ctl){ .args = { .subcommand = "list", .names = { "demo" }, .n_names = 1 } };
+    ck_assert(ctl_consume_cluster_name(&ctl, false));
 }
 END_TEST
 
@@ -119,9 +120,9 @@ START_TEST(whom_a_restart_is_for)
                        "{\"name\":\"c\",\"pending_restart\":true}]",
                        0, NULL);
         auto_text struct text left = text_new(10);
-        ctl_narrow_members(members, rows[i].pending, rows[i].any);
+        ctl_filter_restart_members(members, rows[i].pending, rows[i].any);
         for (size_t j = 0; j < json_array_size(members); j++)
-            text_add(&left, ctl_text(json_array_get(members, j), "name"));
+            text_add(&left, ctl_json_string(json_array_get(members, j), "name"));
         ck_assert_str_eq(text_str(&left), rows[i].left);
     }
 }
@@ -168,10 +169,11 @@ START_TEST(flushes)
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         struct rest_stub stub;
-        struct ctl ctl = {
-            .loop = loop_new(),
-            .args = { .verb = "flush", .names = { rows[i].what }, .n_names = 1, .force = true }
-        };
+        struct ctl ctl = { .loop = loop_new(),
+                           .args = { .subcommand = "flush",
+                                     .names = { rows[i].what },
+                                     .n_names = 1,
+                                     .force = true } };
         ctl.http = http_new(ctl.loop, 1000);
         rest_stub_start(&stub, ctl.loop, NULL);
         auto_text struct text body = text_new(1000);
@@ -181,7 +183,7 @@ START_TEST(flushes)
                   rows[i].scheduled != NULL ? rows[i].scheduled : "", rows[i].switchover);
         stub.body = text_str(&body);
         ctl.args.rest = stub.url;
-        ck_assert_int_eq(ctl_verb_flush(&ctl), rows[i].status);
+        ck_assert_int_eq(ctl_cmd_flush(&ctl), rows[i].status);
         ck_assert_msg(text_starts_with(stub.request, rows[i].asked), "%s", stub.request);
         rest_stub_stop(&stub);
         ctl_close(&ctl);
@@ -328,7 +330,7 @@ START_TEST(all_settings)
         auto_json json_t *tree = NULL;
         auto_text struct text yaml = text_new(100);
         text_add(&yaml, rows[i][0]);
-        enum err_code code = ctl_parse_all("-", &yaml, &tree, &err);
+        enum err_code code = ctl_parse_full_settings("-", &yaml, &tree, &err);
         ck_assert_int_eq(code, rows[i][1] != NULL ? ERR_OK : ERR_INVALID);
         auto_free char *text = tree != NULL ? json_dumps(tree, JSON_COMPACT) : NULL;
         ck_assert_pstr_eq(text, rows[i][1]);
@@ -356,27 +358,27 @@ END_TEST
 START_TEST(founder)
 {
     struct recover_survey survey = { .n = 3 };
-    struct recover_word *a = &survey.words[0], *b = &survey.words[1], *w = &survey.words[2];
+    struct recover_member *a = &survey.members[0], *b = &survey.members[1], *w = &survey.members[2];
     a->name = "a";
     b->name = "b";
     w->name = "w";
-    ck_assert_ptr_null(recover_best(&survey));
+    ck_assert_ptr_null(recover_best_member(&survey));
     a->rest = b->rest = w->rest = true;
-    ck_assert_ptr_null(recover_best(&survey));
+    ck_assert_ptr_null(recover_best_member(&survey));
     b->pgdata = true;
-    ck_assert_ptr_eq(recover_best(&survey), b);
+    ck_assert_ptr_eq(recover_best_member(&survey), b);
     a->pgdata = true;
     a->timeline = 2;
     b->timeline = 1;
-    ck_assert_ptr_eq(recover_best(&survey), a);
+    ck_assert_ptr_eq(recover_best_member(&survey), a);
     w->data = true;
-    ck_assert_ptr_eq(recover_best(&survey), w);
+    ck_assert_ptr_eq(recover_best_member(&survey), w);
     b->data = true;
     b->raft_index = 10;
     w->raft_index = 9;
-    ck_assert_ptr_eq(recover_best(&survey), b);
+    ck_assert_ptr_eq(recover_best_member(&survey), b);
     b->rest = false;
-    ck_assert_ptr_eq(recover_best(&survey), w);
+    ck_assert_ptr_eq(recover_best_member(&survey), w);
     ck_assert_ptr_null(recover_has_quorum(&survey));
     w->etcd = true;
     w->leader = 7;
@@ -403,11 +405,11 @@ START_TEST(joined_the_others)
         { "{\"voter\": true, \"member\": \"a2\"}", true, true },
         { "{\"says\": \"starting\"}", false, false },
     };
-    const struct recover_word former = { .member = 0xa1 };
+    const struct recover_member former = { .member = 0xa1 };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         auto_json json_t *formation = json_loads(rows[i].formation, 0, NULL);
-        ck_assert_int_eq(recover_votes(formation, NULL), rows[i].founded);
-        ck_assert_int_eq(recover_votes(formation, &former), rows[i].joined);
+        ck_assert_int_eq(recover_is_voter(formation, NULL), rows[i].founded);
+        ck_assert_int_eq(recover_is_voter(formation, &former), rows[i].joined);
     }
 }
 END_TEST

@@ -26,7 +26,7 @@ START_TEST(the_tree_shows_every_member_once)
     auto_text struct text labels = text_new(LIMIT_FILE);
     ctl_order_as_tree(members);
     for (size_t i = 0; i < json_array_size(members); i++)
-        text_addf(&labels, "%s|", ctl_text(json_array_get(members, i), CTL_TREE_LABEL));
+        text_addf(&labels, "%s|", ctl_json_string(json_array_get(members, i), CTL_TREE_LABEL));
     ck_assert_str_eq(text_str(&labels), "l|+ b|+ c|  + a|    + d|+ s|+ x|  + y|");
 }
 END_TEST
@@ -44,8 +44,8 @@ START_TEST(a_running_member_is_preferred)
         "{s[ooo]}", "members", member("a", "replica", "stopped", NULL),
         member("b", "sync_standby", "streaming", NULL), member("c", "leader", "running", NULL));
     const struct ctl_args args = { .role = picks[_i].role, .member = picks[_i].member };
-    const json_t *picked = ctl_pick_one(&args, &(struct ctl_cluster){ .cluster = json });
-    ck_assert_str_eq(ctl_text(picked, "name"), picks[_i].picked);
+    const json_t *picked = ctl_pick_one_member(&args, &(struct ctl_cluster){ .cluster = json });
+    ck_assert_str_eq(ctl_json_string(picked, "name"), picks[_i].picked);
 }
 END_TEST
 
@@ -90,7 +90,7 @@ START_TEST(keys_are_removed_only_when_no_primary_can_run)
     const struct ctl_args args = { .dead = { removals[_i].dead },
                                    .n_dead = removals[_i].dead != NULL };
     struct removal removal = removal_read(kvs, holder[0] != '\0' ? 2 : 1, 0);
-    ck_assert_int_eq(removal_judge(&removal, removals[_i].quiet_ms, &args), removals[_i].verdict);
+    ck_assert_int_eq(removal_decide(&removal, removals[_i].quiet_ms, &args), removals[_i].verdict);
     removal_done(&removal);
 }
 END_TEST
@@ -98,7 +98,7 @@ END_TEST
 START_TEST(remove_needs_a_whole_cluster_name)
 {
     static const char *const names[] = { "demo", NULL, "", "demo/pgvigil" };
-    const struct ctl_args args = { .verb = "remove",
+    const struct ctl_args args = { .subcommand = "remove",
                                    .names = { names[_i] },
                                    .n_names = names[_i] != NULL };
     ck_assert_int_eq(ctl_usage_error(&args) == NULL, _i == 0);

@@ -29,7 +29,7 @@ static const struct {
 
 START_TEST(combinations)
 {
-    const struct ctl_args args = { .verb = waits[_i].verb,
+    const struct ctl_args args = { .subcommand = waits[_i].verb,
                                    .wait = true,
                                    .scheduled = waits[_i].scheduled,
                                    .timeout = waits[_i].timeout };
@@ -59,10 +59,10 @@ START_TEST(leader_last)
     for (int i = 0; i < 3; i++)
         json_array_append_new(members, json_pack("{ss#ss}", "name", &"abc"[i], 1, "role",
                                                  i == _i ? "leader" : "replica"));
-    ctl_leader_last(members);
+    ctl_move_leader_last(members);
     ck_assert_uint_eq(json_array_size(members), 3);
     for (size_t i = 0; i < 3; i++)
-        order[i] = ctl_text(json_array_get(members, i), "name")[0];
+        order[i] = ctl_json_string(json_array_get(members, i), "name")[0];
     ck_assert_str_eq(order, expected[_i]);
     json_decref(members);
 }

@@ -28,10 +28,10 @@ START_TEST(passes_at_its_instant)
 {
     struct deadline deadline = primary();
     ck_assert(!deadline_check(&deadline, at(999)));
-    ck_assert_int_eq(deadline_next(&deadline).ms, 1000);
+    ck_assert_int_eq(deadline_next_wakeup(&deadline).ms, 1000);
     ck_assert(deadline_check(&deadline, at(1000)));
     ck_assert(deadline_check(&deadline, at(1001)));
-    ck_assert_int_eq(deadline_next(&deadline).ms, INT64_MAX);
+    ck_assert_int_eq(deadline_next_wakeup(&deadline).ms, INT64_MAX);
 }
 END_TEST
 
@@ -40,7 +40,7 @@ START_TEST(passed_is_final)
 {
     struct deadline deadline = primary();
     ck_assert_int_eq(deadline_offer(&deadline, at(1000), at(9000), key_a), DEADLINE_PASSED);
-    ck_assert_int_eq(deadline_lift(&deadline, at(1001), none), DEADLINE_PASSED);
+    ck_assert_int_eq(deadline_suspend(&deadline, at(1001), none), DEADLINE_PASSED);
     ck_assert_int_eq(deadline_start(&deadline, at(1002), false, none), DEADLINE_CHILD_RUNS);
     ck_assert(deadline_check(&deadline, at(1003)));
     deadline_child_gone(&deadline);
@@ -53,7 +53,7 @@ END_TEST
 START_TEST(lift_after_the_deadline)
 {
     struct deadline deadline = primary();
-    ck_assert_int_eq(deadline_lift(&deadline, at(1000), none), DEADLINE_PASSED);
+    ck_assert_int_eq(deadline_suspend(&deadline, at(1000), none), DEADLINE_PASSED);
     ck_assert(deadline.passed);
 }
 END_TEST
@@ -76,7 +76,7 @@ START_TEST(refuses_the_past_and_the_nameless)
     struct deadline deadline = { 0 };
     ck_assert_int_eq(deadline_offer(&deadline, at(10), at(10), key_a), DEADLINE_PASSED);
     ck_assert_int_eq(deadline_offer(&deadline, at(10), at(20), none), DEADLINE_NO_COOKIE);
-    ck_assert(!deadline.has && !deadline.passed);
+    ck_assert(!deadline.is_set && !deadline.passed);
 }
 END_TEST
 
@@ -112,7 +112,7 @@ START_TEST(standby_drops_what_was_left)
     struct deadline deadline = { 0 };
     deadline_offer(&deadline, at(0), at(1000), key_a);
     ck_assert_int_eq(deadline_start(&deadline, at(1), false, none), DEADLINE_OK);
-    ck_assert(!deadline.has && guard_cookie_none(deadline.cookie));
+    ck_assert(!deadline.is_set && guard_cookie_none(deadline.cookie));
     ck_assert(!deadline_check(&deadline, at(2000)));
 }
 END_TEST
@@ -134,11 +134,11 @@ END_TEST
 START_TEST(lift)
 {
     struct deadline deadline = primary();
-    ck_assert_int_eq(deadline_lift(&deadline, at(10), none), DEADLINE_OK);
+    ck_assert_int_eq(deadline_suspend(&deadline, at(10), none), DEADLINE_OK);
     ck_assert(!deadline_check(&deadline, at(100000)));
     deadline_new_sidecar(&deadline);
     ck_assert_int_eq(deadline_offer(&deadline, at(100000), at(100500), key_b), DEADLINE_OK);
-    ck_assert(!deadline.lifted);
+    ck_assert(!deadline.fencing_suspended);
     ck_assert(deadline_check(&deadline, at(100500)));
 }
 END_TEST
@@ -148,11 +148,11 @@ START_TEST(lift_with_a_cookie)
 {
     struct deadline deadline = primary();
     deadline_new_sidecar(&deadline);
-    ck_assert_int_eq(deadline_lift(&deadline, at(10), key_b), DEADLINE_FOREIGN);
-    ck_assert(deadline.has && !deadline.lifted);
-    ck_assert_int_eq(deadline_lift(&deadline, at(10), key_a), DEADLINE_OK);
-    ck_assert_int_eq(deadline_lift(&deadline, at(20), key_b), DEADLINE_OK);
-    ck_assert(deadline.lifted && guard_cookie_equal(deadline.cookie, key_b));
+    ck_assert_int_eq(deadline_suspend(&deadline, at(10), key_b), DEADLINE_FOREIGN);
+    ck_assert(deadline.is_set && !deadline.fencing_suspended);
+    ck_assert_int_eq(deadline_suspend(&deadline, at(10), key_a), DEADLINE_OK);
+    ck_assert_int_eq(deadline_suspend(&deadline, at(20), key_b), DEADLINE_OK);
+    ck_assert(deadline.fencing_suspended && guard_cookie_equal(deadline.cookie, key_b));
 }
 END_TEST
 
@@ -160,9 +160,10 @@ END_TEST
 START_TEST(child_takes_all_with_it)
 {
     struct deadline deadline = primary();
-    deadline_lift(&deadline, at(10), none);
+    deadline_suspend(&deadline, at(10), none);
     deadline_child_gone(&deadline);
-    ck_assert(!deadline.lifted && !deadline.has && !deadline.named && !deadline.child);
+    ck_assert(!deadline.fencing_suspended && !deadline.is_set && !deadline.cookie_presented &&
+              !deadline.child);
     ck_assert(guard_cookie_none(deadline.cookie));
 }
 END_TEST
@@ -175,8 +176,8 @@ START_TEST(without_a_child)
     deadline_offer(&deadline, at(0), at(1000), key_a);
     ck_assert_int_eq(deadline_offer(&deadline, at(1), at(500), key_b), DEADLINE_OK);
     ck_assert_int_eq(deadline.at.ms, 500);
-    ck_assert_int_eq(deadline_lift(&deadline, at(2), none), DEADLINE_OK);
-    ck_assert(!deadline.has && !deadline.lifted);
+    ck_assert_int_eq(deadline_suspend(&deadline, at(2), none), DEADLINE_OK);
+    ck_assert(!deadline.is_set && !deadline.fencing_suspended);
     deadline_offer(&deadline, at(3), at(10), key_a);
     ck_assert(!deadline_check(&deadline, at(10)));
     ck_assert_int_eq(deadline_offer(&deadline, at(11), at(20), key_a), DEADLINE_OK);

@@ -25,7 +25,7 @@ START_TEST(what_is_written_is_read)
     ck_assert(frame_parse(buffer, len, &frame));
     ck_assert_uint_eq(frame.header.id, 42);
     ck_assert_uint_eq(frame.header.type, PROTO_START);
-    ck_assert(frame_take(&frame, &body, sizeof(body)));
+    ck_assert(frame_read(&frame, &body, sizeof(body)));
     ck_assert_int_eq(body.signum, 9);
     ck_assert(frame_strings(&frame, 2, 2, strings));
     ck_assert_str_eq(strings[0], "one");
@@ -33,7 +33,7 @@ START_TEST(what_is_written_is_read)
     ck_assert_ptr_null(strings[2]);
     ck_assert_uint_eq(frame.left, 0);
     ck_assert(!frame_string(&frame, strings));
-    ck_assert(!frame_take(&frame, &body, 1));
+    ck_assert(!frame_read(&frame, &body, 1));
 }
 END_TEST
 
@@ -125,14 +125,14 @@ END_TEST
 /* "A sidecar speaks its own and the one before": the older of two neighbours, else none. */
 START_TEST(versions)
 {
-    ck_assert_uint_eq(proto_agree(1, 1), 1);
-    ck_assert_uint_eq(proto_agree(2, 1), 1);
-    ck_assert_uint_eq(proto_agree(1, 2), 1);
-    ck_assert_uint_eq(proto_agree(5, 4), 4);
-    ck_assert_uint_eq(proto_agree(3, 1), 0);
-    ck_assert_uint_eq(proto_agree(1, 3), 0);
-    ck_assert_uint_eq(proto_agree(1, 0), 0);
-    ck_assert_uint_eq(proto_agree(1, UINT16_MAX), 0);
+    ck_assert_uint_eq(proto_negotiate_version(1, 1), 1);
+    ck_assert_uint_eq(proto_negotiate_version(2, 1), 1);
+    ck_assert_uint_eq(proto_negotiate_version(1, 2), 1);
+    ck_assert_uint_eq(proto_negotiate_version(5, 4), 4);
+    ck_assert_uint_eq(proto_negotiate_version(3, 1), 0);
+    ck_assert_uint_eq(proto_negotiate_version(1, 3), 0);
+    ck_assert_uint_eq(proto_negotiate_version(1, 0), 0);
+    ck_assert_uint_eq(proto_negotiate_version(1, UINT16_MAX), 0);
 }
 END_TEST
 

@@ -28,7 +28,7 @@ START_TEST(nothing_without_a_request)
     struct stop stop = { 0 };
     struct stop_facts facts = facts_at(1 << 20, false, true);
     ck_assert_int_eq(stop_step(&stop, &facts), STOP_WAIT);
-    ck_assert_int_eq(stop_next(&stop, &facts).ms, INT64_MAX);
+    ck_assert_int_eq(stop_next_wakeup(&stop, &facts).ms, INT64_MAX);
 }
 END_TEST
 
@@ -45,10 +45,10 @@ START_TEST(budget)
     const int64_t fast = budgets[_i].fast;
     struct stop_facts facts = facts_at(fast - 1, true, true);
     ck_assert_int_eq(stop_step(&stop, &facts), STOP_WAIT);
-    ck_assert_int_eq(stop_next(&stop, &facts).ms, fast);
+    ck_assert_int_eq(stop_next_wakeup(&stop, &facts).ms, fast);
     facts.now = at(fast);
     ck_assert_int_eq(stop_step(&stop, &facts), STOP_FAST);
-    ck_assert_int_eq(stop_next(&stop, &facts).ms, budgets[_i].kill);
+    ck_assert_int_eq(stop_next_wakeup(&stop, &facts).ms, budgets[_i].kill);
     facts.now = at(budgets[_i].kill);
     ck_assert_int_eq(stop_step(&stop, &facts), STOP_KILL);
     facts.child = false;
@@ -62,7 +62,7 @@ START_TEST(alone)
     struct stop stop = stopping(30000);
     struct stop_facts facts = facts_at(1999, false, true);
     ck_assert_int_eq(stop_step(&stop, &facts), STOP_WAIT);
-    ck_assert_int_eq(stop_next(&stop, &facts).ms, 2000);
+    ck_assert_int_eq(stop_next_wakeup(&stop, &facts).ms, 2000);
     facts.now = at(2000);
     ck_assert_int_eq(stop_step(&stop, &facts), STOP_FAST);
     facts.connected = true;

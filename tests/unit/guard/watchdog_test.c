@@ -72,7 +72,7 @@ static void set_up(void)
     driver.is_watchdog = true;
     driver.timeout_s = 60;
     now = (struct mono){ 1000000 };
-    deadline = (struct deadline){ .child = true, .has = true, .at = mono_add(now, 9750) };
+    deadline = (struct deadline){ .child = true, .is_set = true, .at = mono_add(now, 9750) };
     watchdog = (struct watchdog){ .armed = false };
     watchdog_configure(&watchdog, &settings);
 }
@@ -85,21 +85,21 @@ static void tear_down(void)
 
 START_TEST(no_ping_outlasts_the_lease)
 {
-    watchdog_follow(&watchdog, &deadline, true, now);
+    watchdog_update(&watchdog, &deadline, true, now);
     ck_assert(watchdog.armed && driver.timeout_s == 5);
     expect("1");
-    watchdog_follow(&watchdog, &deadline, true, mono_add(now, 4000));
+    watchdog_update(&watchdog, &deadline, true, mono_add(now, 4000));
     expect("");
     watchdog_feed(&watchdog, &deadline, mono_add(now, 4950));
     expect("1");
     watchdog_feed(&watchdog, &deadline, mono_add(now, 4951));
     now = deadline.at;
     ck_assert(deadline_check(&deadline, now));
-    watchdog_follow(&watchdog, &deadline, true, now);
+    watchdog_update(&watchdog, &deadline, true, now);
     watchdog_feed(&watchdog, &deadline, now);
     expect("");
     ck_assert(watchdog.armed);
-    watchdog_follow(&watchdog, &deadline, false, now);
+    watchdog_update(&watchdog, &deadline, false, now);
     expect("V");
 }
 END_TEST
@@ -108,7 +108,7 @@ START_TEST(the_timeout_follows_lease_and_settings)
 {
     struct proto_watchdog settings = watchdog.settings;
     deadline.at = mono_add(now, 3500);
-    watchdog_follow(&watchdog, &deadline, true, now);
+    watchdog_update(&watchdog, &deadline, true, now);
     ck_assert_int_eq(driver.timeout_s, 3);
     deadline.at = mono_add(now, 9750);
     watchdog_feed(&watchdog, &deadline, now);
@@ -123,21 +123,21 @@ END_TEST
 START_TEST(a_fixed_timeout_must_fit)
 {
     driver.fixed = true;
-    watchdog_follow(&watchdog, &deadline, true, now);
+    watchdog_update(&watchdog, &deadline, true, now);
     expect("V");
-    ck_assert_ptr_nonnull(strstr(watchdog_trouble(&watchdog, now), "60 s"));
+    ck_assert_ptr_nonnull(strstr(watchdog_failure_reason(&watchdog, now), "60 s"));
     driver.timeout_s = 8;
-    watchdog_follow(&watchdog, &deadline, true, mono_add(now, 1000));
+    watchdog_update(&watchdog, &deadline, true, mono_add(now, 1000));
     expect("1");
-    ck_assert_ptr_null(watchdog_trouble(&watchdog, now));
+    ck_assert_ptr_null(watchdog_failure_reason(&watchdog, now));
 }
 END_TEST
 
 START_TEST(another_file_is_not_written)
 {
     driver.is_watchdog = false;
-    ck_assert_ptr_nonnull(watchdog_trouble(&watchdog, now));
-    watchdog_follow(&watchdog, &deadline, true, now);
+    ck_assert_ptr_nonnull(watchdog_failure_reason(&watchdog, now));
+    watchdog_update(&watchdog, &deadline, true, now);
     ck_assert(!watchdog.armed && !watchdog.device.open);
     expect("");
 }
@@ -146,15 +146,15 @@ END_TEST
 START_TEST(nowayout_is_pinged_while_it_is_not_needed)
 {
     driver.nowayout = true;
-    watchdog_follow(&watchdog, &deadline, true, now);
+    watchdog_update(&watchdog, &deadline, true, now);
     expect("1");
-    watchdog_follow(&watchdog, &deadline, false, now);
+    watchdog_update(&watchdog, &deadline, false, now);
     ck_assert(!watchdog.armed);
-    ck_assert_int_lt(mono_diff(watchdog_next(&watchdog), now), 5000);
-    watchdog_follow(&watchdog, &deadline, false, watchdog_next(&watchdog));
+    ck_assert_int_lt(mono_diff(watchdog_next_wakeup(&watchdog), now), 5000);
+    watchdog_update(&watchdog, &deadline, false, watchdog_next_wakeup(&watchdog));
     expect("1");
-    watchdog_follow(&watchdog, &deadline, true, mono_add(now, 2000));
-    ck_assert(watchdog.armed && watchdog_next(&watchdog).ms == MONO_NEVER.ms);
+    watchdog_update(&watchdog, &deadline, true, mono_add(now, 2000));
+    ck_assert(watchdog.armed && watchdog_next_wakeup(&watchdog).ms == MONO_NEVER.ms);
 }
 END_TEST
 

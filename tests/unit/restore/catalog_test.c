@@ -26,7 +26,7 @@ static const char info[] =
 /* clang-format on */
 
 static const struct {
-    struct target_words words;
+    struct target_args words;
     const char *label; /* NULL: refused */
 } choices[] = {
     { { .latest = "true" }, "e" },
@@ -55,7 +55,7 @@ START_TEST(chooses_the_newest_backup_that_leads_to_the_target)
     ck_assert_str_eq(catalog.version, "17");
     ck_assert_uint_eq(segment_timeline(catalog.last_segment), 3);
     catalog.last_archived.ms = 600000;
-    catalog_follow(&catalog, &timeline);
+    catalog_filter_by_timeline(&catalog, &timeline);
     ck_assert_int_eq(target_parse(&choices[_i].words, &target, NULL), ERR_OK);
     enum err_code code = catalog_choose(&catalog, &target, (struct wall){ 9000000 }, &index, NULL);
     ck_assert_int_eq(code, choices[_i].label != NULL ? ERR_OK : ERR_INVALID);
@@ -71,7 +71,7 @@ START_TEST(the_window_names_both_ends)
     struct catalog catalog;
     ck_assert_int_eq(catalog_parse(info, &catalog, NULL), ERR_OK);
     catalog.last_archived.ms = 600000;
-    catalog_window(&catalog, NULL, &text);
+    catalog_describe_window(&catalog, NULL, &text);
     ck_assert_ptr_nonnull(strstr(text_str(&text), "1970-01-01T00:01:41Z (LSN 0/2000100)"));
     ck_assert_ptr_nonnull(strstr(text_str(&text), "1970-01-01T00:10:00Z"));
     catalog_done(&catalog);
@@ -84,7 +84,7 @@ START_TEST(the_search_for_a_restore_point_ends_at_the_oldest_backup)
     const size_t expected[] = { 8, 6, 2, 0 };
     size_t index = 9;
     for (size_t i = 0; i < 4; i++) {
-        index = catalog_earlier(&catalog, index);
+        index = catalog_next_earlier_backup(&catalog, index);
         ck_assert_uint_eq(index, expected[i]);
     }
 }

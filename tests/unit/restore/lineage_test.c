@@ -91,7 +91,7 @@ static const char *const histories[][2] = {
 START_TEST(a_new_history_names_the_real_parent)
 {
     auto_text struct text straight = text_new(LIMIT_FILE);
-    ck_assert_int_eq(history_file_straighten(histories[_i][0], &straight),
+    ck_assert_int_eq(history_file_fix_parent(histories[_i][0], &straight),
                      histories[_i][1][0] != '\0');
     ck_assert_str_eq(text_str(&straight), histories[_i][1]);
 }

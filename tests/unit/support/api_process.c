@@ -43,7 +43,8 @@ static void reply_later(void *arg)
         api_pending_reply(node->pendings[--node->n_pendings], 202, "reload scheduled");
 }
 
-static void run_reload(void *arg, const struct api_order *order, struct api_pending *pending)
+static void run_reload(void *arg, const struct api_control_request *order,
+                       struct api_pending *pending)
 {
     struct node *node = arg;
     (void)order;
@@ -54,7 +55,8 @@ static void run_reload(void *arg, const struct api_order *order, struct api_pend
 }
 
 /* Answers at once, from inside the call: allowed. */
-static void run_patch(void *arg, const struct api_order *order, struct api_pending *pending)
+static void run_patch(void *arg, const struct api_control_request *order,
+                      struct api_pending *pending)
 {
     (void)arg;
     char *text = json_dumps(order->body, JSON_COMPACT);

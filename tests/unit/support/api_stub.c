@@ -24,19 +24,19 @@ static void fill_view(struct api_stub *stub, const char *self)
 {
     struct view *view = &stub->view;
     view->now.ms = STUB_NOW_MS;
-    view->clear_head = true;
+    view->no_time_jump = true;
     text_copy(view->self, sizeof(view->self), self);
     view->tags = (struct tags){ .failover_priority = 1, .sync_priority = 1 };
     view->pg.state = PG_UP;
     view->pg.system_id = 7301234567890123456ULL;
     view->pg.timeline.tli = 3;
-    view->store.reachable = true;
-    view->store.loaded = true;
-    view->store.leader_exists = true;
-    text_copy(view->store.leader, LIMIT_NAME, "a");
-    view->store.sync.exists = true;
-    text_copy(view->store.sync.leader, LIMIT_NAME, "a");
-    names_add(&view->store.sync.standbys, "b");
+    view->dcs.reachable = true;
+    view->dcs.loaded = true;
+    view->dcs.leader_exists = true;
+    text_copy(view->dcs.leader, LIMIT_NAME, "a");
+    view->dcs.sync.exists = true;
+    text_copy(view->dcs.sync.leader, LIMIT_NAME, "a");
+    names_add(&view->dcs.sync.standbys, "b");
     view->policy.ttl_ms = 10000;
     view->policy.sync_on = true;
     view->policy.sync_count = 1;
@@ -66,16 +66,16 @@ static void fill_state(struct api_stub *stub, const char *name)
                       .received = 83886048,
                       .replayed = 83885824,
                       .latest_end = 83886080 },
-        .store = { .config = "{\"ttl\": 10, \"loop_wait\":10,\"a\":1.50}",
-                   .history = "[[1,25623960,\"no recovery target specified\","
-                              "\"2026-01-31T23:59:59.123456+00:00\",\"a\"]]",
-                   .optime = 83886080,
-                   .settled_optime = 83886080,
-                   .n_members = 3,
-                   .members = stub->members,
-                   .n_witnesses = 1,
-                   .witnesses = stub->witnesses,
-                   .last_seen_us = 1769904000000000 },
+        .dcs = { .config = "{\"ttl\": 10, \"loop_wait\":10,\"a\":1.50}",
+                 .history = "[[1,25623960,\"no recovery target specified\","
+                            "\"2026-01-31T23:59:59.123456+00:00\",\"a\"]]",
+                 .optime = 83886080,
+                 .delayed_optime = 83886080,
+                 .n_members = 3,
+                 .members = stub->members,
+                 .n_witnesses = 1,
+                 .witnesses = stub->witnesses,
+                 .last_seen_us = 1769904000000000 },
     };
 }
 
@@ -99,7 +99,7 @@ void api_stub_leader(struct api_stub *stub)
                                                   .sync_priority = 1 };
     stub->state.postgres.n_walsenders = 1;
     stub->state.postgres.walsenders = stub->walsenders;
-    stub->view.pg.ssn = SSN_NAMES;
+    stub->view.pg.sync_names = SYNC_NAMES_LIST;
 }
 
 void api_stub_standby(struct api_stub *stub)
@@ -119,8 +119,8 @@ void api_stub_witness(struct api_stub *stub)
     stub->state.postgres = (struct api_postgres){ .state = MEMBER_STATE_UNKNOWN };
     stub->state.etcd = (struct api_etcd){ .managed = true,
                                           .voter = true,
-                                          .formation = "{\"data\":true,\"pgdata\":false,"
-                                                       "\"mark\":null}" };
+                                          .peer_status = "{\"data\":true,\"pgdata\":false,"
+                                                         "\"mark\":null}" };
     stub->decision = (struct decision){ .action = ACT_WAIT, .rule = "witness" };
 }
 

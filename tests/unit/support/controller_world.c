@@ -28,7 +28,7 @@ void world_key(struct controller_world *world, const char *name, const char *val
     char path[200];
     bool done = false;
     (void)snprintf(path, sizeof(path), "/service/db/%s", name);
-    struct etcd_how how = { .timeout_ms = 10000, .endpoint = ETCD_ANY };
+    struct etcd_options how = { .timeout_ms = 10000, .endpoint = ETCD_ANY };
     struct etcd_call *call;
     if (value != NULL) {
         struct etcd_put put = { .key = path, .value = value, .value_len = strlen(value) };
@@ -133,11 +133,11 @@ void world_setup(struct controller_world *world)
     world->loop = loop_new();
     world->api = kube_api_new(world->loop);
     world->http = http_new(world->loop, 5000);
-    etcd_cluster_start(&world->store, world->loop, 1, NULL);
-    const struct etcd_config config = { .endpoints = world->store.urls };
+    etcd_cluster_start(&world->dcs, world->loop, 1, NULL);
+    const struct etcd_config config = { .endpoints = world->dcs.urls };
     world->etcd = etcd_new(world->loop, world->http, &config);
     setenv("PGVIGIL_RELEASE", "db", 1);
-    setenv("PGVIGIL_ETCD3_HOSTS", world->store.urls[0], 1);
+    setenv("PGVIGIL_ETCD3_HOSTS", world->dcs.urls[0], 1);
     setenv("PGVIGIL_MANAGE", "none", 1);
     setenv("PGVIGIL_ROUTING", "label", 1);
     setenv("PGVIGIL_RESTAPI_LISTEN", "127.0.0.1:0", 1);
@@ -159,7 +159,7 @@ void world_teardown(struct controller_world *world)
         world_end(world, i);
     etcd_free(world->etcd);
     http_free(world->http);
-    etcd_cluster_stop(&world->store);
+    etcd_cluster_stop(&world->dcs);
     kube_api_free(world->api);
     loop_free(world->loop);
 }
@@ -184,7 +184,7 @@ static void read_key(struct controller_world *world, const char *name, struct an
     char path[200];
     (void)snprintf(path, sizeof(path), "/service/db/%s", name);
     const struct etcd_range range = { .key = path };
-    const struct etcd_how how = { .timeout_ms = 5000, .endpoint = ETCD_ANY };
+    const struct etcd_options how = { .timeout_ms = 5000, .endpoint = ETCD_ANY };
     struct etcd_call *call = etcd_range(world->etcd, &range, how, on_read, ret_answer);
     run_until(world->loop, &ret_answer->done, 10000);
     etcd_call_free(call);

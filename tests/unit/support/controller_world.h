@@ -15,7 +15,7 @@ struct controller_world {
     struct kube_api *api; /* stands in for the members' REST API as well */
     struct http *http;
     struct etcd *etcd;
-    struct etcd_cluster store;
+    struct etcd_cluster dcs;
     struct options *options[WORLD_CONTROLLERS];
     struct controller *controllers[WORLD_CONTROLLERS];
 };

@@ -12,12 +12,12 @@
 
 static void on_changed(void *arg)
 {
-    ((struct store_node *)arg)->changes++;
+    ((struct dcs_node *)arg)->changes++;
 }
 
 static void on_lease_changed(void *arg)
 {
-    struct store_node *node = arg;
+    struct dcs_node *node = arg;
     const struct lease *lease = lease_keeper_lease(node->keeper);
     if (lease->owns_key && lease->held_once && !lease->inherited)
         node->cookie_behind = node->cookie_behind || node->deadline_lease != lease->id;
@@ -26,7 +26,7 @@ static void on_lease_changed(void *arg)
 /* The owner's cycle, as far as the keeper knows it. */
 static void on_cycle(void *arg)
 {
-    struct store_node *node = arg;
+    struct dcs_node *node = arg;
     if (!node->stalls)
         lease_keeper_alive(node->keeper, clock_mono());
     source_arm_in(node->cycle, 200);
@@ -34,7 +34,7 @@ static void on_cycle(void *arg)
 
 static void on_deadline(void *arg, struct mono deadline, int64_t lease_id, int64_t create_revision)
 {
-    struct store_node *node = arg;
+    struct dcs_node *node = arg;
     ck_assert_int_eq(create_revision, lease_keeper_lease(node->keeper)->create_revision);
     node->deadline = deadline;
     node->deadline_lease = lease_id;
@@ -43,7 +43,7 @@ static void on_deadline(void *arg, struct mono deadline, int64_t lease_id, int64
 
 static bool on_confirmed(void *arg, struct text *value, int64_t *ret_sync_revision)
 {
-    struct store_node *node = arg;
+    struct dcs_node *node = arg;
     struct cluster_key sync;
     if (node->confirmed == NULL || !cluster_get(node->cluster, "sync", &sync))
         return false;
@@ -66,10 +66,10 @@ static bool on_history(void *arg, struct text *to)
     return true;
 }
 
-void store_node_start(struct store_node *node, struct etcd_cluster *servers, const char *name,
-                      int64_t ttl_ms)
+void dcs_node_start(struct dcs_node *node, struct etcd_cluster *servers, const char *name,
+                    int64_t ttl_ms)
 {
-    *node = (struct store_node){ .loop = servers->loop };
+    *node = (struct dcs_node){ .loop = servers->loop };
     node->http = http_new(node->loop, ttl_ms / 2);
     node->etcd =
         etcd_new(node->loop, node->http, &(struct etcd_config){ .endpoints = servers->urls });
@@ -93,20 +93,20 @@ void store_node_start(struct store_node *node, struct etcd_cluster *servers, con
     source_arm_in(node->cycle, 0);
     node->publish = publish_new(&(struct publish_spec){
         .loop = node->loop, .etcd = node->etcd, .cluster = node->cluster, .keeper = node->keeper });
-    node->steps = steps_store_new(&(struct steps_store_spec){ .loop = node->loop,
-                                                              .etcd = node->etcd,
-                                                              .cluster = node->cluster,
-                                                              .keeper = node->keeper,
-                                                              .publish = node->publish,
-                                                              .config = on_config,
-                                                              .history = on_history,
-                                                              .arg = node });
+    node->steps = steps_dcs_new(&(struct steps_dcs_spec){ .loop = node->loop,
+                                                          .etcd = node->etcd,
+                                                          .cluster = node->cluster,
+                                                          .keeper = node->keeper,
+                                                          .publish = node->publish,
+                                                          .config = on_config,
+                                                          .history = on_history,
+                                                          .arg = node });
 }
 
-void store_node_stop(struct store_node *node)
+void dcs_node_stop(struct dcs_node *node)
 {
     source_free(node->cycle);
-    steps_store_free(node->steps);
+    steps_dcs_free(node->steps);
     publish_free(node->publish);
     lease_keeper_free(node->keeper);
     cluster_free(node->cluster);
@@ -114,37 +114,37 @@ void store_node_stop(struct store_node *node)
     http_free(node->http);
 }
 
-struct loop *store_nodes_start(struct etcd_cluster *servers, int n, struct store_node *a,
-                               struct store_node *b)
+struct loop *dcs_nodes_start(struct etcd_cluster *servers, int n, struct dcs_node *a,
+                             struct dcs_node *b)
 {
     json_setup();
     http_setup();
     struct loop *loop = loop_new();
     etcd_cluster_start(servers, loop, n, NULL);
-    store_node_start(a, servers, "a", STORE_NODES_TTL_MS);
+    dcs_node_start(a, servers, "a", DCS_NODES_TTL_MS);
     if (b != NULL)
-        store_node_start(b, servers, "b", STORE_NODES_TTL_MS);
-    store_node_wait(a, store_node_ready, 20000);
+        dcs_node_start(b, servers, "b", DCS_NODES_TTL_MS);
+    dcs_node_wait(a, dcs_node_ready, 20000);
     if (b != NULL)
-        store_node_wait(b, store_node_ready, 20000);
+        dcs_node_wait(b, dcs_node_ready, 20000);
     return loop;
 }
 
-void store_nodes_stop(struct etcd_cluster *servers, struct store_node *a, struct store_node *b)
+void dcs_nodes_stop(struct etcd_cluster *servers, struct dcs_node *a, struct dcs_node *b)
 {
-    store_node_stop(a);
+    dcs_node_stop(a);
     if (b != NULL)
-        store_node_stop(b);
+        dcs_node_stop(b);
     etcd_cluster_stop(servers);
     loop_free(servers->loop);
 }
 
-struct view *store_node_view(struct store_node *node)
+struct view *dcs_node_view(struct dcs_node *node)
 {
     struct view *view = mem_struct(struct view);
     view->now = clock_mono();
     text_copy(view->self, sizeof(view->self), cluster_self(node->cluster));
-    cluster_fill(node->cluster, view->now, &view->store);
+    cluster_fill(node->cluster, view->now, &view->dcs);
     view->lease = *lease_keeper_lease(node->keeper);
     view->guard = node->guard;
     view->pg.system_id = 7000000000000000001;
@@ -155,7 +155,7 @@ struct view *store_node_view(struct store_node *node)
 struct outcome {
     bool done;
     enum err_code code;
-    struct store_node *node;
+    struct dcs_node *node;
 };
 
 static void on_step(void *arg, enum err_code code, const struct err *err)
@@ -167,40 +167,40 @@ static void on_step(void *arg, enum err_code code, const struct err *err)
     text_copy(outcome->node->error, sizeof(outcome->node->error), err != NULL ? err->text : "");
 }
 
-enum err_code store_node_run_with(struct store_node *node, const struct step *step,
-                                  const struct view *view)
+enum err_code dcs_node_run_with(struct dcs_node *node, const struct step *step,
+                                const struct view *view)
 {
     struct outcome outcome = { .node = node };
-    struct step_op *op = steps_store_start(node->steps, &(struct step_call){
-                                                            .step = step,
-                                                            .view = view,
-                                                            .memory = &node->memory,
-                                                            .deadline = MONO_NEVER,
-                                                            .done = on_step,
-                                                            .arg = &outcome,
-                                                        });
+    struct step_op *op = steps_dcs_start(node->steps, &(struct step_call){
+                                                          .step = step,
+                                                          .view = view,
+                                                          .memory = &node->memory,
+                                                          .deadline = MONO_NEVER,
+                                                          .done = on_step,
+                                                          .arg = &outcome,
+                                                      });
     ck_assert(!outcome.done);
     run_until(node->loop, &outcome.done, 10000);
     step_op_free(op);
     return outcome.code;
 }
 
-enum err_code store_node_run(struct store_node *node, const struct step *step)
+enum err_code dcs_node_run(struct dcs_node *node, const struct step *step)
 {
-    struct view *view = store_node_view(node);
-    enum err_code code = store_node_run_with(node, step, view);
+    struct view *view = dcs_node_view(node);
+    enum err_code code = dcs_node_run_with(node, step, view);
     free(view);
     return code;
 }
 
-enum err_code store_node_step(struct store_node *node, enum step_kind kind, const char *name)
+enum err_code dcs_node_step(struct dcs_node *node, enum step_kind kind, const char *name)
 {
     struct step step = { .kind = kind };
     text_copy(step.name, sizeof(step.name), name);
-    return store_node_run(node, &step);
+    return dcs_node_run(node, &step);
 }
 
-void store_node_wait(struct store_node *node, store_node_condition *holds, int64_t ms)
+void dcs_node_wait(struct dcs_node *node, dcs_node_condition *holds, int64_t ms)
 {
     struct mono end = mono_add(clock_mono(), ms);
     while (!holds(node)) {
@@ -211,24 +211,24 @@ void store_node_wait(struct store_node *node, store_node_condition *holds, int64
     }
 }
 
-bool store_node_ready(struct store_node *node)
+bool dcs_node_ready(struct dcs_node *node)
 {
-    struct view *view = store_node_view(node);
-    bool ready = view->store.loaded && view->lease.id != 0;
+    struct view *view = dcs_node_view(node);
+    bool ready = view->dcs.loaded && view->lease.id != 0;
     free(view);
     return ready;
 }
 
-bool store_node_holds(struct store_node *node)
+bool dcs_node_holds(struct dcs_node *node)
 {
-    return lease_holds(lease_keeper_lease(node->keeper), clock_mono());
+    return lease_is_held(lease_keeper_lease(node->keeper), clock_mono());
 }
 
-bool store_node_may_take(struct store_node *node)
+bool dcs_node_may_take(struct dcs_node *node)
 {
-    struct view *view = store_node_view(node);
-    bool may = !view->store.leader_exists &&
-               lease_may_take(&view->store.holder, lease_keeper_lease(node->keeper)->id);
+    struct view *view = dcs_node_view(node);
+    bool may = !view->dcs.leader_exists &&
+               lease_may_acquire(&view->dcs.holder, lease_keeper_lease(node->keeper)->id);
     free(view);
     return may;
 }
@@ -239,9 +239,9 @@ static void on_write(void *arg, const struct etcd_write_result *result)
     *(bool *)arg = true;
 }
 
-void store_node_put(struct store_node *node, const char *key, const char *value)
+void dcs_node_put(struct dcs_node *node, const char *key, const char *value)
 {
-    const struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+    const struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
     bool done = false;
     struct etcd_call *call;
     if (value != NULL)

@@ -279,7 +279,7 @@ static void on_status(void *arg, const struct etcd_status_result *result)
 static struct asked ask_status(struct etcd_cluster *cluster, struct etcd *etcd, int index)
 {
     struct asked asked = { 0 };
-    struct etcd_how how = { .timeout_ms = 1000, .endpoint = index };
+    struct etcd_options how = { .timeout_ms = 1000, .endpoint = index };
     struct etcd_call *call = etcd_status(etcd, how, on_status, &asked);
     run_until(cluster->loop, &asked.done, 2000);
     etcd_call_free(call);

@@ -28,8 +28,8 @@ struct member_view empty_view(size_t self)
         set_url(peer->peer_url, names[at]);
         (void)snprintf(peer->api_url, LIMIT_URL, "http://%s:8008", names[at]);
         peer->answered = true;
-        peer->word.wants = at != FOUNDER;
-        peer->word.witness = at == WITNESS;
+        peer->status.wants_to_join = at != FOUNDER;
+        peer->status.witness = at == WITNESS;
     }
     view.guard = (struct member_guard){ .connected = true, .program_known = true };
     return view;
@@ -41,18 +41,18 @@ struct member_listed *list_member(struct member_view *view, size_t at, bool star
     *listed = (struct member_listed){ .id = 0xa0 + at, .learner = learner };
     (void)text_copy(listed->name, LIMIT_NAME, started ? names[at] : "");
     set_url(listed->peer_url, names[at]);
-    view->list.fresh = true;
+    view->list.current = true;
     view->list.cluster_id = CLUSTER;
     return listed;
 }
 
 void runs(struct member_view *view, size_t at, bool voter)
 {
-    struct member_word *word = &view->peers[at].word;
-    word->data = word->mark = word->running = true;
+    struct member_peer_status *word = &view->peers[at].status;
+    word->data = word->marker = word->running = true;
     word->voter = voter;
     word->leader = 0xa0 + FOUNDER;
-    word->wants = false;
+    word->wants_to_join = false;
     word->cluster_id = CLUSTER;
     word->member_id = 0xa0 + at;
 }
@@ -65,7 +65,7 @@ struct member_view formed_view(size_t self)
         runs(&view, at, true);
     }
     view.guard.alive = view.guard.running = true;
-    view.marks_complete = true;
+    view.markers_complete = true;
     view.me = (struct member_self){
         .answers = true, .id = 0xa0 + self, .cluster_id = CLUSTER, .leader = 0xa0 + FOUNDER
     };
@@ -74,13 +74,14 @@ struct member_view formed_view(size_t self)
 
 void lose(struct member_view *view, size_t at)
 {
-    view->peers[at].word = (struct member_word){ .wants = true, .witness = at == WITNESS };
+    view->peers[at].status =
+        (struct member_peer_status){ .wants_to_join = true, .witness = at == WITNESS };
 }
 
 void unheard(struct member_view *view, size_t by, size_t whom, int64_t ago_ms)
 {
-    struct member_word *word = &view->peers[by].word;
-    word->heard[word->n_heard++] = (struct member_heard){ 0xa0 + whom, ago_ms };
+    struct member_peer_status *word = &view->peers[by].status;
+    word->contacts[word->n_contacts++] = (struct member_contact){ 0xa0 + whom, ago_ms };
 }
 
 void expect(const struct member_view *view, const char *rule, enum member_action action)

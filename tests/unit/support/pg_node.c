@@ -148,7 +148,7 @@ static void on_guard(void *arg)
     if (node->postgres == NULL)
         return;
     /* A cycle may come before this call: rules put the guard's word and ours together. */
-    postgres_fill(node->postgres, &view);
+    postgres_fill_view(node->postgres, &view);
     ck_assert(!guard->connected || guard->child != GUARD_CHILD_NONE || view.pg.state == PG_DOWN);
     postgres_guard_changed(node->postgres);
 }
@@ -207,7 +207,7 @@ void pg_node_look(struct pg_node *node, struct pg_node *const *peers)
     text_copy(view->self, sizeof(view->self), node->name);
     node->peers = peers;
     for (; peers != NULL && *peers != NULL; peers++) {
-        struct peer *peer = &view->store.peers[view->store.n_peers++];
+        struct peer *peer = &view->dcs.peers[view->dcs.n_peers++];
         *peer = (struct peer){ .has_key = true, .walsender_gone = MONO_NEVER };
         text_copy(peer->member.name, sizeof(peer->member.name), (*peers)->name);
         peer->member.role = MEMBER_ROLE_PRIMARY;
@@ -216,7 +216,7 @@ void pg_node_look(struct pg_node *node, struct pg_node *const *peers)
                  (*peers)->host != NULL ? (*peers)->host : "127.0.0.1", (*peers)->port);
     }
     view->lease = (struct lease){ .id = 77, .owns_key = true, .create_revision = 5 };
-    postgres_fill(node->postgres, view);
+    postgres_fill_view(node->postgres, view);
 }
 
 /* ---- waiting ---- */
@@ -314,8 +314,8 @@ void pg_node_grant(struct pg_node *node)
 
 void pg_node_bootstrap(struct pg_node *node, struct pg_node *const *peers)
 {
-    static const enum step_kind kinds[] = { STEP_INITDB, STEP_ADOPT_NEW, STEP_START_PRIMARY,
-                                            STEP_CREATE_ROLES };
+    static const enum step_kind kinds[] = { STEP_INITDB, STEP_INSTALL_NEW_CLUSTER,
+                                            STEP_START_PRIMARY, STEP_CREATE_ROLES };
     pg_node_look(node, peers);
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         const struct step step = { .kind = kinds[i] };

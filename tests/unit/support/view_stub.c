@@ -15,7 +15,7 @@ static void common(struct view *view)
 {
     *view = (struct view){
         .now = { VIEW_NOW_MS },
-        .clear_head = true,
+        .no_time_jump = true,
         .self = "a",
         .tags = tags_default(),
         .pg = { .system_id = 42,
@@ -24,14 +24,14 @@ static void common(struct view *view)
                 .state_since = { VIEW_NOW_MS - 60000 } },
         .guard = { .connected = true },
         .lease = { .id = VIEW_LEASE, .ttl_ms = VIEW_TTL_MS },
-        .store = { .reachable = true,
-                   .loaded = true,
-                   .same_cluster = true,
-                   .initialize_exists = true,
-                   .initialize = 42,
-                   .config_exists = true,
-                   .config_mod_revision = 3,
-                   .optime = VIEW_LSN },
+        .dcs = { .reachable = true,
+                 .loaded = true,
+                 .same_cluster = true,
+                 .initialize_exists = true,
+                 .initialize = 42,
+                 .config_exists = true,
+                 .config_mod_revision = 3,
+                 .optime = VIEW_LSN },
         .policy = { .ttl_ms = VIEW_TTL_MS,
                     .sync_on = true,
                     .sync_count = 1,
@@ -66,19 +66,19 @@ static void down(struct view *view)
 
 static void key(struct view *view, const char *leader, int64_t lease)
 {
-    view->store.leader_exists = true;
-    put(view->store.leader, leader);
-    view->store.leader_lease = lease;
-    view->store.leader_create_revision = VIEW_KEY_REVISION;
-    view->store.leader_mod_revision = VIEW_KEY_REVISION + 1;
-    view->store.holder = (struct lease_holder){ .exists = true, .lease_id = lease };
+    view->dcs.leader_exists = true;
+    put(view->dcs.leader, leader);
+    view->dcs.leader_lease = lease;
+    view->dcs.leader_create_revision = VIEW_KEY_REVISION;
+    view->dcs.leader_mod_revision = VIEW_KEY_REVISION + 1;
+    view->dcs.holder = (struct lease_holder){ .exists = true, .lease_id = lease };
 }
 
 static void sync_is(struct view *view, const char *leader, const char *standby)
 {
-    view->store.sync = (struct sync_state){ .exists = true, .mod_revision = 90 };
-    put(view->store.sync.leader, leader);
-    view->store.sync.standbys = view_names(standby, NULL);
+    view->dcs.sync = (struct sync_state){ .exists = true, .mod_revision = 90 };
+    put(view->dcs.sync.leader, leader);
+    view->dcs.sync.standbys = view_names(standby, NULL);
 }
 
 void view_of_leader(struct view *view)
@@ -95,8 +95,8 @@ void view_of_leader(struct view *view)
     view->guard.deadline = mono_add(view->now, VIEW_TTL_MS - 750);
     view->guard.lease_id = VIEW_LEASE;
     view->guard.create_revision = VIEW_KEY_REVISION;
-    view->pg.ssn = view->pg.ssn_disk = SSN_NAMES;
-    view->pg.ssn_names = view->pg.ssn_disk_names = view_names("b", NULL);
+    view->pg.sync_names = view->pg.sync_names_disk = SYNC_NAMES_LIST;
+    view->pg.sync_names_list = view->pg.sync_names_disk_list = view_names("b", NULL);
     view->pg.checkpointed = true;
     view_add_peer(view, "b");
     view_add_walsender(view, "b");
@@ -113,19 +113,19 @@ void view_of_standby(struct view *view)
     struct peer *leader = view_add_peer(view, "b");
     leader->member.role = MEMBER_ROLE_PRIMARY;
     leader->in_recovery = false;
-    view->store.confirmed_exists = true;
-    view->store.confirmed = view->pg.timeline;
-    view->store.confirmed_lsn = VIEW_LSN - 100;
+    view->dcs.confirmed_exists = true;
+    view->dcs.confirmed = view->pg.timeline;
+    view->dcs.confirmed_lsn = VIEW_LSN - 100;
 }
 
 void view_of_leaderless(struct view *view)
 {
     view_of_standby(view);
-    view->store.leader_exists = false;
-    view->store.leader[0] = '\0';
-    view->store.leader_lease = 0;
-    view->store.leader_create_revision = view->store.leader_mod_revision = 0;
-    view->store.holder.released = true;
+    view->dcs.leader_exists = false;
+    view->dcs.leader[0] = '\0';
+    view->dcs.leader_lease = 0;
+    view->dcs.leader_create_revision = view->dcs.leader_mod_revision = 0;
+    view->dcs.holder.released = true;
     view->pg.streaming = false;
     view_edit_peer(view, "b")->member.state = MEMBER_STOPPED;
 }
@@ -143,7 +143,7 @@ void view_of_stopped(struct view *view)
     view_of_standby(view);
     down(view);
     view->pg.in_recovery = true;
-    view->store.sync.standbys.n = 0;
+    view->dcs.sync.standbys.n = 0;
 }
 
 void view_of_nothing(struct view *view)
@@ -151,15 +151,15 @@ void view_of_nothing(struct view *view)
     common(view);
     down(view);
     view->pg = (struct pg_view){ .dir = DATA_DIR_EMPTY };
-    view->store.initialize_exists = view->store.config_exists = false;
-    view->store.initialize = 0;
-    view->store.config_mod_revision = 0;
-    view->store.optime = LSN_NONE;
+    view->dcs.initialize_exists = view->dcs.config_exists = false;
+    view->dcs.initialize = 0;
+    view->dcs.config_mod_revision = 0;
+    view->dcs.optime = LSN_NONE;
 }
 
 struct peer *view_add_peer(struct view *view, const char *name)
 {
-    struct peer *peer = &view->store.peers[view->store.n_peers++];
+    struct peer *peer = &view->dcs.peers[view->dcs.n_peers++];
     *peer = (struct peer){ .has_key = true,
                            .walsender_gone = MONO_NEVER,
                            .progress_at = view->now,
@@ -177,9 +177,9 @@ struct peer *view_add_peer(struct view *view, const char *name)
 
 struct peer *view_edit_peer(struct view *view, const char *name)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (strcmp(view->store.peers[i].member.name, name) == 0)
-            return &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (strcmp(view->dcs.peers[i].member.name, name) == 0)
+            return &view->dcs.peers[i];
     ck_abort_msg("no peer %s", name);
     return NULL;
 }
@@ -208,11 +208,11 @@ struct walsender *view_edit_walsender(struct view *view, const char *name)
 
 void view_ask_failover(struct view *view, const char *leader, const char *candidate)
 {
-    view->store.failover = (struct failover_request){
+    view->dcs.failover = (struct failover_request){
         .exists = true, .due = true, .mod_revision = 200, .after_leader_loss = true
     };
-    put(view->store.failover.leader, leader);
-    put(view->store.failover.candidate, candidate);
+    put(view->dcs.failover.leader, leader);
+    put(view->dcs.failover.candidate, candidate);
 }
 
 struct names view_names(const char *a, const char *b)
@@ -246,18 +246,19 @@ void view_says(const char *file, int line, const struct decision *decision, cons
         ck_abort_msg("%s:%d: \"%s\" does not say \"%s\"", file, line, decision->reason, words);
 }
 
-static const char *ssn_word(enum ssn_kind kind)
+static const char *sync_names_word(enum sync_names_kind kind)
 {
-    static const char *const words[] = { [SSN_EMPTY] = "=empty",
-                                         [SSN_NOBODY] = "=nobody",
-                                         [SSN_NAMES] = "=names",
-                                         [SSN_FOREIGN] = "=foreign" };
+    static const char *const words[] = { [SYNC_NAMES_EMPTY] = "=empty",
+                                         [SYNC_NAMES_PLACEHOLDER] = "=nobody",
+                                         [SYNC_NAMES_LIST] = "=names",
+                                         [SYNC_NAMES_FOREIGN] = "=foreign" };
     return words[kind];
 }
 
-static bool has_ssn(enum step_kind kind)
+static bool has_sync_names(enum step_kind kind)
 {
-    return kind == STEP_SET_SSN || kind == STEP_AWAIT_SSN_SHOWN || kind == STEP_START_PRIMARY;
+    return kind == STEP_SET_SYNC_NAMES || kind == STEP_AWAIT_SYNC_NAMES ||
+           kind == STEP_START_PRIMARY;
 }
 
 static bool has_set(enum step_kind kind)
@@ -280,8 +281,8 @@ const char *plan_words(const struct plan *plan, char buffer[VIEW_PLAN_TEXT])
         used += (size_t)snprintf(
             buffer + used, VIEW_PLAN_TEXT - used, "%s%s%s%s%s%s%s%s%s%s", i > 0 ? ", " : "",
             step_name(step->kind), step->name[0] != '\0' ? ":" : "", step->name,
-            has_ssn(step->kind) ? ssn_word(step->ssn) : "", any, braces ? " {" : "", list,
-            braces ? "}" : "", step->optional ? "?" : "");
+            has_sync_names(step->kind) ? sync_names_word(step->sync_names) : "", any,
+            braces ? " {" : "", list, braces ? "}" : "", step->optional ? "?" : "");
         ck_assert_uint_lt(used, VIEW_PLAN_TEXT);
     }
     return buffer;

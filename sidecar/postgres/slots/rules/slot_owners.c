@@ -25,7 +25,7 @@ static struct owner *find_or_add_owner(struct slots *slots, const char *name, st
     struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
         return owner;
-    owner = named_add(slots->owners, slots->n, slots->room, name);
+    owner = named_add(slots->owners, slots->n, slots->capacity, name);
     owner->known_at = now;
     return owner;
 }
@@ -47,7 +47,7 @@ static void record_present(struct slots *slots, const char *member, struct mono 
     member_slot_name(member, name);
     struct owner *owner = find_or_add_owner(slots, name, now);
     owner->known_at = now;
-    owner->there = owner->seen = true;
+    owner->present = owner->seen = true;
     owner->gone = false;
 }
 
@@ -64,13 +64,13 @@ static void record_no_slot_needed(struct slots *slots, const char *member)
  * /sync still names it. A name with a slash stands for a /sync that could not be parsed. */
 static bool sync_key_has_other_leader(const struct view *view)
 {
-    const char *leader = view->store.sync.leader;
-    return sync_in_force(&view->store.sync) && strcmp(leader, view->self) != 0 &&
+    const char *leader = view->dcs.sync.leader;
+    return sync_in_force(&view->dcs.sync) && strcmp(leader, view->self) != 0 &&
            strchr(leader, '/') == NULL;
 }
 
 /* True if the view's member list is full, so that a member missing from it may still be present. */
-static bool may_lack_members(const struct store_view *dcs)
+static bool may_lack_members(const struct dcs_view *dcs)
 {
     return dcs->n_peers == LIMIT_MEMBERS && dcs->peers[LIMIT_MEMBERS - 1].has_key;
 }
@@ -81,16 +81,16 @@ static void begin_cycle(struct slots *slots, const struct view *view, int64_t tt
 {
     for (size_t i = 0; i < slots->n; i++) {
         struct owner *owner = &slots->owners[i];
-        owner->there = owner->pinned = false;
+        owner->present = owner->pinned = false;
         if ((view->policy.pause && is_expected(owner, view->now, ttl_s)) ||
-            (may_lack_members(&view->store) && owner->made && !owner->gone))
+            (may_lack_members(&view->dcs) && owner->managed && !owner->gone))
             owner->known_at = view->now;
     }
 }
 
-void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl_s)
+void slots_update_members(struct slots *slots, const struct view *view, int64_t ttl_s)
 {
-    const struct store_view *dcs = &view->store;
+    const struct dcs_view *dcs = &view->dcs;
     slots->now = view->now;
     begin_cycle(slots, view, ttl_s);
     if (sync_key_has_other_leader(view))
@@ -103,11 +103,11 @@ void slots_see_members(struct slots *slots, const struct view *view, int64_t ttl
             record_present(slots, member->name, view->now);
     }
     for (size_t i = slots->n; i-- > 0;)
-        if (!slots->owners[i].made && !is_expected(&slots->owners[i], view->now, ttl_s))
+        if (!slots->owners[i].managed && !is_expected(&slots->owners[i], view->now, ttl_s))
             remove_owner(slots, &slots->owners[i]);
 }
 
-void slots_see_retained(struct slots *slots, const struct view *view, const struct status *status)
+void slots_add_retained(struct slots *slots, const struct view *view, const struct status *status)
 {
     char own[LIMIT_NAME];
     member_slot_name(view->self, own);
@@ -132,29 +132,29 @@ bool slots_member_at(const struct slots *slots, size_t index, struct mono now, i
         return false;
     const struct owner *owner = &slots->owners[index];
     memcpy(ret_member->name, owner->name, sizeof(ret_member->name));
-    ret_member->made = owner->made;
+    ret_member->managed = owner->managed;
     ret_member->expected = is_expected(owner, now, ttl_s);
     return true;
 }
 
 /* ---- ownership ---- */
 
-void slot_owners_claim(struct slots *slots, const char *name, struct mono now)
+void slot_owners_set_managed(struct slots *slots, const char *name, struct mono now)
 {
     if (is_slot_name(name))
-        find_or_add_owner(slots, name, now)->made = true;
+        find_or_add_owner(slots, name, now)->managed = true;
 }
 
-bool slots_is_members(const struct slots *slots, const char *name)
+bool slots_is_managed(const struct slots *slots, const char *name)
 {
     const struct owner *owner = find_owner(slots, name);
-    return owner != NULL && owner->made;
+    return owner != NULL && owner->managed;
 }
 
-void slots_mark(struct slots *slots, const char *name)
+void slots_mark_managed(struct slots *slots, const char *name)
 {
-    slots->unsaved |= !slots_is_members(slots, name);
-    slot_owners_claim(slots, name, slots->now);
+    slots->unsaved |= !slots_is_managed(slots, name);
+    slot_owners_set_managed(slots, name, slots->now);
 }
 
 void slots_forget(struct slots *slots, const char *name)
@@ -162,18 +162,18 @@ void slots_forget(struct slots *slots, const char *name)
     struct owner *owner = find_owner(slots, name);
     if (owner == NULL)
         return;
-    slots->unsaved |= owner->made;
-    owner->made = false;
+    slots->unsaved |= owner->managed;
+    owner->managed = false;
     if (!owner->seen)
         remove_owner(slots, owner);
 }
 
-bool slots_drop_soon(struct slots *slots, const char *name)
+bool slots_expire_now(struct slots *slots, const char *name)
 {
     struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
         owner->gone = true;
-    return owner != NULL && owner->made;
+    return owner != NULL && owner->managed;
 }
 
 /* ---- planning ---- */
@@ -183,12 +183,12 @@ const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *
     return named_find(facts->slots, facts->n_slots, name);
 }
 
-void slots_adopt(struct slots *slots, const struct pg_facts *facts)
+void slots_manage_streamed(struct slots *slots, const struct pg_facts *facts)
 {
     for (size_t i = 0; i < slots->n; i++) {
         const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
-        if (slots->owners[i].there && slot != NULL && slot->physical && slot->active)
-            slots->owners[i].made = true;
+        if (slots->owners[i].present && slot != NULL && slot->physical && slot->active)
+            slots->owners[i].managed = true;
     }
 }
 
@@ -199,13 +199,13 @@ void slots_forget_absent(struct slots *slots, const struct pg_facts *facts)
             slots_forget(slots, slots->owners[i].name);
 }
 
-void slots_adopt_all(struct slots *slots, const struct pg_facts *facts)
+void slots_manage_by_member_name(struct slots *slots, const struct pg_facts *facts)
 {
     slots_forget_absent(slots, facts);
     for (size_t i = 0; i < slots->n; i++) {
         const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
         if (slots->owners[i].seen && slot != NULL && slot->physical)
-            slots_mark(slots, slot->name);
+            slots_mark_managed(slots, slot->name);
     }
 }
 
@@ -240,8 +240,8 @@ void slots_plan(const struct slots *slots, struct mono now, const struct pg_fact
         bool expected = is_expected(owner, now, ttl_s);
         if (slot == NULL && expected && owner->seen)
             add_create(&plan, owner->name);
-        else if (slot != NULL && owner->made &&
-                 ((!expected && !owner->pinned) || (slot->lost && owner->there)))
+        else if (slot != NULL && owner->managed &&
+                 ((!expected && !owner->pinned) || (slot->lost && owner->present)))
             add_drop_if_physical(&plan, slot);
     }
     *ret_plan = plan;

@@ -10,7 +10,7 @@ enum { SLOT_SYNC_MIN_VERSION = 170000 };
 
 /* ---- facts ---- */
 
-enum slot_role slot_role_of(const struct slot_scene *input)
+enum slot_role slot_role_of(const struct slot_input *input)
 {
     const struct view *view = input->view;
     if (view->pg.state != PG_UP || !input->queryable)
@@ -20,14 +20,14 @@ enum slot_role slot_role_of(const struct slot_scene *input)
     return view->pg.in_recovery == input->standby_cluster ? SLOT_ROLE_LEADER : SLOT_ROLE_NONE;
 }
 
-static bool applies_to_cluster(const struct slot_scene *input, const struct slot_spec *spec)
+static bool applies_to_cluster(const struct slot_input *input, const struct slot_spec *spec)
 {
     if (input->standby_cluster)
         return !spec->logical && spec->cluster != SLOT_PRIMARY_CLUSTER;
     return spec->cluster != SLOT_STANDBY_CLUSTER;
 }
 
-const struct slot_spec *slot_declared(const struct slot_scene *input, const char *name)
+const struct slot_spec *slot_declared(const struct slot_input *input, const char *name)
 {
     const struct slot_spec *spec = named_find(input->specs->item, input->specs->n, name);
     return spec != NULL && applies_to_cluster(input, spec) ? spec : NULL;
@@ -48,7 +48,7 @@ static struct slot_spec spec_of(const struct pg_slot_fact *slot)
     return spec;
 }
 
-bool slot_fact_is_ignored(const struct slot_scene *input, const struct pg_slot_fact *slot)
+bool slot_fact_is_ignored(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
     const struct slot_spec spec = spec_of(slot);
     return slot_is_ignored(input->ignored, &spec);
@@ -63,8 +63,8 @@ static bool is_slot_of(const char *member, const char *name)
 
 static const struct member *member_of(const struct view *view, const char *slot)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         if (peer->has_key && is_slot_of(peer->member.name, slot))
             return &peer->member;
     }
@@ -80,7 +80,7 @@ static bool is_downstream(const struct view *view, const struct member *member)
 {
     return member != NULL && !member->tags.nostream &&
            strcmp(member->tags.replicatefrom, view->self) == 0 &&
-           strcmp(member->name, view->store.leader) != 0;
+           strcmp(member->name, view->dcs.leader) != 0;
 }
 
 /* False if this member, or a member between it and the primary, reads only from the archive. Its
@@ -88,29 +88,29 @@ static bool is_downstream(const struct view *view, const struct member *member)
 static bool feedback_reaches_primary(const struct view *view)
 {
     const struct tags *tags = &view->tags;
-    for (size_t hops = 0; hops <= view->store.n_peers && !tags->nostream; hops++) {
+    for (size_t hops = 0; hops <= view->dcs.n_peers && !tags->nostream; hops++) {
         const struct peer *upstream = view_peer(view, tags->replicatefrom);
-        if (upstream == NULL || strcmp(upstream->member.name, view->store.leader) == 0)
+        if (upstream == NULL || strcmp(upstream->member.name, view->dcs.leader) == 0)
             return true;
         tags = &upstream->member.tags;
     }
     return !tags->nostream;
 }
 
-static bool keeps_logical_slots(const struct slot_scene *input)
+static bool keeps_logical_slots(const struct slot_input *input)
 {
     return !input->view->tags.nofailover && feedback_reaches_primary(input->view);
 }
 
 /* Decided by the tags, not by the current upstream, because changing the method needs a restart. */
-static bool can_synchronize(const struct slot_scene *input)
+static bool can_synchronize(const struct slot_input *input)
 {
     const struct tags *tags = &input->view->tags;
     return input->use_slots && !input->standby_cluster && !tags->nostream &&
            tags->replicatefrom[0] == '\0';
 }
 
-static bool declares_logical(const struct slot_scene *input)
+static bool declares_logical(const struct slot_input *input)
 {
     for (size_t i = 0; input->use_slots && i < input->specs->n; i++)
         if (input->specs->item[i].logical && applies_to_cluster(input, &input->specs->item[i]))
@@ -122,8 +122,8 @@ static bool declares_logical(const struct slot_scene *input)
  * cannot have a copy of it until the consumer advances. */
 static bool member_is_cloning(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++) {
-        const struct peer *peer = &view->store.peers[i];
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
         if (peer->has_key && (peer->member.state == MEMBER_CREATING_REPLICA ||
                               peer->member.role == MEMBER_ROLE_UNINITIALIZED))
             return true;
@@ -134,7 +134,7 @@ static bool member_is_cloning(const struct view *view)
 /* ---- tasks ---- */
 
 struct planning {
-    const struct slot_scene *input;
+    const struct slot_input *input;
     const struct view *view;
     bool leads;
     struct slot_tasks *tasks;
@@ -143,20 +143,20 @@ struct planning {
 static void add_task(struct planning *planning, struct slot_task task)
 {
     task.permanent = slot_declared(planning->input, task.slot.name) != NULL ||
-                     slots_is_members(planning->input->managed, task.slot.name);
+                     slots_is_managed(planning->input->managed, task.slot.name);
     struct slot_tasks *tasks = planning->tasks;
-    *list_append(tasks->item, tasks->n, tasks->room) = task;
+    *list_append(tasks->item, tasks->n, tasks->capacity) = task;
 }
 
-static void add_action(struct planning *planning, enum slot_act act, const struct slot_spec *spec,
-                       lsn_t lsn)
+static void add_action(struct planning *planning, enum slot_action act,
+                       const struct slot_spec *spec, lsn_t lsn)
 {
-    add_task(planning, (struct slot_task){ .act = act, .slot = *spec, .lsn = lsn });
+    add_task(planning, (struct slot_task){ .action = act, .slot = *spec, .lsn = lsn });
 }
 
 static void plan_alarm(struct planning *planning, const struct slot_spec *spec, const char *why)
 {
-    add_task(planning, (struct slot_task){ .act = SLOT_COMPLAIN, .slot = *spec, .why = why });
+    add_task(planning, (struct slot_task){ .action = SLOT_RAISE_ALARM, .slot = *spec, .why = why });
 }
 
 /* In recovery, only the synchronization itself can drop a synchronized slot. */
@@ -166,14 +166,14 @@ static void plan_drop(struct planning *planning, const struct pg_slot_fact *slot
     if (slot->active || planning->view->policy.pause)
         return;
     if (!slot->synced || !planning->view->pg.in_recovery)
-        add_task(planning, (struct slot_task){ .act = SLOT_DROP, .slot = spec, .why = why });
+        add_task(planning, (struct slot_task){ .action = SLOT_DROP, .slot = spec, .why = why });
     else if (planning->leads)
         plan_alarm(
             planning, &spec,
             "PostgreSQL cannot drop it during recovery, and it retains WAL. Switch over; this "
             "member then removes it");
     else if (!can_synchronize(planning->input))
-        add_action(planning, SLOT_UNLOAD, &spec, LSN_NONE);
+        add_action(planning, SLOT_REMOVE_FILES, &spec, LSN_NONE);
 }
 
 static void plan_advance(struct planning *planning, const struct pg_slot_fact *slot, lsn_t target)
@@ -207,7 +207,7 @@ static void plan_physical_advance(struct planning *planning, const struct pg_slo
 /* ---- on the leader ---- */
 
 /* Member keys are not updated while etcd is unreachable. */
-static lsn_t member_position(const struct slot_scene *input, const struct member *member,
+static lsn_t member_position(const struct slot_input *input, const struct member *member,
                              const char *slot)
 {
     lsn_t acknowledged =
@@ -236,7 +236,7 @@ static void plan_leader_physical(struct planning *planning, const struct slot_sp
 
 /* True if /status lists the slot but this primary has never had it. A new slot in its place would
  * make the consumer skip changes without an error. */
-static bool was_lost_in_failover(const struct slot_scene *input, const char *name)
+static bool was_lost_in_failover(const struct slot_input *input, const char *name)
 {
     return status_slot_position(input->status, name) != LSN_NONE &&
            status_slot_position(input->seen, name) == LSN_NONE;
@@ -245,7 +245,7 @@ static bool was_lost_in_failover(const struct slot_scene *input, const char *nam
 static void plan_leader_logical(struct planning *planning, const struct slot_spec *spec,
                                 const struct pg_slot_fact *slot)
 {
-    const struct slot_scene *input = planning->input;
+    const struct slot_input *input = planning->input;
     if (slot == NULL && was_lost_in_failover(input, spec->name))
         plan_alarm(
             planning, spec,
@@ -260,7 +260,7 @@ static void plan_leader_logical(struct planning *planning, const struct slot_spe
                    "recreated, and resynchronize its consumer");
     else if (slot != NULL && input->facts->server_version >= SLOT_SYNC_MIN_VERSION &&
              !slot->failover && slot->confirmed_lsn != LSN_NONE && !planning->view->policy.pause)
-        add_action(planning, SLOT_ADOPT, spec, LSN_NONE);
+        add_action(planning, SLOT_ENABLE_FAILOVER, spec, LSN_NONE);
 }
 
 /* ---- on a standby ---- */
@@ -299,7 +299,7 @@ static void plan_slot_sync(struct planning *planning, const struct slot_spec *sp
     bool streaming = streams_from_primary(planning);
     if (slot != NULL && slot->synced) {
         if (streaming && slot->confirmed_lsn < target && target <= planning->input->facts->replayed)
-            add_action(planning, SLOT_WAKE, spec, slot->confirmed_lsn);
+            add_action(planning, SLOT_WAKE_SYNC, spec, slot->confirmed_lsn);
         return;
     }
     if (streaming)
@@ -320,7 +320,7 @@ static void plan_slot_copy(struct planning *planning, const struct slot_spec *sp
 static void plan_standby_logical(struct planning *planning, const struct slot_spec *spec,
                                  const struct pg_slot_fact *slot)
 {
-    const struct slot_scene *input = planning->input;
+    const struct slot_input *input = planning->input;
     lsn_t target = status_slot_position(input->status, spec->name);
     bool synced = slot != NULL && slot->synced;
     if (target == LSN_NONE || !input->wal_logical || (slot != NULL && slot->active))
@@ -337,14 +337,14 @@ static void plan_standby_logical(struct planning *planning, const struct slot_sp
 
 /* ---- all slots ---- */
 
-static bool may_drop_undeclared(const struct slot_scene *input)
+static bool may_drop_undeclared(const struct slot_input *input)
 {
     return input->use_slots && input->config_known && !input->specs->incomplete;
 }
 
 static void plan_declared(struct planning *planning, const struct slot_spec *spec)
 {
-    const struct slot_scene *input = planning->input;
+    const struct slot_input *input = planning->input;
     const struct pg_slot_fact *slot = slots_find(input->facts, spec->name);
     if (!spec->logical && is_slot_of(planning->view->self, spec->name))
         return;
@@ -352,7 +352,7 @@ static void plan_declared(struct planning *planning, const struct slot_spec *spe
         plan_alarm(planning, spec,
                    "a member's slot has this name; rename it in the setting \"slots\"");
     else if (slot != NULL && !slot_matches(spec, slot) &&
-             (!slots_is_members(input->managed, spec->name) || slot_fact_is_ignored(input, slot)))
+             (!slots_is_managed(input->managed, spec->name) || slot_fact_is_ignored(input, slot)))
         plan_alarm(planning, spec,
                    "a slot of this name exists with another type, database or plugin; drop it, or "
                    "correct the setting \"slots\"");
@@ -371,12 +371,12 @@ static void plan_declared(struct planning *planning, const struct slot_spec *spe
 
 static void plan_member(struct planning *planning, const struct slot_member *member)
 {
-    const struct slot_scene *input = planning->input;
+    const struct slot_input *input = planning->input;
     const struct pg_slot_fact *slot = slots_find(input->facts, member->name);
     struct slot_spec spec = { .logical = false };
     text_copy(spec.name, sizeof(spec.name), member->name);
     if (planning->leads) {
-        if (slot != NULL && slot->physical && member->made)
+        if (slot != NULL && slot->physical && member->managed)
             plan_cascaded_advance(planning, slot);
         return;
     }
@@ -385,13 +385,13 @@ static void plan_member(struct planning *planning, const struct slot_member *mem
                   status_slot_position(input->status, member->name) != LSN_NONE;
     bool ignored = slot != NULL && slot_fact_is_ignored(input, slot);
     plan_standby_physical(planning, &spec, wanted,
-                          (member->made || member->expected) && (wanted || !ignored));
+                          (member->managed || member->expected) && (wanted || !ignored));
 }
 
 static void plan_undeclared(struct planning *planning, const struct pg_slot_fact *slot)
 {
-    const struct slot_scene *input = planning->input;
-    bool managed = slots_is_members(input->managed, slot->name);
+    const struct slot_input *input = planning->input;
+    bool managed = slots_is_managed(input->managed, slot->name);
     if ((!managed && !slot->stale) || slot_fact_is_ignored(input, slot))
         return;
     if (managed) {
@@ -406,14 +406,14 @@ static void plan_undeclared(struct planning *planning, const struct pg_slot_fact
     }
 }
 
-void slot_rules_plan(const struct slot_scene *input, struct slot_tasks *tasks)
+void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks)
 {
     enum slot_role role = slot_role_of(input);
     struct planning planning = { input, input->view, role == SLOT_ROLE_LEADER, tasks };
     struct slot_member member;
     tasks->n = 0;
-    bool no_cluster_state = !input->view->store.loaded && input->view->store.n_peers == 0;
-    if (role == SLOT_ROLE_NONE || no_cluster_state || view_fresh_primary(input->view))
+    bool no_cluster_state = !input->view->dcs.loaded && input->view->dcs.n_peers == 0;
+    if (role == SLOT_ROLE_NONE || no_cluster_state || view_just_promoted(input->view))
         return;
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)
@@ -425,7 +425,7 @@ void slot_rules_plan(const struct slot_scene *input, struct slot_tasks *tasks)
     for (size_t i = 0; i < input->facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &input->facts->slots[i];
         bool is_member_slot = slot->physical && (member_of(input->view, slot->name) != NULL ||
-                                                 slots_is_members(input->members, slot->name));
+                                                 slots_is_managed(input->members, slot->name));
         if (!is_member_slot && slot_declared(input, slot->name) == NULL)
             plan_undeclared(&planning, slot);
     }
@@ -433,11 +433,11 @@ void slot_rules_plan(const struct slot_scene *input, struct slot_tasks *tasks)
 
 /* ---- parameters ---- */
 
-static bool has_synchronized_slots(const struct slot_scene *input)
+static bool has_synchronized_slots(const struct slot_input *input)
 {
     for (size_t i = 0; i < input->facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &input->facts->slots[i];
-        if (slot->synced && slots_is_members(input->managed, slot->name))
+        if (slot->synced && slots_is_managed(input->managed, slot->name))
             return true;
     }
     return false;
@@ -445,15 +445,15 @@ static bool has_synchronized_slots(const struct slot_scene *input)
 
 static bool has_downstream(const struct view *view)
 {
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        if (view->store.peers[i].has_key && is_downstream(view, &view->store.peers[i].member))
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (view->dcs.peers[i].has_key && is_downstream(view, &view->dcs.peers[i].member))
             return true;
     return false;
 }
 
 /* Synchronization stays on after the last declaration is removed, because only it can drop the
  * synchronized slots. */
-struct slot_parameters slot_rules_parameters(const struct slot_scene *input)
+struct slot_parameters slot_rules_parameters(const struct slot_input *input)
 {
     bool declared = input->wal_logical && declares_logical(input);
     bool keeps = declared && keeps_logical_slots(input);
@@ -468,7 +468,7 @@ struct slot_parameters slot_rules_parameters(const struct slot_scene *input)
 
 /* The position is not updated until the slot has `failover` set, so that standbys wait for that. A
  * slot that was lost in a failover keeps its last position, as a record of the loss. */
-static lsn_t logical_position(const struct slot_scene *input, const struct slot_spec *spec,
+static lsn_t logical_position(const struct slot_input *input, const struct slot_spec *spec,
                               const struct pg_slot_fact *slot)
 {
     lsn_t former = status_slot_position(input->status, spec->name);
@@ -480,7 +480,7 @@ static lsn_t logical_position(const struct slot_scene *input, const struct slot_
     return awaits_adoption ? former : slot->confirmed_lsn;
 }
 
-static lsn_t physical_position(const struct slot_scene *input, const char *name)
+static lsn_t physical_position(const struct slot_input *input, const char *name)
 {
     const struct pg_slot_fact *slot = slots_find(input->facts, name);
     if (is_slot_of(input->view->self, name))
@@ -488,7 +488,7 @@ static lsn_t physical_position(const struct slot_scene *input, const char *name)
     return slot != NULL && slot->physical ? slot->restart_lsn : LSN_NONE;
 }
 
-static void add_member_status(const struct slot_scene *input, const char *name,
+static void add_member_status(const struct slot_input *input, const char *name,
                               struct status *status)
 {
     if (slot_declared(input, name) != NULL)
@@ -498,7 +498,7 @@ static void add_member_status(const struct slot_scene *input, const char *name,
         status_add_retained(status, name);
 }
 
-void slot_rules_status(const struct slot_scene *input, struct status *status)
+void slot_rules_status(const struct slot_input *input, struct status *status)
 {
     struct slot_member member;
     status->n_slots = status->n_retain = 0;

@@ -6,7 +6,7 @@
 #include "settings/slots.h"
 #include "sidecar/postgres/slots/slots.h"
 
-struct slot_scene {
+struct slot_input {
     const struct view *view;
     const struct pg_facts *facts;
     const struct slot_specs *specs;
@@ -27,20 +27,20 @@ struct slot_scene {
     bool await_clones; /* a new logical slot may still wait for members that are being cloned */
 };
 
-enum slot_act {
+enum slot_action {
     SLOT_CREATE,
     SLOT_DROP,
     SLOT_ADVANCE,
-    SLOT_ADOPT,    /* primary: set `failover` */
-    SLOT_SEED,     /* standby: have PostgreSQL synchronize a slot that is missing here */
-    SLOT_WAKE,     /* standby: wake the slot sync worker, which is behind */
-    SLOT_COPY,     /* standby: copy the leader's state file, with a restart */
-    SLOT_UNLOAD,   /* standby: remove a slot that SQL cannot drop, with a restart */
-    SLOT_COMPLAIN, /* raise an alarm; manual intervention is required */
+    SLOT_ENABLE_FAILOVER, /* primary: set `failover` */
+    SLOT_SEED,            /* standby: have PostgreSQL synchronize a slot that is missing here */
+    SLOT_WAKE_SYNC,       /* standby: wake the slot sync worker, which is behind */
+    SLOT_COPY,            /* standby: copy the leader's state file, with a restart */
+    SLOT_REMOVE_FILES,    /* standby: remove a slot that SQL cannot drop, with a restart */
+    SLOT_RAISE_ALARM,     /* raise an alarm; manual intervention is required */
 };
 
 struct slot_task {
-    enum slot_act act;
+    enum slot_action action;
     struct slot_spec slot;
     bool permanent;  /* a failure raises an alarm */
     lsn_t lsn;       /* ADVANCE: the target. WAKE: the local position */
@@ -49,7 +49,7 @@ struct slot_task {
 
 /* The caller frees `item`. A zero-initialized struct is an empty list. */
 struct slot_tasks {
-    size_t n, room;
+    size_t n, capacity;
     struct slot_task *item;
 };
 
@@ -58,24 +58,24 @@ enum slot_role {
     SLOT_ROLE_LEADER,
     SLOT_ROLE_STANDBY,
 };
-enum slot_role slot_role_of(const struct slot_scene *input);
+enum slot_role slot_role_of(const struct slot_input *input);
 
 /* Replaces the content of `tasks`. */
-void slot_rules_plan(const struct slot_scene *input, struct slot_tasks *tasks);
+void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks);
 
 /* The parameters that this member needs whenever it is a standby. */
 struct slot_parameters {
     bool feedback; /* hot_standby_feedback */
     bool sync;     /* sync_replication_slots, where the server has it */
 };
-struct slot_parameters slot_rules_parameters(const struct slot_scene *input);
+struct slot_parameters slot_rules_parameters(const struct slot_input *input);
 
 /* Replaces the content of `status` with the slot data that a leader publishes in /status. Does not
  * set optime. */
-void slot_rules_status(const struct slot_scene *input, struct status *status);
+void slot_rules_status(const struct slot_input *input, struct status *status);
 
 /* The declaration of this name that applies to this cluster, or NULL. */
-const struct slot_spec *slot_declared(const struct slot_scene *input, const char *name);
+const struct slot_spec *slot_declared(const struct slot_input *input, const char *name);
 /* True if the slot has the declared type, database and plugin. */
 bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot);
-bool slot_fact_is_ignored(const struct slot_scene *input, const struct pg_slot_fact *slot);
+bool slot_fact_is_ignored(const struct slot_input *input, const struct pg_slot_fact *slot);

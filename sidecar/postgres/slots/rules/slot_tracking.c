@@ -2,32 +2,32 @@
 
 #include "base/list.h"
 
-static bool is_newly_seen(const struct slot_scene *input, const struct pg_slot_fact *slot)
+static bool is_newly_seen(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
     return slot_role_of(input) == SLOT_ROLE_LEADER &&
            status_slot_position(input->seen, slot->name) == LSN_NONE;
 }
 
 /* A slot is managed from the time when it exists as declared until it is gone or ignored. */
-static void track_slot(const struct slot_records *records, const struct slot_scene *input,
+static void track_slot(const struct slot_records *records, const struct slot_input *input,
                        const struct pg_slot_fact *slot)
 {
     const struct slot_spec *spec = slot_declared(input, slot->name);
     if (spec != NULL && input->use_slots && slot_matches(spec, slot)) {
-        slots_mark(records->managed, slot->name);
+        slots_mark_managed(records->managed, slot->name);
         if (is_newly_seen(input, slot))
             status_add_slot(records->seen, slot->name, input->view->pg.position);
     } else if (spec == NULL && input->config_known &&
-               slots_is_members(input->managed, slot->name) &&
+               slots_is_managed(input->managed, slot->name) &&
                (slot_fact_is_ignored(input, slot) ||
-                slots_is_members(input->members, slot->name))) {
+                slots_is_managed(input->members, slot->name))) {
         slots_forget(records->managed, slot->name);
     }
 }
 
 /* A declaration that `specs` omits (invalid, or over the limit) still keeps a member's slot from
  * expiring. */
-static void pin_member_slots(const struct slot_records *records, const struct slot_scene *input)
+static void pin_member_slots(const struct slot_records *records, const struct slot_input *input)
 {
     struct slot_member member;
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
@@ -43,7 +43,7 @@ static void pin_member_slots(const struct slot_records *records, const struct sl
 
 /* Removes the names that are neither declared nor in /status from the list of slots that this
  * primary has had. */
-static void prune_seen(const struct slot_records *records, const struct slot_scene *input)
+static void prune_seen(const struct slot_records *records, const struct slot_input *input)
 {
     struct status *seen = records->seen;
     size_t kept = 0;
@@ -54,7 +54,7 @@ static void prune_seen(const struct slot_records *records, const struct slot_sce
     seen->n_slots = kept;
 }
 
-void slot_tracking_update(const struct slot_records *records, const struct slot_scene *input)
+void slot_tracking_update(const struct slot_records *records, const struct slot_input *input)
 {
     enum slot_role role = slot_role_of(input);
     if (input->view->pg.in_recovery)
@@ -67,7 +67,7 @@ void slot_tracking_update(const struct slot_records *records, const struct slot_
     prune_seen(records, input);
     slots_forget_absent(records->managed, input->facts);
     if (role == SLOT_ROLE_STANDBY) {
-        slots_see_retained(records->members, input->view, input->status);
-        slots_adopt_all(records->members, input->facts);
+        slots_add_retained(records->members, input->view, input->status);
+        slots_manage_by_member_name(records->members, input->facts);
     }
 }

@@ -2,12 +2,12 @@
 /* Which existing slots pgvigil manages, and so may drop, and which member slots do not expire. */
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 
-/* Writable references to the parts of struct slot_scene that tracking updates. */
+/* Writable references to the parts of struct slot_input that tracking updates. */
 struct slot_records {
     struct slots *members;
     struct slots *managed;
     struct status *seen;
 };
 
-/* In every cycle, after slots_see_members and before slot_rules_plan. */
-void slot_tracking_update(const struct slot_records *records, const struct slot_scene *input);
+/* In every cycle, after slots_update_members and before slot_rules_plan. */
+void slot_tracking_update(const struct slot_records *records, const struct slot_input *input);

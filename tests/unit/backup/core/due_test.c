@@ -66,14 +66,14 @@ END_TEST
 START_TEST(recognizes_unfinished_directories)
 {
     const char *newest = "20300105-030000F_20300106-030000I";
-    ck_assert_int_eq(due_unfinished("20300106-030001F", newest), BACKUP_FULL);
-    ck_assert_int_eq(due_unfinished("20300105-030000F_20300107-030000D", newest), BACKUP_DIFF);
-    ck_assert_int_eq(due_unfinished("20300105-030000F_20300107-030000I", newest), BACKUP_INCR);
-    ck_assert_int_eq(due_unfinished("20300105-030000F", ""), BACKUP_FULL);
+    ck_assert_int_eq(due_unfinished_type("20300106-030001F", newest), BACKUP_FULL);
+    ck_assert_int_eq(due_unfinished_type("20300105-030000F_20300107-030000D", newest), BACKUP_DIFF);
+    ck_assert_int_eq(due_unfinished_type("20300105-030000F_20300107-030000I", newest), BACKUP_INCR);
+    ck_assert_int_eq(due_unfinished_type("20300105-030000F", ""), BACKUP_FULL);
     const char *const others[] = { newest, "20300105-030000F", "latest", "backup.info.copy",
                                    "20300106-030001F.old" };
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        ck_assert_int_eq(due_unfinished(others[i], newest), BACKUP_NONE);
+        ck_assert_int_eq(due_unfinished_type(others[i], newest), BACKUP_NONE);
 }
 END_TEST
 

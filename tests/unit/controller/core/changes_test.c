@@ -37,7 +37,7 @@ static const char *look_after(int64_t ms)
     size_t len = 0;
     text[0] = '\0';
     now.ms += ms;
-    struct change_list list = changes_look(
+    struct change_list list = changes_detect(
         &changes, &(struct changes_view){ .now = now, .cluster = &cluster, .pods = &pods });
     if (list.n > 0)
         memcpy(last_text, list.change[list.n - 1].text, sizeof(last_text));
@@ -87,9 +87,9 @@ START_TEST(witness_and_node)
     pods.pod[2].ready = true;
     ck_assert_str_eq(look_after(1000), "WitnessReplaced:db-witness-b");
     pods.pod[1].deleting = true;
-    pods.pod[1].overstayed_ms = 9999;
+    pods.pod[1].overdue_ms = 9999;
     ck_assert_str_eq(look_after(1000), "");
-    pods.pod[1].overstayed_ms = 10000;
+    pods.pod[1].overdue_ms = 10000;
     (void)text_copy(pods.pod[1].claims, LIMIT_CLAIMS, "data-db-1 etcd-db-1");
     ck_assert_str_eq(look_after(1000), "NodeLost:db-1");
     ck_assert_ptr_nonnull(
@@ -97,7 +97,7 @@ START_TEST(witness_and_node)
     ck_assert_ptr_nonnull(strstr(last_text, "kubectl taint nodes"));
     ck_assert_str_eq(look_after(1000), "");
     pods.pod[2].deleting = true;
-    pods.pod[2].overstayed_ms = 10000;
+    pods.pod[2].overdue_ms = 10000;
     ck_assert_str_eq(look_after(1000), "NodeLost:db-witness-b");
     ck_assert_ptr_nonnull(strstr(last_text, "has no volume"));
 }
@@ -108,7 +108,7 @@ START_TEST(no_command_is_cut_off)
     memset(pods.pod[1].node, 'n', LIMIT_KUBE_NAME - 1);
     (void)text_copy(pods.pod[1].claims, LIMIT_CLAIMS, "data-db-1 etcd-db-1");
     pods.pod[1].deleting = true;
-    pods.pod[1].overstayed_ms = 10000;
+    pods.pod[1].overdue_ms = 10000;
     ck_assert_str_eq(look_after(1000), "NodeLost:db-1");
     ck_assert_ptr_null(strstr(last_text, "kubectl"));
 }
@@ -117,13 +117,13 @@ END_TEST
 /* Kubernetes lets a pod of a lost node be for minutes before it deletes it. */
 START_TEST(node_that_is_not_heard_of)
 {
-    pods.pod[1].unheard = true;
+    pods.pod[1].node_unreachable = true;
     ck_assert_str_eq(look_after(1000), "");
     ck_assert_str_eq(look_after(9999), "");
     ck_assert_str_eq(look_after(1), "NodeLost:db-1");
     ck_assert_ptr_nonnull(strstr(last_text, "db-1 is unreachable on node n"));
     pods.pod[1].deleting = true;
-    pods.pod[1].overstayed_ms = 10000;
+    pods.pod[1].overdue_ms = 10000;
     ck_assert_str_eq(look_after(1000), ""); /* once */
 }
 END_TEST
@@ -131,7 +131,7 @@ END_TEST
 START_TEST(nothing_while_the_cluster_is_not_known)
 {
     cluster.known = false;
-    pods.pod[1].unheard = true;
+    pods.pod[1].node_unreachable = true;
     ck_assert_str_eq(look_after(1000), "");
     ck_assert_str_eq(look_after(10000), "");
     cluster.known = true;

@@ -44,31 +44,31 @@ static void setup(void)
 
 START_TEST(moves)
 {
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_WAIT);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_WAIT);
     view.changed.ms = 46000; /* unchanged for its own duration */
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_TAKE);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_ACQUIRE);
     setup();
     view.holder = ""; /* handed back */
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_TAKE);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_ACQUIRE);
     view.holder = NULL;
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_TAKE);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_ACQUIRE);
     view.holder = "c-0";
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_RENEW);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_RENEW);
 }
 END_TEST
 
 START_TEST(beside_the_primary)
 {
-    view.beside_primary = true;
+    view.on_primary_node = true;
     view.holder = "c-0";
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_RENEW); /* nobody else is there */
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_RENEW); /* nobody else is there */
     view.successor = "c-1";
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_HAND_OVER);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_HAND_OVER);
     view.holder = "c-1"; /* the other one has a duration more before we step in */
     view.changed.ms = 45000;
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_WAIT);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_WAIT);
     view.changed.ms = 42000;
-    ck_assert_int_eq((int)election_move(&view), (int)ELECTION_TAKE);
+    ck_assert_int_eq((int)election_action(&view), (int)ELECTION_ACQUIRE);
 }
 END_TEST
 

@@ -11,12 +11,14 @@
 
 static struct cluster_view cluster;
 static struct pods pods;
-static struct roll_view view;
+static struct rollout_view view;
 
 static struct pod *add_pod(const char *name, enum component component, const char *revision)
 {
     struct pod *pod = &pods.pod[pods.n++];
-    *pod = (struct pod){ .component = component, .ready = true, .was_ready = true, .runs = true };
+    *pod = (struct pod){
+        .component = component, .ready = true, .was_ready = true, .has_running_container = true
+    };
     (void)text_copy(pod->name, sizeof(pod->name), name);
     (void)text_copy(pod->revision, sizeof(pod->revision), revision);
     (void)snprintf(pod->node, sizeof(pod->node), "node-of-%.40s", name);
@@ -53,7 +55,7 @@ static void setup(void)
     (void)add_pod("db-witness-x", COMPONENT_WITNESS, "w");
     add_member("db-0", MEMBER_ROLE_PRIMARY);
     add_member("db-1", MEMBER_ROLE_REPLICA);
-    view = (struct roll_view){
+    view = (struct rollout_view){
         .now = { 100000 },
         .cluster = &cluster,
         .pods = &pods,
@@ -61,11 +63,11 @@ static void setup(void)
         .set_known = true,
         .replicas = 2,
         .revision = "new",
-        .stamp = "2",
+        .chart_revision = "2",
         .witness_known = true,
         .witness_exists = true,
         .witness_complete = true,
-        .witness_stamp = "2",
+        .witness_chart_revision = "2",
         .healthy_since = { 90000 },
         .settings_current = true,
     };
@@ -76,8 +78,8 @@ static const char *decided(void)
 {
     static char text[400];
     static const char *const moves[] = { "done", "wait", "delete", "switchover", "restart" };
-    struct roll_decision decision = roll_decide(&view);
-    (void)snprintf(text, sizeof(text), "%s %s", moves[decision.move],
+    struct rollout_decision decision = rollout_decide(&view);
+    (void)snprintf(text, sizeof(text), "%s %s", moves[decision.action],
                    decision.pod != NULL ? decision.pod->name : decision.reason);
     return text;
 }
@@ -112,9 +114,9 @@ START_TEST(restarts)
     (void)add_pod("db-2", COMPONENT_DATA, "new");
     add_member("db-2", MEMBER_ROLE_REPLICA);
     view.replicas = 3;
-    names_add(&view.due, "db-0");
-    names_add(&view.due, "db-1");
-    names_add(&view.due, "db-2");
+    names_add(&view.pending_restarts, "db-0");
+    names_add(&view.pending_restarts, "db-1");
+    names_add(&view.pending_restarts, "db-2");
     ck_assert_str_eq(decided(), "delete db-1"); /* a pod that is made anew has it all */
     all_new();
     ck_assert_str_eq(decided(), "restart db-2");
@@ -124,16 +126,16 @@ START_TEST(restarts)
     view.restarted_at = (struct mono){ 40000 };
     ck_assert_str_eq(decided(), "restart db-2");
     view.restarted_at = (struct mono){ 99000 };
-    names_remove(&view.due, "db-2");
+    names_remove(&view.pending_restarts, "db-2");
     ck_assert_str_eq(decided(), "restart db-1");
-    names_remove(&view.due, "db-1");
+    names_remove(&view.pending_restarts, "db-1");
     ck_assert_str_eq(decided(), "restart db-0");
-    names_remove(&view.due, "db-0");
+    names_remove(&view.pending_restarts, "db-0");
     ck_assert_str_eq(decided(), "done all pods are up to date");
-    names_add(&view.due, "db-1"); /* it had kept what the primary had */
+    names_add(&view.pending_restarts, "db-1"); /* it had kept what the primary had */
     ck_assert_str_eq(decided(), "restart db-1");
-    names_add(&view.due, "gone");
-    names_remove(&view.due, "db-1");
+    names_add(&view.pending_restarts, "gone");
+    names_remove(&view.pending_restarts, "db-1");
     ck_assert_str_eq(decided(), "done all pods are up to date");
 }
 END_TEST
@@ -141,7 +143,7 @@ END_TEST
 START_TEST(what_holds_a_restart_up)
 {
     all_new();
-    names_add(&view.due, "db-0");
+    names_add(&view.pending_restarts, "db-0");
     view.settings_current = false;
     ck_assert_str_eq(decided(), "wait the chart's settings have not been applied yet");
     view.settings_current = true;
@@ -187,16 +189,16 @@ START_TEST(what_holds_it_up)
     view.witness_complete = false;
     ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
     setup();
-    (void)text_copy(view.witness_stamp, LIMIT_LABEL, "1");
+    (void)text_copy(view.witness_chart_revision, LIMIT_LABEL, "1");
     ck_assert_str_eq(
         decided(),
         "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
     pods.pod[1].ready = false; /* what the upgrade may mend, if it does not come back by itself */
-    view.broken_since = mono_add(view.now, 1 - ROLL_HEALTHY_MS);
+    view.broken_since = mono_add(view.now, 1 - ROLLOUT_HEALTHY_MS);
     ck_assert_str_eq(
         decided(),
         "wait the witness was not updated because a data pod was not ready; run helm upgrade again");
-    view.broken_since = mono_add(view.now, -ROLL_HEALTHY_MS);
+    view.broken_since = mono_add(view.now, -ROLLOUT_HEALTHY_MS);
     ck_assert_str_eq(decided(), "delete db-1");
     for (size_t i = 0; i < 2; i++) {
         (void)text_copy(pods.pod[i].revision, LIMIT_LABEL, "new");
@@ -262,7 +264,7 @@ END_TEST
 /* It waits for a node, or for its image: the witness, which stays until two others vote, waits for it. */
 START_TEST(a_pod_that_never_ran)
 {
-    pods.pod[1].ready = pods.pod[1].runs = false;
+    pods.pod[1].ready = pods.pod[1].has_running_container = false;
     view.witness_complete = false;
     view.healthy_since = (struct mono){ 0 };
     voting("0w");
@@ -270,13 +272,13 @@ START_TEST(a_pod_that_never_ran)
     cluster.paused = true;
     ck_assert_str_eq(decided(), "wait the cluster is paused");
     cluster.paused = false;
-    pods.pod[1].runs = true;
+    pods.pod[1].has_running_container = true;
     ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
     pods.pod[2].deleting = true; /* it stays for db-1, whose etcd was never started */
-    ck_assert(roll_witness_stays(&view));
-    view.staying_since = (struct mono){ 90001 };
+    ck_assert(rollout_witness_is_waiting(&view));
+    view.witness_waiting_since = (struct mono){ 90001 };
     ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
-    view.staying_since = (struct mono){ 90000 };
+    view.witness_waiting_since = (struct mono){ 90000 };
     ck_assert_str_eq(decided(), "delete db-1");
     pods.pod[1].ready = true;
     ck_assert_str_eq(decided(), "wait the witness is still being rolled out");
@@ -311,12 +313,13 @@ static void barren(void)
     cluster = (struct cluster_view){ 0 };
     for (size_t i = 0; i < pods.n; i++)
         pods.pod[i].ready = pods.pod[i].was_ready = false;
-    view.barren_since = (struct mono){ 70000 };
+    view.never_ready_since = (struct mono){ 70000 };
 }
 
 static const char *begun_anew(void)
 {
-    const struct pod *pod = roll_is_barren(&view) ? roll_begin_anew(&view) : NULL;
+    const struct pod *pod =
+        rollout_was_never_ready(&view) ? rollout_next_pod_to_recreate(&view) : NULL;
     return pod != NULL ? pod->name : "none";
 }
 
@@ -330,9 +333,9 @@ START_TEST(a_mistake_in_the_first_installation)
     ck_assert_str_eq(begun_anew(), "none");
     barren();
     (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "old");
-    view.barren_since = (struct mono){ 70001 };
+    view.never_ready_since = (struct mono){ 70001 };
     ck_assert_str_eq(begun_anew(), "none");
-    view.barren_since = (struct mono){ 0 };
+    view.never_ready_since = (struct mono){ 0 };
     ck_assert_str_eq(begun_anew(), "none");
     barren();
     view.set_known = false;
@@ -373,14 +376,14 @@ START_TEST(a_fallback_stops_the_rollout)
     names_add(&view.failed, "db-1");
     ck_assert_str_eq(decided(), "delete db-1"); /* the new revision may be the fix */
     (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     all_new();
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
-    names_add(&view.due, "db-0");
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
+    names_add(&view.pending_restarts, "db-0");
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     view.failed.n = 0;
     names_add(&view.unchecked, "db-1");
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     view.unchecked.n = 0;
     ck_assert_str_eq(decided(), "restart db-0");
 }
@@ -410,8 +413,8 @@ START_TEST(rollback_without_a_primary)
     cluster.members[1].state = MEMBER_STOPPED; /* the new revision may be the broken one */
     ck_assert_str_eq(replaced(), "none");
     cluster.members[1].state = MEMBER_RUNNING;
-    bool *const blockers[] = { &cluster.paused, &pods.pod[0].cordoned, &pods.pod[0].unheard,
-                               &pods.pod[0].deleting };
+    bool *const blockers[] = { &cluster.paused, &pods.pod[0].cordoned,
+                               &pods.pod[0].node_unreachable, &pods.pod[0].deleting };
     for (size_t i = 0; i < sizeof(blockers) / sizeof(blockers[0]); i++) {
         *blockers[i] = true;
         ck_assert_str_eq(replaced(), "none");
@@ -434,9 +437,9 @@ START_TEST(rollback_without_etcd)
     ck_assert_str_eq(replaced(), "db-1");
     (void)text_copy(pods.pod[0].label, LIMIT_LABEL, "primary");
     ck_assert_str_eq(replaced(), "none"); /* failsafe mode may depend on db-1 */
-    pods.pod[1].runs = false;
+    pods.pod[1].has_running_container = false;
     ck_assert_str_eq(replaced(), "db-1");
-    pods.pod[1].runs = cluster.failsafe_off = true;
+    pods.pod[1].has_running_container = cluster.failsafe_off = true;
     pods.pod[0].was_ready = false;
     ck_assert_str_eq(replaced(), "db-1");
 }
@@ -480,10 +483,10 @@ START_TEST(away_from_a_cordoned_node)
 {
     (void)text_copy(pods.pod[1].revision, LIMIT_LABEL, "new");
     pods.pod[0].cordoned = true;
-    ck_assert_ptr_eq(roll_successor(&view, true), &pods.pod[1]);
+    ck_assert_ptr_eq(rollout_switchover_target(&view, true), &pods.pod[1]);
     pods.pod[1].cordoned = true; /* it would only have to move on */
-    ck_assert_ptr_null(roll_successor(&view, true));
-    ck_assert_ptr_eq(roll_successor(&view, false), &pods.pod[1]);
+    ck_assert_ptr_null(rollout_switchover_target(&view, true));
+    ck_assert_ptr_eq(rollout_switchover_target(&view, false), &pods.pod[1]);
 }
 END_TEST
 
@@ -503,25 +506,25 @@ START_TEST(an_unready_voter_stays_while_the_witness_terminates)
     static const char *const unsafe[] = { "01w", "01", "1w", "0", "w", "" };
     pods.pod[2].deleting = true;
     view.witness_complete = false;
-    view.staying_since = (struct mono){ 90000 };
+    view.witness_waiting_since = (struct mono){ 90000 };
     pods.pod[1].ready = false;
     for (size_t i = 0; i < sizeof(unsafe) / sizeof(unsafe[0]); i++) {
         voting(unsafe[i]);
-        ck_assert_msg(roll_decide(&view).move == ROLL_WAIT, "voting: %s", unsafe[i]);
-        ck_assert(!roll_witness_stays(&view));
+        ck_assert_msg(rollout_decide(&view).action == ROLLOUT_WAIT, "voting: %s", unsafe[i]);
+        ck_assert(!rollout_witness_is_waiting(&view));
     }
     voting("0w");
     view.voters.known = false;
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     view.voters.known = pods.pod[0].deleting = true;
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     pods.pod[0].deleting = false;
     ck_assert_str_eq(decided(), "delete db-1");
     cluster.n_members = 1; /* its etcd runs on without the sidecar */
     voting("01w");
     ck_assert_str_eq(decided(), "delete db-1");
     voting("01");
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
 }
 END_TEST
 
@@ -529,23 +532,23 @@ START_TEST(a_primary_that_lost_its_lease_keeps_its_vote)
 {
     pods.pod[2].deleting = true;
     view.witness_complete = false;
-    view.staying_since = (struct mono){ 90000 };
+    view.witness_waiting_since = (struct mono){ 90000 };
     cluster.leader[0] = '\0';
     cluster.configured = true;
     pods.pod[0].ready = pods.pod[1].ready = false;
     voting(_i == 0 ? "01" : "01w");
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     ck_assert_str_eq(replaced(), "none");
 }
 END_TEST
 
 START_TEST(a_stale_pod_status_is_no_evidence)
 {
-    view.witness_complete = pods.pod[1].ready = pods.pod[1].runs = false;
+    view.witness_complete = pods.pod[1].ready = pods.pod[1].has_running_container = false;
     voting("01");
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     view.voters = (struct voters_view){ .known = false };
-    ck_assert_int_eq(roll_decide(&view).move, ROLL_WAIT);
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
     view.witness_exists = false;
     ck_assert_str_eq(decided(), "delete db-1");
 }
@@ -567,7 +570,7 @@ START_TEST(recovery_takes_no_second_vote)
     voting("");
     pods.pod[2].deleting = true;
     ck_assert_str_eq(replaced(), "none");
-    pods.pod[2].overstayed_ms = 1;
+    pods.pod[2].overdue_ms = 1;
     ck_assert_str_eq(replaced(), "db-0");
 }
 END_TEST

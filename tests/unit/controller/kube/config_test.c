@@ -33,14 +33,14 @@ static const char kubeconfig[] = "apiVersion: v1\n"
                                  "- name: program\n"
                                  "  user: {exec: {command: aws}}\n";
 
-static enum err_code parse(const char *text, struct kube_place **ret_place, struct err *err)
+static enum err_code parse(const char *text, struct kube_config **ret_place, struct err *err)
 {
-    return kube_place_parse(text, strlen(text), "kubeconfig", "/nowhere", ret_place, err);
+    return kube_config_parse(text, strlen(text), "kubeconfig", "/nowhere", ret_place, err);
 }
 
 START_TEST(client_certificate)
 {
-    struct kube_place *place;
+    struct kube_config *place;
     struct err err;
     ck_assert_msg(parse(kubeconfig, &place, &err) == ERR_OK, "%s", err.text);
     ck_assert_str_eq(place->server, "https://10.0.0.1:6443");
@@ -49,8 +49,8 @@ START_TEST(client_certificate)
     ck_assert_str_eq(place->cert, "CERT");
     ck_assert_str_eq(place->key, "KEY");
     ck_assert_ptr_null(place->token);
-    ck_assert(kube_place_equal(place, place));
-    kube_place_free(place);
+    ck_assert(kube_config_equal(place, place));
+    kube_config_free(place);
 }
 END_TEST
 
@@ -67,15 +67,15 @@ static char *with(const char *from, const char *to)
 
 START_TEST(token)
 {
-    struct kube_place *place, *other;
+    struct kube_config *place, *other;
     char *text = with("user: me", "user: token");
     ck_assert_int_eq(parse(text, &place, NULL), ERR_OK);
     ck_assert_str_eq(place->token, "secret");
     ck_assert_ptr_null(place->cert);
     ck_assert_int_eq(parse(kubeconfig, &other, NULL), ERR_OK);
-    ck_assert(!kube_place_equal(place, other));
-    kube_place_free(place);
-    kube_place_free(other);
+    ck_assert(!kube_config_equal(place, other));
+    kube_config_free(place);
+    kube_config_free(other);
     free(text);
 }
 END_TEST
@@ -93,7 +93,7 @@ START_TEST(refusals_name_what_is_wrong)
         { "server: https", "sewer: https", "server" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        struct kube_place *place;
+        struct kube_config *place;
         struct err err;
         char *text = with(rows[i].from, rows[i].to);
         ck_assert_int_ne(parse(text, &place, &err), ERR_OK);
@@ -105,20 +105,20 @@ END_TEST
 
 START_TEST(from_the_environment)
 {
-    struct kube_place *place;
+    struct kube_config *place;
     struct err err;
     char path[] = "/tmp/kubeconfig-XXXXXX";
     int fd = mkstemp(path);
     ck_assert_int_eq(write(fd, kubeconfig, strlen(kubeconfig)), (ssize_t)strlen(kubeconfig));
     close(fd);
     setenv("KUBECONFIG", path, 1);
-    ck_assert_int_eq(kube_place_find(&place, NULL), ERR_OK);
-    kube_place_free(place);
+    ck_assert_int_eq(kube_config_load(&place, NULL), ERR_OK);
+    kube_config_free(place);
     unlink(path);
-    ck_assert_int_eq(kube_place_find(&place, &err), ERR_NOT_FOUND);
+    ck_assert_int_eq(kube_config_load(&place, &err), ERR_NOT_FOUND);
     unsetenv("KUBECONFIG");
     unsetenv("KUBERNETES_SERVICE_HOST");
-    ck_assert_int_eq(kube_place_find(&place, &err), ERR_INVALID);
+    ck_assert_int_eq(kube_config_load(&place, &err), ERR_INVALID);
     ck_assert_msg(strstr(err.text, "KUBECONFIG") != NULL, "%s", err.text);
 }
 END_TEST

@@ -35,7 +35,7 @@ START_TEST(a_pod)
     ck_assert_str_eq(pod.node, "n0");
     ck_assert_str_eq(pod.claims, "data-db-0 etcd-db-0");
     ck_assert_str_eq(pod.address, "10.0.0.1");
-    ck_assert_str_eq(pod.second, "fd00::1");
+    ck_assert_str_eq(pod.secondary_address, "fd00::1");
     ck_assert(!pod.ready && !pod.ended && !pod.deleting);
     json_object_del(json_object_get(object, "metadata"), "uid");
     ck_assert_int_eq(pod_from_json(object, "role", &pod, &err), ERR_PROTOCOL);
@@ -86,11 +86,11 @@ START_TEST(a_pod_that_is_not_heard_of)
                         json_pack("[{s:s,s:s},{s:s,s:s}]", "type", "Ready", "status", "False",
                                   "type", "ContainersReady", "status", "True"));
     ck_assert_int_eq(pod_from_json(object, "role", &pod, NULL), ERR_OK);
-    ck_assert(pod.unheard);
+    ck_assert(pod.node_unreachable);
     json_object_set_new(json_array_get(json_object_get(status, "conditions"), 0), "reason",
                         json_string("ReadinessGatesNotReady"));
     ck_assert_int_eq(pod_from_json(object, "role", &pod, NULL), ERR_OK);
-    ck_assert(!pod.unheard);
+    ck_assert(!pod.node_unreachable);
 }
 END_TEST
 
@@ -105,12 +105,12 @@ START_TEST(a_pod_without_a_node)
                                   "message", "0/4 nodes are available"));
     ck_assert_int_eq(pod_from_json(object, "role", &pod, NULL), ERR_OK);
     ck_assert_str_eq(pod.pending, "0/4 nodes are available");
-    ck_assert(!pod.runs);
+    ck_assert(!pod.has_running_container);
     json_object_set_new(
         status, "initContainerStatuses",
         json_pack("[{s:{s:{}}},{s:{s:{}}}]", "state", "terminated", "state", "running"));
     ck_assert_int_eq(pod_from_json(object, "role", &pod, NULL), ERR_OK);
-    ck_assert(pod.runs);
+    ck_assert(pod.has_running_container);
 }
 END_TEST
 

@@ -49,22 +49,22 @@ static void drop(size_t at)
     seen.listed[at] = seen.listed[seen.n];
 }
 
-static void on_news(void *arg, enum kube_news news, const json_t *object)
+static void on_news(void *arg, enum kube_change news, const json_t *object)
 {
     (void)arg;
-    if (news == KUBE_NEWS_LIST) {
+    if (news == KUBE_CHANGE_LIST_BEGIN) {
         if (compact_in_list)
             kube_api_compact(api);
         compact_in_list = false;
         memset(seen.listed, 0, sizeof(seen.listed));
-    } else if (news == KUBE_NEWS_LISTED) {
+    } else if (news == KUBE_CHANGE_LIST_END) {
         seen.lists++;
         for (size_t at = seen.n; at-- > 0;)
             if (!seen.listed[at])
                 drop(at);
     } else {
         size_t at = index_of(meta(object, "name"));
-        if (news == KUBE_NEWS_GONE) {
+        if (news == KUBE_CHANGE_DELETED) {
             ck_assert_uint_lt(at, seen.n);
             drop(at);
             return;

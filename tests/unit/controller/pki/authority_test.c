@@ -29,9 +29,9 @@ static void teardown(void)
     pki_pair_done(&second);
 }
 
-static enum authority_move move_at(const struct authority *authority, int64_t now, int64_t oldest)
+static enum authority_action move_at(const struct authority *authority, int64_t now, int64_t oldest)
 {
-    return authority_move(authority, day(now), day(oldest));
+    return authority_action(authority, day(now), day(oldest));
 }
 
 /* Ten years: a third is left after day 2433, a sixth after day 3041. */
@@ -48,7 +48,7 @@ START_TEST(a_life)
     ck_assert_int_eq(move_at(&authority, 3100, 2600), AUTHORITY_PROMOTE);
     ck_assert_int_eq(move_at(&authority, 3100, 2500),
                      AUTHORITY_WAIT); /* it may have the old bundle */
-    ck_assert_int_eq(authority_move(&authority, day(3100), (struct wall){ 0 }), AUTHORITY_WAIT);
+    ck_assert_int_eq(authority_action(&authority, day(3100), (struct wall){ 0 }), AUTHORITY_WAIT);
     authority = (struct authority){
         .cert = second.cert, .next = second.cert, .previous = first.cert, .own_name = "pgvigil db"
     };
@@ -61,7 +61,7 @@ START_TEST(not_ours)
 {
     struct authority authority = { .cert = first.cert, .own_name = "pgvigil other" };
     ck_assert_int_eq(move_at(&authority, 3000, 1), AUTHORITY_KEEP);
-    ck_assert_int_eq(move_at(&authority, 3100, 1), AUTHORITY_ENDS);
+    ck_assert_int_eq(move_at(&authority, 3100, 1), AUTHORITY_EXPIRING);
     authority.cert = "nonsense";
     ck_assert_int_eq(move_at(&authority, 3100, 1), AUTHORITY_KEEP);
 }

@@ -37,10 +37,10 @@ static struct wall in_days(int64_t days)
 
 START_TEST(a_leaf_lasts_two_thirds_of_its_life)
 {
-    ck_assert(!pki_leaf_is_due(leaf.cert, ca.cert, &server, clock_wall()));
-    ck_assert(!pki_leaf_is_due(leaf.cert, ca.cert, &server, in_days(240)));
-    ck_assert(pki_leaf_is_due(leaf.cert, ca.cert, &server, in_days(246)));
-    ck_assert(pki_leaf_is_due(leaf.cert, ca.cert, &server, in_days(400)));
+    ck_assert(!pki_leaf_needs_renewal(leaf.cert, ca.cert, &server, clock_wall()));
+    ck_assert(!pki_leaf_needs_renewal(leaf.cert, ca.cert, &server, in_days(240)));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, ca.cert, &server, in_days(246)));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, ca.cert, &server, in_days(400)));
 }
 END_TEST
 
@@ -48,18 +48,18 @@ START_TEST(another_ca_or_another_name_is_due)
 {
     struct pki_pair other;
     ck_assert_int_eq(pki_make_ca("pgvigil db", clock_wall(), &other, NULL), ERR_OK);
-    ck_assert(pki_leaf_is_due(leaf.cert, other.cert, &server, clock_wall()));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, other.cert, &server, clock_wall()));
     pki_pair_done(&other);
     struct pki_leaf wanted = server;
     wanted.names = "DNS:db.y.svc";
-    ck_assert(pki_leaf_is_due(leaf.cert, ca.cert, &wanted, clock_wall()));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, ca.cert, &wanted, clock_wall()));
     wanted.names = "DNS:*.db.y.svc.cluster.local";
-    ck_assert(pki_leaf_is_due(leaf.cert, ca.cert, &wanted, clock_wall()));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, ca.cert, &wanted, clock_wall()));
     wanted.names = "IP:10.0.0.1";
-    ck_assert(pki_leaf_is_due(leaf.cert, ca.cert, &wanted, clock_wall()));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, ca.cert, &wanted, clock_wall()));
     wanted.names = "DNS:*.db.x.svc.cluster.local,IP:::1";
-    ck_assert(!pki_leaf_is_due(leaf.cert, ca.cert, &wanted, clock_wall()));
-    ck_assert(pki_leaf_is_due("nonsense", ca.cert, &server, clock_wall()));
+    ck_assert(!pki_leaf_needs_renewal(leaf.cert, ca.cert, &wanted, clock_wall()));
+    ck_assert(pki_leaf_needs_renewal("nonsense", ca.cert, &server, clock_wall()));
 }
 END_TEST
 
@@ -70,10 +70,10 @@ START_TEST(odd_names_are_not_due_for_ever)
     struct pki_leaf odd = server;
     odd.names = "DNS:*.lan,DNS:my_db.example.org,DNS:*,IP:10.0.0.1";
     ck_assert_int_eq(pki_make_leaf(ca.cert, ca.key, &odd, clock_wall(), &made, NULL), ERR_OK);
-    ck_assert(!pki_leaf_is_due(made.cert, ca.cert, &odd, clock_wall()));
-    ck_assert(pki_leaf_is_due(leaf.cert, ca.cert, &odd, clock_wall()));
+    ck_assert(!pki_leaf_needs_renewal(made.cert, ca.cert, &odd, clock_wall()));
+    ck_assert(pki_leaf_needs_renewal(leaf.cert, ca.cert, &odd, clock_wall()));
     odd.names = NULL;
-    ck_assert(!pki_leaf_is_due(made.cert, ca.cert, &odd, clock_wall()));
+    ck_assert(!pki_leaf_needs_renewal(made.cert, ca.cert, &odd, clock_wall()));
     pki_pair_done(&made);
 }
 END_TEST

@@ -72,7 +72,7 @@ static const struct {
 START_TEST(iso_normal_form)
 {
     char normal[CLOCK_ISO_MAX];
-    ck_assert_int_eq(iso_normal(normal_forms[_i].text, normal), ISO_OK);
+    ck_assert_int_eq(iso_normalize(normal_forms[_i].text, normal), ISO_OK);
     ck_assert_str_eq(normal, normal_forms[_i].normal);
 }
 END_TEST
@@ -137,7 +137,7 @@ START_TEST(iso_without_zone)
 {
     struct wall wall;
     char normal[CLOCK_ISO_MAX] = "as before";
-    ck_assert_int_eq(iso_normal("2026-01-31T23:59:59", normal), ISO_NO_ZONE);
+    ck_assert_int_eq(iso_normalize("2026-01-31T23:59:59", normal), ISO_NO_ZONE);
     ck_assert_str_eq(normal, "as before");
     ck_assert_int_eq(iso_parse("2026-01-31T23:59:59", &wall), ISO_NO_ZONE);
     ck_assert_int_eq(iso_parse("2026-01-31 23:59", &wall), ISO_NO_ZONE);

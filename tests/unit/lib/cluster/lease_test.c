@@ -52,7 +52,7 @@ START_TEST(counts_from_sending)
 {
     struct lease lease = owned();
     struct lease_renewal renewal = good(1000);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert(lease.held_once);
     ck_assert_int_eq(lease.held_until.ms, 11000);
 }
@@ -64,7 +64,7 @@ START_TEST(first_counts_without_a_previous_one)
     struct lease lease = owned();
     lease.held_until = (struct mono){ 99999 }; /* of a former holding: means nothing */
     struct lease_renewal renewal = good(1000);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 11000);
 }
 END_TEST
@@ -74,9 +74,9 @@ START_TEST(never_goes_back)
 {
     struct lease lease = held_until(12000);
     struct lease_renewal early = good(1500), late = good(3000);
-    ck_assert_int_eq(lease_apply(&lease, &late), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &late), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 13000);
-    ck_assert_int_eq(lease_apply(&lease, &early), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &early), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 13000);
 }
 END_TEST
@@ -87,11 +87,11 @@ START_TEST(too_late_does_not_count)
     static const struct {
         int64_t sent;
         enum lease_verdict verdict;
-    } rows[] = { { 11999, LEASE_COUNTS }, { 12000, LEASE_LATE }, { 12001, LEASE_LATE } };
+    } rows[] = { { 11999, LEASE_CONFIRMED }, { 12000, LEASE_LATE }, { 12001, LEASE_LATE } };
     struct lease lease = held_until(12000), before = lease;
     struct lease_renewal renewal = good(rows[_i].sent);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), rows[_i].verdict);
-    if (rows[_i].verdict != LEASE_COUNTS)
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), rows[_i].verdict);
+    if (rows[_i].verdict != LEASE_CONFIRMED)
         check_same(&lease, &before);
 }
 END_TEST
@@ -101,11 +101,11 @@ START_TEST(a_gap_is_final)
 {
     struct lease lease = held_until(12000);
     struct lease_renewal renewal = good(12000);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_LATE);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_LATE);
     renewal = good(12100);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_LATE);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_LATE);
     lease.held_once = false; /* adopted again (L7) */
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
 }
 END_TEST
 
@@ -119,7 +119,7 @@ START_TEST(terms_must_agree)
     renewal.term_before = terms[_i][0];
     renewal.term_keepalive = terms[_i][1];
     renewal.term_read = terms[_i][2];
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_TERM_MOVED);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_TERM_CHANGED);
     check_same(&lease, &before);
 }
 END_TEST
@@ -131,7 +131,7 @@ START_TEST(incomplete_says_nothing)
     struct lease_renewal renewal = good(5000);
     renewal.complete = false;
     renewal.key_exists = false;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_NO_ANSWER);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_NO_ANSWER);
     check_same(&lease, &before);
 }
 END_TEST
@@ -142,7 +142,7 @@ START_TEST(lease_gone)
     struct lease lease = held_until(12000), before = lease;
     struct lease_renewal renewal = good(5000);
     renewal.keepalive_ttl_s = _i - 1; /* -1, 0 */
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_GONE);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_GONE);
     check_same(&lease, &before);
 }
 END_TEST
@@ -161,8 +161,8 @@ START_TEST(promise_is_the_smaller_one)
     struct lease_renewal renewal = good(1000);
     lease.ttl_ms = rows[_i].ttl_ms;
     renewal.keepalive_ttl_s = rows[_i].keepalive_s;
-    renewal.traced_ms = rows[_i].traced_ms;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    renewal.renewal_record_ms = rows[_i].traced_ms;
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 1000 + rows[_i].held_ms);
 }
 END_TEST
@@ -199,10 +199,10 @@ START_TEST(key_lost)
         break;
     }
     struct lease before = lease;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_KEY_LOST);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_KEY_LOST);
     before.owns_key = false; /* and nothing else has changed */
     check_same(&lease, &before);
-    ck_assert(!lease_holds(&lease, (struct mono){ 0 }));
+    ck_assert(!lease_is_held(&lease, (struct mono){ 0 }));
 }
 END_TEST
 
@@ -218,7 +218,7 @@ START_TEST(every_condition_is_needed)
         renewal.key_create_revision += broken & 16 ? 1 : 0;
         renewal.term_keepalive += broken & 32 ? 1 : 0;
         renewal.keepalive_ttl_s = broken & 64 ? 0 : 10;
-        bool counts = lease_apply(&lease, &renewal) == LEASE_COUNTS;
+        bool counts = lease_apply_renewal(&lease, &renewal) == LEASE_CONFIRMED;
         ck_assert_int_eq(counts, broken == 0);
         ck_assert_int_eq(lease.held_until.ms, counts ? 15000 : 12000);
     }
@@ -236,16 +236,16 @@ START_TEST(a_take_counts)
         renewal.member_id = 7;
         renewal.keepalive_ttl_s = 9;
         if (!(broken & 1))
-            ck_assert_int_eq(lease_prove(&lease, &renewal), LEASE_COUNTS);
-        ck_assert(!lease_holds(&lease, (struct mono){ 1001 }));
-        lease_take(&lease, &(struct lease_taken){
-                               .revision = 100,
-                               .now = { broken & 2 ? 5501 : 5500 },
-                               .term = broken & 4   ? 6
-                                       : broken & 8 ? 0
-                                                    : 5,
-                               .member_id = broken & 16 ? 8 : 7,
-                           });
+            ck_assert_int_eq(lease_apply_renewal_without_key(&lease, &renewal), LEASE_CONFIRMED);
+        ck_assert(!lease_is_held(&lease, (struct mono){ 1001 }));
+        lease_record_acquisition(&lease, &(struct lease_acquisition){
+                                             .revision = 100,
+                                             .now = { broken & 2 ? 5501 : 5500 },
+                                             .term = broken & 4   ? 6
+                                                     : broken & 8 ? 0
+                                                                  : 5,
+                                             .member_id = broken & 16 ? 8 : 7,
+                                         });
         ck_assert(lease.owns_key);
         ck_assert_int_eq(lease.create_revision, 100);
         ck_assert_int_eq(lease.mod_revision, 100);
@@ -260,14 +260,14 @@ START_TEST(a_proof_is_for_one_take)
 {
     struct lease lease = { .id = 42, .ttl_ms = 30000 };
     struct lease_renewal renewal = good(1000);
-    struct lease_taken taken = { .revision = 100, .now = { 2000 }, .term = 5 };
+    struct lease_acquisition taken = { .revision = 100, .now = { 2000 }, .term = 5 };
     renewal.keepalive_ttl_s = 30;
-    ck_assert_int_eq(lease_prove(&lease, &renewal), LEASE_COUNTS);
-    lease_take(&lease, &taken);
-    ck_assert(lease_holds(&lease, taken.now));
+    ck_assert_int_eq(lease_apply_renewal_without_key(&lease, &renewal), LEASE_CONFIRMED);
+    lease_record_acquisition(&lease, &taken);
+    ck_assert(lease_is_held(&lease, taken.now));
     lease.owns_key = lease.held_once = false; /* released */
-    lease_take(&lease, &taken);
-    ck_assert(!lease_holds(&lease, taken.now));
+    lease_record_acquisition(&lease, &taken);
+    ck_assert(!lease_is_held(&lease, taken.now));
 }
 END_TEST
 
@@ -279,11 +279,11 @@ START_TEST(a_key_of_yesterday_is_not_ours)
     lease.mod_revision = 120; /* adopted since it was created */
     struct lease_renewal renewal = good(1000);
     renewal.key_mod_revision = 119;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_KEY_LOST);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_KEY_LOST);
     ck_assert(!lease.owns_key);
     lease.owns_key = true;
     renewal.key_mod_revision = 120;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
 }
 END_TEST
 
@@ -293,12 +293,14 @@ START_TEST(a_take_goes_on)
     struct lease lease = {
         .id = 42, .ttl_ms = 10000, .keyless = true, .held_once = true, .held_until = { 20000 }
     };
-    lease_take(&lease, &(struct lease_taken){ .revision = 100, .now = { 9000 } });
+    lease_record_acquisition(&lease,
+                             &(struct lease_acquisition){ .revision = 100, .now = { 9000 } });
     ck_assert(lease.owns_key && !lease.keyless && lease.held_once);
     ck_assert_int_eq(lease.held_until.ms, 20000);
     lease.owns_key = false;
     lease.keyless = true;
-    lease_take(&lease, &(struct lease_taken){ .revision = 100, .now = { 20000 } });
+    lease_record_acquisition(&lease,
+                             &(struct lease_acquisition){ .revision = 100, .now = { 20000 } });
     ck_assert(lease.owns_key && !lease.held_once);
 }
 END_TEST
@@ -309,13 +311,13 @@ START_TEST(keyless_verdicts)
     struct lease lease = { .id = 42, .ttl_ms = 10000 };
     struct lease_renewal renewal = good(1000);
     renewal.complete = false;
-    ck_assert_int_eq(lease_prove(&lease, &renewal), LEASE_NO_ANSWER);
+    ck_assert_int_eq(lease_apply_renewal_without_key(&lease, &renewal), LEASE_NO_ANSWER);
     renewal = good(1000);
     renewal.term_read = 6;
-    ck_assert_int_eq(lease_prove(&lease, &renewal), LEASE_TERM_MOVED);
+    ck_assert_int_eq(lease_apply_renewal_without_key(&lease, &renewal), LEASE_TERM_CHANGED);
     renewal = good(1000);
     renewal.keepalive_ttl_s = 0;
-    ck_assert_int_eq(lease_prove(&lease, &renewal), LEASE_GONE);
+    ck_assert_int_eq(lease_apply_renewal_without_key(&lease, &renewal), LEASE_GONE);
     ck_assert_int_eq(lease.proof.ttl_ms, 0);
 }
 END_TEST
@@ -324,16 +326,16 @@ END_TEST
 START_TEST(holds_until_the_end)
 {
     struct lease lease = held_until(12000);
-    ck_assert(lease_holds(&lease, (struct mono){ 11999 }));
+    ck_assert(lease_is_held(&lease, (struct mono){ 11999 }));
     ck_assert_int_eq(lease_left_ms(&lease, (struct mono){ 11999 }), 1);
-    ck_assert(!lease_holds(&lease, (struct mono){ 12000 }));
+    ck_assert(!lease_is_held(&lease, (struct mono){ 12000 }));
     ck_assert_int_eq(lease_left_ms(&lease, (struct mono){ 12000 }), 0);
     ck_assert_int_eq(lease_left_ms(&lease, (struct mono){ 13000 }), 0);
     lease.held_once = false;
-    ck_assert(!lease_holds(&lease, (struct mono){ 0 }));
+    ck_assert(!lease_is_held(&lease, (struct mono){ 0 }));
     lease = held_until(12000);
     lease.owns_key = false;
-    ck_assert(!lease_holds(&lease, (struct mono){ 0 }));
+    ck_assert(!lease_is_held(&lease, (struct mono){ 0 }));
 }
 END_TEST
 
@@ -361,19 +363,19 @@ START_TEST(a_new_ttl_waits_for_its_renewal)
     struct lease lease = owned();
     struct lease_renewal renewal = good(1000);
     lease.ttl_ms = 3000;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     lease.ttl_ms = 30000;
     ck_assert_int_eq(lease_length_ms(&lease), 3000);
     ck_assert_int_eq(lease_demote_ms(&lease, false), 1250);
     renewal = good(2000);
     renewal.keepalive_ttl_s = 30;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease_length_ms(&lease), 30000);
     ck_assert_int_eq(lease_demote_ms(&lease, false), 3600);
     lease.ttl_ms = 3000; /* the end of the holding still lies 30 s after its renewal */
     ck_assert_int_eq(lease_length_ms(&lease), 3000);
     renewal = good(3000);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 32000);
     ck_assert_int_eq(lease_length_ms(&lease), 3000);
 }
@@ -395,13 +397,13 @@ START_TEST(may_take)
         { { .exists = true, .lease_id = 0 }, 0, false }, /* no lease of ours is nobody's lease */
         { { .exists = true, .lease_id = 8 }, 0, false },
     };
-    ck_assert_int_eq(lease_may_take(&rows[_i].holder, rows[_i].own), rows[_i].may);
+    ck_assert_int_eq(lease_may_acquire(&rows[_i].holder, rows[_i].own), rows[_i].may);
 }
 END_TEST
 
 START_TEST(names)
 {
-    ck_assert_str_eq(lease_verdict_name(LEASE_COUNTS), "counts");
+    ck_assert_str_eq(lease_verdict_name(LEASE_CONFIRMED), "counts");
     ck_assert_str_eq(lease_verdict_name(LEASE_KEY_LOST), "leader key lost");
 }
 END_TEST
@@ -410,18 +412,18 @@ END_TEST
 START_TEST(promised)
 {
     struct lease lease = held_until(9000);
-    ck_assert(lease_promised(&lease, (struct mono){ 5000 }, 10000));
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 5000 }, 10000));
     ck_assert_int_eq(lease.held_until.ms, 15000);
-    ck_assert_int_eq(lease.promised_until.ms, 15000);
-    ck_assert(lease_promised(&lease, (struct mono){ 4000 }, 10000));
+    ck_assert_int_eq(lease.failsafe_until.ms, 15000);
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 4000 }, 10000));
     ck_assert_int_eq(lease.held_until.ms, 15000);
-    ck_assert(!lease_promised(&lease, (struct mono){ 15000 }, 10000));
+    ck_assert(!lease_extend_by_failsafe(&lease, (struct mono){ 15000 }, 10000));
     ck_assert_int_eq(lease.held_until.ms, 15000);
     lease = owned(); /* no renewal has counted yet */
-    ck_assert(!lease_promised(&lease, (struct mono){ 1 }, 10000));
+    ck_assert(!lease_extend_by_failsafe(&lease, (struct mono){ 1 }, 10000));
     lease = held_until(9000);
     lease.owns_key = false;
-    ck_assert(!lease_promised(&lease, (struct mono){ 1 }, 10000));
+    ck_assert(!lease_extend_by_failsafe(&lease, (struct mono){ 1 }, 10000));
 }
 END_TEST
 
@@ -430,11 +432,11 @@ START_TEST(renewal_after_promise)
 {
     struct lease lease = held_until(9000);
     struct lease_renewal renewal = good(12000);
-    ck_assert(lease_promised(&lease, (struct mono){ 5000 }, 10000));
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 5000 }, 10000));
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 22000);
     lease = held_until(9000);
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_LATE);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_LATE);
 }
 END_TEST
 
@@ -443,20 +445,20 @@ START_TEST(key_vanishes_under_promises)
 {
     struct lease lease = held_until(9000);
     struct lease_renewal renewal = good(10000);
-    ck_assert(lease_promised(&lease, (struct mono){ 5000 }, 10000));
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 5000 }, 10000));
     renewal.key_exists = false;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_KEY_LOST);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_KEY_LOST);
     ck_assert(!lease.owns_key && lease.keyless);
-    ck_assert(lease_holds(&lease, (struct mono){ 14999 }));
-    ck_assert(!lease_holds(&lease, (struct mono){ 15000 }));
-    ck_assert(lease_promised(&lease, (struct mono){ 12000 }, 10000));
+    ck_assert(lease_is_held(&lease, (struct mono){ 14999 }));
+    ck_assert(!lease_is_held(&lease, (struct mono){ 15000 }));
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 12000 }, 10000));
     ck_assert_int_eq(lease.held_until.ms, 22000);
     lease_forget_id(&lease);
     ck_assert_int_eq(lease.id, 0);
-    ck_assert(lease_holds(&lease, (struct mono){ 21999 }));
+    ck_assert(lease_is_held(&lease, (struct mono){ 21999 }));
     lease.held_once = false; /* promises prolong what was held: they are nothing by themselves */
     lease_forget_id(&lease);
-    ck_assert(!lease.keyless && !lease_holds(&lease, (struct mono){ 12000 }));
+    ck_assert(!lease.keyless && !lease_is_held(&lease, (struct mono){ 12000 }));
 }
 END_TEST
 
@@ -464,10 +466,10 @@ START_TEST(key_of_another_under_promises)
 {
     struct lease lease = held_until(9000);
     struct lease_renewal renewal = good(10000);
-    ck_assert(lease_promised(&lease, (struct mono){ 5000 }, 10000));
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 5000 }, 10000));
     renewal.key_create_revision = 200;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_KEY_LOST);
-    ck_assert(!lease.keyless && !lease_holds(&lease, (struct mono){ 10000 }));
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_KEY_LOST);
+    ck_assert(!lease.keyless && !lease_is_held(&lease, (struct mono){ 10000 }));
 }
 END_TEST
 
@@ -477,12 +479,12 @@ START_TEST(vanished_key_cuts_to_the_promise)
     struct lease lease = held_until(9000);
     struct lease_renewal counts = good(8000);
     struct lease_renewal vanished = good(9000);
-    ck_assert(lease_promised(&lease, (struct mono){ 5000 }, 10000));
-    ck_assert_int_eq(lease_apply(&lease, &counts), LEASE_COUNTS);
+    ck_assert(lease_extend_by_failsafe(&lease, (struct mono){ 5000 }, 10000));
+    ck_assert_int_eq(lease_apply_renewal(&lease, &counts), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 18000);
     struct lease forgotten = lease;
     vanished.key_exists = false;
-    ck_assert_int_eq(lease_apply(&lease, &vanished), LEASE_KEY_LOST);
+    ck_assert_int_eq(lease_apply_renewal(&lease, &vanished), LEASE_KEY_LOST);
     ck_assert_int_eq(lease.held_until.ms, 15000);
     lease_forget_id(&forgotten);
     ck_assert_int_eq(forgotten.held_until.ms, 15000);
@@ -494,17 +496,17 @@ START_TEST(lifted)
 {
     struct lease lease = held_until(9000);
     struct lease_renewal renewal = good(90000);
-    lease.lifted = true;
-    ck_assert(lease_holds(&lease, (struct mono){ 80000 }));
+    lease.fencing_suspended = true;
+    ck_assert(lease_is_held(&lease, (struct mono){ 80000 }));
     ck_assert_int_eq(lease_left_ms(&lease, (struct mono){ 80000 }), INT32_MAX);
-    ck_assert(!lease_promised(&lease, (struct mono){ 80000 }, 10000));
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_COUNTS);
+    ck_assert(!lease_extend_by_failsafe(&lease, (struct mono){ 80000 }, 10000));
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease.held_until.ms, 100000);
     renewal.key_exists = false;
-    ck_assert_int_eq(lease_apply(&lease, &renewal), LEASE_KEY_LOST);
-    ck_assert(lease.keyless && lease_holds(&lease, (struct mono){ 200000 }));
-    lease.lifted = false;
-    ck_assert(!lease_holds(&lease, (struct mono){ 200000 }));
+    ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_KEY_LOST);
+    ck_assert(lease.keyless && lease_is_held(&lease, (struct mono){ 200000 }));
+    lease.fencing_suspended = false;
+    ck_assert(!lease_is_held(&lease, (struct mono){ 200000 }));
 }
 END_TEST
 

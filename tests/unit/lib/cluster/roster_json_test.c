@@ -33,10 +33,10 @@ END_TEST
 START_TEST(a_member_with_two_addresses_is_folded)
 {
     auto_json json_t *roster = json_array();
-    roster_take_reply(add(roster, "etcd-a", "http://name:8008", false), "demo", 200, reply_of_a);
+    roster_record_reply(add(roster, "etcd-a", "http://name:8008", false), "demo", 200, reply_of_a);
     json_t *a = add(roster, "a", "http://10.0.0.1:8008", true);
     roster_set_error(a, "refused");
-    roster_fold_aliases(roster);
+    roster_merge_aliases(roster);
     ck_assert_uint_eq(json_array_size(roster), 1);
     ck_assert(json_object_get(a, "status") != NULL && json_object_get(a, "error") == NULL);
 }
@@ -58,7 +58,7 @@ START_TEST(only_the_members_own_reply_counts)
 {
     auto_json json_t *roster = json_array();
     json_t *entry = add(roster, replies[_i].name, "http://h", true);
-    roster_take_reply(entry, replies[_i].scope, replies[_i].http_status, replies[_i].body);
+    roster_record_reply(entry, replies[_i].scope, replies[_i].http_status, replies[_i].body);
     ck_assert_int_eq(json_object_get(entry, "status") != NULL, replies[_i].accepted);
     ck_assert_int_eq(json_object_get(entry, "error") == NULL, replies[_i].accepted);
 }
@@ -103,11 +103,11 @@ START_TEST(the_reply_identifies_a_witness)
     auto_json json_t *roster = json_array();
     json_t *a = add(roster, "a", "http://a", true);
     json_t *w = add(roster, "w", "http://w", true);
-    roster_take_reply(a, NULL, 200,
-                      "{\"patroni\":{\"name\":\"a\"},\"pgvigil\":{\"witness\":false}}");
-    roster_take_reply(w, NULL, 200,
-                      "{\"patroni\":{\"name\":\"w\"},\"pgvigil\":{\"witness\":true}}");
-    roster_fold_aliases(roster);
+    roster_record_reply(a, NULL, 200,
+                        "{\"patroni\":{\"name\":\"a\"},\"pgvigil\":{\"witness\":false}}");
+    roster_record_reply(w, NULL, 200,
+                        "{\"patroni\":{\"name\":\"w\"},\"pgvigil\":{\"witness\":true}}");
+    roster_merge_aliases(roster);
     ck_assert_uint_eq(json_array_size(roster), 2);
     ck_assert_ptr_null(json_object_get(a, "witness"));
     ck_assert(json_is_true(json_object_get(w, "witness")));

@@ -120,12 +120,12 @@ START_TEST(in_force)
     struct sync_state sync = { .exists = true, .leader = "a" };
     names_add(&sync.standbys, "b");
     ck_assert(sync_in_force(&sync));
-    ck_assert(sync_names(&sync, "A"));
-    ck_assert(sync_names(&sync, "b"));
-    ck_assert(!sync_names(&sync, "c"));
+    ck_assert(sync_lists_member(&sync, "A"));
+    ck_assert(sync_lists_member(&sync, "b"));
+    ck_assert(!sync_lists_member(&sync, "c"));
     sync.leader[0] = '\0';
     ck_assert(!sync_in_force(&sync));
-    ck_assert(!sync_names(&sync, "b"));
+    ck_assert(!sync_lists_member(&sync, "b"));
     sync = (struct sync_state){ .exists = false, .leader = "a" };
     ck_assert(!sync_in_force(&sync));
 }
@@ -134,7 +134,7 @@ END_TEST
 /* patroni-compat 1.6: bare identifiers, everything else quoted, comma without blank, the count. */
 static const struct {
     const char *a, *b, *c;
-    const char *ssn;
+    const char *sync_names;
 } formats[] = {
     { NULL, NULL, NULL, "" },
     { "n1", NULL, NULL, "n1" },
@@ -154,79 +154,79 @@ static const struct {
     { "a(", "b,", NULL, "2 (\"a(\",\"b,\")" },
 };
 
-START_TEST(ssn_goes_there_and_back)
+START_TEST(sync_names_goes_there_and_back)
 {
     struct names names = of(formats[_i].a, formats[_i].b, formats[_i].c), back = { .n = 0 };
-    char ssn[LIMIT_SSN];
-    ssn_format(&names, 0, ssn);
-    ck_assert_str_eq(ssn, formats[_i].ssn);
-    enum ssn_kind expected = names.n == 0 ? SSN_EMPTY : SSN_NAMES;
-    ck_assert_int_eq(ssn_parse(ssn, &back, &(int){ 0 }), expected);
+    char sync_names[LIMIT_SYNC_NAMES];
+    sync_names_format(&names, 0, sync_names);
+    ck_assert_str_eq(sync_names, formats[_i].sync_names);
+    enum sync_names_kind expected = names.n == 0 ? SYNC_NAMES_EMPTY : SYNC_NAMES_LIST;
+    ck_assert_int_eq(sync_names_parse(sync_names, &back, &(int){ 0 }), expected);
     ck_assert(names_equal(&names, &back));
 }
 END_TEST
 
 /* The largest set, every byte of it doubled by quotes, has room. */
-START_TEST(ssn_of_the_largest_set)
+START_TEST(sync_names_of_the_largest_set)
 {
     struct names names = { .n = 0 }, back;
-    char name[LIMIT_NAME], ssn[LIMIT_SSN];
+    char name[LIMIT_NAME], sync_names[LIMIT_SYNC_NAMES];
     memset(name, '"', sizeof(name));
     name[LIMIT_NAME - 1] = '\0';
     for (int i = 0; i < LIMIT_MEMBERS; i++) {
         name[0] = (char)('a' + i);
         names_add(&names, name);
     }
-    ssn_format(&names, 0, ssn);
-    ck_assert_int_eq(ssn_parse(ssn, &back, &(int){ 0 }), SSN_NAMES);
+    sync_names_format(&names, 0, sync_names);
+    ck_assert_int_eq(sync_names_parse(sync_names, &back, &(int){ 0 }), SYNC_NAMES_LIST);
     ck_assert(names_equal(&names, &back));
 }
 END_TEST
 
 /* Anything that would let a commit pass without every name is foreign (S1). */
 static const struct {
-    const char *ssn;
-    enum ssn_kind kind;
+    const char *sync_names;
+    enum sync_names_kind kind;
 } kinds[] = {
-    { "", SSN_EMPTY },
-    { "  ", SSN_EMPTY },
-    { SSN_NOBODY_NAME, SSN_NOBODY },
-    { "*", SSN_FOREIGN },
-    { "\"*\"", SSN_FOREIGN },
-    { "2 (\"*\",a)", SSN_FOREIGN },
-    { "2 (a," SSN_NOBODY_NAME ")", SSN_FOREIGN },
-    { "a,b", SSN_FOREIGN },
-    { "1 (a,b)", SSN_FOREIGN },
-    { SSN_QUORUM_NOBODY, SSN_NOBODY },
-    { "ANY 1 (*)", SSN_FOREIGN },
-    { "ANY 0 (a,b)", SSN_FOREIGN },
-    { "ANY -1 (a,b)", SSN_FOREIGN },
-    { "ANY 3 (a,b)", SSN_FOREIGN },
-    { "ANY 2 (a,a)", SSN_FOREIGN },
-    { "ANY 4294967297 (a,b)", SSN_FOREIGN },
-    { "any 1 (a,b)", SSN_FOREIGN },
-    { "ANY 1 (" SSN_QUORUM_NOBODY_NAME ",a)", SSN_FOREIGN },
-    { "FIRST 2 (a,b)", SSN_FOREIGN },
-    { "2 (a, b)", SSN_FOREIGN },
-    { "2 (b,a)", SSN_FOREIGN },
-    { "2 (a,a)", SSN_FOREIGN },
-    { "3 (a,b)", SSN_FOREIGN },
-    { "2 (a,b", SSN_FOREIGN },
-    { "2 (a,", SSN_FOREIGN },
-    { "2 (", SSN_FOREIGN },
-    { "1 (a)", SSN_FOREIGN },
-    { "a b", SSN_FOREIGN },
-    { "pg-1", SSN_FOREIGN },
-    { "\"a", SSN_FOREIGN },
-    { "\"\"", SSN_FOREIGN },
-    { "\"a\"", SSN_FOREIGN }, /* PostgreSQL would take it; we write it bare */
-    { "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", SSN_FOREIGN },
+    { "", SYNC_NAMES_EMPTY },
+    { "  ", SYNC_NAMES_EMPTY },
+    { SYNC_PLACEHOLDER_NAME, SYNC_NAMES_PLACEHOLDER },
+    { "*", SYNC_NAMES_FOREIGN },
+    { "\"*\"", SYNC_NAMES_FOREIGN },
+    { "2 (\"*\",a)", SYNC_NAMES_FOREIGN },
+    { "2 (a," SYNC_PLACEHOLDER_NAME ")", SYNC_NAMES_FOREIGN },
+    { "a,b", SYNC_NAMES_FOREIGN },
+    { "1 (a,b)", SYNC_NAMES_FOREIGN },
+    { SYNC_QUORUM_PLACEHOLDER, SYNC_NAMES_PLACEHOLDER },
+    { "ANY 1 (*)", SYNC_NAMES_FOREIGN },
+    { "ANY 0 (a,b)", SYNC_NAMES_FOREIGN },
+    { "ANY -1 (a,b)", SYNC_NAMES_FOREIGN },
+    { "ANY 3 (a,b)", SYNC_NAMES_FOREIGN },
+    { "ANY 2 (a,a)", SYNC_NAMES_FOREIGN },
+    { "ANY 4294967297 (a,b)", SYNC_NAMES_FOREIGN },
+    { "any 1 (a,b)", SYNC_NAMES_FOREIGN },
+    { "ANY 1 (" SYNC_QUORUM_PLACEHOLDER_NAME ",a)", SYNC_NAMES_FOREIGN },
+    { "FIRST 2 (a,b)", SYNC_NAMES_FOREIGN },
+    { "2 (a, b)", SYNC_NAMES_FOREIGN },
+    { "2 (b,a)", SYNC_NAMES_FOREIGN },
+    { "2 (a,a)", SYNC_NAMES_FOREIGN },
+    { "3 (a,b)", SYNC_NAMES_FOREIGN },
+    { "2 (a,b", SYNC_NAMES_FOREIGN },
+    { "2 (a,", SYNC_NAMES_FOREIGN },
+    { "2 (", SYNC_NAMES_FOREIGN },
+    { "1 (a)", SYNC_NAMES_FOREIGN },
+    { "a b", SYNC_NAMES_FOREIGN },
+    { "pg-1", SYNC_NAMES_FOREIGN },
+    { "\"a", SYNC_NAMES_FOREIGN },
+    { "\"\"", SYNC_NAMES_FOREIGN },
+    { "\"a\"", SYNC_NAMES_FOREIGN }, /* PostgreSQL would take it; we write it bare */
+    { "xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx", SYNC_NAMES_FOREIGN },
 };
 
-START_TEST(ssn_kinds)
+START_TEST(sync_names_kinds)
 {
     struct names untouched = of("keep", NULL, NULL), names = untouched;
-    ck_assert_int_eq(ssn_parse(kinds[_i].ssn, &names, &(int){ 0 }), kinds[_i].kind);
+    ck_assert_int_eq(sync_names_parse(kinds[_i].sync_names, &names, &(int){ 0 }), kinds[_i].kind);
     ck_assert(names_equal(&names, &untouched));
 }
 END_TEST
@@ -234,15 +234,15 @@ END_TEST
 START_TEST(any_goes_there_and_back)
 {
     struct names names = of("a", "b-1", NULL), one = of("a", NULL, NULL), back;
-    char ssn[LIMIT_SSN];
+    char sync_names[LIMIT_SYNC_NAMES];
     int any;
-    ssn_format(&names, 2, ssn);
-    ck_assert_str_eq(ssn, "ANY 2 (a,\"b-1\")");
-    ck_assert_int_eq(ssn_parse(ssn, &back, &any), SSN_NAMES);
+    sync_names_format(&names, 2, sync_names);
+    ck_assert_str_eq(sync_names, "ANY 2 (a,\"b-1\")");
+    ck_assert_int_eq(sync_names_parse(sync_names, &back, &any), SYNC_NAMES_LIST);
     ck_assert(any == 2 && names_equal(&names, &back));
-    ssn_format(&one, 1, ssn);
-    ck_assert_str_eq(ssn, "ANY 1 (a)");
-    ck_assert_int_eq(ssn_parse("a", &back, &any), SSN_NAMES);
+    sync_names_format(&one, 1, sync_names);
+    ck_assert_str_eq(sync_names, "ANY 1 (a)");
+    ck_assert_int_eq(sync_names_parse("a", &back, &any), SYNC_NAMES_LIST);
     ck_assert_int_eq(any, 0);
 }
 END_TEST
@@ -289,11 +289,12 @@ int main(void)
     tcase_add_test(tc, limits);
     tcase_add_test(tc, join_never_cuts_a_name);
     tcase_add_test(tc, in_force);
-    tcase_add_loop_test(tc, ssn_goes_there_and_back, 0, sizeof(formats) / sizeof(formats[0]));
-    tcase_add_test(tc, ssn_of_the_largest_set);
+    tcase_add_loop_test(tc, sync_names_goes_there_and_back, 0,
+                        sizeof(formats) / sizeof(formats[0]));
+    tcase_add_test(tc, sync_names_of_the_largest_set);
     tcase_add_test(tc, any_goes_there_and_back);
     tcase_add_test(tc, rule_implies_another);
-    tcase_add_loop_test(tc, ssn_kinds, 0, sizeof(kinds) / sizeof(kinds[0]));
+    tcase_add_loop_test(tc, sync_names_kinds, 0, sizeof(kinds) / sizeof(kinds[0]));
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }

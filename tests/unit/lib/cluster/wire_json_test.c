@@ -472,11 +472,12 @@ START_TEST(holder_there_and_back)
     lease_holder_write(&text, &holder);
     ck_assert_str_eq(text_str(&text), json);
     text_clear(&text);
-    lease_holder_write(&text, &(struct lease_holder){ .lease_id = 5, .lifted = true, .name = "b" });
+    lease_holder_write(
+        &text, &(struct lease_holder){ .lease_id = 5, .fencing_suspended = true, .name = "b" });
     ck_assert_str_eq(text_str(&text),
                      "{\"lease\":5,\"released\":false,\"name\":\"b\",\"lifted\":true}");
     ck_assert_int_eq(lease_holder_from_json(text_str(&text), text.len, 1, &holder, &err), ERR_OK);
-    ck_assert(holder.lifted && !holder.released);
+    ck_assert(holder.fencing_suspended && !holder.released);
     ck_assert_str_eq(holder.name, "b");
     ck_assert_int_eq(lease_holder_from_json("{\"lease\":5}", 11, 1, &holder, &err), ERR_OK);
     ck_assert(!holder.released);
@@ -581,7 +582,7 @@ static TCase *members_case(void)
 static void check_trace(const struct lease *lease, const char *expected)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
-    lease_trace_write(&text, lease, (struct mono){ 50000 });
+    lease_renewal_record_write(&text, lease, (struct mono){ 50000 });
     ck_assert_str_eq(text_str(&text), expected);
 }
 

@@ -52,7 +52,7 @@ static void on_range(void *arg, const struct etcd_range_result *result)
     note(arg, &result->outcome);
 }
 
-static struct seen put(struct etcd *etcd, struct etcd_how how)
+static struct seen put(struct etcd *etcd, struct etcd_options how)
 {
     struct seen seen = { 0 };
     struct etcd_put spec = { .key = "/c/a", .value = "1", .value_len = 1 };
@@ -62,7 +62,7 @@ static struct seen put(struct etcd *etcd, struct etcd_how how)
     return seen;
 }
 
-static struct seen range(struct etcd *etcd, struct etcd_how how)
+static struct seen range(struct etcd *etcd, struct etcd_options how)
 {
     struct seen seen = { 0 };
     seen.call = etcd_range(etcd, &(struct etcd_range){ .key = "/c/a" }, how, on_range, &seen);
@@ -71,7 +71,7 @@ static struct seen range(struct etcd *etcd, struct etcd_how how)
     return seen;
 }
 
-static const struct etcd_how long_time = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+static const struct etcd_options long_time = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
 
 static void setup(void)
 {
@@ -109,7 +109,7 @@ START_TEST(endpoint_list)
     ck_assert_int_eq(etcd_endpoint_current(etcd), 2);
     etcd_set_endpoints(etcd, NULL);
     ck_assert_int_eq(etcd_endpoint_current(etcd), ETCD_ANY);
-    struct seen seen = put(etcd, (struct etcd_how){ .timeout_ms = 200, .endpoint = ETCD_ANY });
+    struct seen seen = put(etcd, (struct etcd_options){ .timeout_ms = 200, .endpoint = ETCD_ANY });
     ck_assert_int_eq(seen.code, ERR_UNREACHABLE);
     ck_assert_str_eq(seen.error, "no endpoint is known");
     etcd_free(etcd);
@@ -127,7 +127,7 @@ START_TEST(fails_over)
     ck_assert_msg(seen.code == ERR_OK, "%s", seen.error);
     ck_assert_int_eq(seen.endpoint, 2);
     ck_assert_int_eq(etcd_endpoint_current(etcd), 2);
-    seen = put(etcd, (struct etcd_how){ .timeout_ms = 1000, .endpoint = 0 });
+    seen = put(etcd, (struct etcd_options){ .timeout_ms = 1000, .endpoint = 0 });
     ck_assert_int_eq(seen.code, ERR_UNREACHABLE);
     ck_assert_int_eq(seen.endpoint, 0);
     ck_assert_ptr_nonnull(strstr(seen.error, "etcd http://127.0.0.1:1: "));
@@ -149,17 +149,17 @@ START_TEST(signs_of_trouble)
     const char *urls[] = { cluster.urls[0], cluster.urls[1], cluster.urls[2], "http://127.0.0.1:1",
                            NULL };
     struct etcd *etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = urls });
-    etcd_on_sign(etcd, count_sign, &signs);
+    etcd_on_health_hint(etcd, count_sign, &signs);
     ck_assert_int_eq(put(etcd, long_time).code, ERR_OK);
     ck_assert_int_ge(signs, 1); /* the first term */
     signs = 0;
     ck_assert_int_eq(put(etcd, long_time).code, ERR_OK);
     ck_assert_int_eq(range(etcd, long_time).code, ERR_OK);
     ck_assert_int_eq(signs, 0);
-    struct etcd_how nowhere = { .timeout_ms = 1000, .endpoint = 3 };
+    struct etcd_options nowhere = { .timeout_ms = 1000, .endpoint = 3 };
     ck_assert_int_eq(put(etcd, nowhere).code, ERR_UNREACHABLE);
     ck_assert_int_eq(signs, 1);
-    etcd_sign(etcd);
+    etcd_health_hint(etcd);
     ck_assert_int_eq(signs, 2);
     int leader = etcd_cluster_leader(&cluster, etcd);
     etcd_server_kill(&cluster, leader);
@@ -167,9 +167,9 @@ START_TEST(signs_of_trouble)
     signs = 0;
     ck_assert_int_eq(range(etcd, long_time).code, ERR_OK); /* of the new term */
     ck_assert_int_ge(signs, 1);
-    etcd_on_sign(etcd, NULL, NULL);
+    etcd_on_health_hint(etcd, NULL, NULL);
     signs = 0;
-    etcd_sign(etcd);
+    etcd_health_hint(etcd);
     ck_assert_int_eq(signs, 0);
     etcd_free(etcd);
 }
@@ -181,7 +181,7 @@ START_TEST(deadline_holds)
     const char *urls[] = { "http://127.0.0.1:1", "http://127.0.0.1:2", NULL };
     struct etcd *etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = urls });
     struct mono before = clock_mono();
-    struct seen seen = put(etcd, (struct etcd_how){ .timeout_ms = 500, .endpoint = ETCD_ANY });
+    struct seen seen = put(etcd, (struct etcd_options){ .timeout_ms = 500, .endpoint = ETCD_ANY });
     ck_assert_int_eq(seen.code, ERR_UNREACHABLE);
     ck_assert_int_ge(mono_diff(clock_mono(), before), 300);
     ck_assert_int_lt(mono_diff(clock_mono(), before), 700);
@@ -197,7 +197,7 @@ START_TEST(frozen_member)
     struct etcd *etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = cluster.urls });
     ck_assert_int_eq(put(etcd, long_time).code, ERR_OK);
     int frozen = (etcd_cluster_leader(&cluster, etcd) + 1) % 3; /* no election comes between */
-    struct etcd_how shorter = { .timeout_ms = 900, .endpoint = ETCD_ANY };
+    struct etcd_options shorter = { .timeout_ms = 900, .endpoint = ETCD_ANY };
     etcd_endpoint_prefer(etcd, frozen);
     ck_assert_int_eq(range(etcd, long_time).code, ERR_OK);
     etcd_server_signal(&cluster, frozen, SIGSTOP);
@@ -223,11 +223,11 @@ struct watched {
     enum etcd_failure failure;
 };
 
-static void on_news(void *arg, const struct etcd_news *news)
+static void on_news(void *arg, const struct etcd_notification *news)
 {
     struct watched *watched = arg;
-    watched->created |= news->kind == ETCD_NEWS_CREATED;
-    watched->lost |= news->kind == ETCD_NEWS_LOST;
+    watched->created |= news->kind == ETCD_WATCH_CREATED;
+    watched->lost |= news->kind == ETCD_WATCH_LOST;
     watched->failure = news->failure;
 }
 
@@ -249,7 +249,7 @@ START_TEST(no_quorum)
     run_until(loop, &watched.lost, 8000);
     ck_assert_str_eq(etcd_failure_name(watched.failure), etcd_failure_name(ETCD_FAIL_NO_LEADER));
     etcd_watch_free(watch);
-    struct etcd_how pinned = { .timeout_ms = 300, .endpoint = 0 };
+    struct etcd_options pinned = { .timeout_ms = 300, .endpoint = 0 };
     struct seen seen = put(etcd, pinned);
     ck_assert(seen.code == ERR_TIMEOUT || seen.code == ERR_UNREACHABLE);
     seen = range(etcd, pinned);
@@ -327,7 +327,7 @@ START_TEST(tls_with_certificates)
     ck_assert_int_eq(http_tls_load(&all, &tls[0], &err), ERR_OK);
     ck_assert_int_eq(http_tls_load(&no_cert, &tls[1], &err), ERR_OK);
     ck_assert_int_eq(http_tls_load(&no_ca, &tls[2], &err), ERR_OK);
-    struct etcd_how brief = { .timeout_ms = 1000, .endpoint = 0 };
+    struct etcd_options brief = { .timeout_ms = 1000, .endpoint = 0 };
     for (int i = 0; i < 3; i++) {
         struct etcd_config config = { .endpoints = cluster.urls, .tls = tls[i] };
         struct etcd *etcd = etcd_new(loop, http, &config);
@@ -369,7 +369,7 @@ START_TEST(certificates_are_read_again)
     ck_assert_int_eq(http_tls_load(&files, &tls, &err), ERR_OK);
     struct etcd_config config = { .endpoints = cluster.urls, .tls = tls };
     struct etcd *etcd = etcd_new(loop, http, &config);
-    ck_assert_int_eq(put(etcd, (struct etcd_how){ .timeout_ms = 1000 }).code, ERR_UNREACHABLE);
+    ck_assert_int_eq(put(etcd, (struct etcd_options){ .timeout_ms = 1000 }).code, ERR_UNREACHABLE);
     copy("ca.pem", ca);
     ck_assert_int_eq(http_tls_reload(tls, &err), ERR_OK);
     struct seen seen = put(etcd, long_time);

@@ -31,7 +31,7 @@ START_TEST(base64_both_ways)
     char back[20];
     size_t len = 99;
     size_t base64_len = strlen(vectors[_i].base64);
-    ck_assert_int_eq(codec_base64(vectors[_i].base64, base64_len, back, &len, NULL), ERR_OK);
+    ck_assert_int_eq(codec_decode_base64(vectors[_i].base64, base64_len, back, &len, NULL), ERR_OK);
     ck_assert_uint_eq(len, vectors[_i].len);
     ck_assert_mem_eq(back, vectors[_i].bytes, len);
     ck_assert_int_eq(back[len], '\0');
@@ -46,7 +46,7 @@ START_TEST(base64_refused)
     char back[20];
     size_t len = 99;
     const char *text = not_base64[_i];
-    ck_assert_int_eq(codec_base64(text, strlen(text), back, &len, NULL), ERR_PROTOCOL);
+    ck_assert_int_eq(codec_decode_base64(text, strlen(text), back, &len, NULL), ERR_PROTOCOL);
     ck_assert_uint_eq(len, 99);
 }
 END_TEST
@@ -148,7 +148,7 @@ static const struct {
 
 START_TEST(failure_texts)
 {
-    enum etcd_failure failure = codec_failure(failures[_i].code, failures[_i].message);
+    enum etcd_failure failure = codec_classify_failure(failures[_i].code, failures[_i].message);
     ck_assert_str_eq(etcd_failure_name(failure), etcd_failure_name(failures[_i].failure));
     ck_assert_int_eq(codec_failure_code(failure), failures[_i].err);
 }

@@ -13,7 +13,7 @@ static struct loop *loop;
 static struct http *http;
 static struct etcd *etcd;
 static struct etcd_cluster cluster;
-static const struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+static const struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
 
 /* What a reply was, copied out of its callback. */
 struct seen {

@@ -15,7 +15,7 @@ static struct loop *loop;
 static struct http *http;
 static struct etcd *etcd;
 static struct etcd_cluster cluster;
-static const struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+static const struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
 
 struct seen {
     struct etcd_call *call;
@@ -33,7 +33,7 @@ static void on_lease(void *arg, const struct etcd_lease_result *result)
     seen->done = true;
 }
 
-typedef struct etcd_call *lease_verb(struct etcd *, int64_t, struct etcd_how, etcd_lease_fn *,
+typedef struct etcd_call *lease_verb(struct etcd *, int64_t, struct etcd_options, etcd_lease_fn *,
                                      void *);
 
 static struct etcd_lease_result ask(lease_verb *verb, int64_t number)
@@ -175,14 +175,14 @@ START_TEST(renewal_collects)
     ck_assert_int_eq(full.key_create_revision, full.key_mod_revision);
     ck_assert_int_ge(mono_diff(full.sent, before), 0);
     /* With the last reply of that member known, the first read is left out. */
-    uint64_t requests = etcd_requests(etcd);
+    uint64_t requests = etcd_request_count(etcd);
     struct etcd_renewal_result half =
         renew((struct etcd_renewal_spec){
                   .lease = id, .known_member_id = full.member_id, .known_term = full.term_read })
             .result;
     ck_assert(half.complete);
     ck_assert_uint_eq(half.term_before, full.term_read);
-    ck_assert_uint_eq(etcd_requests(etcd) - requests, 2);
+    ck_assert_uint_eq(etcd_request_count(etcd) - requests, 2);
 }
 END_TEST
 

@@ -14,7 +14,7 @@ static struct loop *loop;
 static struct http *http;
 static struct etcd *etcd;
 static struct etcd_cluster cluster;
-static const struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+static const struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
 
 struct seen {
     struct etcd_call *call;
@@ -86,7 +86,7 @@ static struct seen list(void)
 static struct seen status(int endpoint)
 {
     struct seen seen = { 0 };
-    struct etcd_how pinned = { .timeout_ms = 3000, .endpoint = endpoint };
+    struct etcd_options pinned = { .timeout_ms = 3000, .endpoint = endpoint };
     finish(&seen, etcd_status(etcd, pinned, on_status, &seen));
     return seen;
 }
@@ -179,11 +179,11 @@ START_TEST(move_leader)
     int to = (from + 1) % 3;
     uint64_t target = status(to).self;
     struct seen seen = { 0 };
-    struct etcd_how wrong = { .timeout_ms = 3000, .endpoint = to };
+    struct etcd_options wrong = { .timeout_ms = 3000, .endpoint = to };
     finish(&seen, etcd_move_leader(etcd, target, wrong, on_plain, &seen));
     ck_assert_int_eq(seen.code, ERR_REFUSED);
     seen = (struct seen){ 0 };
-    struct etcd_how right = { .timeout_ms = 3000, .endpoint = from };
+    struct etcd_options right = { .timeout_ms = 3000, .endpoint = from };
     finish(&seen, etcd_move_leader(etcd, target, right, on_plain, &seen));
     ck_assert_int_eq(seen.code, ERR_OK);
     ck_assert_int_eq(leader_index(), to);
@@ -255,7 +255,7 @@ START_TEST(no_space)
     ck_assert_int_eq(compacted.code, ERR_OK);
     for (int i = 0; i < cluster.n; i++) {
         struct seen defragmented = { 0 };
-        struct etcd_how pinned = { .timeout_ms = 8000, .endpoint = i };
+        struct etcd_options pinned = { .timeout_ms = 8000, .endpoint = i };
         finish(&defragmented, etcd_defragment(etcd, pinned, on_plain, &defragmented));
         ck_assert_int_eq(defragmented.code, ERR_OK);
     }

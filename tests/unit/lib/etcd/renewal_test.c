@@ -57,7 +57,7 @@ static void on_renewal(void *arg, const struct etcd_renewal_result *result)
 static struct etcd_lease_result grant(void)
 {
     struct asked asked = { 0 };
-    struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+    struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
     struct etcd_call *call = etcd_lease_grant(etcd, 5, how, on_lease, &asked);
     run_until(loop, &asked.done, 9000);
     etcd_call_free(call);
@@ -68,7 +68,7 @@ static struct etcd_lease_result grant(void)
 static struct etcd_lease_result keepalive(int64_t lease, int endpoint)
 {
     struct asked asked = { 0 };
-    struct etcd_how how = { .timeout_ms = 1000, .endpoint = endpoint };
+    struct etcd_options how = { .timeout_ms = 1000, .endpoint = endpoint };
     struct etcd_call *call = etcd_lease_keepalive(etcd, lease, how, on_lease, &asked);
     run_until(loop, &asked.done, 2000);
     etcd_call_free(call);
@@ -160,7 +160,7 @@ static struct etcd_outcome write_some(size_t bytes)
     value[bytes] = '\0';
     struct etcd_txn *txn = etcd_txn_new();
     struct etcd_put put = { .key = "/r/junk", .value = value, .value_len = bytes };
-    struct etcd_how how = { .timeout_ms = 3000, .endpoint = 0 };
+    struct etcd_options how = { .timeout_ms = 3000, .endpoint = 0 };
     etcd_txn_put(txn, ETCD_THEN, &put);
     struct etcd_call *call = etcd_txn_send(etcd, txn, how, on_written, &writing);
     run_until(loop, &writing.done, 4000);

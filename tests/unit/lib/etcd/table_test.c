@@ -59,9 +59,9 @@ START_TEST(a_deleted_key_does_not_come_back)
     ck_assert_int_eq(etcd_table_find(&table, "a")->create_revision, 40);
     ck_assert(!etcd_table_delete(&table, "a", 35));
     etcd_table_delete(&table, "a", 50);
-    etcd_table_settle(&table, 49);
+    etcd_table_purge_tombstones(&table, 49);
     ck_assert_int_eq(etcd_table_revision(&table, "a"), 50);
-    etcd_table_settle(&table, 50);
+    etcd_table_purge_tombstones(&table, 50);
     ck_assert_uint_eq(table.n, 0);
 }
 END_TEST
@@ -72,10 +72,10 @@ START_TEST(a_snapshot_deletes)
     (void)put("a", "1", 10);
     (void)put("b", "1", 11);
     (void)put("c", "1", 30);
-    etcd_table_begin(&table);
+    etcd_table_begin_snapshot(&table);
     (void)put("b", "1", 11);
     (void)put("d", "1", 15);
-    ck_assert(etcd_table_end(&table, 20));
+    ck_assert(etcd_table_end_snapshot(&table, 20));
     ck_assert_ptr_null(value("a"));
     ck_assert_ptr_nonnull(value("b"));
     ck_assert_ptr_nonnull(value("c"));

@@ -16,7 +16,7 @@ static struct loop *loop;
 static struct http *http;
 static struct etcd *etcd;
 static struct etcd_cluster cluster;
-static const struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+static const struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
 
 static void on_write(void *arg, const struct etcd_write_result *result)
 {
@@ -54,7 +54,7 @@ struct seen {
     bool created;
     bool over;
     bool progress;
-    enum etcd_news_kind last;
+    enum etcd_notification_kind last;
     enum etcd_failure failure;
     struct etcd_header header;
     bool free_at_once;
@@ -65,7 +65,7 @@ static void say(struct seen *seen, const char *what)
     (void)strncat(seen->text, what, sizeof(seen->text) - strlen(seen->text) - 1);
 }
 
-static void note_events(struct seen *seen, const struct etcd_news *news)
+static void note_events(struct seen *seen, const struct etcd_notification *news)
 {
     for (size_t i = 0; i < news->n_events; i++) {
         const struct etcd_event *event = &news->events[i];
@@ -78,18 +78,18 @@ static void note_events(struct seen *seen, const struct etcd_news *news)
     }
 }
 
-static void on_news(void *arg, const struct etcd_news *news)
+static void on_news(void *arg, const struct etcd_notification *news)
 {
     struct seen *seen = arg;
     ck_assert(!seen->over);
     seen->last = news->kind;
     seen->header = news->header;
     seen->failure = news->failure;
-    seen->created |= news->kind == ETCD_NEWS_CREATED;
-    seen->progress |= news->kind == ETCD_NEWS_PROGRESS;
-    seen->over = news->kind == ETCD_NEWS_LOST || news->kind == ETCD_NEWS_RESYNC;
+    seen->created |= news->kind == ETCD_WATCH_CREATED;
+    seen->progress |= news->kind == ETCD_WATCH_PROGRESS;
+    seen->over = news->kind == ETCD_WATCH_LOST || news->kind == ETCD_WATCH_COMPACTED;
     note_events(seen, news);
-    if (seen->free_at_once && news->kind == ETCD_NEWS_EVENTS)
+    if (seen->free_at_once && news->kind == ETCD_WATCH_EVENTS)
         seen->watch = etcd_watch_free(seen->watch);
 }
 
@@ -150,7 +150,7 @@ START_TEST(events_without_gaps)
     wait_revision(&seen, last);
     ck_assert_str_eq(seen.text, "put /w/a=1 was -;put /w/a=2 was 1;put /w/b= was -;"
                                 "del /w/a= was 2;");
-    ck_assert_int_lt(mono_diff(clock_mono(), etcd_watch_heard(seen.watch)), 1000);
+    ck_assert_int_lt(mono_diff(clock_mono(), etcd_watch_last_message_at(seen.watch)), 1000);
     etcd_watch_free(seen.watch);
 }
 END_TEST
@@ -187,7 +187,7 @@ START_TEST(compacted)
     etcd_call_free(call);
     start(&seen, (struct etcd_watch_spec){ .key = "/w/a", .start_revision = 1, .endpoint = 0 });
     run_until(loop, &seen.over, 3000);
-    ck_assert_int_eq(seen.last, ETCD_NEWS_RESYNC);
+    ck_assert_int_eq(seen.last, ETCD_WATCH_COMPACTED);
     etcd_watch_free(seen.watch);
 }
 END_TEST
@@ -213,7 +213,7 @@ START_TEST(cannot_start)
     start(&seen, (struct etcd_watch_spec){ .key = "/w/f", .endpoint = 5 });
     ck_assert(!seen.over);
     run_until(loop, &seen.over, 1000);
-    ck_assert_int_eq(seen.last, ETCD_NEWS_LOST);
+    ck_assert_int_eq(seen.last, ETCD_WATCH_LOST);
     etcd_watch_free(seen.watch);
     const char *urls[] = { cluster.urls[0], "http://127.0.0.1:1", NULL };
     etcd_set_endpoints(etcd, urls);
@@ -236,7 +236,7 @@ START_TEST(member_dies)
     struct mono gone = clock_mono();
     run_until(loop, &seen.over, 3000);
     ck_assert_int_lt(mono_diff(clock_mono(), gone), 500);
-    ck_assert_int_eq(seen.last, ETCD_NEWS_LOST);
+    ck_assert_int_eq(seen.last, ETCD_WATCH_LOST);
     etcd_watch_free(seen.watch);
 }
 END_TEST

@@ -52,7 +52,7 @@ static struct http_tls_pem with_usage(const char *usage)
 
 static const struct {
     const char *usage;
-    struct certificate_needs needs;
+    struct certificate_requirements needs;
     const char *error; /* NULL: accepted */
 } rows[] = {
     { "serverAuth", { .server = true }, NULL },
@@ -73,7 +73,7 @@ END_TEST
 
 START_TEST(a_missing_part_is_named)
 {
-    const struct certificate_needs needs = { .server = true };
+    const struct certificate_requirements needs = { .server = true };
     struct http_tls_pem pem = with_usage("serverAuth");
     struct err err;
     pem.key = NULL;
@@ -89,8 +89,8 @@ START_TEST(a_host_name_is_matched_too)
 {
     const struct http_tls_pem pem = with_usage("serverAuth");
     struct err err;
-    const struct certificate_needs needs = { .hosts =
-                                                 (const char *[]){ "127.0.0.1", "server", NULL } };
+    const struct certificate_requirements needs = { .hosts = (const char *[]){ "127.0.0.1",
+                                                                               "server", NULL } };
     ck_assert_msg(certificate_check(&pem, &needs, &err) == ERR_OK, "%s", err.text);
 }
 END_TEST

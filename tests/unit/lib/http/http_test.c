@@ -413,8 +413,9 @@ START_TEST(cancel_and_release)
     int before = server.connections;
     ck_assert_int_eq(get("/ok", 1000).code, ERR_OK);
     ck_assert_int_eq(server.connections, before);
-    /* `fresh` asks for one of its own, which is closed afterwards */
-    start(&seen, (struct http_request){ .url = url_of("/ok"), .timeout_ms = 1000, .fresh = true });
+    /* `new_connection` asks for one of its own, which is closed afterwards */
+    start(&seen, (struct http_request){
+                     .url = url_of("/ok"), .timeout_ms = 1000, .new_connection = true });
     loop_run(loop);
     ck_assert_int_eq(server.connections, before + 1);
 }

@@ -130,7 +130,7 @@ static bool is_fit(const char *ca_file, const char *key_file, const char *host)
     const struct http_tls_pem pem = { .ca = text_str(&ca),
                                       .cert = text_str(&cert),
                                       .key = text_str(&key) };
-    const struct certificate_needs needs = { true, true, (const char *[]){ host, NULL } };
+    const struct certificate_requirements needs = { true, true, (const char *[]){ host, NULL } };
     return certificate_check(&pem, &needs, &err) == ERR_OK;
 }
 

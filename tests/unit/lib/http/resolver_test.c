@@ -102,7 +102,7 @@ static struct http_call *start(const char *host, int to, int64_t timeout_ms)
 {
     const struct http_request request = { .url = url_of(host, to),
                                           .timeout_ms = timeout_ms,
-                                          .fresh = true };
+                                          .new_connection = true };
     return http_start(http, &request, on_done, NULL);
 }
 

@@ -147,13 +147,13 @@ START_TEST(timer_waits_for_company)
     shared.source = loop_timer(loop, count, &shared);
     alone.source = loop_timer(loop, count, &alone);
     other.source = loop_timer(loop, count, &other);
-    source_arm_loosely(shared.source, 5, 5000);
+    source_arm_with_slack(shared.source, 5, 5000);
     source_arm_in(other.source, 20);
     run_for(loop, 40);
     ck_assert_int_eq(shared.calls, 1);
     ck_assert_int_eq(shared.at.ms, other.at.ms);
     struct mono start = clock_mono();
-    source_arm_loosely(alone.source, 5, 20);
+    source_arm_with_slack(alone.source, 5, 20);
     run_for(loop, 60);
     ck_assert_int_eq(alone.calls, 1);
     ck_assert_int_ge(mono_diff(alone.at, start), 25);
@@ -162,7 +162,7 @@ START_TEST(timer_waits_for_company)
     other.value = pair[0];
     struct source *readable = loop_fd(loop, pair[0], LOOP_READ, read_byte, &other);
     ck_assert_int_eq(write(pair[1], "x", 1), 1);
-    source_arm_loosely(shared.source, 0, 5000);
+    source_arm_with_slack(shared.source, 0, 5000);
     run_for(loop, 20);
     ck_assert_int_eq(other.calls, 2);
     ck_assert_int_eq(shared.calls, 2);
@@ -184,7 +184,7 @@ START_TEST(fd_readiness)
     ck_assert_int_eq(write(pair[1], "ab", 2), 2);
     run_for(loop, 5);
     ck_assert_int_eq(seen.calls, 0);
-    source_interest(seen.source, LOOP_READ);
+    source_set_interest(seen.source, LOOP_READ);
     run_for(loop, 5);
     ck_assert_int_eq(seen.calls, 2);
     ck_assert_int_eq(write(pair[1], "c", 1), 1);

@@ -143,7 +143,7 @@ static void check_identity(const char *more, bool replace_name, const char *expe
         setenv("PGVIGIL_NAME", "n7", 1);
     struct config *now = config_of(external, more);
     unsetenv("PGVIGIL_NAME");
-    ck_assert_pstr_eq(config_other_identity(former, now), expected);
+    ck_assert_pstr_eq(config_changed_identity_key(former, now), expected);
     config_free(former);
     config_free(now);
 }
@@ -160,7 +160,7 @@ START_TEST(who_it_is)
     struct config *moved = config_of(external, "pgvigil: {state_dir: /data/pgvigil}\n");
     unsetenv("PGVIGIL_POSTGRESQL_DATA_DIR");
     struct config *former = config_of(external, "pgvigil: {state_dir: /data/pgvigil}\n");
-    ck_assert_str_eq(config_other_identity(former, moved), "postgresql.data_dir");
+    ck_assert_str_eq(config_changed_identity_key(former, moved), "postgresql.data_dir");
     config_free(former);
     config_free(moved);
 }

@@ -26,7 +26,7 @@ START_TEST(modes)
 {
     static struct config config;
     json_t *tree = json_loads(rows[_i].tree, 0, NULL);
-    config_spell_watchdog_mode(tree);
+    config_normalize_watchdog_mode(tree);
     enum err_code code = option_set(option_find(config_options(), "watchdog.mode"), &config,
                                     option_get(tree, "watchdog.mode"), NULL);
     ck_assert_int_eq(code == ERR_OK ? config.watchdog.mode : -1, rows[_i].mode);

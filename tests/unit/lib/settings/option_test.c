@@ -73,7 +73,7 @@ START_TEST(table_is_well_formed)
         ck_assert_uint_ne(row->where, 0);
         ck_assert(row->type != OPTION_CHOICE || row->choices != NULL);
         ck_assert((row->where & OPTION_ENV) == 0 || row->env != NULL);
-        bool setting = (row->where & OPTION_STORE) != 0;
+        bool setting = (row->where & OPTION_DCS) != 0;
         ck_assert_int_eq(setting, i >= config_options().n);
         for (size_t j = 0; j < i && row->env != NULL; j++)
             ck_assert(all.rows[j].env == NULL || strcmp(all.rows[j].env, row->env) != 0);
@@ -311,7 +311,7 @@ START_TEST(names_unknown_keys)
                      "f.yml: citus: ignored: not implemented\n"
                      "f.yml: restapi.listen: unknown, ignored\n");
     text_clear(&warnings);
-    option_check_unknown(option_table(), tree, OPTION_STORE, "config", &warnings);
+    option_check_unknown(option_table(), tree, OPTION_DCS, "config", &warnings);
     ck_assert_ptr_nonnull(
         strstr(text_str(&warnings), "config: name: ignored here: set it in the local file\n"));
     json_decref(tree);

@@ -23,7 +23,7 @@ static void begin(void)
 static void end(void)
 {
     json_decref(settings.parameters);
-    json_decref(settings.store_parameters);
+    json_decref(settings.dcs_parameters);
     json_decref(settings.recovery_conf);
     text_done(&warnings);
 }
@@ -33,10 +33,10 @@ static struct parameters with(const char *json, const struct parameter_node *nod
 {
     struct parameters parameters;
     json_decref(settings.parameters);
-    json_decref(settings.store_parameters);
+    json_decref(settings.dcs_parameters);
     settings.parameters = json_loads(json, 0, NULL);
     ck_assert_ptr_nonnull(settings.parameters);
-    settings.store_parameters = json_incref(settings.parameters);
+    settings.dcs_parameters = json_incref(settings.parameters);
     parameters_build(&settings, &config, node, &parameters, &warnings);
     return parameters;
 }
@@ -164,7 +164,7 @@ START_TEST(users_values)
 END_TEST
 
 /* Without synchronous mode the user's own SSN is his. */
-START_TEST(own_ssn)
+START_TEST(own_sync_names)
 {
     settings.synchronous_mode = SYNC_OFF;
     struct parameters parameters = with("{\"synchronous_standby_names\":\"x\"}", &primary);
@@ -356,7 +356,7 @@ START_TEST(shown)
         { "my.own", "32768", "32768" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        char *text = parameters_shown(rows[i].name, rows[i].value);
+        char *text = parameters_format_value(rows[i].name, rows[i].value);
         ck_assert_str_eq(text, rows[i].shown);
         free(text);
     }
@@ -379,7 +379,7 @@ int main(void)
     tcase_add_test(tc, what_is_ours);
     tcase_add_test(tc, command_line);
     tcase_add_loop_test(tc, users_values, 0, sizeof(values) / sizeof(values[0]));
-    tcase_add_test(tc, own_ssn);
+    tcase_add_test(tc, own_sync_names);
     tcase_add_test(tc, standby_floor);
     tcase_add_test(tc, older_server);
     tcase_add_loop_test(tc, acceptance, 0, sizeof(accepted) / sizeof(accepted[0]));

@@ -25,9 +25,9 @@ static void end(void)
     text_done(&warnings);
 }
 
-static enum err_code build(const char *store, const char *file, struct settings **settings)
+static enum err_code build(const char *dcs, const char *file, struct settings **settings)
 {
-    json_t *json = store == NULL ? NULL : json_loads(store, JSON_DECODE_ANY, NULL);
+    json_t *json = dcs == NULL ? NULL : json_loads(dcs, JSON_DECODE_ANY, NULL);
     json_decref(config.tree);
     config.tree = json_loads(file, 0, NULL);
     ck_assert_ptr_nonnull(config.tree);
@@ -36,10 +36,10 @@ static enum err_code build(const char *store, const char *file, struct settings 
     return code;
 }
 
-static struct settings *built(const char *store, const char *file)
+static struct settings *built(const char *dcs, const char *file)
 {
     struct settings *settings = NULL;
-    enum err_code code = build(store, file, &settings);
+    enum err_code code = build(dcs, file, &settings);
     ck_assert_msg(code == ERR_OK, "%s", err.text);
     return settings;
 }
@@ -87,7 +87,7 @@ START_TEST(not_built_is_said)
 }
 END_TEST
 
-START_TEST(the_store_says)
+START_TEST(the_dcs_says)
 {
     struct settings *settings = built(
         "{\"ttl\":\"5\",\"synchronous_mode\":true,\"synchronous_mode_strict\":\"on\",\"pause\":true,"
@@ -118,7 +118,7 @@ START_TEST(the_file_goes_over)
     ck_assert_uint_eq(settings->pg_hba.n, 2);
     check_json(settings->parameters,
                "{\"work_mem\":\"16MB\",\"max_connections\":300,\"jit\":false}");
-    check_json(settings->store_parameters, "{\"work_mem\":\"8MB\",\"max_connections\":200}");
+    check_json(settings->dcs_parameters, "{\"work_mem\":\"8MB\",\"max_connections\":200}");
     ck_assert_str_eq(text_str(&warnings),
                      "postgresql.parameters.max_connections: ignored in the local file: set it in "
                      "the dynamic settings\n");
@@ -127,7 +127,7 @@ START_TEST(the_file_goes_over)
 END_TEST
 
 /* What only the store may say is not dropped without a word. */
-START_TEST(parameters_of_the_store)
+START_TEST(parameters_of_the_dcs)
 {
     static const char *const names[] = { "max_connections", "wal_keep_size", "wal_keep_segments" };
     struct settings *settings =
@@ -160,7 +160,7 @@ END_TEST
 
 /* A bad value makes no settings at all, and says where and what. */
 static const struct {
-    const char *store, *said;
+    const char *dcs, *said;
 } bad[] = {
     { "{\"ttl\":\"soon\"}", "config: ttl: expected a duration such as 10 or 30min, not \"soon\"" },
     { "{\"ttl\":4000}", "config: ttl: 4000 is more than the maximum of 3600" },
@@ -179,7 +179,7 @@ static const struct {
 START_TEST(bad_values)
 {
     struct settings *settings = NULL;
-    ck_assert_int_eq(build(bad[_i].store, "{}", &settings), ERR_INVALID);
+    ck_assert_int_eq(build(bad[_i].dcs, "{}", &settings), ERR_INVALID);
     ck_assert_msg(strstr(err.text, bad[_i].said) != NULL, "%s", err.text);
     ck_assert_ptr_null(settings);
 }
@@ -304,10 +304,10 @@ int main(void)
     TCase *tc = tcase_create("settings");
     tcase_add_checked_fixture(tc, begin, end);
     tcase_add_loop_test(tc, defaults_are_patronis, 0, 2);
-    tcase_add_test(tc, the_store_says);
+    tcase_add_test(tc, the_dcs_says);
     tcase_add_test(tc, not_built_is_said);
     tcase_add_test(tc, the_file_goes_over);
-    tcase_add_test(tc, parameters_of_the_store);
+    tcase_add_test(tc, parameters_of_the_dcs);
     tcase_add_test(tc, floors);
     tcase_add_loop_test(tc, bad_values, 0, COUNT(bad));
     tcase_add_test(tc, bad_values_under_the_file);

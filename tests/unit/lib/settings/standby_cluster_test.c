@@ -30,13 +30,13 @@ static const struct {
 START_TEST(sections)
 {
     auto_json json_t *tree = json_object();
-    auto_json json_t *store =
+    auto_json json_t *dcs =
         json_pack("{s:o}", "standby_cluster", json_loads(rows[_i].section, JSON_DECODE_ANY, NULL));
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
     struct settings *settings;
     struct err err = { .code = ERR_OK };
     enum err_code code =
-        settings_new(store, &(struct config){ .tree = tree }, &settings, &warnings, &err);
+        settings_new(dcs, &(struct config){ .tree = tree }, &settings, &warnings, &err);
     if (rows[_i].host == NULL) {
         ck_assert_int_eq(code, ERR_INVALID);
         ck_assert_ptr_nonnull(strstr(err.text, "standby_cluster."));
@@ -47,7 +47,7 @@ START_TEST(sections)
     ck_assert_str_eq(settings->standby.host, rows[_i].host);
     ck_assert_int_eq(settings->standby.port, rows[_i].port);
     ck_assert(settings->standby.active == rows[_i].active);
-    ck_assert(standby_cluster_is_set(store) == rows[_i].active);
+    ck_assert(standby_cluster_is_set(dcs) == rows[_i].active);
     settings_free(settings);
 }
 END_TEST

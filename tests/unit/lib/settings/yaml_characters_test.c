@@ -70,7 +70,7 @@ START_TEST(the_character_is_named_with_its_place)
     json_t *tree = NULL;
     struct err err;
     const struct sample *sample = &refused[_i];
-    ck_assert_int_eq(yaml_parse_written(sample->bytes, sample->len, "f", &tree, NULL, &err),
+    ck_assert_int_eq(yaml_parse_hand_edited(sample->bytes, sample->len, "f", &tree, NULL, &err),
                      ERR_INVALID);
     ck_assert_msg(strstr(err.text, sample->expected) != NULL, "%s", err.text);
     ck_assert_ptr_null(strstr(err.text, "hunter2"));
@@ -95,7 +95,7 @@ START_TEST(other_forms_are_read_without_a_word)
     auto_text struct text warnings = text_new(LIMIT_FILE);
     struct err err;
     const struct sample *sample = &accepted[_i];
-    ck_assert_msg(yaml_parse_written(sample->bytes, sample->len, "f", &tree, &warnings, &err) ==
+    ck_assert_msg(yaml_parse_hand_edited(sample->bytes, sample->len, "f", &tree, &warnings, &err) ==
                       ERR_OK,
                   "%s", err.text);
     ck_assert_pstr_eq(json_string_value(json_object_get(tree, "z")), sample->expected);
@@ -107,8 +107,8 @@ START_TEST(inside_a_value_and_in_a_password_it_is_kept_with_a_warning)
 {
     auto_json json_t *tree = NULL;
     auto_text struct text warnings = text_new(LIMIT_FILE);
-    ck_assert_int_eq(yaml_parse_written(BYTES("a: host" NBSP "all\npassword: \u201chunter2\n"), "f",
-                                        &tree, &warnings, NULL),
+    ck_assert_int_eq(yaml_parse_hand_edited(BYTES("a: host" NBSP "all\npassword: \u201chunter2\n"),
+                                            "f", &tree, &warnings, NULL),
                      ERR_OK);
     ck_assert_pstr_eq(json_string_value(json_object_get(tree, "password")), "\u201chunter2");
     ck_assert_ptr_nonnull(strstr(text_str(&warnings), "f: line 1, column 8: found a non-breaking"));
@@ -123,7 +123,7 @@ START_TEST(what_is_written_is_read_back)
     auto_json json_t *again = NULL;
     auto_text struct text yaml = text_new(LIMIT_FILE);
     yaml_write(&yaml, tree);
-    ck_assert_int_eq(yaml_parse_written(yaml.data, yaml.len, "f", &again, NULL, NULL), ERR_OK);
+    ck_assert_int_eq(yaml_parse_hand_edited(yaml.data, yaml.len, "f", &again, NULL, NULL), ERR_OK);
     ck_assert(json_equal(tree, again));
 }
 END_TEST

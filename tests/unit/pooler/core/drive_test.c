@@ -6,9 +6,9 @@
 #include "tests/unit/support/suite.h"
 
 static struct drive drive;
-static struct mono now, again_at;
+static struct mono now, next_call_at;
 
-#define NEXT(command) ck_assert_int_eq(drive_next(&drive, now, &again_at), COMMAND_##command)
+#define NEXT(command) ck_assert_int_eq(drive_next(&drive, now, &next_call_at), COMMAND_##command)
 
 static void count(int64_t active, int64_t logging_in)
 {
@@ -22,7 +22,7 @@ static void set_up(void)
     drive = (struct drive){ .intent = INTENT_SERVE, .pause = PAUSE_OFF };
     count(3, 0);
     NEXT(NONE);
-    ck_assert_int_eq(mono_diff(again_at, now), DRIVE_CALM_MS);
+    ck_assert_int_eq(mono_diff(next_call_at, now), DRIVE_IDLE_POLL_MS);
     now = mono_add(now, 100);
 }
 
@@ -44,13 +44,13 @@ START_TEST(switchover)
     hold(true);
     count(3, 1);
     NEXT(NONE);
-    now = again_at;
+    now = next_call_at;
     count(3, 0);
     NEXT(PAUSE);
-    drive.pause_is_out = true;
+    drive.pause_in_flight = true;
     count(3, 0);
     NEXT(NONE);
-    ck_assert_int_eq(mono_diff(again_at, now), DRIVE_CALM_MS);
+    ck_assert_int_eq(mono_diff(next_call_at, now), DRIVE_IDLE_POLL_MS);
     drive_paused(&drive, true);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINED);
     serve(true);
@@ -64,7 +64,7 @@ START_TEST(logins_delay_a_pause_only_briefly)
 {
     hold(true);
     count(3, 1);
-    now = mono_add(now, DRIVE_SETTLE_MS);
+    now = mono_add(now, DRIVE_LOGIN_WAIT_MS);
     NEXT(PAUSE);
     drive_paused(&drive, true);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINED);
@@ -116,7 +116,7 @@ END_TEST
 
 START_TEST(adoption_in_a_pause)
 {
-    drive_forget(&drive);
+    drive_connection_lost(&drive);
     drive.intent = INTENT_UNDECIDED;
     NEXT(RELOAD);
     NEXT(NONE);
@@ -124,10 +124,10 @@ START_TEST(adoption_in_a_pause)
     count(1, 0);
     NEXT(PAUSE);
     drive_paused(&drive, false);
-    now = mono_add(now, DRIVE_HURRY_MS);
+    now = mono_add(now, DRIVE_URGENT_POLL_MS);
     count(1, 0);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINING);
-    now = mono_add(now, DRIVE_HURRY_MS);
+    now = mono_add(now, DRIVE_URGENT_POLL_MS);
     count(0, 0);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINED);
 }
@@ -135,7 +135,7 @@ END_TEST
 
 START_TEST(adoption_after_a_pause)
 {
-    drive_forget(&drive);
+    drive_connection_lost(&drive);
     NEXT(RELOAD);
     NEXT(RESUME);
 }
@@ -147,7 +147,7 @@ START_TEST(an_unplanned_hold_does_not_poll)
     NEXT(PAUSE);
     count(3, 0);
     NEXT(NONE);
-    ck_assert_int_eq(mono_diff(again_at, now), DRIVE_CALM_MS);
+    ck_assert_int_eq(mono_diff(next_call_at, now), DRIVE_IDLE_POLL_MS);
 }
 END_TEST
 

@@ -9,7 +9,7 @@
 enum { A, B, MEMBERS, HOLD_MS = 30000 };
 
 static struct follow follow;
-static struct sighting seen[MEMBERS];
+static struct member_report seen[MEMBERS];
 static struct mono now;
 
 static enum target_change pass(int64_t ms)
@@ -29,8 +29,8 @@ static enum target_change report(int member, enum pooler_server server, int64_t 
 static void set_up(void)
 {
     now = (struct mono){ 1000 };
-    seen[A] = (struct sighting){ .server = { "a", 0, "10.0.0.1", 5432, "postgres" } };
-    seen[B] = (struct sighting){ .server = { "b", 0, "10.0.0.2", 5432, "postgres" } };
+    seen[A] = (struct member_report){ .server = { "a", 0, "10.0.0.1", 5432, "postgres" } };
+    seen[B] = (struct member_report){ .server = { "b", 0, "10.0.0.2", 5432, "postgres" } };
     follow = follow_start(&(struct target){ .port = 0 }, now);
     ck_assert_int_eq(report(A, POOLER_SERVER_PRIMARY, 10, 0), TARGET_REPLACED);
     ck_assert_int_eq(report(B, POOLER_SERVER_UNAVAILABLE, 0, 0), TARGET_SAME);
@@ -66,7 +66,7 @@ START_TEST(silence_holds_nothing)
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
     report(A, POOLER_SERVER_UNKNOWN, 10, 0);
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
-    pass(2 * POOLER_FRESH_MS);
+    pass(2 * POOLER_VALID_MS);
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
 }
 END_TEST
@@ -84,7 +84,7 @@ START_TEST(a_stale_primary_cannot_win)
     report(B, POOLER_SERVER_PRIMARY, 11, 0);
     report(A, POOLER_SERVER_PRIMARY, 10, 77);
     seen[B].at.ms = 0;
-    pass(POOLER_FRESH_MS);
+    pass(POOLER_VALID_MS);
     ck_assert_str_eq(follow.target.member, "b");
     pass(1);
     ck_assert_str_eq(follow.target.member, "b");
@@ -94,7 +94,7 @@ END_TEST
 
 START_TEST(revisions_start_again_in_a_new_etcd)
 {
-    pass(POOLER_FRESH_MS + 1);
+    pass(POOLER_VALID_MS + 1);
     ck_assert_int_eq(report(B, POOLER_SERVER_PRIMARY, 2, 0), TARGET_REPLACED);
 }
 END_TEST

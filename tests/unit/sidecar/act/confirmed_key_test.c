@@ -14,7 +14,7 @@ START_TEST(the_value_names_the_timeline_and_the_position)
     int64_t revision = -1;
     lsn_t lsn = LSN_NONE;
     view_of_leader(&view);
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     ck_assert(!confirmed_key_value(key, &view, &value, &revision));
     confirmed_key_note_boundary(key, 100);
     ck_assert(confirmed_key_value(key, &view, &value, &revision));
@@ -22,7 +22,7 @@ START_TEST(the_value_names_the_timeline_and_the_position)
                      ERR_OK);
     ck_assert(timeline_equal(&timeline, &view.pg.timeline));
     ck_assert_uint_eq(lsn, 100);
-    ck_assert_int_eq(revision, view.store.sync.mod_revision);
+    ck_assert_int_eq(revision, view.dcs.sync.mod_revision);
     confirmed_key_free(key);
 }
 END_TEST

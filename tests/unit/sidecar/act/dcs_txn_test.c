@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../../support/lossy_proxy.h"
 #include "../../support/dcs_node.h"
+#include "../../support/lossy_proxy.h"
 #include "base/clock.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
@@ -15,7 +15,7 @@ enum { TTL_MS = 8000 };
 static struct loop *loop;
 static struct etcd_cluster servers;
 static struct lossy_proxy proxy;
-static struct store_node a;
+static struct dcs_node a;
 
 static void setup(void)
 {
@@ -26,13 +26,13 @@ static void setup(void)
     lossy_proxy_start(&proxy, loop, servers.servers[0].client_port);
     servers.urls[1] = servers.urls[0]; /* the same etcd, straight */
     servers.urls[0] = proxy.url;
-    store_node_start(&a, &servers, "a", TTL_MS);
-    store_node_wait(&a, store_node_ready, 20000);
+    dcs_node_start(&a, &servers, "a", TTL_MS);
+    dcs_node_wait(&a, dcs_node_ready, 20000);
 }
 
 static void teardown(void)
 {
-    store_node_stop(&a);
+    dcs_node_stop(&a);
     lossy_proxy_stop(&proxy);
     etcd_cluster_stop(&servers);
     loop_free(loop);
@@ -57,29 +57,29 @@ static int64_t revision_of(const char *name)
 START_TEST(a_lost_reply_is_found_out)
 {
     lose_the_next();
-    ck_assert_msg(store_node_step(&a, STEP_TAKE_KEY, "") == ERR_OK, "%s", a.error);
+    ck_assert_msg(dcs_node_step(&a, STEP_ACQUIRE_KEY, "") == ERR_OK, "%s", a.error);
     ck_assert_int_ge(proxy.lost, 1);
     const struct lease *lease = lease_keeper_lease(a.keeper);
     ck_assert(lease->owns_key);
     ck_assert_int_eq(lease->create_revision, revision_of("leader"));
-    store_node_wait(&a, store_node_holds, 4000);
+    dcs_node_wait(&a, dcs_node_holds, 4000);
 
     lose_the_next();
-    ck_assert_msg(store_node_step(&a, STEP_WRITE_SYNC, "") == ERR_OK, "%s", a.error);
+    ck_assert_msg(dcs_node_step(&a, STEP_WRITE_SYNC, "") == ERR_OK, "%s", a.error);
     ck_assert_int_ge(proxy.lost, 1);
     ck_assert_int_eq(a.memory.sync_mod_revision, revision_of("sync"));
 
     lose_the_next();
-    ck_assert_msg(store_node_step(&a, STEP_ADOPT_KEY, "") == ERR_OK, "%s", a.error);
+    ck_assert_msg(dcs_node_step(&a, STEP_ADOPT_KEY, "") == ERR_OK, "%s", a.error);
     ck_assert_int_eq(lease_keeper_lease(a.keeper)->mod_revision, revision_of("leader"));
     ck_assert_int_lt(lease_keeper_lease(a.keeper)->create_revision, revision_of("leader"));
 
     lose_the_next();
-    ck_assert_msg(store_node_step(&a, STEP_RELEASE_KEY, "b") == ERR_OK, "%s", a.error);
+    ck_assert_msg(dcs_node_step(&a, STEP_RELEASE_KEY, "b") == ERR_OK, "%s", a.error);
     ck_assert_ptr_null(cluster_value(a.cluster, "leader"));
-    struct view *view = store_node_view(&a);
-    ck_assert(view->store.holder.released);
-    ck_assert_str_eq(view->store.failover.candidate, "b");
+    struct view *view = dcs_node_view(&a);
+    ck_assert(view->dcs.holder.released);
+    ck_assert_str_eq(view->dcs.failover.candidate, "b");
     free(view);
 }
 END_TEST
@@ -87,11 +87,11 @@ END_TEST
 /* What somebody else wrote is no success of ours, however often it is tried. */
 START_TEST(a_foreign_write_is_not_taken_for_ours)
 {
-    ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    ck_assert_int_eq(store_node_step(&a, STEP_WRITE_SYNC, ""), ERR_OK);
-    store_node_put(&a, "/service/t/sync", "{\"leader\":\"z\",\"quorum\":0,\"sync_standby\":null}");
+    ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_WRITE_SYNC, ""), ERR_OK);
+    dcs_node_put(&a, "/service/t/sync", "{\"leader\":\"z\",\"quorum\":0,\"sync_standby\":null}");
     lose_the_next();
-    ck_assert_int_eq(store_node_step(&a, STEP_WRITE_SYNC, ""), ERR_CONFLICT);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_WRITE_SYNC, ""), ERR_CONFLICT);
     ck_assert_ptr_nonnull(strstr(a.error, "sync has changed"));
 }
 END_TEST
@@ -119,14 +119,14 @@ START_TEST(no_answer_is_a_timeout)
     proxy.loses = true;
     const char *only[] = { proxy.url, NULL };
     etcd_set_endpoints(a.etcd, only);
-    struct store_txn *txn = store_txn_new(loop, a.etcd, a.cluster);
-    store_txn_put(txn, "config", "{}", 0);
-    store_txn_send(txn, mono_add(began, 700), on_sent, &sent);
+    struct dcs_txn *txn = dcs_txn_new(loop, a.etcd, a.cluster);
+    dcs_txn_put(txn, "config", "{}", 0);
+    dcs_txn_send(txn, mono_add(began, 700), on_sent, &sent);
     ck_assert(!sent.done);
     run_until(loop, &sent.done, 5000);
     ck_assert_int_eq(sent.code, ERR_TIMEOUT);
     ck_assert_int_le(mono_diff(clock_mono(), began), 1500);
-    store_txn_free(txn);
+    dcs_txn_free(txn);
 }
 END_TEST
 
@@ -134,12 +134,12 @@ END_TEST
 START_TEST(a_lease_that_is_gone_is_named)
 {
     struct sent sent = { 0 };
-    struct store_txn *txn = store_txn_new(loop, a.etcd, a.cluster);
-    store_txn_put(txn, "members/a", "{}", 12345);
-    store_txn_send(txn, mono_add(clock_mono(), 2000), on_sent, &sent);
+    struct dcs_txn *txn = dcs_txn_new(loop, a.etcd, a.cluster);
+    dcs_txn_put(txn, "members/a", "{}", 12345);
+    dcs_txn_send(txn, mono_add(clock_mono(), 2000), on_sent, &sent);
     run_until(loop, &sent.done, 5000);
     ck_assert_int_eq(sent.code, ERR_NOT_FOUND);
-    store_txn_free(txn);
+    dcs_txn_free(txn);
 }
 END_TEST
 

@@ -7,15 +7,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../../support/rest_stub.h"
 #include "../../support/dcs_node.h"
+#include "../../support/rest_stub.h"
 #include "base/clock.h"
 #include "base/text.h"
 #include "tests/unit/support/suite.h"
 
 static struct loop *loop;
 static struct etcd_cluster servers;
-static struct store_node node;
+static struct dcs_node node;
 static struct failsafe_round *rounds;
 static struct rest_stub stubs[2];
 static struct failsafe_list list;
@@ -29,7 +29,7 @@ static void add_member(const char *name, const char *url)
 
 static void setup(void)
 {
-    loop = store_nodes_start(&servers, 1, &node, NULL);
+    loop = dcs_nodes_start(&servers, 1, &node, NULL);
     rounds = failsafe_round_new(&(struct failsafe_round_spec){
         .loop = loop, .http = node.http, .keeper = node.keeper, .username = "u", .password = "p" });
     rest_stub_start(&stubs[0], loop, "Accepted");
@@ -41,8 +41,8 @@ static void setup(void)
     text_copy(list.api_url, sizeof(list.api_url), "http://a:8008/patroni");
     add_member("b", stubs[0].url);
     add_member("c", stubs[1].url);
-    ck_assert_msg(store_node_step(&node, STEP_TAKE_KEY, "") == ERR_OK, "%s", node.error);
-    store_node_wait(&node, store_node_holds, 2000);
+    ck_assert_msg(dcs_node_step(&node, STEP_ACQUIRE_KEY, "") == ERR_OK, "%s", node.error);
+    dcs_node_wait(&node, dcs_node_holds, 2000);
 }
 
 static void teardown(void)
@@ -50,7 +50,7 @@ static void teardown(void)
     rounds = failsafe_round_free(rounds);
     rest_stub_stop(&stubs[0]);
     rest_stub_stop(&stubs[1]);
-    store_nodes_stop(&servers, &node, NULL);
+    dcs_nodes_stop(&servers, &node, NULL);
 }
 
 /* As the cycle does; true while the lease holds. */
@@ -67,8 +67,8 @@ static void expect_end(void)
 {
     struct mono stopped = clock_mono();
     etcd_server_signal(&servers, 0, SIGSTOP);
-    while (store_node_holds(&node)) {
-        ck_assert_int_lt(mono_diff(clock_mono(), stopped), STORE_NODES_TTL_MS + 500);
+    while (dcs_node_holds(&node)) {
+        ck_assert_int_lt(mono_diff(clock_mono(), stopped), DCS_NODES_TTL_MS + 500);
         cycles_for(50);
     }
     etcd_server_signal(&servers, 0, SIGCONT);
@@ -82,15 +82,15 @@ START_TEST(held_while_all_accept)
     const struct lease *lease = lease_keeper_lease(node.keeper);
     for (int at = 0; at < 140; at++) {
         cycles_for(50);
-        ck_assert_msg(store_node_holds(&node), "lost after %d ms", at * 50);
+        ck_assert_msg(dcs_node_holds(&node), "lost after %d ms", at * 50);
     }
     ck_assert_int_gt(stubs[0].asked, 4);
     ck_assert_int_gt(stubs[1].asked, 4);
     /* L3: the guard moves along. */
     ck_assert_int_eq(node.deadline.ms,
-                     lease->held_until.ms - lease_margin_ms(STORE_NODES_TTL_MS, false));
+                     lease->held_until.ms - lease_margin_ms(DCS_NODES_TTL_MS, false));
     ck_assert_int_eq(node.deadline_lease, lease->id);
-    ck_assert_int_le(lease->held_until.ms, clock_mono().ms + STORE_NODES_TTL_MS);
+    ck_assert_int_le(lease->held_until.ms, clock_mono().ms + DCS_NODES_TTL_MS);
     ck_assert(strncmp(stubs[0].request, "POST /failsafe ", 15) == 0);
     ck_assert_ptr_nonnull(strstr(stubs[0].request, "Authorization: Basic dTpw"));
     ck_assert_ptr_nonnull(strstr(stubs[0].request, "\"api_url\":\"http://a:8008/patroni\""));
@@ -128,8 +128,8 @@ START_TEST(alone)
 {
     list.n = 0;
     etcd_server_signal(&servers, 0, SIGSTOP);
-    cycles_for(2 * STORE_NODES_TTL_MS);
-    ck_assert(store_node_holds(&node));
+    cycles_for(2 * DCS_NODES_TTL_MS);
+    ck_assert(dcs_node_holds(&node));
     etcd_server_signal(&servers, 0, SIGCONT);
 }
 END_TEST

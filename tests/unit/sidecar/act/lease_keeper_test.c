@@ -14,11 +14,11 @@
 
 static struct loop *loop;
 static struct etcd_cluster servers;
-static struct store_node node;
+static struct dcs_node node;
 
 static void setup_servers(int n)
 {
-    loop = store_nodes_start(&servers, n, &node, NULL);
+    loop = dcs_nodes_start(&servers, n, &node, NULL);
 }
 
 static void setup(void)
@@ -40,31 +40,31 @@ static void setup_slow(void)
     http_setup();
     loop = loop_new();
     etcd_cluster_start(&servers, loop, 1, slow);
-    store_node_start(&node, &servers, "a", STORE_NODES_TTL_MS);
+    dcs_node_start(&node, &servers, "a", DCS_NODES_TTL_MS);
 }
 
 static void teardown(void)
 {
-    store_nodes_stop(&servers, &node, NULL);
+    dcs_nodes_stop(&servers, &node, NULL);
 }
 
 static void take(void)
 {
-    ck_assert_msg(store_node_step(&node, STEP_TAKE_KEY, "") == ERR_OK, "%s", node.error);
-    store_node_wait(&node, store_node_holds, 2000);
+    ck_assert_msg(dcs_node_step(&node, STEP_ACQUIRE_KEY, "") == ERR_OK, "%s", node.error);
+    dcs_node_wait(&node, dcs_node_holds, 2000);
 }
 
-static bool holds_no_more(struct store_node *who)
+static bool holds_no_more(struct dcs_node *who)
 {
-    return !store_node_holds(who);
+    return !dcs_node_holds(who);
 }
 
-static bool counts_the_shorter(struct store_node *who)
+static bool counts_the_shorter(struct dcs_node *who)
 {
-    return lease_keeper_lease(who->keeper)->ttl_ms == STORE_NODES_TTL_MS;
+    return lease_keeper_lease(who->keeper)->ttl_ms == DCS_NODES_TTL_MS;
 }
 
-static bool told_thrice(struct store_node *who)
+static bool told_thrice(struct dcs_node *who)
 {
     return who->deadlines >= 3;
 }
@@ -75,14 +75,14 @@ START_TEST(a_renewal_counts)
 {
     take();
     const struct lease *lease = lease_keeper_lease(node.keeper);
-    ck_assert_int_le(lease->held_until.ms, clock_mono().ms + STORE_NODES_TTL_MS);
+    ck_assert_int_le(lease->held_until.ms, clock_mono().ms + DCS_NODES_TTL_MS);
     ck_assert_int_eq(node.deadline.ms,
-                     lease->held_until.ms - lease_margin_ms(STORE_NODES_TTL_MS, false));
+                     lease->held_until.ms - lease_margin_ms(DCS_NODES_TTL_MS, false));
     ck_assert_int_eq(node.deadline_lease, lease->id);
     int64_t before_ms = lease->held_until.ms;
-    store_node_wait(&node, told_thrice, 10000);
+    dcs_node_wait(&node, told_thrice, 10000);
     ck_assert_int_gt(lease->held_until.ms, before_ms);
-    ck_assert_int_eq(lease_keeper_stats(node.keeper)->last, LEASE_COUNTS);
+    ck_assert_int_eq(lease_keeper_stats(node.keeper)->last, LEASE_CONFIRMED);
 }
 END_TEST
 
@@ -95,11 +95,11 @@ START_TEST(the_guard_is_told_again)
     run_for(loop, 200); /* what had been answered already */
     const struct mono told = node.deadline;
     int times = node.deadlines;
-    ck_assert_int_eq(store_node_step(&node, STEP_GUARD_DEADLINE, ""), ERR_OK);
+    ck_assert_int_eq(dcs_node_step(&node, STEP_GUARD_DEADLINE, ""), ERR_OK);
     ck_assert_int_eq(node.deadlines, times + 1);
     ck_assert_int_eq(node.deadline.ms, told.ms);
-    store_node_wait(&node, holds_no_more, STORE_NODES_TTL_MS + 500);
-    ck_assert_int_eq(store_node_step(&node, STEP_GUARD_DEADLINE, ""), ERR_OK);
+    dcs_node_wait(&node, holds_no_more, DCS_NODES_TTL_MS + 500);
+    ck_assert_int_eq(dcs_node_step(&node, STEP_GUARD_DEADLINE, ""), ERR_OK);
     ck_assert_int_eq(node.deadlines, times + 1);
     etcd_server_signal(&servers, 0, SIGCONT);
 }
@@ -113,20 +113,20 @@ START_TEST(a_stopped_etcd_renews_nothing)
     etcd_server_signal(&servers, 0, SIGSTOP);
     run_for(loop, 200); /* what had been answered already */
     int64_t until_ms = lease_keeper_lease(node.keeper)->held_until.ms;
-    store_node_wait(&node, holds_no_more, STORE_NODES_TTL_MS + 500);
+    dcs_node_wait(&node, holds_no_more, DCS_NODES_TTL_MS + 500);
     ck_assert_int_eq(lease_keeper_lease(node.keeper)->held_until.ms, until_ms);
     etcd_server_signal(&servers, 0, SIGCONT);
     run_for(loop, 1500);
-    ck_assert(!store_node_holds(&node));
+    ck_assert(!dcs_node_holds(&node));
 }
 END_TEST
 
-static bool not_owned(struct store_node *who)
+static bool not_owned(struct dcs_node *who)
 {
     return !lease_keeper_lease(who->keeper)->owns_key;
 }
 
-static bool another_lease(struct store_node *who)
+static bool another_lease(struct dcs_node *who)
 {
     const struct lease *lease = lease_keeper_lease(who->keeper);
     return lease->id != 0 && lease->id != who->deadline_lease;
@@ -144,14 +144,14 @@ START_TEST(a_revoked_lease_is_noticed)
 {
     take();
     bool done = false;
-    struct etcd_how how = { .timeout_ms = 2000, .endpoint = ETCD_ANY };
+    struct etcd_options how = { .timeout_ms = 2000, .endpoint = ETCD_ANY };
     struct etcd_call *call =
         etcd_lease_revoke(node.etcd, lease_keeper_lease(node.keeper)->id, how, on_lease, &done);
     run_until(loop, &done, 2000);
     etcd_call_free(call);
-    store_node_wait(&node, not_owned, STORE_NODES_TTL_MS / 2);
-    ck_assert(!store_node_holds(&node));
-    store_node_wait(&node, another_lease, STORE_NODES_TTL_MS);
+    dcs_node_wait(&node, not_owned, DCS_NODES_TTL_MS / 2);
+    ck_assert(!dcs_node_holds(&node));
+    dcs_node_wait(&node, another_lease, DCS_NODES_TTL_MS);
 }
 END_TEST
 
@@ -161,9 +161,9 @@ START_TEST(a_deleted_key_is_noticed)
 {
     take();
     int64_t id = lease_keeper_lease(node.keeper)->id;
-    store_node_put(&node, "/service/t/leader", NULL);
-    store_node_wait(&node, not_owned, STORE_NODES_TTL_MS / 2);
-    run_for(loop, STORE_NODES_TTL_MS);
+    dcs_node_put(&node, "/service/t/leader", NULL);
+    dcs_node_wait(&node, not_owned, DCS_NODES_TTL_MS / 2);
+    run_for(loop, DCS_NODES_TTL_MS);
     ck_assert_int_eq(lease_keeper_lease(node.keeper)->id, id);
 }
 END_TEST
@@ -175,10 +175,10 @@ START_TEST(a_second_endpoint_takes_over)
     take();
     for (int server = 0; server < 3; server++) {
         etcd_server_signal(&servers, server, SIGSTOP);
-        struct mono end = mono_add(clock_mono(), STORE_NODES_TTL_MS);
+        struct mono end = mono_add(clock_mono(), DCS_NODES_TTL_MS);
         while (mono_before(clock_mono(), end)) {
             run_for(loop, 20);
-            ck_assert_msg(store_node_holds(&node), "lost while m%d stood still", server);
+            ck_assert_msg(dcs_node_holds(&node), "lost while m%d stood still", server);
         }
         /* Nor does it hold up whoever asks whichever endpoint is the present one. */
         ck_assert_int_ne(etcd_endpoint_current(node.etcd),
@@ -187,7 +187,7 @@ START_TEST(a_second_endpoint_takes_over)
         etcd_server_kill(&servers, server);
         etcd_server_start(&servers, server);
         etcd_server_wait(&servers, node.etcd, server);
-        run_for(loop, STORE_NODES_TTL_MS);
+        run_for(loop, DCS_NODES_TTL_MS);
     }
 }
 END_TEST
@@ -196,15 +196,15 @@ END_TEST
 START_TEST(a_renewal_publishes_the_confirmed_position)
 {
     take();
-    ck_assert_int_eq(store_node_step(&node, STEP_WRITE_SYNC, ""), ERR_OK);
+    ck_assert_int_eq(dcs_node_step(&node, STEP_WRITE_SYNC, ""), ERR_OK);
     node.confirmed = "{\"timeline\":1,\"history\":[],\"lsn\":4711}";
     WAIT_UNTIL(loop, cluster_value(node.cluster, "pgvigil/confirmed") != NULL);
     ck_assert_str_eq(cluster_value(node.cluster, "pgvigil/confirmed"), node.confirmed);
-    struct view *view = store_node_view(&node);
-    ck_assert(view->store.confirmed_exists);
-    ck_assert_uint_eq(view->store.confirmed_lsn, 4711);
+    struct view *view = dcs_node_view(&node);
+    ck_assert(view->dcs.confirmed_exists);
+    ck_assert_uint_eq(view->dcs.confirmed_lsn, 4711);
     free(view);
-    ck_assert(store_node_holds(&node));
+    ck_assert(dcs_node_holds(&node));
 }
 END_TEST
 
@@ -216,7 +216,7 @@ START_TEST(a_stalled_process_is_not_renewed)
     node.stalls = true; /* stall_limit is 1 s there */
     run_for(loop, 2500);
     ck_assert(lease_keeper_stats(node.keeper)->stalled);
-    store_node_wait(&node, holds_no_more, STORE_NODES_TTL_MS + 500);
+    dcs_node_wait(&node, holds_no_more, DCS_NODES_TTL_MS + 500);
 }
 END_TEST
 
@@ -224,9 +224,9 @@ END_TEST
 START_TEST(a_suspended_lease_runs_out)
 {
     take();
-    lease_keeper_suspend(node.keeper, true);
+    lease_keeper_suspend_renewal(node.keeper, true);
     int64_t until_ms = lease_keeper_lease(node.keeper)->held_until.ms;
-    store_node_wait(&node, holds_no_more, STORE_NODES_TTL_MS + 500);
+    dcs_node_wait(&node, holds_no_more, DCS_NODES_TTL_MS + 500);
     ck_assert_int_eq(lease_keeper_lease(node.keeper)->held_until.ms, until_ms);
 }
 END_TEST
@@ -238,7 +238,7 @@ static void wait_for_length(int64_t ttl_ms)
     while (lease_keeper_lease(node.keeper)->ttl_ms != ttl_ms ||
            lease_keeper_lease(node.keeper)->id == former) {
         run_for(loop, 10);
-        ck_assert_msg(store_node_holds(&node), "a gap");
+        ck_assert_msg(dcs_node_holds(&node), "a gap");
         ck_assert_msg(mono_before(clock_mono(), end), "the ttl does not change");
     }
 }
@@ -246,20 +246,20 @@ static void wait_for_length(int64_t ttl_ms)
 static void check_moved(void)
 {
     const struct lease *lease = lease_keeper_lease(node.keeper);
-    struct view *view = store_node_view(&node);
-    ck_assert_int_eq(view->store.leader_lease, lease->id);
-    ck_assert_int_eq(view->store.leader_create_revision, lease->create_revision);
-    ck_assert_int_eq(view->store.leader_mod_revision, lease->mod_revision);
-    ck_assert_int_eq(view->store.holder.lease_id, lease->id);
-    ck_assert(!view->store.holder.released);
+    struct view *view = dcs_node_view(&node);
+    ck_assert_int_eq(view->dcs.leader_lease, lease->id);
+    ck_assert_int_eq(view->dcs.leader_create_revision, lease->create_revision);
+    ck_assert_int_eq(view->dcs.leader_mod_revision, lease->mod_revision);
+    ck_assert_int_eq(view->dcs.holder.lease_id, lease->id);
+    ck_assert(!view->dcs.holder.released);
     free(view);
 }
 
 /* I1: etcd may end a lease early. Who finds the key gone waits for as long as the last trace says. */
 static void check_trace(void)
 {
-    struct view *view = store_node_view(&node);
-    ck_assert_int_le(node.deadline.ms, clock_mono().ms + view->store.renewed_ttl_ms);
+    struct view *view = dcs_node_view(&node);
+    ck_assert_int_le(node.deadline.ms, clock_mono().ms + view->dcs.renewed_ttl_ms);
     free(view);
 }
 
@@ -268,18 +268,18 @@ static void check_trace(void)
 START_TEST(a_new_ttl_moves_the_key)
 {
     take();
-    lease_keeper_set_ttl(node.keeper, 2 * STORE_NODES_TTL_MS);
-    wait_for_length(2 * STORE_NODES_TTL_MS);
+    lease_keeper_set_ttl(node.keeper, 2 * DCS_NODES_TTL_MS);
+    wait_for_length(2 * DCS_NODES_TTL_MS);
     check_moved();
     run_for(loop, 2000);
-    ck_assert(store_node_holds(&node));
+    ck_assert(dcs_node_holds(&node));
     ck_assert_int_eq(node.deadline_lease, lease_keeper_lease(node.keeper)->id);
-    ck_assert_int_gt(node.deadline.ms, clock_mono().ms + STORE_NODES_TTL_MS);
+    ck_assert_int_gt(node.deadline.ms, clock_mono().ms + DCS_NODES_TTL_MS);
 
-    lease_keeper_set_ttl(node.keeper, STORE_NODES_TTL_MS);
+    lease_keeper_set_ttl(node.keeper, DCS_NODES_TTL_MS);
     lease_keeper_set_ttl(node.keeper,
-                         2 * STORE_NODES_TTL_MS); /* and back, before anything happened */
-    lease_keeper_set_ttl(node.keeper, STORE_NODES_TTL_MS);
+                         2 * DCS_NODES_TTL_MS); /* and back, before anything happened */
+    lease_keeper_set_ttl(node.keeper, DCS_NODES_TTL_MS);
     int64_t told_ms = node.deadline.ms;
     int64_t former = lease_keeper_lease(node.keeper)->id;
     ck_assert_int_eq(node.deadline_lease, former);
@@ -288,13 +288,13 @@ START_TEST(a_new_ttl_moves_the_key)
         run_for(loop, 5);
         told_ms = told_ms > node.deadline.ms ? told_ms : node.deadline.ms;
         check_trace();
-        ck_assert_msg(store_node_holds(&node), "a gap");
+        ck_assert_msg(dcs_node_holds(&node), "a gap");
         ck_assert(mono_before(clock_mono(), end));
     }
-    ck_assert_int_le(told_ms, clock_mono().ms + STORE_NODES_TTL_MS);
+    ck_assert_int_le(told_ms, clock_mono().ms + DCS_NODES_TTL_MS);
     check_moved();
     run_for(loop, 1500);
-    ck_assert(store_node_holds(&node));
+    ck_assert(dcs_node_holds(&node));
     ck_assert_int_eq(node.deadline_lease, lease_keeper_lease(node.keeper)->id);
     ck_assert(!node.cookie_behind); /* L7: at no time could a new process not adopt */
 }
@@ -303,17 +303,17 @@ END_TEST
 /* A ttl that comes back while the key still has the lease of that length: it counts once a trace has told it. */
 START_TEST(a_ttl_that_comes_back)
 {
-    lease_keeper_set_ttl(node.keeper, 2 * STORE_NODES_TTL_MS);
-    store_node_wait(&node, another_lease, 2000);
+    lease_keeper_set_ttl(node.keeper, 2 * DCS_NODES_TTL_MS);
+    dcs_node_wait(&node, another_lease, 2000);
     take();
-    lease_keeper_set_ttl(node.keeper, STORE_NODES_TTL_MS);
-    store_node_wait(&node, counts_the_shorter, STORE_NODES_TTL_MS);
-    lease_keeper_set_ttl(node.keeper, 2 * STORE_NODES_TTL_MS);
-    struct mono end = mono_add(clock_mono(), 2 * STORE_NODES_TTL_MS);
+    lease_keeper_set_ttl(node.keeper, DCS_NODES_TTL_MS);
+    dcs_node_wait(&node, counts_the_shorter, DCS_NODES_TTL_MS);
+    lease_keeper_set_ttl(node.keeper, 2 * DCS_NODES_TTL_MS);
+    struct mono end = mono_add(clock_mono(), 2 * DCS_NODES_TTL_MS);
     while (mono_before(clock_mono(), end)) {
         run_for(loop, 5);
         check_trace();
-        ck_assert(store_node_holds(&node));
+        ck_assert(dcs_node_holds(&node));
     }
 }
 END_TEST
@@ -322,13 +322,13 @@ END_TEST
 START_TEST(a_promise_counts_for_the_present_ttl)
 {
     take();
-    lease_keeper_promised(node.keeper, clock_mono(), 4 * STORE_NODES_TTL_MS);
+    lease_keeper_failsafe_acked(node.keeper, clock_mono(), 4 * DCS_NODES_TTL_MS);
     ck_assert_int_le(lease_keeper_lease(node.keeper)->held_until.ms,
-                     clock_mono().ms + STORE_NODES_TTL_MS);
+                     clock_mono().ms + DCS_NODES_TTL_MS);
 }
 END_TEST
 
-static bool proved_without_key(struct store_node *who)
+static bool proved_without_key(struct dcs_node *who)
 {
     const struct lease *lease = lease_keeper_lease(who->keeper);
     return !lease->owns_key && lease->proof.ttl_ms != 0;
@@ -338,10 +338,10 @@ static bool proved_without_key(struct store_node *who)
 START_TEST(a_lost_key_leaves_the_promises)
 {
     take();
-    lease_keeper_promised(node.keeper, clock_mono(), STORE_NODES_TTL_MS);
-    store_node_put(&node, "/service/t/leader", NULL);
-    store_node_wait(&node, proved_without_key, 2 * STORE_NODES_TTL_MS);
-    ck_assert_int_eq(lease_keeper_promise_ms(node.keeper), STORE_NODES_TTL_MS);
+    lease_keeper_failsafe_acked(node.keeper, clock_mono(), DCS_NODES_TTL_MS);
+    dcs_node_put(&node, "/service/t/leader", NULL);
+    dcs_node_wait(&node, proved_without_key, 2 * DCS_NODES_TTL_MS);
+    ck_assert_int_eq(lease_keeper_failsafe_ttl_ms(node.keeper), DCS_NODES_TTL_MS);
 }
 END_TEST
 
@@ -352,10 +352,10 @@ static void on_length(void *arg, const struct etcd_lease_result *result)
 }
 
 /* What etcd has granted to us. */
-static int64_t granted_s(const struct store_node *who)
+static int64_t granted_s(const struct dcs_node *who)
 {
     int64_t granted = 0;
-    struct etcd_how how = { .timeout_ms = 2000, .endpoint = ETCD_ANY };
+    struct etcd_options how = { .timeout_ms = 2000, .endpoint = ETCD_ANY };
     struct etcd_call *call = etcd_lease_time_to_live(who->etcd, lease_keeper_lease(who->keeper)->id,
                                                      how, on_length, &granted);
     struct mono end = mono_add(clock_mono(), 2000);
@@ -368,34 +368,34 @@ static int64_t granted_s(const struct store_node *who)
 /* The settings of the store are read while a lease is asked for by those of the file. */
 START_TEST(a_ttl_that_changes_before_the_grant)
 {
-    struct store_node late;
-    store_node_start(&late, &servers, "late", 3 * STORE_NODES_TTL_MS);
-    lease_keeper_set_ttl(late.keeper, STORE_NODES_TTL_MS);
-    store_node_wait(&late, store_node_ready, 2000);
-    ck_assert_int_eq(granted_s(&late), STORE_NODES_TTL_MS / 1000);
-    store_node_stop(&late);
+    struct dcs_node late;
+    dcs_node_start(&late, &servers, "late", 3 * DCS_NODES_TTL_MS);
+    lease_keeper_set_ttl(late.keeper, DCS_NODES_TTL_MS);
+    dcs_node_wait(&late, dcs_node_ready, 2000);
+    ck_assert_int_eq(granted_s(&late), DCS_NODES_TTL_MS / 1000);
+    dcs_node_stop(&late);
 }
 END_TEST
 
 /* Part 3: "where etcd grants more than was asked the lease is used and counts for the ttl only". */
 START_TEST(a_ttl_below_the_floor_counts)
 {
-    store_node_wait(&node, store_node_ready, 20000);
-    ck_assert_int_gt(granted_s(&node), STORE_NODES_TTL_MS / 1000);
+    dcs_node_wait(&node, dcs_node_ready, 20000);
+    ck_assert_int_gt(granted_s(&node), DCS_NODES_TTL_MS / 1000);
     int64_t first = lease_keeper_lease(node.keeper)->id;
-    run_for(loop, STORE_NODES_TTL_MS); /* it is not asked for again and again */
+    run_for(loop, DCS_NODES_TTL_MS); /* it is not asked for again and again */
     ck_assert_int_eq(lease_keeper_lease(node.keeper)->id, first);
     take();
     ck_assert_int_le(lease_keeper_lease(node.keeper)->held_until.ms,
-                     clock_mono().ms + STORE_NODES_TTL_MS);
-    lease_keeper_set_ttl(node.keeper, 4 * STORE_NODES_TTL_MS);
-    wait_for_length(4 * STORE_NODES_TTL_MS);
-    lease_keeper_set_ttl(node.keeper, STORE_NODES_TTL_MS);
-    wait_for_length(STORE_NODES_TTL_MS);
+                     clock_mono().ms + DCS_NODES_TTL_MS);
+    lease_keeper_set_ttl(node.keeper, 4 * DCS_NODES_TTL_MS);
+    wait_for_length(4 * DCS_NODES_TTL_MS);
+    lease_keeper_set_ttl(node.keeper, DCS_NODES_TTL_MS);
+    wait_for_length(DCS_NODES_TTL_MS);
     int64_t moved = lease_keeper_lease(node.keeper)->id;
-    run_for(loop, STORE_NODES_TTL_MS);
+    run_for(loop, DCS_NODES_TTL_MS);
     ck_assert_int_eq(lease_keeper_lease(node.keeper)->id, moved);
-    ck_assert(store_node_holds(&node));
+    ck_assert(dcs_node_holds(&node));
 }
 END_TEST
 

@@ -14,8 +14,8 @@
 
 static struct loop *loop;
 static struct etcd_cluster servers;
-static struct store_node a;
-static struct store_node b;
+static struct dcs_node a;
+static struct dcs_node b;
 
 /* No test here is about the lease, so it outlasts the pauses of a busy machine. A test runs for a fixed time only
  * to see that something does not happen. */
@@ -30,18 +30,18 @@ static void setup(void)
     http_setup();
     loop = loop_new();
     etcd_cluster_start(&servers, loop, 1, NULL);
-    store_node_start(&a, &servers, "a", TTL_MS);
-    store_node_start(&b, &servers, "b", TTL_MS);
-    store_node_wait(&a, store_node_ready, WAIT_MS);
-    store_node_wait(&b, store_node_ready, WAIT_MS);
+    dcs_node_start(&a, &servers, "a", TTL_MS);
+    dcs_node_start(&b, &servers, "b", TTL_MS);
+    dcs_node_wait(&a, dcs_node_ready, WAIT_MS);
+    dcs_node_wait(&b, dcs_node_ready, WAIT_MS);
 }
 
 static void teardown(void)
 {
-    store_nodes_stop(&servers, &a, &b);
+    dcs_nodes_stop(&servers, &a, &b);
 }
 
-static struct cluster_key key_of(struct store_node *node, const char *name)
+static struct cluster_key key_of(struct dcs_node *node, const char *name)
 {
     struct cluster_key key = { .value = "(none)" };
     (void)cluster_get(node->cluster, name, &key);
@@ -69,7 +69,7 @@ static void wait_for_key(struct expected expected)
                   key_of(&b, expected.name).value, expected.value);
 }
 
-static bool member_key_has_own_lease(struct store_node *node)
+static bool member_key_has_own_lease(struct dcs_node *node)
 {
     publish_member(node->publish, RUNNING);
     int64_t lease = lease_keeper_lease(node->keeper)->id;
@@ -90,9 +90,9 @@ START_TEST(the_member_key_follows_the_lease)
     }
     ck_assert_int_eq(key_of(&a, "members/a").mod_revision, key.mod_revision);
 
-    keeper_give_up(lease_keeper_state(a.keeper), clock_mono());
-    lease_keeper_run(a.keeper);
-    store_node_wait(&a, member_key_has_own_lease, WAIT_MS);
+    keeper_revoke_lease(lease_keeper_state(a.keeper), clock_mono());
+    lease_keeper_run_effects(a.keeper);
+    dcs_node_wait(&a, member_key_has_own_lease, WAIT_MS);
     ck_assert_int_ne(key_of(&b, "members/a").lease, key.lease);
 }
 END_TEST
@@ -107,7 +107,7 @@ START_TEST(a_foreign_value_is_put_right)
 {
     wait_for_key((struct expected){ "members/a", RUNNING, publish_member });
     int64_t revision = key_of(&a, "members/a").mod_revision;
-    store_node_put(&b, "/service/t/members/a", "{}");
+    dcs_node_put(&b, "/service/t/members/a", "{}");
     ck_assert(until(loop, member_key_changed, &revision, WAIT_MS));
     wait_for_key((struct expected){ "members/a", RUNNING, publish_member });
 }
@@ -119,7 +119,7 @@ START_TEST(status_is_the_leaders)
     publish_status(a.publish, 100);
     run_for(loop, 200);
     ck_assert_str_eq(key_of(&a, "status").value, "(none)");
-    ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
     struct mono began = clock_mono();
     publish_status(a.publish, 101);
     wait_for_key((struct expected){ "status", "{\"optime\":101}" });
@@ -130,13 +130,13 @@ START_TEST(status_is_the_leaders)
 }
 END_TEST
 
-static bool failsafe_is_committed(struct store_node *node)
+static bool failsafe_is_committed(struct dcs_node *node)
 {
     publish_failsafe(node->publish, NAMES_A); /* as each cycle does */
     return publish_failsafe_committed(node->publish);
 }
 
-static bool emptying_is_in_doubt(struct store_node *node)
+static bool emptying_is_in_doubt(struct dcs_node *node)
 {
     publish_failsafe(node->publish, "{}");
     return !publish_failsafe_committed(node->publish);
@@ -146,14 +146,14 @@ static bool emptying_is_in_doubt(struct store_node *node)
  * again. */
 START_TEST(a_doubt_about_failsafe_ends)
 {
-    ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    store_node_wait(&a, failsafe_is_committed, WAIT_MS);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
+    dcs_node_wait(&a, failsafe_is_committed, WAIT_MS);
     etcd_server_kill(&servers, 0);
-    store_node_wait(&a, emptying_is_in_doubt, WAIT_MS);
+    dcs_node_wait(&a, emptying_is_in_doubt, WAIT_MS);
     run_for(loop, 2500); /* all its tries */
     ck_assert(!publish_failsafe_committed(a.publish));
     etcd_server_start(&servers, 0);
-    store_node_wait(&a, failsafe_is_committed, WAIT_MS);
+    dcs_node_wait(&a, failsafe_is_committed, WAIT_MS);
 }
 END_TEST
 
@@ -162,13 +162,13 @@ END_TEST
 START_TEST(failsafe_is_committed_or_in_doubt)
 {
     ck_assert(publish_failsafe_committed(a.publish));
-    ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
     publish_failsafe(a.publish, NAMES_A);
     ck_assert(!publish_failsafe_committed(a.publish)); /* under way */
     wait_for_key((struct expected){ "failsafe", NAMES_A, publish_failsafe });
     ck_assert(publish_failsafe_committed(a.publish));
     etcd_server_signal(&servers, 0, SIGSTOP);
-    store_node_wait(&a, emptying_is_in_doubt, WAIT_MS);
+    dcs_node_wait(&a, emptying_is_in_doubt, WAIT_MS);
     run_for(loop, 2500);
     ck_assert(!publish_failsafe_committed(a.publish));
     etcd_server_signal(&servers, 0, SIGCONT);
@@ -186,7 +186,7 @@ static void publish_and_change(struct publish *publish, const char *value)
 /* L6: whom it may name is known in the cycle alone: what could not be written then is not written later. */
 START_TEST(failsafe_waits_for_its_cycle)
 {
-    ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
     wait_for_key((struct expected){ "failsafe", NAMES_A, publish_and_change });
     run_for(loop, 1000);
     ck_assert_str_eq(key_of(&b, "failsafe").value, NAMES_A);
@@ -194,7 +194,7 @@ START_TEST(failsafe_waits_for_its_cycle)
 }
 END_TEST
 
-static int count_events(struct store_node *node)
+static int count_events(struct dcs_node *node)
 {
     struct cluster_key key = { .name = "" };
     int n = 0;
@@ -203,12 +203,12 @@ static int count_events(struct store_node *node)
     return n;
 }
 
-static bool ring_is_full(struct store_node *node)
+static bool ring_is_full(struct dcs_node *node)
 {
     return count_events(node) >= LIMIT_EVENTS;
 }
 
-static bool sees_the_last_event(struct store_node *node)
+static bool sees_the_last_event(struct dcs_node *node)
 {
     struct cluster_key key;
     return cluster_get(node->cluster, "pgvigil/events/16", &key) &&
@@ -224,7 +224,7 @@ START_TEST(events_make_one_ring)
         publish_event(a.publish, "test", text);
         publish_event(b.publish, "test", text);
     }
-    store_node_wait(&a, sees_the_last_event, 3 * WAIT_MS);
+    dcs_node_wait(&a, sees_the_last_event, 3 * WAIT_MS);
     ck_assert_int_eq(count_events(&a), 64);
     struct cluster_key key = key_of(&a, "pgvigil/events/16");
     ck_assert_msg(text_starts_with(key.value, "{\"n\":80,\"at\":\"20"), "%s", key.value);
@@ -235,14 +235,14 @@ START_TEST(events_make_one_ring)
 END_TEST
 
 /* What happens while the store is away is told when it is back. */
-START_TEST(events_wait_for_the_store)
+START_TEST(events_wait_for_the_dcs)
 {
     etcd_server_signal(&servers, 0, SIGSTOP);
     for (int event = 0; event < LIMIT_EVENTS + 10; event++)
         publish_event(a.publish, "test", "while away");
     run_for(loop, 500);
     etcd_server_signal(&servers, 0, SIGCONT);
-    store_node_wait(&a, ring_is_full, 3 * WAIT_MS);
+    dcs_node_wait(&a, ring_is_full, 3 * WAIT_MS);
 }
 END_TEST
 
@@ -262,6 +262,6 @@ int main(void)
     tcase_add_test(slow, failsafe_is_committed_or_in_doubt);
     tcase_add_test(slow, a_doubt_about_failsafe_ends);
     tcase_add_test(slow, failsafe_waits_for_its_cycle);
-    tcase_add_test(slow, events_wait_for_the_store);
+    tcase_add_test(slow, events_wait_for_the_dcs);
     return suite_run(suite);
 }

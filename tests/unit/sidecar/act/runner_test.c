@@ -50,9 +50,9 @@ static struct step_op *fake_start(const struct step_call *call, bool by_postgres
     return &op->op;
 }
 
-bool steps_store_has(enum step_kind kind)
+bool steps_dcs_has(enum step_kind kind)
 {
-    return kind == STEP_TAKE_KEY || kind == STEP_WRITE_SYNC;
+    return kind == STEP_ACQUIRE_KEY || kind == STEP_WRITE_SYNC;
 }
 
 bool steps_postgres_has(enum step_kind kind)
@@ -61,14 +61,14 @@ bool steps_postgres_has(enum step_kind kind)
            kind == STEP_REACH_LEADER;
 }
 
-void steps_store_begin(struct steps_store *steps, const struct view *view)
+void steps_dcs_begin(struct steps_dcs *steps, const struct view *view)
 {
     (void)steps;
     (void)view;
     fake.begun++;
 }
 
-struct step_op *steps_store_start(struct steps_store *steps, const struct step_call *call)
+struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call *call)
 {
     (void)steps;
     return fake_start(call, false);
@@ -123,7 +123,7 @@ static void tear_down(void)
 static void start(enum step_kind first, enum step_kind second)
 {
     test.machine.run.plan = (struct plan){
-        ACT_SETTLE, 2, { { .kind = first, .deadline_ms = 1000 }, { .kind = second } }
+        ACT_POST_PROMOTION, 2, { { .kind = first, .deadline_ms = 1000 }, { .kind = second } }
     };
     step_machine(MACHINE_ACT);
 }

@@ -15,44 +15,44 @@
 
 static struct loop *loop;
 static struct etcd_cluster servers;
-static struct store_node a;
-static struct store_node b;
+static struct dcs_node a;
+static struct dcs_node b;
 
 static void setup(void)
 {
-    loop = store_nodes_start(&servers, 1, &a, &b);
+    loop = dcs_nodes_start(&servers, 1, &a, &b);
 }
 
 static void teardown(void)
 {
-    store_nodes_stop(&servers, &a, &b);
+    dcs_nodes_stop(&servers, &a, &b);
 }
 
 #define STEP_OK(node, kind, name)                                                                  \
-    ck_assert_msg(store_node_step(node, kind, name) == ERR_OK, "%s", (node)->error)
+    ck_assert_msg(dcs_node_step(node, kind, name) == ERR_OK, "%s", (node)->error)
 #define STEP_FAILS(node, kind, name, code, text)                                                   \
     do {                                                                                           \
-        ck_assert_int_eq(store_node_step(node, kind, name), code);                                 \
+        ck_assert_int_eq(dcs_node_step(node, kind, name), code);                                   \
         ck_assert_msg(strstr((node)->error, text) != NULL, "%s", (node)->error);                   \
     } while (0)
 
-static void take(struct store_node *node)
+static void take(struct dcs_node *node)
 {
-    STEP_OK(node, STEP_TAKE_KEY, "");
-    store_node_wait(node, store_node_holds, 2000);
+    STEP_OK(node, STEP_ACQUIRE_KEY, "");
+    dcs_node_wait(node, dcs_node_holds, 2000);
 }
 
-static bool sees_no_leader(struct store_node *node)
+static bool sees_no_leader(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "leader") == NULL;
 }
 
-static bool sees_leader(struct store_node *node)
+static bool sees_leader(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "leader") != NULL;
 }
 
-static const char *value(struct store_node *node, const char *name)
+static const char *value(struct dcs_node *node, const char *name)
 {
     const char *found = cluster_value(node->cluster, name);
     return found != NULL ? found : "(none)";
@@ -68,7 +68,7 @@ static void on_lease(void *arg, const struct etcd_lease_result *result)
 static void end_lease(int64_t lease)
 {
     bool done = false;
-    struct etcd_how how = { .timeout_ms = 2000, .endpoint = ETCD_ANY };
+    struct etcd_options how = { .timeout_ms = 2000, .endpoint = ETCD_ANY };
     struct etcd_call *call = etcd_lease_revoke(b.etcd, lease, how, on_lease, &done);
     run_until(loop, &done, 2000);
     etcd_call_free(call);
@@ -80,21 +80,21 @@ START_TEST(the_key_is_taken_once)
 {
     take(&a);
     ck_assert_str_eq(value(&a, "leader"), "a");
-    store_node_wait(&b, sees_leader, 500);
-    struct view *view = store_node_view(&b);
-    ck_assert_str_eq(view->store.leader, "a");
-    ck_assert_int_eq(view->store.leader_lease, lease_keeper_lease(a.keeper)->id);
-    ck_assert_int_eq(view->store.leader_create_revision,
+    dcs_node_wait(&b, sees_leader, 500);
+    struct view *view = dcs_node_view(&b);
+    ck_assert_str_eq(view->dcs.leader, "a");
+    ck_assert_int_eq(view->dcs.leader_lease, lease_keeper_lease(a.keeper)->id);
+    ck_assert_int_eq(view->dcs.leader_create_revision,
                      lease_keeper_lease(a.keeper)->create_revision);
-    ck_assert(view->store.holder.exists && !view->store.holder.released);
-    ck_assert_int_eq(view->store.holder.lease_id, lease_keeper_lease(a.keeper)->id);
+    ck_assert(view->dcs.holder.exists && !view->dcs.holder.released);
+    ck_assert_int_eq(view->dcs.holder.lease_id, lease_keeper_lease(a.keeper)->id);
     free(view);
-    STEP_FAILS(&b, STEP_TAKE_KEY, "", ERR_REFUSED, "may not have expired");
-    STEP_FAILS(&a, STEP_TAKE_KEY, "", ERR_REFUSED, "already holds");
+    STEP_FAILS(&b, STEP_ACQUIRE_KEY, "", ERR_REFUSED, "may not have expired");
+    STEP_FAILS(&a, STEP_ACQUIRE_KEY, "", ERR_REFUSED, "already holds");
 }
 END_TEST
 
-static bool has_proof(struct store_node *node)
+static bool has_proof(struct dcs_node *node)
 {
     return lease_keeper_lease(node->keeper)->proof.ttl_ms > 0;
 }
@@ -103,12 +103,12 @@ static bool has_proof(struct store_node *node)
  * at once, the guard is told (L4), and the trace of a renewal is there. */
 START_TEST(a_take_may_hold_at_once)
 {
-    store_node_wait(&a, has_proof, 10000);
-    store_node_wait(&a, store_node_may_take, 2000);
+    dcs_node_wait(&a, has_proof, 10000);
+    dcs_node_wait(&a, dcs_node_may_take, 2000);
     int deadlines = a.deadlines;
     struct lease_proof proof = lease_keeper_lease(a.keeper)->proof;
-    STEP_OK(&a, STEP_TAKE_KEY, "");
-    ck_assert(store_node_holds(&a));
+    STEP_OK(&a, STEP_ACQUIRE_KEY, "");
+    ck_assert(dcs_node_holds(&a));
     ck_assert_int_gt(a.deadlines, deadlines);
     /* At least: a renewal that was under way may have come meanwhile. */
     ck_assert_int_ge(lease_keeper_lease(a.keeper)->held_until.ms, proof.sent.ms + proof.ttl_ms);
@@ -120,9 +120,9 @@ END_TEST
  * */
 START_TEST(one_of_two_wins)
 {
-    STEP_OK(&a, STEP_TAKE_KEY, "");
+    STEP_OK(&a, STEP_ACQUIRE_KEY, "");
     /* b has not heard of it yet: its own loop did not run since. */
-    enum err_code code = store_node_step(&b, STEP_TAKE_KEY, "");
+    enum err_code code = dcs_node_step(&b, STEP_ACQUIRE_KEY, "");
     ck_assert(code == ERR_CONFLICT || code == ERR_REFUSED);
     ck_assert(!lease_keeper_lease(b.keeper)->owns_key);
     ck_assert_str_eq(value(&b, "leader"), "a");
@@ -134,20 +134,20 @@ END_TEST
 START_TEST(a_release_hands_on)
 {
     take(&a);
-    store_node_wait(&b, sees_leader, 500);
+    dcs_node_wait(&b, sees_leader, 500);
     struct mono began = clock_mono();
     STEP_OK(&a, STEP_RELEASE_KEY, "b");
     ck_assert(!lease_keeper_lease(a.keeper)->owns_key);
-    ck_assert(!store_node_holds(&a));
-    store_node_wait(&b, sees_no_leader, 500);
+    ck_assert(!dcs_node_holds(&a));
+    dcs_node_wait(&b, sees_no_leader, 500);
     ck_assert_str_eq(value(&b, "failover"), "{\"leader\":\"a\",\"member\":\"b\"}");
-    ck_assert(store_node_may_take(&b));
+    ck_assert(dcs_node_may_take(&b));
     take(&b);
     ck_assert_int_lt(mono_diff(clock_mono(), began), 1000);
-    struct view *view = store_node_view(&b);
-    ck_assert(view->store.failover.exists);
-    ck_assert_str_eq(view->store.failover.candidate, "b");
-    ck_assert(!view->store.failover.after_leader_loss); /* written together with the release */
+    struct view *view = dcs_node_view(&b);
+    ck_assert(view->dcs.failover.exists);
+    ck_assert_str_eq(view->dcs.failover.candidate, "b");
+    ck_assert(!view->dcs.failover.after_leader_loss); /* written together with the release */
     free(view);
     STEP_OK(&b, STEP_CLEAR_FAILOVER, "");
     ck_assert_str_eq(value(&b, "failover"), "{}");
@@ -159,22 +159,22 @@ END_TEST
 START_TEST(an_unmarked_record_blocks_until_the_lease_is_gone)
 {
     take(&a);
-    store_node_wait(&b, sees_leader, 500);
-    store_node_put(&a, "/service/t/leader", NULL); /* by hand; the lease lives on */
-    store_node_wait(&b, sees_no_leader, 500);
-    run_for(loop, STORE_NODES_TTL_MS);
-    ck_assert(!store_node_may_take(&b));
-    STEP_FAILS(&b, STEP_TAKE_KEY, "", ERR_REFUSED, "may not have expired");
+    dcs_node_wait(&b, sees_leader, 500);
+    dcs_node_put(&a, "/service/t/leader", NULL); /* by hand; the lease lives on */
+    dcs_node_wait(&b, sees_no_leader, 500);
+    run_for(loop, DCS_NODES_TTL_MS);
+    ck_assert(!dcs_node_may_take(&b));
+    STEP_FAILS(&b, STEP_ACQUIRE_KEY, "", ERR_REFUSED, "may not have expired");
     int64_t id = lease_keeper_lease(a.keeper)->id;
-    STEP_OK(&a, STEP_REVOKE_LEASE, "");            /* its Postgres is down */
-    store_node_wait(&b, store_node_may_take, 200); /* the record is marked */
+    STEP_OK(&a, STEP_REVOKE_LEASE, "");        /* its Postgres is down */
+    dcs_node_wait(&b, dcs_node_may_take, 200); /* the record is marked */
     take(&b);
-    store_node_wait(&a, store_node_ready, 1000);
+    dcs_node_wait(&a, dcs_node_ready, 1000);
     ck_assert_int_ne(lease_keeper_lease(a.keeper)->id, id);
 }
 END_TEST
 
-static bool sees_renewal(struct store_node *node)
+static bool sees_renewal(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "pgvigil/renewed") != NULL;
 }
@@ -184,14 +184,14 @@ static bool sees_renewal(struct store_node *node)
 START_TEST(an_early_end_of_the_lease_frees_nothing)
 {
     take(&a);
-    store_node_wait(&b, sees_renewal, 1000);
-    run_for(loop, STORE_NODES_TTL_MS / 2);
+    dcs_node_wait(&b, sees_renewal, 1000);
+    run_for(loop, DCS_NODES_TTL_MS / 2);
     int64_t lease = lease_keeper_lease(a.keeper)->id;
     struct mono until = lease_keeper_lease(a.keeper)->held_until;
-    lease_keeper_suspend(a.keeper, true); /* it hears nothing of what follows */
+    lease_keeper_suspend_renewal(a.keeper, true); /* it hears nothing of what follows */
     end_lease(lease);
-    store_node_wait(&b, sees_no_leader, 500);
-    while (!store_node_may_take(&b)) {
+    dcs_node_wait(&b, sees_no_leader, 500);
+    while (!dcs_node_may_take(&b)) {
         run_for(loop, 5);
         ck_assert_int_lt(mono_diff(clock_mono(), until), 1000);
     }
@@ -205,11 +205,11 @@ END_TEST
 START_TEST(a_silent_holder_is_replaced)
 {
     take(&a);
-    store_node_wait(&b, sees_leader, 500);
-    lease_keeper_suspend(a.keeper, true);
+    dcs_node_wait(&b, sees_leader, 500);
+    lease_keeper_suspend_renewal(a.keeper, true);
     struct mono last = lease_keeper_lease(a.keeper)->held_until;
-    store_node_wait(&b, store_node_may_take, STORE_NODES_TTL_MS + 2000);
-    ck_assert(!store_node_holds(&a)); /* I1: not before the end */
+    dcs_node_wait(&b, dcs_node_may_take, DCS_NODES_TTL_MS + 2000);
+    ck_assert(!dcs_node_holds(&a)); /* I1: not before the end */
     ck_assert_int_ge(clock_mono().ms, last.ms);
     take(&b);
     ck_assert_int_lt(mono_diff(clock_mono(), last), 1500);
@@ -222,9 +222,9 @@ START_TEST(an_adoption_defeats_a_late_release)
 {
     take(&a);
     const struct lease former = *lease_keeper_lease(a.keeper);
-    static struct store_node again;
-    store_node_start(&again, &servers, "a", STORE_NODES_TTL_MS); /* the restarted sidecar */
-    store_node_wait(&again, store_node_ready, 5000);
+    static struct dcs_node again;
+    dcs_node_start(&again, &servers, "a", DCS_NODES_TTL_MS); /* the restarted sidecar */
+    dcs_node_wait(&again, dcs_node_ready, 5000);
     STEP_FAILS(&again, STEP_ADOPT_KEY, "", ERR_REFUSED, "no leader lease");
     again.guard = (struct guard_view){ .tree_alive = true,
                                        .has_deadline = true,
@@ -236,12 +236,12 @@ START_TEST(an_adoption_defeats_a_late_release)
     ck_assert_int_eq(lease->id, former.id);
     ck_assert_int_eq(lease->create_revision, former.create_revision);
     ck_assert_int_gt(lease->mod_revision, former.mod_revision);
-    ck_assert(store_node_holds(&again)); /* the guard's word: no gap (L5) */
+    ck_assert(dcs_node_holds(&again)); /* the guard's word: no gap (L5) */
     STEP_FAILS(&a, STEP_RELEASE_KEY, "", ERR_CONFLICT, "leader has changed");
     ck_assert(!lease_keeper_lease(a.keeper)->owns_key);
-    run_for(loop, STORE_NODES_TTL_MS + 1000);
-    ck_assert(store_node_holds(&again));
-    store_node_stop(&again);
+    run_for(loop, DCS_NODES_TTL_MS + 1000);
+    ck_assert(dcs_node_holds(&again));
+    dcs_node_stop(&again);
 }
 END_TEST
 
@@ -270,7 +270,7 @@ START_TEST(our_own_key_is_adopted_anew)
     int64_t before = lease_keeper_lease(a.keeper)->mod_revision;
     STEP_OK(&a, STEP_ADOPT_KEY, "");
     ck_assert_int_gt(lease_keeper_lease(a.keeper)->mod_revision, before);
-    store_node_wait(&a, store_node_holds, 1000);
+    dcs_node_wait(&a, dcs_node_holds, 1000);
 }
 END_TEST
 
@@ -290,9 +290,9 @@ START_TEST(sync_is_compared)
     take(&a);
     STEP_OK(&a, STEP_WRITE_SYNC, "");
     ck_assert_str_eq(value(&a, "sync"), "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
-    ck_assert_int_eq(store_node_run(&a, &step), ERR_OK);
+    ck_assert_int_eq(dcs_node_run(&a, &step), ERR_OK);
     ck_assert_str_eq(value(&a, "sync"), "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":\"b\"}");
-    store_node_put(&b, "/service/t/sync", "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
+    dcs_node_put(&b, "/service/t/sync", "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
     STEP_FAILS(&a, STEP_WRITE_SYNC, "", ERR_CONFLICT, "sync has changed");
     /* The lost compare has brought the present value. */
     ck_assert_str_eq(value(&a, "sync"), "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
@@ -308,24 +308,24 @@ START_TEST(a_member_with_new_data_is_not_added)
     struct step step;
     names_one(&step, "b");
     take(&a);
-    struct view *view = store_node_view(&a);
-    steps_store_begin(a.steps, view);
+    struct view *view = dcs_node_view(&a);
+    steps_dcs_begin(a.steps, view);
     free(view);
     STEP_OK(&b, STEP_WRITE_DATA_ID, "");
     ck_assert_uint_eq(strlen(value(&b, "pgvigil/data/b")), 16);
-    ck_assert_int_eq(store_node_run(&a, &step), ERR_CONFLICT);
+    ck_assert_int_eq(dcs_node_run(&a, &step), ERR_CONFLICT);
     ck_assert_msg(strstr(a.error, "pgvigil/data/b") != NULL, "%s", a.error);
-    view = store_node_view(&a);
-    steps_store_begin(a.steps, view);
+    view = dcs_node_view(&a);
+    steps_dcs_begin(a.steps, view);
     free(view);
-    ck_assert_int_eq(store_node_run(&a, &step), ERR_OK);
+    ck_assert_int_eq(dcs_node_run(&a, &step), ERR_OK);
     /* S2: "A member clones only while /sync does not name it". */
     WAIT_UNTIL(loop, strcmp(value(&b, "sync"), value(&a, "sync")) == 0);
     STEP_FAILS(&b, STEP_WRITE_DATA_ID, "", ERR_REFUSED, "names this member");
 }
 END_TEST
 
-static bool sees_pause(struct store_node *node)
+static bool sees_pause(struct dcs_node *node)
 {
     return strstr(value(node, "config"), "pause") != NULL;
 }
@@ -336,17 +336,17 @@ START_TEST(the_config_is_compared)
     STEP_OK(&a, STEP_WRITE_CONFIG, "");
     ck_assert_str_eq(value(&a, "config"), "{\"ttl\":3}");
     ck_assert_int_gt(a.memory.config_mod_revision, 0);
-    store_node_put(&b, "/service/t/config", "{\"ttl\":3,\"pause\":true}");
-    STEP_FAILS(&a, STEP_TAKE_KEY, "", ERR_CONFLICT, "config has changed");
+    dcs_node_put(&b, "/service/t/config", "{\"ttl\":3,\"pause\":true}");
+    STEP_FAILS(&a, STEP_ACQUIRE_KEY, "", ERR_CONFLICT, "config has changed");
     a.memory = (struct plan_memory){ 0 };
-    STEP_OK(&a, STEP_TAKE_KEY, "");
-    store_node_wait(&b, sees_pause, 500);
+    STEP_OK(&a, STEP_ACQUIRE_KEY, "");
+    dcs_node_wait(&b, sees_pause, 500);
     STEP_OK(&b, STEP_WRITE_CONFIG, ""); /* it is there: done */
     ck_assert_str_eq(value(&b, "config"), "{\"ttl\":3,\"pause\":true}");
 }
 END_TEST
 
-static bool sees_no_trace(struct store_node *node)
+static bool sees_no_trace(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "pgvigil/renewed") == NULL;
 }
@@ -355,43 +355,43 @@ static bool sees_no_trace(struct store_node *node)
  * told yet begins it anew. */
 START_TEST(the_trace_is_compared)
 {
-    struct view *view = store_node_view(&a);
-    store_node_put(&b, "/service/t/pgvigil/renewed", "{\"lease\":1,\"ttl\":3}");
-    const struct step take_key = { .kind = STEP_TAKE_KEY };
-    ck_assert_int_eq(store_node_run_with(&a, &take_key, view), ERR_CONFLICT);
+    struct view *view = dcs_node_view(&a);
+    dcs_node_put(&b, "/service/t/pgvigil/renewed", "{\"lease\":1,\"ttl\":3}");
+    const struct step take_key = { .kind = STEP_ACQUIRE_KEY };
+    ck_assert_int_eq(dcs_node_run_with(&a, &take_key, view), ERR_CONFLICT);
     ck_assert_ptr_nonnull(strstr(a.error, "renewed"));
     free(view);
-    store_node_put(&b, "/service/t/pgvigil/renewed", NULL); /* a person's cleaning bars nobody */
-    store_node_wait(&a, sees_no_trace, 500);
-    STEP_OK(&a, STEP_TAKE_KEY, "");
+    dcs_node_put(&b, "/service/t/pgvigil/renewed", NULL); /* a person's cleaning bars nobody */
+    dcs_node_wait(&a, sees_no_trace, 500);
+    STEP_OK(&a, STEP_ACQUIRE_KEY, "");
 }
 END_TEST
 
 /* L6: who is barred by /failsafe is judged by the one that is there. */
 START_TEST(failsafe_is_compared)
 {
-    struct view *view = store_node_view(&a);
-    ck_assert_uint_eq(view->store.failsafe.n, 0);
-    store_node_put(&b, "/service/t/failsafe", "{\"b\":\"http://b/\"}");
-    const struct step take_key = { .kind = STEP_TAKE_KEY };
-    ck_assert_int_eq(store_node_run_with(&a, &take_key, view), ERR_CONFLICT);
+    struct view *view = dcs_node_view(&a);
+    ck_assert_uint_eq(view->dcs.failsafe.n, 0);
+    dcs_node_put(&b, "/service/t/failsafe", "{\"b\":\"http://b/\"}");
+    const struct step take_key = { .kind = STEP_ACQUIRE_KEY };
+    ck_assert_int_eq(dcs_node_run_with(&a, &take_key, view), ERR_CONFLICT);
     ck_assert_ptr_nonnull(strstr(a.error, "failsafe"));
     free(view);
-    view = store_node_view(&a);
-    ck_assert(view->store.failsafe.n == 1 && names_has(&view->store.failsafe, "b"));
+    view = dcs_node_view(&a);
+    ck_assert(view->dcs.failsafe.n == 1 && names_has(&view->dcs.failsafe, "b"));
     free(view);
 }
 END_TEST
 
-static bool sees_lift(struct store_node *node)
+static bool sees_lift(struct dcs_node *node)
 {
-    struct view *view = store_node_view(node);
-    bool lifted = view->store.holder.lifted;
+    struct view *view = dcs_node_view(node);
+    bool lifted = view->dcs.holder.fencing_suspended;
     free(view);
     return lifted;
 }
 
-static bool sees_no_lift(struct store_node *node)
+static bool sees_no_lift(struct dcs_node *node)
 {
     return !sees_lift(node);
 }
@@ -400,25 +400,26 @@ static bool sees_no_lift(struct store_node *node)
  * the guard's deadline is back. */
 START_TEST(a_lift_is_marked)
 {
-    STEP_FAILS(&a, STEP_MARK_LIFTED, "", ERR_REFUSED, "does not hold");
+    STEP_FAILS(&a, STEP_RECORD_SUSPENSION, "", ERR_REFUSED, "does not hold");
     take(&a);
-    STEP_OK(&a, STEP_MARK_LIFTED, "");
-    store_node_wait(&b, sees_lift, 500);
-    a.guard = (struct guard_view){ .connected = true, .tree_alive = true, .lifted = true };
-    STEP_FAILS(&a, STEP_CLEAR_LIFTED, "", ERR_REFUSED, "fencing");
-    a.guard.lifted = false;
-    STEP_OK(&a, STEP_CLEAR_LIFTED, "");
-    store_node_wait(&b, sees_no_lift, 500);
-    ck_assert(store_node_holds(&a));
-    struct view *view = store_node_view(&a);
-    store_node_put(&b, "/service/t/config", "{\"ttl\":3}");
-    const struct step mark = { .kind = STEP_MARK_LIFTED };
-    ck_assert_int_eq(store_node_run_with(&a, &mark, view), ERR_CONFLICT);
+    STEP_OK(&a, STEP_RECORD_SUSPENSION, "");
+    dcs_node_wait(&b, sees_lift, 500);
+    a.guard =
+        (struct guard_view){ .connected = true, .tree_alive = true, .fencing_suspended = true };
+    STEP_FAILS(&a, STEP_CLEAR_SUSPENSION, "", ERR_REFUSED, "fencing");
+    a.guard.fencing_suspended = false;
+    STEP_OK(&a, STEP_CLEAR_SUSPENSION, "");
+    dcs_node_wait(&b, sees_no_lift, 500);
+    ck_assert(dcs_node_holds(&a));
+    struct view *view = dcs_node_view(&a);
+    dcs_node_put(&b, "/service/t/config", "{\"ttl\":3}");
+    const struct step mark = { .kind = STEP_RECORD_SUSPENSION };
+    ck_assert_int_eq(dcs_node_run_with(&a, &mark, view), ERR_CONFLICT);
     free(view);
 }
 END_TEST
 
-static bool keyless(struct store_node *node)
+static bool keyless(struct dcs_node *node)
 {
     return lease_keeper_lease(node->keeper)->keyless;
 }
@@ -427,19 +428,19 @@ static bool keyless(struct store_node *node)
 START_TEST(a_lifted_leader_takes_the_key_anew)
 {
     take(&a);
-    STEP_OK(&a, STEP_MARK_LIFTED, "");
+    STEP_OK(&a, STEP_RECORD_SUSPENSION, "");
     const struct lease *lease = lease_keeper_lease(a.keeper);
     a.guard = (struct guard_view){ .connected = true,
                                    .tree_alive = true,
-                                   .lifted = true,
+                                   .fencing_suspended = true,
                                    .lease_id = lease->id,
                                    .create_revision = lease->create_revision };
-    lease_keeper_set_lift(a.keeper, true, true);
-    store_node_put(&b, "/service/t/leader", NULL);
-    store_node_wait(&a, keyless, STORE_NODES_TTL_MS);
-    ck_assert(store_node_holds(&a));
-    ck_assert(!store_node_may_take(&b));
-    STEP_OK(&a, STEP_TAKE_KEY, "");
+    lease_keeper_set_fencing_suspended(a.keeper, true, true);
+    dcs_node_put(&b, "/service/t/leader", NULL);
+    dcs_node_wait(&a, keyless, DCS_NODES_TTL_MS);
+    ck_assert(dcs_node_holds(&a));
+    ck_assert(!dcs_node_may_take(&b));
+    STEP_OK(&a, STEP_ACQUIRE_KEY, "");
     ck_assert(lease->owns_key && !lease->keyless);
     ck_assert(sees_lift(&a));
 }
@@ -453,10 +454,10 @@ START_TEST(one_node_initializes)
     STEP_OK(&a, STEP_CREATE_INITIALIZE, ""); /* idempotent */
     STEP_FAILS(&b, STEP_CREATE_INITIALIZE, "", ERR_CONFLICT, "initialize already exists");
     STEP_FAILS(&b, STEP_WRITE_INITIALIZE, "", ERR_CONFLICT, "another member");
-    struct view *view = store_node_view(&b);
-    ck_assert(view->store.initialize_exists);
-    ck_assert_uint_eq(view->store.initialize, 0);
-    ck_assert_int_eq(view->store.initialize_lease, lease_keeper_lease(a.keeper)->id);
+    struct view *view = dcs_node_view(&b);
+    ck_assert(view->dcs.initialize_exists);
+    ck_assert_uint_eq(view->dcs.initialize, 0);
+    ck_assert_int_eq(view->dcs.initialize_lease, lease_keeper_lease(a.keeper)->id);
     free(view);
     STEP_OK(&a, STEP_WRITE_INITIALIZE, "");
     STEP_OK(&a, STEP_WRITE_INITIALIZE, "");
@@ -464,7 +465,7 @@ START_TEST(one_node_initializes)
 }
 END_TEST
 
-static bool sees_no_initialize(struct store_node *node)
+static bool sees_no_initialize(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "sync") != NULL &&
            cluster_value(node->cluster, "initialize") == NULL;
@@ -479,14 +480,14 @@ START_TEST(a_claim_bars_the_others)
     ck_assert_str_eq(value(&a, "sync"), "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
     STEP_OK(&a, STEP_CLAIM, "");
     take(&a);
-    store_node_put(&a, "/service/t/initialize", NULL);
-    store_node_wait(&b, sees_no_initialize, 500);
+    dcs_node_put(&a, "/service/t/initialize", NULL);
+    dcs_node_wait(&b, sees_no_initialize, 500);
     STEP_OK(&b, STEP_CLAIM, "");
     ck_assert_str_eq(value(&b, "sync"), "{\"leader\":\"a\",\"quorum\":0,\"sync_standby\":null}");
 }
 END_TEST
 
-static bool wrote_member(struct store_node *node)
+static bool wrote_member(struct dcs_node *node)
 {
     const char *member = cluster_value(node->cluster, "members/a");
     return member != NULL;
@@ -496,8 +497,8 @@ static bool wrote_member(struct store_node *node)
 START_TEST(asking_out_is_published)
 {
     publish_member(a.publish, "{\"conn_url\":\"postgres://x/\",\"tags\":{\"z\":1}}");
-    store_node_wait(&a, wrote_member, 1000);
-    STEP_OK(&a, STEP_ASK_OUT, "");
+    dcs_node_wait(&a, wrote_member, 1000);
+    STEP_OK(&a, STEP_REQUEST_SYNC_REMOVAL, "");
     ck_assert_str_eq(value(&a, "members/a"),
                      "{\"conn_url\":\"postgres://x/\",\"tags\":{\"z\":1,\"nosync\":true,"
                      "\"sync_priority\":0}}");
@@ -506,7 +507,7 @@ START_TEST(asking_out_is_published)
     ck_assert_str_eq(value(&a, "members/a"),
                      "{\"conn_url\":\"postgres://y/\",\"tags\":{\"nosync\":true,"
                      "\"sync_priority\":0}}");
-    publish_ask_out(a.publish, false);
+    publish_set_nosync(a.publish, false);
     WAIT_UNTIL(loop, strstr(value(&a, "members/a"), "nosync") == NULL);
     ck_assert_str_eq(value(&a, "members/a"), "{\"conn_url\":\"postgres://y/\"}");
 }
@@ -521,7 +522,7 @@ START_TEST(history_is_written_by_the_leader)
 }
 END_TEST
 
-static bool lease_changed(struct store_node *node)
+static bool lease_changed(struct dcs_node *node)
 {
     return lease_keeper_lease(node->keeper)->id != node->deadline_lease;
 }
@@ -532,15 +533,15 @@ START_TEST(a_release_without_a_reply_ends_the_holding)
 {
     take(&a);
     etcd_server_signal(&servers, 0, SIGSTOP);
-    ck_assert_int_eq(store_node_step(&a, STEP_RELEASE_KEY, ""), ERR_TIMEOUT);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_RELEASE_KEY, ""), ERR_TIMEOUT);
     ck_assert(!lease_keeper_lease(a.keeper)->owns_key);
     ck_assert(lease_changed(&a));
-    struct view *view = store_node_view(&a);
-    ck_assert(!view->store.loaded); /* nothing is decided before it is read again */
+    struct view *view = dcs_node_view(&a);
+    ck_assert(!view->dcs.loaded); /* nothing is decided before it is read again */
     free(view);
     etcd_server_signal(&servers, 0, SIGCONT);
-    store_node_wait(&b, store_node_may_take, 2 * STORE_NODES_TTL_MS);
-    store_node_wait(&a, store_node_ready, 2000);
+    dcs_node_wait(&b, dcs_node_may_take, 2 * DCS_NODES_TTL_MS);
+    dcs_node_wait(&a, dcs_node_ready, 2000);
 }
 END_TEST
 

@@ -54,7 +54,7 @@ static void setup(void)
     loop = loop_new();
     memset(&control, 0, sizeof(control));
     api_stub_standby(&stub);
-    stub.view.store.leader_exists = false;
+    stub.view.dcs.leader_exists = false;
     times_accepted = 0;
     rest = (struct rest_client){ .loop = loop, .http = http_new(loop, 2000) };
     rest_stub_start(&peers[0], loop, SAYS_OF("a", "no"));
@@ -131,7 +131,7 @@ END_TEST
 
 START_TEST(etcd_away)
 {
-    stub.view.store.reachable = false;
+    stub.view.dcs.reachable = false;
     refused(NULL, 503, "etcd is unreachable");
 }
 END_TEST

@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "../../support/api_stub.h"
-#include "../../support/rest_client.h"
 #include "../../support/dcs_node.h"
+#include "../../support/rest_client.h"
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
@@ -22,10 +22,10 @@
 struct world {
     struct loop *loop;
     struct etcd_cluster servers;
-    struct store_node node;
+    struct dcs_node node;
     struct api_stub stub;
     struct api_control control;
-    struct control_store *store;
+    struct control_dcs *dcs;
     struct api_server *server;
     struct config *config;
     char config_file[64];
@@ -43,16 +43,16 @@ static const struct api_state *world_state(void *arg)
     const char *after = "";
     size_t n = 0;
     stub->view.now = clock_mono();
-    cluster_fill(world->node.cluster, stub->view.now, &stub->view.store);
+    cluster_fill(world->node.cluster, stub->view.now, &stub->view.dcs);
     while (n < LIMIT_MEMBERS && cluster_next(world->node.cluster, "members/", after, &key)) {
         after = key.name;
         world->members[n++] =
             (struct api_key){ .name = strchr(key.name, '/') + 1, .json = key.value };
     }
-    stub->state.store.members = world->members;
-    stub->state.store.n_members = n;
-    stub->state.store.config = cluster_value(world->node.cluster, "config");
-    stub->state.store.failover = cluster_value(world->node.cluster, "failover");
+    stub->state.dcs.members = world->members;
+    stub->state.dcs.n_members = n;
+    stub->state.dcs.config = cluster_value(world->node.cluster, "config");
+    stub->state.dcs.failover = cluster_value(world->node.cluster, "failover");
     stub->lease.held_until = mono_add(clock_mono(), 8000);
     return &stub->state;
 }
@@ -91,7 +91,7 @@ static void put(struct world *world, const char *name, const char *value)
 {
     char key[64];
     snprintf(key, sizeof(key), "/service/t/%s", name);
-    store_node_put(&world->node, key, value);
+    dcs_node_put(&world->node, key, value);
 }
 
 static void put_member(struct world *world, const char *name, const char *role)
@@ -106,7 +106,7 @@ static void put_member(struct world *world, const char *name, const char *role)
     put(world, key, value);
 }
 
-static bool table_is_read(struct store_node *node)
+static bool table_is_read(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "members/b") != NULL;
 }
@@ -117,19 +117,19 @@ static struct world *world_new(void)
     struct err err;
     world->loop = loop_new();
     etcd_cluster_start(&world->servers, world->loop, 1, NULL);
-    store_node_start(&world->node, &world->servers, "a", 10000);
+    dcs_node_start(&world->node, &world->servers, "a", 10000);
     api_stub_leader(&world->stub);
     write_config(world);
-    world->store = control_store_new(&(struct control_store_spec){ .loop = world->loop,
-                                                                   .etcd = world->node.etcd,
-                                                                   .cluster = world->node.cluster,
-                                                                   .http = world->node.http,
-                                                                   .config = world->config,
-                                                                   .state = world_state,
-                                                                   .state_arg = world,
-                                                                   .drop_slot = drop_slot,
-                                                                   .arg = world });
-    control_store_install(world->store, &world->control);
+    world->dcs = control_dcs_new(&(struct control_dcs_spec){ .loop = world->loop,
+                                                             .etcd = world->node.etcd,
+                                                             .cluster = world->node.cluster,
+                                                             .http = world->node.http,
+                                                             .config = world->config,
+                                                             .state = world_state,
+                                                             .state_arg = world,
+                                                             .drop_slot = drop_slot,
+                                                             .arg = world });
+    control_dcs_install(world->dcs, &world->control);
     struct api_server_spec spec = { .loop = world->loop,
                                     .settings = { .host = "127.0.0.1" },
                                     .state = world_state,
@@ -146,15 +146,15 @@ static struct world *world_new(void)
     put(world, "status", "{\"optime\":83886080}");
     put_member(world, "a", "primary");
     put_member(world, "b", "replica");
-    store_node_wait(&world->node, table_is_read, 10000);
+    dcs_node_wait(&world->node, table_is_read, 10000);
     return world;
 }
 
 static void world_free(struct world *world)
 {
-    control_store_free(world->store);
+    control_dcs_free(world->dcs);
     api_server_free(world->server);
-    store_node_stop(&world->node);
+    dcs_node_stop(&world->node);
     etcd_cluster_stop(&world->servers);
     config_free(world->config);
     unlink(world->config_file);
@@ -214,7 +214,7 @@ START_TEST(patch_waits_for_the_bootstrap)
 }
 END_TEST
 
-static bool failover_is_asked(struct store_node *node)
+static bool failover_is_asked(struct dcs_node *node)
 {
     const char *value = cluster_value(node->cluster, "failover");
     return value != NULL && strcmp(value, "{}") != 0;
@@ -226,7 +226,7 @@ START_TEST(switchover)
     struct world *world = world_new();
     struct http_call *call =
         rest_start(&world->rest, "POST /switchover", "{\"leader\":\"a\",\"candidate\":\"b\"}");
-    store_node_wait(&world->node, failover_is_asked, 5000);
+    dcs_node_wait(&world->node, failover_is_asked, 5000);
     ck_assert_str_eq(cluster_value(world->node.cluster, "failover"),
                      "{\"leader\":\"a\",\"member\":\"b\"}");
     run_for(world->loop, 200);
@@ -246,14 +246,14 @@ START_TEST(switchover_that_fails)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /switchover", "{\"leader\":\"a\"}");
-    store_node_wait(&world->node, failover_is_asked, 5000);
+    dcs_node_wait(&world->node, failover_is_asked, 5000);
     put(world, "failover", "{}");
     rest_wait(&world->rest);
     http_call_free(call);
     ck_assert_int_eq(world->rest.status, 503);
     ck_assert_str_eq(world->rest.body, "Switchover failed");
     call = rest_start(&world->rest, "POST /failover", "{\"candidate\":\"b\"}");
-    store_node_wait(&world->node, failover_is_asked, 5000);
+    dcs_node_wait(&world->node, failover_is_asked, 5000);
     put(world, "leader", "c");
     rest_wait(&world->rest);
     http_call_free(call);
@@ -316,7 +316,7 @@ static void put_living_member(struct world *world, const char *name)
                             .value = "{}",
                             .value_len = 2,
                             .lease = lease_keeper_lease(world->node.keeper)->id };
-    struct etcd_how how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
+    struct etcd_options how = { .timeout_ms = 8000, .endpoint = ETCD_ANY };
     struct etcd_call *call = etcd_put(world->node.etcd, &put, how, on_put, &done);
     run_until(world->loop, &done, 10000);
     etcd_call_free(call);
@@ -408,7 +408,7 @@ START_TEST(patronictl_works)
                                                         "--candidate", "b",        "--force",
                                                         NULL };
     struct process *process = patronictl(world, switchover_arguments);
-    store_node_wait(&world->node, failover_is_asked, 20000);
+    dcs_node_wait(&world->node, failover_is_asked, 20000);
     put(world, "leader", "b");
     put(world, "failover", "{}");
     run_until(world->loop, &world->rest.done, 30000);

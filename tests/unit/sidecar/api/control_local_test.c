@@ -57,13 +57,14 @@ static struct world *world_new(void)
     world->rest.http = http_new(world->loop, 5000);
     api_stub_standby(&world->stub);
     machine_init(&world->machine, &world->view, clock_mono(), 0);
-    world->local = control_local_new(&(struct control_local_spec){ .loop = world->loop,
-                                                                   .orders = &world->view.orders,
-                                                                   .send = on_event,
-                                                                   .state = world_state,
-                                                                   .state_arg = world,
-                                                                   .changed = on_changed,
-                                                                   .arg = world });
+    world->local =
+        control_local_new(&(struct control_local_spec){ .loop = world->loop,
+                                                        .requests = &world->view.requests,
+                                                        .send = on_event,
+                                                        .state = world_state,
+                                                        .state_arg = world,
+                                                        .changed = on_changed,
+                                                        .arg = world });
     control_local_install(world->local, &world->control);
     struct api_server_spec spec = { .loop = world->loop,
                                     .settings = { .host = "127.0.0.1" },
@@ -88,7 +89,7 @@ START_TEST(restart_on_fallback)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
-    WAIT_UNTIL(world->loop, world->view.orders.restart);
+    WAIT_UNTIL(world->loop, world->view.requests.restart);
     alarm_raise(&world->stub.state.alarms, ALARM_CONFIG_REJECTED, "FATAL");
     world->stub.state.postgres.postmaster_start_us += 5;
     rest_wait(&world->rest);
@@ -103,13 +104,13 @@ START_TEST(restart)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
-    WAIT_UNTIL(world->loop, world->view.orders.restart);
+    WAIT_UNTIL(world->loop, world->view.requests.restart);
     run_for(world->loop, 200);
     ck_assert(!world->rest.done);
-    ck_assert(world->view.orders.restart);
+    ck_assert(world->view.requests.restart);
     ck_assert_int_gt(world->cycles, 0);
     rest_expect(&world->rest, "GET /liveness", NULL, 200, "");
-    world->view.orders.restart = false;
+    world->view.requests.restart = false;
     world->stub.state.postgres.queryable = false;
     world->rest.done = false;
     run_for(world->loop, 200);
@@ -129,8 +130,8 @@ START_TEST(restart_that_fails)
 {
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", NULL);
-    WAIT_UNTIL(world->loop, world->view.orders.restart);
-    world->view.orders.restart = false;
+    WAIT_UNTIL(world->loop, world->view.requests.restart);
+    world->view.requests.restart = false;
     world->stub.state.postgres.state = MEMBER_START_FAILED;
     rest_wait(&world->rest);
     http_call_free(call);
@@ -187,7 +188,7 @@ START_TEST(scheduled)
     clock_iso(due, at);
     snprintf(body, sizeof(body), "{\"schedule\":\"%s\",\"role\":\"replica\"}", at);
     rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
-    WAIT_UNTIL(world->loop, world->view.orders.restart);
+    WAIT_UNTIL(world->loop, world->view.requests.restart);
     ck_assert_int_ge(clock_wall().ms, due.ms);
     ck_assert_ptr_null(control_local_scheduled(world->local));
     world_free(world);
@@ -209,7 +210,7 @@ START_TEST(scheduled_for_another)
     postgres->postmaster_start_us = started_us + 1;
     int cycles = world->cycles;
     WAIT_UNTIL(world->loop, control_local_scheduled(world->local) == NULL);
-    ck_assert(!world->view.orders.restart);
+    ck_assert(!world->view.requests.restart);
     ck_assert_int_gt(world->cycles, cycles); /* the member key shows it */
     world_free(world);
 }
@@ -227,7 +228,7 @@ START_TEST(scheduled_with_conditions)
         snprintf(body, sizeof(body), "{\"schedule\":\"%s\",%s}", at, filters[i]);
         rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
         WAIT_UNTIL(world->loop, control_local_scheduled(world->local) == NULL);
-        ck_assert_msg(!world->view.orders.restart, "%s", filters[i]);
+        ck_assert_msg(!world->view.requests.restart, "%s", filters[i]);
     }
     world_free(world);
 }
@@ -237,9 +238,9 @@ START_TEST(reload_and_reinitialize)
 {
     struct world *world = world_new();
     rest_expect(&world->rest, "POST /reload", NULL, 202, "reload scheduled");
-    ck_assert(world->view.orders.reload);
+    ck_assert(world->view.requests.reload);
     rest_expect(&world->rest, "POST /reinitialize", NULL, 200, "reinitialize started");
-    ck_assert(world->view.orders.reinit);
+    ck_assert(world->view.requests.reinit);
     rest_expect(&world->rest, "POST /reinitialize", NULL, 503, "reinitialize already in progress");
     rest_expect(&world->rest, "POST /reinitialize", "{\"force\":true}", 200,
                 "reinitialize started");

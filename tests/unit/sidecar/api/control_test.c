@@ -21,20 +21,20 @@ static void prepare(enum stub_kind kind, enum twist twist)
         api_stub_leader(&stub);
     else
         api_stub_standby(&stub);
-    struct store_view *store = &stub.view.store;
+    struct dcs_view *dcs = &stub.view.dcs;
     stub.view.policy.pause = twist == PAUSED;
     stub.view.policy.failsafe = twist == FAILSAFE;
-    store->leader_exists = twist != UNLOCKED;
+    dcs->leader_exists = twist != UNLOCKED;
     if (twist == NO_SYNC || twist == ASYNC)
-        names_remove(&store->sync.standbys, "b");
+        names_remove(&dcs->sync.standbys, "b");
     if (twist == ASYNC || twist == ALONE)
-        store->sync = (struct sync_state){ 0 };
+        dcs->sync = (struct sync_state){ 0 };
     if (twist == ALONE)
-        stub.state.store.n_members = 2; /* c and a */
+        stub.state.dcs.n_members = 2; /* c and a */
     if (twist == ALONE)
         stub.members[0] = stub.members[1];
     if (twist == ALONE)
-        stub.state.store.n_members = 1;
+        stub.state.dcs.n_members = 1;
     if (twist == BUSY)
         stub.state.running = "clone";
     if (twist == SCHEDULED)
@@ -182,18 +182,19 @@ static const struct {
     { LEADER, PLAIN, "PUT /switchover", "{}", 501, NULL },
 };
 
-static const char *order_text(const struct api_order *order)
+static const char *order_text(const struct api_control_request *order)
 {
     return order->kind == API_SWITCHOVER && order->failover ? "failover"
-                                                            : api_order_name(order->kind);
+                                                            : api_control_name(order->kind);
 }
 
 START_TEST(table)
 {
     prepare(rows[_i].kind, rows[_i].twist);
     struct reply reply = api_stub_ask(&stub, rows[_i].line, rows[_i].body);
-    const char *text = rows[_i].status == 0 ? order_text(&reply.order) : reply.body;
-    ck_assert_msg(reply.status == rows[_i].status && (reply.status == 0) == (reply.order.kind != 0),
+    const char *text = rows[_i].status == 0 ? order_text(&reply.control) : reply.body;
+    ck_assert_msg(reply.status == rows[_i].status &&
+                      (reply.status == 0) == (reply.control.kind != 0),
                   "%s %s: %d %s", rows[_i].line, rows[_i].body, reply.status, text);
     if (rows[_i].text != NULL)
         ck_assert_msg(strcmp(text, rows[_i].text) == 0, "%s %s: %s", rows[_i].line, rows[_i].body,
@@ -208,24 +209,24 @@ START_TEST(orders)
     prepare(STANDBY, UNLOCKED);
     struct reply reply =
         api_stub_ask(&stub, "POST /failover", "{\"candidate\":\"c\",\"leader\":null}");
-    ck_assert(reply.order.failover);
-    ck_assert_str_eq(reply.order.member, "c");
-    ck_assert_str_eq(reply.order.leader, "");
+    ck_assert(reply.control.failover);
+    ck_assert_str_eq(reply.control.member, "c");
+    ck_assert_str_eq(reply.control.leader, "");
     reply_done(&reply);
     prepare(LEADER, PLAIN);
     reply = api_stub_ask(&stub, "POST /switchover",
                          "{\"leader\":\"a\",\"scheduled_at\":\"2030-01-01T00:00:00Z\"}");
-    ck_assert_str_eq(reply.order.leader, "a");
-    ck_assert_str_eq(reply.order.schedule, "2030-01-01T00:00:00+00:00");
+    ck_assert_str_eq(reply.control.leader, "a");
+    ck_assert_str_eq(reply.control.schedule, "2030-01-01T00:00:00+00:00");
     reply_done(&reply);
     reply = api_stub_ask(&stub, "POST /restart", "{\"timeout\":\"1min\"}");
-    ck_assert_int_eq(reply.order.timeout_ms, 60000);
+    ck_assert_int_eq(reply.control.timeout_ms, 60000);
     reply_done(&reply);
     reply = api_stub_ask(&stub, "PATCH /config", "{\"ttl\":5}");
-    ck_assert_int_eq(json_integer_value(json_object_get(reply.order.body, "ttl")), 5);
+    ck_assert_int_eq(json_integer_value(json_object_get(reply.control.body, "ttl")), 5);
     reply_done(&reply);
     reply = api_stub_ask(&stub, "DELETE /pgvigil/members/old-node", NULL);
-    ck_assert_str_eq(reply.order.member, "old-node");
+    ck_assert_str_eq(reply.control.member, "old-node");
     reply_done(&reply);
 }
 END_TEST

@@ -29,8 +29,8 @@ START_TEST(lag_and_members_without_a_key)
         .name = "b", .streaming = true, .sync = true, .flush = 1001, .replay = 900
     };
     stub.view.pg.walsenders[1] = (struct walsender){ .name = "c", .sync = true }; /* not in /sync */
-    stub.view.store.n_peers = 1;
-    text_copy(stub.view.store.peers[0].member.name, LIMIT_NAME, "gone");
+    stub.view.dcs.n_peers = 1;
+    text_copy(stub.view.dcs.peers[0].member.name, LIMIT_NAME, "gone");
     auto_json json_t *details = details_now();
     auto_text struct text text = text_new(LIMIT_FILE);
     json_write(&text, json_object_get(details, "replication"));
@@ -58,7 +58,7 @@ END_TEST
 
 static const struct {
     const char *line;
-    enum api_order_kind order;
+    enum api_control_kind order;
     bool page;
 } requests[] = {
     { "GET /ui", API_NONE, true },
@@ -73,7 +73,7 @@ START_TEST(routes)
 {
     api_stub_witness(&stub);
     struct reply reply = api_stub_ask(&stub, requests[_i].line, NULL);
-    ck_assert_int_eq(reply.order.kind, requests[_i].order);
+    ck_assert_int_eq(reply.control.kind, requests[_i].order);
     ck_assert_int_eq(reply.kind == REPLY_PAGE, requests[_i].page);
     reply_done(&reply);
 }

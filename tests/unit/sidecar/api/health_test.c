@@ -51,7 +51,7 @@ START_TEST(table)
     ck_assert_msg(api_stub_status(&stub, rows[_i].line) == rows[_i].leader, "%s", rows[_i].line);
     api_stub_standby(&stub);
     ck_assert_msg(api_stub_status(&stub, rows[_i].line) == rows[_i].sync, "%s", rows[_i].line);
-    names_remove(&stub.view.store.sync.standbys, "b");
+    names_remove(&stub.view.dcs.sync.standbys, "b");
     ck_assert_msg(api_stub_status(&stub, rows[_i].line) == rows[_i].async, "%s", rows[_i].line);
 }
 END_TEST
@@ -60,13 +60,13 @@ START_TEST(quorum_standby)
 {
     api_stub_standby(&stub);
     stub.view.policy.sync_quorum = _i == 0;
-    stub.view.store.sync.quorum = _i; /* the mode has just changed */
+    stub.view.dcs.sync.quorum = _i; /* the mode has just changed */
     ck_assert_int_eq(api_stub_status(&stub, "GET /quorum"), 200);
     ck_assert_int_eq(api_stub_status(&stub, "GET /read-only-quorum"), 200);
     ck_assert_int_eq(api_stub_status(&stub, "GET /sync"), 503);
     ck_assert_int_eq(api_stub_status(&stub, "GET /read-only-sync"), 503);
     ck_assert_int_eq(api_stub_status(&stub, "GET /async"), 503);
-    names_remove(&stub.view.store.sync.standbys, "b");
+    names_remove(&stub.view.dcs.sync.standbys, "b");
     ck_assert_int_eq(api_stub_status(&stub, "GET /quorum"), 503);
     ck_assert_int_eq(api_stub_status(&stub, "GET /async"), 200);
 }
@@ -93,7 +93,7 @@ START_TEST(lock_in_pause)
     stub.lease.owns_key = false;
     stub.view.policy.pause = true;
     ck_assert_int_eq(api_stub_status(&stub, "GET /primary"), 503);
-    stub.view.store.reachable = false;
+    stub.view.dcs.reachable = false;
     ck_assert_int_eq(api_stub_status(&stub, "GET /primary"), 200);
 }
 END_TEST
@@ -153,13 +153,13 @@ START_TEST(tag_filters)
 END_TEST
 
 /* 2.2: rows 7 to 11 need a view of the store that is not older than ttl; the others do not. */
-START_TEST(stale_store)
+START_TEST(stale_dcs)
 {
     api_stub_standby(&stub);
-    stub.view.store.age_ms = 10001;
+    stub.view.dcs.age_ms = 10001;
     ck_assert_int_eq(api_stub_status(&stub, "GET /sync"), 503);
     ck_assert_int_eq(api_stub_status(&stub, "GET /replica"), 200);
-    stub.view.store.age_ms = 9000;
+    stub.view.dcs.age_ms = 9000;
     ck_assert_int_eq(api_stub_status(&stub, "GET /sync"), 200);
     stub.view.now.ms -= 1001; /* the cycle hangs */
     ck_assert_int_eq(api_stub_status(&stub, "GET /sync"), 503);
@@ -172,9 +172,9 @@ START_TEST(readiness)
     api_stub_standby(&stub);
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness?lag=100"), 503);
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness?lag=100&mode=write"), 200);
-    stub.state.store.optime += 100 << 20; /* newer than what we know of ourselves */
+    stub.state.dcs.optime += 100 << 20; /* newer than what we know of ourselves */
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 200);
-    stub.state.store.settled_optime += 100 << 20;
+    stub.state.dcs.delayed_optime += 100 << 20;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
     api_stub_standby(&stub);
     stub.view.pg.streaming = false;
@@ -184,7 +184,7 @@ START_TEST(readiness)
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
     stub.state.etcd.voter = true;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 200);
-    stub.view.store.age_ms = 20000;
+    stub.view.dcs.age_ms = 20000;
     stub.state.postgres.latest_end = LSN_NONE;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
     stub.state.failsafe_active = true;
@@ -230,7 +230,7 @@ int main(void)
     tcase_add_test(tcase, unfit_replicas);
     tcase_add_test(tcase, arguments);
     tcase_add_test(tcase, tag_filters);
-    tcase_add_test(tcase, stale_store);
+    tcase_add_test(tcase, stale_dcs);
     tcase_add_test(tcase, readiness);
     tcase_add_test(tcase, before_the_first_cycle);
     tcase_add_test(tcase, sizes);

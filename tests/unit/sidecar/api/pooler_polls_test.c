@@ -158,9 +158,9 @@ END_TEST
 
 START_TEST(the_report_lists_registered_members)
 {
-    stub.view.store.n_peers = 2;
-    stub.view.store.peers[0] = (struct peer){ .has_key = true, .member.name = "b" };
-    stub.view.store.peers[1] = (struct peer){ .has_key = false, .member.name = "c" };
+    stub.view.dcs.n_peers = 2;
+    stub.view.dcs.peers[0] = (struct peer){ .has_key = true, .member.name = "b" };
+    stub.view.dcs.peers[1] = (struct peer){ .has_key = false, .member.name = "c" };
     stub.view.pg.n_walsenders = 1;
     stub.view.pg.walsenders[0] = (struct walsender){ .name = "b", .only_one = true };
     stub.walsenders[0].application_name = "b";

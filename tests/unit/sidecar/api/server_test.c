@@ -427,7 +427,7 @@ START_TEST(etcd_needs_no_position)
     struct api_server_spec spec = { .loop = rest.loop,
                                     .settings = { .host = "127.0.0.1" },
                                     .state = looked_state,
-                                    .known = looked_known,
+                                    .cached_state = looked_known,
                                     .state_arg = &looked,
                                     .control = &control };
     ck_assert_int_eq(api_server_new(&spec, &server, &err), ERR_OK);

@@ -44,7 +44,7 @@ START_TEST(patroni_of_a_standby)
 {
     api_stub_standby(&stub);
     stub.view.policy.pause = true;
-    stub.view.store.leader_exists = false;
+    stub.view.dcs.leader_exists = false;
     stub.view.tags.n = 2;
     stub.view.tags.all[0] = (struct tag){ "clonefrom", "true" };
     stub.view.tags.all[1] = (struct tag){ "dc", "\"east\"" };
@@ -106,7 +106,7 @@ END_TEST
 START_TEST(cluster)
 {
     api_stub_leader(&stub);
-    stub.state.store.failover =
+    stub.state.dcs.failover =
         "{\"leader\":\"a\",\"member\":\"b\",\"scheduled_at\":\"2026-03-01T00:00:00+00:00\"}";
     expect("GET /cluster", 200,
            "{\"members\": [{\"name\": \"a\", \"role\": \"leader\", \"state\": \"running\", "
@@ -150,7 +150,7 @@ START_TEST(cluster_copies_from_the_members)
 END_TEST
 
 /* 2.4: keys of the store as they are, order and numbers kept; 502 when absent, history []. */
-START_TEST(keys_of_the_store)
+START_TEST(keys_of_the_dcs)
 {
     api_stub_leader(&stub);
     expect("GET /config", 200, "{\"ttl\": 10, \"loop_wait\": 10, \"a\": 1.5}");
@@ -158,12 +158,12 @@ START_TEST(keys_of_the_store)
     expect("GET /history", 200,
            "[[1, 25623960, \"no recovery target specified\", "
            "\"2026-01-31T23:59:59.123456+00:00\", \"a\"]]");
-    stub.state.store.config = NULL;
-    stub.state.store.history = NULL;
+    stub.state.dcs.config = NULL;
+    stub.state.dcs.history = NULL;
     expect("GET /history", 200, "[]");
     ck_assert_int_eq(api_stub_status(&stub, "GET /config"), 502);
     ck_assert_int_eq(api_stub_status(&stub, "GET /failsafe"), 502);
-    stub.state.store.failsafe = "{\"a\":\"http://10.0.0.1:8008/patroni\"}";
+    stub.state.dcs.failsafe = "{\"a\":\"http://10.0.0.1:8008/patroni\"}";
     expect("GET /failsafe", 200, "{\"a\": \"http://10.0.0.1:8008/patroni\"}");
 }
 END_TEST
@@ -235,7 +235,7 @@ START_TEST(metrics_of_the_silent)
     };
     api_stub_standby(&stub);
     stub.state.postgres.queryable = false;
-    stub.view.store.reachable = false;
+    stub.view.dcs.reachable = false;
     struct reply reply = api_stub_ask(&stub, "GET /metrics", NULL);
     for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
         char line[128];
@@ -266,8 +266,8 @@ END_TEST
 START_TEST(one_copy_is_said)
 {
     api_stub_leader(&stub);
-    names_remove(&stub.view.store.sync.standbys, "b");
-    stub.view.pg.ssn = SSN_EMPTY;
+    names_remove(&stub.view.dcs.sync.standbys, "b");
+    stub.view.pg.sync_names = SYNC_NAMES_EMPTY;
     struct reply reply = api_stub_ask(&stub, "GET /metrics", NULL);
     has_line(reply.body, "pgvigil_one_copy{scope=\"demo\",name=\"a\"} 1\n");
     reply_done(&reply);
@@ -306,7 +306,7 @@ static Suite *suite(void)
     tcase_add_test(tcase, patroni_without_postgres);
     tcase_add_test(tcase, cluster);
     tcase_add_test(tcase, cluster_copies_from_the_members);
-    tcase_add_test(tcase, keys_of_the_store);
+    tcase_add_test(tcase, keys_of_the_dcs);
     tcase_add_test(tcase, metrics);
     tcase_add_test(tcase, metrics_of_the_silent);
     tcase_add_test(tcase, lost_log_lines_are_told);

@@ -54,7 +54,7 @@ static void setup(void)
     loop = loop_new();
     const char *const paths[] = { first, second, NULL };
     const struct file_watch_spec spec = {
-        .loop = loop, .paths = paths, .pace_ms = 10, .changed = on_change
+        .loop = loop, .paths = paths, .interval_ms = 10, .changed = on_change
     };
     watch = file_watch_new(&spec);
 }

@@ -11,7 +11,7 @@
 
 static struct config local;
 static struct live_settings *live;
-static struct store_view store;
+static struct dcs_view dcs;
 static int changes;
 
 static void on_changed(void *arg, const struct settings *settings)
@@ -24,7 +24,7 @@ static void on_changed(void *arg, const struct settings *settings)
 static void set_up(void)
 {
     local = (struct config){ .tree = json_object() };
-    store = (struct store_view){ .loaded = true, .initialize_exists = true, .initialize = 42 };
+    dcs = (struct dcs_view){ .loaded = true, .initialize_exists = true, .initialize = 42 };
     changes = 0;
     const struct live_settings_spec spec = { .changed = on_changed };
     ck_assert_int_eq(live_settings_new(&spec, &local, &live, NULL), ERR_OK);
@@ -40,20 +40,20 @@ static void tear_down(void)
 static const struct settings *update(const char *json, int64_t revision)
 {
     const struct cluster_key key = { .value = json, .mod_revision = revision };
-    const struct settings_sources sources = { .key = json != NULL ? &key : NULL, .store = &store };
+    const struct settings_sources sources = { .key = json != NULL ? &key : NULL, .dcs = &dcs };
     live_settings_update(live, &local, &sources);
     return live_settings_get(live);
 }
 
 /* An etcd that was made anew under a running sidecar: nobody could lead, nor end a pause that only the former one
  * knew. The other settings go on. */
-START_TEST(a_pause_ends_with_its_store)
+START_TEST(a_pause_ends_with_its_dcs)
 {
     update("{\"pause\": true, \"ttl\": 17}", 7);
     ck_assert(update(NULL, 0)->pause); /* only `config` was deleted */
-    store = (struct store_view){ .loaded = false };
+    dcs = (struct dcs_view){ .loaded = false };
     ck_assert(update(NULL, 0)->pause);
-    store.loaded = true;
+    dcs.loaded = true;
     ck_assert(!update(NULL, 0)->pause);
     ck_assert_int_eq(live_settings_get(live)->ttl_s, 17);
 }
@@ -88,7 +88,7 @@ END_TEST
 START_TEST(without_a_readable_config_the_role_is_the_kept_one)
 {
     const struct cluster_key key = { .value = "{", .mod_revision = 7 };
-    struct settings_sources sources = { .key = &key, .store = &store };
+    struct settings_sources sources = { .key = &key, .dcs = &dcs };
     live_settings_update(live, &local, &sources);
     sources.kept = "{\"standby_cluster\": {\"host\": \"elsewhere\"}}";
     live_settings_update(live, &local, &sources);
@@ -124,7 +124,7 @@ START_TEST(without_a_valid_value_the_safe_side_applies_until_one_is_known)
         "{",
     };
     const struct cluster_key key = { .value = garbled[_i], .mod_revision = 7 };
-    struct settings_sources sources = { .key = &key, .store = &store };
+    struct settings_sources sources = { .key = &key, .dcs = &dcs };
     for (int round = 0; round < 2; round++) { /* a guess does not become a valid value */
         live_settings_invalidate(live);
         live_settings_update(live, &local, &sources);
@@ -170,7 +170,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, set_up, tear_down);
     tcase_add_test(tcase, each_revision_is_applied_once);
     tcase_add_test(tcase, the_role_of_the_cluster_follows_config);
-    tcase_add_test(tcase, a_pause_ends_with_its_store);
+    tcase_add_test(tcase, a_pause_ends_with_its_dcs);
     tcase_add_test(tcase, without_a_readable_config_the_role_is_the_kept_one);
     tcase_add_test(tcase, an_invalid_entry_keeps_its_last_valid_value);
     tcase_add_loop_test(tcase, without_a_valid_value_the_safe_side_applies_until_one_is_known, 0,

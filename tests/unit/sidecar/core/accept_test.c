@@ -12,7 +12,7 @@ static struct view view;
 
 static struct leading leads(void)
 {
-    return leading_of(&view, &view.lease, view.now);
+    return leading_own_status(&view, &view.lease, view.now);
 }
 
 START_TEST(says_what_it_is)
@@ -20,12 +20,12 @@ START_TEST(says_what_it_is)
     view_of_leader(&view);
     ck_assert_int_eq(leads().by, LEADING_LEASE);
     ck_assert_int_eq(leads().create_revision, VIEW_KEY_REVISION);
-    view.lease.promised_until = view.lease.held_until;
-    ck_assert_int_eq(leads().by, LEADING_PROMISES);
-    view.lease.lifted = true; /* the live lease tells it before the view does */
+    view.lease.failsafe_until = view.lease.held_until;
+    ck_assert_int_eq(leads().by, LEADING_FAILSAFE);
+    view.lease.fencing_suspended = true; /* the live lease tells it before the view does */
     ck_assert_int_eq(leads().by, LEADING_NO_DEADLINE);
-    view.lease.lifted = false;
-    view.guard.lifted = true;
+    view.lease.fencing_suspended = false;
+    view.guard.fencing_suspended = true;
     ck_assert_int_eq(leads().by, LEADING_NO_DEADLINE);
     view_of_leader(&view);
     view.now = mono_add(view.now, 2 * VIEW_TTL_MS); /* the lease has ended, Postgres runs */
@@ -34,13 +34,13 @@ START_TEST(says_what_it_is)
     ck_assert_int_eq(leads().by, LEADING_LEASE);
     view.lease.owns_key = false;
     view.lease.keyless = true; /* so it may where the key has vanished and bars nobody */
-    ck_assert_int_eq(leads().by, LEADING_PROMISES);
+    ck_assert_int_eq(leads().by, LEADING_FAILSAFE);
     view_of_standby(&view);
     ck_assert_int_eq(leads().by, LEADING_NO);
     view_of_stopped(&view);
     ck_assert_int_eq(leads().by, LEADING_NO);
     view.guard.connected = false; /* nobody knows what runs */
-    ck_assert_int_eq(leads().by, LEADING_UNSAID);
+    ck_assert_int_eq(leads().by, LEADING_UNKNOWN);
     view.guard.dead = true;
     ck_assert_int_eq(leads().by, LEADING_NO);
 }
@@ -50,7 +50,7 @@ START_TEST(names_and_back)
 {
     for (int by = 0; by < LEADING_MAX; by++)
         ck_assert_int_eq(leading_from_name(leading_name((enum leading_by)by)), by);
-    ck_assert_int_eq(leading_from_name("potato"), LEADING_UNSAID);
+    ck_assert_int_eq(leading_from_name("potato"), LEADING_UNKNOWN);
 }
 END_TEST
 
@@ -59,8 +59,8 @@ static void judged(enum leading_by by, int64_t create_revision, const char *refu
 {
     struct accept_answer answers[] = { { "c", { LEADING_NO, 0 }, false },
                                        { "b", { by, create_revision }, false } };
-    char why[ACCEPT_WHY] = "";
-    bool allowed = accept_judge(&view, answers, 2, why);
+    char why[ACCEPT_REASON_MAX] = "";
+    bool allowed = accept_is_safe(&view, answers, 2, why);
     ck_assert_msg(allowed == (refusal == NULL), "%s", why);
     if (refusal != NULL)
         ck_assert_msg(strstr(why, refusal) != NULL, "%s", why);
@@ -70,17 +70,17 @@ static void judged(enum leading_by by, int64_t create_revision, const char *refu
 START_TEST(unseen_primary_refuses)
 {
     view_of_leaderless(&view);
-    view.store.same_cluster = false;
+    view.dcs.same_cluster = false;
     judged(LEADING_NO, 0, NULL);
-    judged(LEADING_PROMISES, VIEW_KEY_REVISION, "b is running as primary (failsafe_mode)");
+    judged(LEADING_FAILSAFE, VIEW_KEY_REVISION, "b is running as primary (failsafe_mode)");
     judged(LEADING_NO_DEADLINE, VIEW_KEY_REVISION, "b is running as primary (pause)");
     judged(LEADING_LEASE, VIEW_KEY_REVISION, "pgvigilctl accept b");
     judged(LEADING_ENDING, 0, "b is running as primary but");
     judged((enum leading_by)(LEADING_MAX + 1), 0,
            "b is running as primary but"); /* by whatever else */
     view_of_standby(&view);
-    view.store.leader[0] = 'd'; /* an etcd made anew counts from 1: the same revision, by chance */
-    judged(LEADING_LEASE, view.store.leader_create_revision, "unknown to this etcd");
+    view.dcs.leader[0] = 'd'; /* an etcd made anew counts from 1: the same revision, by chance */
+    judged(LEADING_LEASE, view.dcs.leader_create_revision, "unknown to this etcd");
 }
 END_TEST
 
@@ -88,18 +88,19 @@ END_TEST
 START_TEST(leader_of_this_etcd_does_not)
 {
     view_of_standby(&view);
-    judged(LEADING_LEASE, view.store.leader_create_revision, NULL);
-    judged(LEADING_ENDING, view.store.leader_create_revision, NULL);
-    judged(LEADING_LEASE, view.store.leader_create_revision + 1, "unknown to this etcd");
-    judged(LEADING_PROMISES, view.store.leader_create_revision, "unknown to this etcd");
-    judged(LEADING_NO_DEADLINE, view.store.leader_create_revision, "unknown to this etcd");
-    view.store.holder =
-        (struct lease_holder){ .exists = true, .lease_id = 1, .lifted = true, .name = "b" };
+    judged(LEADING_LEASE, view.dcs.leader_create_revision, NULL);
+    judged(LEADING_ENDING, view.dcs.leader_create_revision, NULL);
+    judged(LEADING_LEASE, view.dcs.leader_create_revision + 1, "unknown to this etcd");
+    judged(LEADING_FAILSAFE, view.dcs.leader_create_revision, "unknown to this etcd");
+    judged(LEADING_NO_DEADLINE, view.dcs.leader_create_revision, "unknown to this etcd");
+    view.dcs.holder = (struct lease_holder){
+        .exists = true, .lease_id = 1, .fencing_suspended = true, .name = "b"
+    };
     judged(LEADING_NO_DEADLINE, 0, NULL); /* L8: the mark bars everybody */
-    view.store.holder.released = true;
+    view.dcs.holder.released = true;
     judged(LEADING_NO_DEADLINE, 0, "unknown to this etcd");
-    view.store.holder.released = false;
-    view.store.holder.name[0] = 'd'; /* that mark goes when d has seen the pause end */
+    view.dcs.holder.released = false;
+    view.dcs.holder.name[0] = 'd'; /* that mark goes when d has seen the pause end */
     judged(LEADING_NO_DEADLINE, 0, "unknown to this etcd");
 }
 END_TEST
@@ -107,18 +108,18 @@ END_TEST
 START_TEST(silence_refuses_until_a_person_knows)
 {
     view_of_leaderless(&view);
-    struct accept_answer answer = { "b", { LEADING_UNSAID, 0 }, false };
-    char why[ACCEPT_WHY] = "";
-    ck_assert(!accept_judge(&view, &answer, 1, why));
+    struct accept_answer answer = { "b", { LEADING_UNKNOWN, 0 }, false };
+    char why[ACCEPT_REASON_MAX] = "";
+    ck_assert(!accept_is_safe(&view, &answer, 1, why));
     ck_assert_ptr_nonnull(strstr(why, "whether b is running"));
     ck_assert_ptr_nonnull(strstr(why, "--dead b"));
     answer.known_dead = true;
-    ck_assert(accept_judge(&view, &answer, 1, why));
+    ck_assert(accept_is_safe(&view, &answer, 1, why));
     answer.leading.by = LEADING_NO_DEADLINE; /* it lives, whatever was said */
-    ck_assert(!accept_judge(&view, &answer, 1, why));
+    ck_assert(!accept_is_safe(&view, &answer, 1, why));
     (void)text_copy(answer.name, LIMIT_NAME, "a"); /* ourselves, by another address */
-    ck_assert(accept_judge(&view, &answer, 1, why));
-    ck_assert(accept_judge(&view, NULL, 0, why));
+    ck_assert(accept_is_safe(&view, &answer, 1, why));
+    ck_assert(accept_is_safe(&view, NULL, 0, why));
 }
 END_TEST
 

@@ -1,6 +1,6 @@
 /* When alarms are raised and announced. */
-#include "sidecar/core/alarm_conditions.h"
 #include "sidecar/core/alarm_change.h"
+#include "sidecar/core/alarm_conditions.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -23,23 +23,23 @@ START_TEST(only_changes_are_announced)
         enum alarm_code code;
         const char *message;
         int64_t at_ms;
-        enum alarm_news news;
+        enum alarm_change news;
     } steps[] = {
-        { ALARM_DISK_LOW, "9 MB free", 0, ALARM_NEWS_RAISED },
-        { ALARM_DISK_LOW, "10 MB free", 1000, ALARM_NEWS_NONE },
-        { ALARM_DISK_LOW, "", 2000, ALARM_NEWS_NONE },
-        { ALARM_DISK_LOW, "8 MB free", 3000, ALARM_NEWS_NONE },
-        { ALARM_DISK_LOW, "", 4000, ALARM_NEWS_NONE },
-        { ALARM_DISK_LOW, "", 7000, ALARM_NEWS_CLEARED },
-        { ALARM_OPERATION_FAILED, "failed", 8000, ALARM_NEWS_NONE },
-        { ALARM_OPERATION_FAILED, "failed", 11000, ALARM_NEWS_RAISED },
+        { ALARM_DISK_LOW, "9 MB free", 0, ALARM_CHANGE_RAISED },
+        { ALARM_DISK_LOW, "10 MB free", 1000, ALARM_CHANGE_NONE },
+        { ALARM_DISK_LOW, "", 2000, ALARM_CHANGE_NONE },
+        { ALARM_DISK_LOW, "8 MB free", 3000, ALARM_CHANGE_NONE },
+        { ALARM_DISK_LOW, "", 4000, ALARM_CHANGE_NONE },
+        { ALARM_DISK_LOW, "", 7000, ALARM_CHANGE_CLEARED },
+        { ALARM_OPERATION_FAILED, "failed", 8000, ALARM_CHANGE_NONE },
+        { ALARM_OPERATION_FAILED, "failed", 11000, ALARM_CHANGE_RAISED },
     };
     struct alarms alarms = { 0 };
     struct alarm_history history = { 0 };
     for (size_t i = 0; i < sizeof(steps) / sizeof(steps[0]); i++) {
         alarm_raise(&alarms, steps[i].code, "%s", steps[i].message);
         ck_assert_int_eq(
-            alarm_news(&history, &alarms, steps[i].code, (struct mono){ steps[i].at_ms }),
+            alarm_change(&history, &alarms, steps[i].code, (struct mono){ steps[i].at_ms }),
             steps[i].news);
     }
 }
@@ -63,10 +63,10 @@ START_TEST(stalled_standby)
     ck_assert(!raised(ALARM_SYNC_STALLED));
     standby->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     ck_assert(raised(ALARM_SYNC_STALLED));
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     ck_assert(!raised(ALARM_SYNC_STALLED));
-    DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     standby->replay_owed = true;
     ck_assert(raised(ALARM_SYNC_STALLED));
     DECIDES(&view, "idle", ACT_WAIT);

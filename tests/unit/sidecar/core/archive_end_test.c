@@ -69,7 +69,7 @@ static struct archive_end new_search(const struct archive *archive)
     return (struct archive_end){ .timeline = { .tli = 1 },
                                  .position = POSITION,
                                  .segment_size = SEGMENT,
-                                 .vouched = archive->vouched,
+                                 .remote_confirmed = archive->vouched,
                                  .streams = archive->streams };
 }
 
@@ -106,7 +106,7 @@ START_TEST(earlier_segments_belong_to_earlier_timelines)
     search.timeline = (struct timeline){ .tli = 2, .n = 1 };
     search.timeline.entries[0] = (struct timeline_entry){ .tli = 1, .switch_at = POSITION - 8 };
     ck_assert_str_eq(archive_end_file(&search, name), "000000020000000000000005");
-    search.stage = STAGE_CONTROL;
+    search.stage = STAGE_EARLIER_SEGMENT;
     search.missing = 5;
     ck_assert_str_eq(archive_end_file(&search, name), FILE_4);
 }

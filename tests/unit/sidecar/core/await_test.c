@@ -18,12 +18,30 @@ static enum await ask(const struct view *view, enum step_kind kind)
 static bool only_operates(enum step_kind kind)
 {
     static const enum step_kind waiting[] = {
-        STEP_INITDB,           STEP_ADOPT_NEW,       STEP_BASE_BACKUP,    STEP_GUARD_DEADLINE,
-        STEP_STOP_FAST,        STEP_KILL_TREE,       STEP_AWAIT_OUT,      STEP_AWAIT_PRIMARY,
-        STEP_AWAIT_SYNC,       STEP_AWAIT_SSN_SHOWN, STEP_AWAIT_RECEIVED, STEP_SLOTS,
-        STEP_GUARD_LIFT,       STEP_READ_WAL,        STEP_REACH_LEADER,   STEP_WAKE_WAITERS,
-        STEP_CHECK_ROOM,       STEP_ARCHIVE_WAL,     STEP_SEEK_END,       STEP_RECOVER,
-        STEP_AWAIT_CHECKPOINT, STEP_AWAIT_REPLAY,    STEP_PAUSE_POOLERS,  STEP_PRE_PROMOTE,
+        STEP_INITDB,
+        STEP_INSTALL_NEW_CLUSTER,
+        STEP_BASE_BACKUP,
+        STEP_GUARD_DEADLINE,
+        STEP_STOP_FAST,
+        STEP_KILL_TREE,
+        STEP_AWAIT_SYNC_REMOVAL,
+        STEP_AWAIT_PRIMARY,
+        STEP_AWAIT_SYNC,
+        STEP_AWAIT_SYNC_NAMES,
+        STEP_AWAIT_RECEIVED,
+        STEP_SLOTS,
+        STEP_SUSPEND_FENCING,
+        STEP_READ_WAL,
+        STEP_REACH_LEADER,
+        STEP_WAKE_WAITERS,
+        STEP_CHECK_DISK_SPACE,
+        STEP_ARCHIVE_WAL,
+        STEP_CHECK_WAL_PAST_FORK,
+        STEP_RECOVER,
+        STEP_AWAIT_CHECKPOINT,
+        STEP_AWAIT_REPLAY,
+        STEP_PAUSE_POOLERS,
+        STEP_PRE_PROMOTE,
         STEP_BEFORE_STOP,
     };
     for (size_t i = 0; i < sizeof(waiting) / sizeof(waiting[0]); i++)
@@ -56,14 +74,14 @@ START_TEST(data)
     struct view view;
     view_of_nothing(&view);
     ck_assert_int_eq(ask(&view, STEP_INITDB), AWAIT_NOT_YET);
-    view.pg.dir = DATA_DIR_FRESH;
+    view.pg.dir = DATA_DIR_STAGED;
     ck_assert_int_eq(ask(&view, STEP_INITDB), AWAIT_NOT_YET);
     view.pg.system_id = 42;
     ck_assert_int_eq(ask(&view, STEP_INITDB), AWAIT_YES);
-    ck_assert_int_eq(ask(&view, STEP_ADOPT_NEW), AWAIT_NOT_YET);
+    ck_assert_int_eq(ask(&view, STEP_INSTALL_NEW_CLUSTER), AWAIT_NOT_YET);
     ck_assert_int_eq(ask(&view, STEP_BASE_BACKUP), AWAIT_NOT_YET);
     view.pg.dir = DATA_DIR_VALID;
-    ck_assert_int_eq(ask(&view, STEP_ADOPT_NEW), AWAIT_YES);
+    ck_assert_int_eq(ask(&view, STEP_INSTALL_NEW_CLUSTER), AWAIT_YES);
     ck_assert_int_eq(ask(&view, STEP_BASE_BACKUP), AWAIT_YES);
     ck_assert_int_eq(ask(&view, STEP_READ_WAL), AWAIT_NOT_YET);
     view.pg.wal_read = true;
@@ -110,18 +128,18 @@ START_TEST(guard_lift)
 {
     struct view view;
     view_of_leader(&view);
-    ck_assert_int_eq(ask(&view, STEP_GUARD_LIFT), AWAIT_NOT_YET);
-    view.guard.lifted = true;
-    ck_assert_int_eq(ask(&view, STEP_GUARD_LIFT), AWAIT_YES);
+    ck_assert_int_eq(ask(&view, STEP_SUSPEND_FENCING), AWAIT_NOT_YET);
+    view.guard.fencing_suspended = true;
+    ck_assert_int_eq(ask(&view, STEP_SUSPEND_FENCING), AWAIT_YES);
     view.guard.create_revision--;
-    ck_assert_int_eq(ask(&view, STEP_GUARD_LIFT), AWAIT_NOT_YET);
+    ck_assert_int_eq(ask(&view, STEP_SUSPEND_FENCING), AWAIT_NOT_YET);
     view.guard.lease_id--;
-    ck_assert_int_eq(ask(&view, STEP_GUARD_LIFT), AWAIT_NOT_YET);
+    ck_assert_int_eq(ask(&view, STEP_SUSPEND_FENCING), AWAIT_NOT_YET);
     view.guard.tree_alive = false; /* nothing is left that could run without a deadline */
-    ck_assert_int_eq(ask(&view, STEP_GUARD_LIFT), AWAIT_FAILED);
+    ck_assert_int_eq(ask(&view, STEP_SUSPEND_FENCING), AWAIT_FAILED);
     view.guard.tree_alive = true;
     view.lease.owns_key = false;
-    ck_assert_int_eq(ask(&view, STEP_GUARD_LIFT), AWAIT_FAILED);
+    ck_assert_int_eq(ask(&view, STEP_SUSPEND_FENCING), AWAIT_FAILED);
 }
 END_TEST
 
@@ -144,9 +162,9 @@ START_TEST(out)
 {
     struct view view;
     view_of_standby(&view);
-    ck_assert_int_eq(ask(&view, STEP_AWAIT_OUT), AWAIT_NOT_YET);
-    view.store.sync.standbys.n = 0;
-    ck_assert_int_eq(ask(&view, STEP_AWAIT_OUT), AWAIT_YES);
+    ck_assert_int_eq(ask(&view, STEP_AWAIT_SYNC_REMOVAL), AWAIT_NOT_YET);
+    view.dcs.sync.standbys.n = 0;
+    ck_assert_int_eq(ask(&view, STEP_AWAIT_SYNC_REMOVAL), AWAIT_YES);
 }
 END_TEST
 
@@ -168,10 +186,10 @@ START_TEST(reaching)
     struct view view;
     view_of_standby(&view);
     ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_YES);
-    view.store.leader[0] = 'c';
+    view.dcs.leader[0] = 'c';
     ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_FAILED);
-    view.store.leader[0] = 'b';
-    view.store.leader_exists = false;
+    view.dcs.leader[0] = 'b';
+    view.dcs.leader_exists = false;
     ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_FAILED);
 }
 END_TEST
@@ -191,10 +209,10 @@ START_TEST(primary)
 }
 END_TEST
 
-static enum await shown(const struct view *view, enum ssn_kind ssn, const char *name)
+static enum await shown(const struct view *view, enum sync_names_kind sync_names, const char *name)
 {
-    const struct step step = { .kind = STEP_AWAIT_SSN_SHOWN,
-                               .ssn = ssn,
+    const struct step step = { .kind = STEP_AWAIT_SYNC_NAMES,
+                               .sync_names = sync_names,
                                .names = view_names(name, NULL) };
     return step_await(view, &step, &(struct plan_memory){ .flush = LSN_NONE });
 }
@@ -203,12 +221,12 @@ START_TEST(names_shown)
 {
     struct view view;
     view_of_leader(&view);
-    ck_assert_int_eq(shown(&view, SSN_NAMES, "b"), AWAIT_YES);
-    ck_assert_int_eq(shown(&view, SSN_NAMES, "c"), AWAIT_NOT_YET);
-    ck_assert_int_eq(shown(&view, SSN_EMPTY, NULL), AWAIT_NOT_YET);
-    view.pg.ssn = SSN_EMPTY;
-    ck_assert_int_eq(shown(&view, SSN_EMPTY, NULL), AWAIT_YES);
-    ck_assert_int_eq(shown(&view, SSN_NAMES, "b"), AWAIT_NOT_YET);
+    ck_assert_int_eq(shown(&view, SYNC_NAMES_LIST, "b"), AWAIT_YES);
+    ck_assert_int_eq(shown(&view, SYNC_NAMES_LIST, "c"), AWAIT_NOT_YET);
+    ck_assert_int_eq(shown(&view, SYNC_NAMES_EMPTY, NULL), AWAIT_NOT_YET);
+    view.pg.sync_names = SYNC_NAMES_EMPTY;
+    ck_assert_int_eq(shown(&view, SYNC_NAMES_EMPTY, NULL), AWAIT_YES);
+    ck_assert_int_eq(shown(&view, SYNC_NAMES_LIST, "b"), AWAIT_NOT_YET);
 }
 END_TEST
 
@@ -217,7 +235,7 @@ END_TEST
 static enum await synced(const struct view *view, lsn_t flush)
 {
     const struct step step = { .kind = STEP_AWAIT_SYNC,
-                               .ssn = SSN_NAMES,
+                               .sync_names = SYNC_NAMES_LIST,
                                .names = view_names("b", "c") };
     return step_await(view, &step, &(struct plan_memory){ .flush = flush });
 }
@@ -227,7 +245,7 @@ static void two_standbys(struct view *view)
     view_of_leader(view);
     view_add_peer(view, "c");
     view_add_walsender(view, "c");
-    view->pg.ssn_names = view_names("b", "c");
+    view->pg.sync_names_list = view_names("b", "c");
 }
 
 /* "exactly one walsender of that name, whose pid is the active_pid of that member's slot, is sync and
@@ -252,10 +270,10 @@ START_TEST(sync_reached)
         c->flush--;
         break;
     case 4:
-        view.pg.ssn_names = view_names("b", NULL);
+        view.pg.sync_names_list = view_names("b", NULL);
         break; /* what the server shows */
     case 5:
-        view.pg.ssn = SSN_NOBODY;
+        view.pg.sync_names = SYNC_NAMES_PLACEHOLDER;
         break;
     default:
         ck_abort();

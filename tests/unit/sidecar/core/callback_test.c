@@ -67,9 +67,9 @@ static void set_up(void)
 START_TEST(a_bootstrap_ends_first)
 {
     state = (struct callback_state){ .phase = CALLBACK_SHUT_DOWN };
-    view.store.config_exists = false;
+    view.dcs.config_exists = false;
     DUE("");
-    view.store.config_exists = true;
+    view.dcs.config_exists = true;
     DUE("on_start primary");
 }
 END_TEST
@@ -140,7 +140,7 @@ START_TEST(a_stop_by_hand_in_pause_waits)
     view.policy.pause = true;
     go_down();
     DUE("");
-    facts.running = ACT_UNLIFT;
+    facts.running = ACT_RESUME_FENCING;
     DUE("");
     if (_i == 0)
         view.policy.pause = false;
@@ -196,14 +196,14 @@ START_TEST(a_new_sidecar_repeats_nothing)
 {
     lose_key();
     view.pg.state = PG_STARTING;
-    view.store.loaded = false;
+    view.dcs.loaded = false;
     facts.server = (struct callback_server){ 0, 0 };
     DUE("");
     facts.server = state.server;
     view.pg.state = PG_UP;
-    view.guard.lifted = _i == 1;
+    view.guard.fencing_suspended = _i == 1;
     DUE("");
-    view.store.loaded = true;
+    view.dcs.loaded = true;
     DUE("");
     be_primary();
     DUE("");
@@ -271,10 +271,10 @@ START_TEST(a_standby_leader)
 
     lose_key(); /* a new sidecar */
     facts.role = MEMBER_ROLE_REPLICA;
-    view.store.loaded = false;
+    view.dcs.loaded = false;
     DUE("");
-    view.store.loaded = true;
-    view.store.leader_exists = false;
+    view.dcs.loaded = true;
+    view.dcs.leader_exists = false;
     DUE("");
     be_standby_leader();
     DUE("");
@@ -284,7 +284,7 @@ START_TEST(a_standby_leader)
         DUE("on_role_change replica");
     } else if (_i == 1) {
         view.now = mono_add(view.now, VIEW_TTL_MS);
-        view.store.reachable = false;
+        view.dcs.reachable = false;
         DUE("on_role_change replica");
     } else {
         facts.role = MEMBER_ROLE_REPLICA;
@@ -298,14 +298,14 @@ END_TEST
 START_TEST(reloads_that_users_cause)
 {
     struct callback_reload reload = { .wanted = false };
-    view.store.config_mod_revision = 7;
+    view.dcs.config_mod_revision = 7;
     callback_watch_reload(&reload, &view);
     callback_watch_reload(&reload, &view);
     ck_assert(!reload.wanted);
     if (_i == 0)
-        view.store.config_mod_revision++;
+        view.dcs.config_mod_revision++;
     else
-        view.orders.reload = true;
+        view.requests.reload = true;
     callback_watch_reload(&reload, &view);
     ck_assert(reload.wanted);
     ck_assert_str_eq(callback_phase_name(state.phase), "running");

@@ -92,9 +92,9 @@ static void as_peer(struct view *view, int node, const struct facts *facts)
 static void see(struct view *view, int node, const struct facts facts[N_NODES])
 {
     view_of_leaderless(view);
-    view->store.n_peers = 0;
-    view->store.confirmed_exists = false;
-    view->store.sync = (struct sync_state){ .exists = false };
+    view->dcs.n_peers = 0;
+    view->dcs.confirmed_exists = false;
+    view->dcs.sync = (struct sync_state){ .exists = false };
     view->self[0] = node_names[node][0];
     view->pg.timeline = facts[node].timeline;
     view->pg.position = facts[node].position;
@@ -112,7 +112,7 @@ static void expect_one_winner(const struct facts facts[N_NODES])
         see(&view, node, facts);
         struct decision decision = decide(&view);
         ck_assert_str_eq(decision.rule, "race");
-        winners += decision.action == ACT_TAKE;
+        winners += decision.action == ACT_ACQUIRE;
     }
     ck_assert_int_eq(winners, 1);
 }
@@ -144,11 +144,11 @@ START_TEST(one_winner_by_numbers)
         facts[node] = (struct facts){ timeline_2, VIEW_LSN + (lsn_t)(node == 2), 1 };
     for (int node = 0; node < N_NODES; node++) {
         see(&view, node, facts);
-        for (size_t i = 0; i < view.store.n_peers; i++)
-            view.store.peers[i].timeline = (struct timeline){ .tli = 2 };
+        for (size_t i = 0; i < view.dcs.n_peers; i++)
+            view.dcs.peers[i].timeline = (struct timeline){ .tli = 2 };
         struct decision decision = decide(&view);
-        ck_assert_int_eq(decision.action == ACT_TAKE, node == 2);
-        winners += decision.action == ACT_TAKE;
+        ck_assert_int_eq(decision.action == ACT_ACQUIRE, node == 2);
+        winners += decision.action == ACT_ACQUIRE;
     }
     ck_assert_int_eq(winners, 1);
 }
@@ -159,7 +159,7 @@ END_TEST
 static void expect_unfit(const struct view *view, const char *words)
 {
     char why[LIMIT_REASON];
-    ck_assert(!candidate_fit(view, why));
+    ck_assert(!candidate_is_eligible(view, why));
     ck_assert_msg(strstr(why, words) != NULL, "%s", why);
     struct decision decision = DECIDES(view, "race", ACT_WAIT);
     SAYS(decision, words);
@@ -170,13 +170,13 @@ START_TEST(only_members_of_sync)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.sync.standbys = view_names("c", NULL);
+    view.dcs.sync.standbys = view_names("c", NULL);
     expect_unfit(&view, "/sync does not name this member");
     view.policy.sync_on = false;
     expect_unfit(&view, "/sync does not name this member");
-    view.store.sync.leader[0] = 'a'; /* S4: after its write only this node may lead */
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.sync.leader[0] = '\0'; /* not in force */
+    view.dcs.sync.leader[0] = 'a'; /* S4: after its write only this node may lead */
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.sync.leader[0] = '\0';   /* not in force */
     DECIDES(&view, "race", ACT_WAIT); /* then b's position matters */
 }
 END_TEST
@@ -186,25 +186,25 @@ START_TEST(only_with_what_was_confirmed)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.pg.position = view.store.confirmed_lsn - 1;
+    view.pg.position = view.dcs.confirmed_lsn - 1;
     expect_unfit(&view, "lacks WAL that the cluster has confirmed");
 }
 END_TEST
 
 /* S6: a store set back, until a person accepts it. */
-START_TEST(only_in_the_known_store)
+START_TEST(only_in_the_known_dcs)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.same_cluster = false;
+    view.dcs.same_cluster = false;
     expect_unfit(&view, "pgvigilctl accept");
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
-    view.store.recording = true; /* nothing for a person to do */
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.recording = true; /* nothing for a person to do */
     expect_unfit(&view, "saved to the state file");
-    ck_assert(!DECIDES(&view, "race", ACT_WAIT).refuses);
-    view.store.recording = false;
+    ck_assert(!DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.recording = false;
     view.accept_restored = true;
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -217,7 +217,7 @@ START_TEST(nofailover)
     view_ask_failover(&view, "", "b"); /* not us */
     expect_unfit(&view, "nofailover");
     view_ask_failover(&view, "", "a");
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -227,15 +227,15 @@ START_TEST(accepted_loss)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.sync.standbys = view_names("b", NULL);
-    view.pg.position = view.store.confirmed_lsn - 1;
+    view.dcs.sync.standbys = view_names("b", NULL);
+    view.pg.position = view.dcs.confirmed_lsn - 1;
     view_ask_failover(&view, "", "a");
-    view.store.failover.age_ms = VIEW_TTL_MS - 1;
-    struct decision decision = DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.failover.age_ms = VIEW_TTL_MS - 1;
+    struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
     ck_assert(decision.accepts_loss);
     SAYS(decision, "accepting the loss");
-    view.store.sync.quorum = 1;
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.sync.quorum = 1;
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -243,9 +243,9 @@ START_TEST(loss_is_not_accepted)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.sync.standbys = view_names("b", NULL);
+    view.dcs.sync.standbys = view_names("b", NULL);
     view_ask_failover(&view, "", "a");
-    struct failover_request *request = &view.store.failover;
+    struct failover_request *request = &view.dcs.failover;
     switch (_i) {
     case 0:
         request->exists = false;
@@ -286,10 +286,10 @@ START_TEST(takes_without_polling)
     struct view view;
     view_of_leaderless(&view);
     view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
-    struct decision decision = DECIDES(&view, "race", ACT_TAKE);
-    ck_assert(!decision.ask_peers);
+    struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
+    ck_assert(!decision.poll_peers);
     ck_assert(!decision.accepts_loss);
-    ck_assert(!decision.refuses);
+    ck_assert(!decision.race_blocked);
 }
 END_TEST
 
@@ -298,11 +298,11 @@ START_TEST(former_holder)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.holder.released = false;
+    view.dcs.holder.released = false;
     expect_wait(&view, "previous leader's lease");
-    ck_assert(!DECIDES(&view, "race", ACT_WAIT).refuses);
-    view.store.holder.lease_gone = true;
-    DECIDES(&view, "race", ACT_TAKE);
+    ck_assert(!DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.holder.lease_gone = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -317,10 +317,10 @@ START_TEST(hindrances)
         view.lease.id = 0;
         break;
     case 1:
-        view.store.initialize = 0;
+        view.dcs.initialize = 0;
         break;
     case 2:
-        view.policy.pause = view.orders.restart = true;
+        view.policy.pause = view.requests.restart = true;
         break; /* L8 */
     default:
         ck_abort();
@@ -336,13 +336,13 @@ START_TEST(failover_in_pause)
     view_of_leaderless(&view);
     view.policy.pause = true;
     view_ask_failover(&view, "", "a");
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     /* A switchover that is scheduled for later does not end the pause. */
-    view.store.failover.due = false;
+    view.dcs.failover.due = false;
     expect_wait(&view, "paused");
     /* Nor is one for somebody else a leave to race, when that one does not come. */
     view_ask_failover(&view, "", "c");
-    view.store.failover.age_ms = 10 * VIEW_TTL_MS;
+    view.dcs.failover.age_ms = 10 * VIEW_TTL_MS;
     expect_wait(&view, "paused");
 }
 END_TEST
@@ -350,9 +350,9 @@ END_TEST
 static void without_sync(struct view *view)
 {
     view_of_leaderless(view);
-    view->store.sync = (struct sync_state){ .exists = false };
-    view->store.confirmed_exists = false;
-    view->store.n_peers = 0;
+    view->dcs.sync = (struct sync_state){ .exists = false };
+    view->dcs.confirmed_exists = false;
+    view->dcs.n_peers = 0;
     view_add_peer(view, "c")->asked = true;
 }
 
@@ -360,16 +360,16 @@ START_TEST(maximum_lag)
 {
     struct view view;
     without_sync(&view);
-    view.store.optime = VIEW_LSN + (1 << 20);
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.optime++;
+    view.dcs.optime = VIEW_LSN + (1 << 20);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.optime++;
     expect_wait(&view, "maximum_lag_on_failover");
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
-    view.store.sync.exists = true; /* not in force without a leader */
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.sync.exists = true; /* not in force without a leader */
     expect_wait(&view, "maximum_lag_on_failover");
-    view.store.sync.leader[0] = 'b'; /* in force: /sync is what counts */
-    view.store.sync.standbys = view_names("a", NULL);
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.sync.leader[0] = 'b'; /* in force: /sync is what counts */
+    view.dcs.sync.standbys = view_names("a", NULL);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -382,15 +382,15 @@ START_TEST(asks_rivals)
     struct peer *c = view_edit_peer(&view, "c");
     c->asked = false;
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
-    ck_assert(decision.ask_peers);
+    ck_assert(decision.poll_peers);
     c->asked = true;
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     c->answered = true;
-    DECIDES(&view, "race", ACT_TAKE); /* "a" is the better name */
+    DECIDES(&view, "race", ACT_ACQUIRE); /* "a" is the better name */
     c->position++;
     decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "c is the better candidate");
-    ck_assert(decision.ask_peers);
+    ck_assert(decision.poll_peers);
     c->in_recovery = false;
     expect_wait(&view, "c is still running as primary");
 }
@@ -404,10 +404,10 @@ START_TEST(no_rivals)
     c->answered = true;
     c->position++;
     c->member.tags.nofailover = true;
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     c->member.tags.nofailover = false;
     c->has_key = false;
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -416,13 +416,13 @@ START_TEST(rivals_of_sync)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.sync.standbys = view_names("a", "c");
+    view.dcs.sync.standbys = view_names("a", "c");
     struct peer *c = view_add_peer(&view, "c");
     c->asked = c->answered = true;
     c->position++;
     expect_wait(&view, "c is the better candidate");
-    view.store.sync.standbys = view_names("a", NULL);
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.sync.standbys = view_names("a", NULL);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -431,7 +431,7 @@ END_TEST
 static void named_other(struct view *view)
 {
     view_of_leaderless(view);
-    view->store.sync.standbys = view_names("a", "c");
+    view->dcs.sync.standbys = view_names("a", "c");
     struct peer *c = view_add_peer(view, "c");
     c->asked = c->answered = true;
     c->position--;
@@ -443,10 +443,10 @@ START_TEST(leaves_it_to_the_named)
 {
     struct view view;
     named_other(&view);
-    view.store.failover.age_ms = VIEW_TTL_MS;
+    view.dcs.failover.age_ms = VIEW_TTL_MS;
     expect_wait(&view, "waiting for c");
-    view.store.failover.age_ms++;
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.failover.age_ms++;
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -456,13 +456,13 @@ START_TEST(named_that_cannot)
     named_other(&view);
     switch (_i) {
     case 0:
-        view.store.failover.due = false;
+        view.dcs.failover.due = false;
         break;
     case 1:
-        view.store.failover.candidate[0] = '\0';
+        view.dcs.failover.candidate[0] = '\0';
         break;
     case 2:
-        view.store.failover.candidate[0] = 'x';
+        view.dcs.failover.candidate[0] = 'x';
         break;
     case 3:
         view_edit_peer(&view, "c")->has_key = false;
@@ -471,12 +471,12 @@ START_TEST(named_that_cannot)
         view_edit_peer(&view, "c")->member.state = MEMBER_STOPPED;
         break;
     case 5:
-        view.store.sync.standbys = view_names("a", NULL);
+        view.dcs.sync.standbys = view_names("a", NULL);
         break;
     default:
         ck_abort();
     }
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -497,10 +497,10 @@ START_TEST(named_self)
     without_sync(&view);
     view_edit_peer(&view, "c")->asked = false;
     view_ask_failover(&view, "b", "a");
-    struct decision decision = DECIDES(&view, "race", ACT_TAKE);
+    struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
     SAYS(decision, "this member is the requested");
     ck_assert(!decision.accepts_loss);
-    view.store.failover.due = false;
+    view.dcs.failover.due = false;
     expect_wait(&view, "asking c");
 }
 END_TEST
@@ -520,7 +520,7 @@ static TCase *fit(void)
     TCase *tests = tcase_create("fit");
     tcase_add_test(tests, only_members_of_sync);
     tcase_add_test(tests, only_with_what_was_confirmed);
-    tcase_add_test(tests, only_in_the_known_store);
+    tcase_add_test(tests, only_in_the_known_dcs);
     tcase_add_test(tests, nofailover);
     tcase_add_test(tests, accepted_loss);
     tcase_add_loop_test(tests, loss_is_not_accepted, 0, 6);

@@ -19,9 +19,9 @@ static struct member *add_relay(struct view *view, const char *name)
 static struct member *cascading(struct view *view)
 {
     view_of_standby(view);
-    view->store.sync.standbys = view_names("c", NULL);
-    text_into(view->tags.replicatefrom, "c");
-    text_into(view->pg.upstream, "c");
+    view->dcs.sync.standbys = view_names("c", NULL);
+    copy_member_name(view->tags.replicatefrom, "c");
+    copy_member_name(view->pg.upstream, "c");
     return add_relay(view, "c");
 }
 
@@ -40,11 +40,11 @@ START_TEST(follows_its_tag)
     ck_assert_str_eq(cascade_upstream(&view, "b"), "");
     ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
     ck_assert_str_eq(cascade_upstream(&view, "absent"), "b");
-    text_into(view.pg.upstream, "b");
+    copy_member_name(view.pg.upstream, "b");
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
     view.pg.state = PG_STARTING;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     ck_assert_str_eq(cascade_upstream(&view, "a"), "");
     cascade_observe(&view);
     ck_assert_str_eq(cascade_own_upstream(&view), "");
@@ -67,13 +67,13 @@ START_TEST(falls_back_at_once)
         relay->role = MEMBER_ROLE_PRIMARY;
         break;
     case 3:
-        text_into(relay->tags.replicatefrom, "a");
+        copy_member_name(relay->tags.replicatefrom, "a");
         break;
     case 4:
-        text_into(view.tags.replicatefrom, "a");
+        copy_member_name(view.tags.replicatefrom, "a");
         break;
     default: /* a leader that is not promoted yet */
-        text_into(view.tags.replicatefrom, "b");
+        copy_member_name(view.tags.replicatefrom, "b");
         view_edit_peer(&view, "b")->member.role = MEMBER_ROLE_REPLICA;
     }
     pass(&view, 1);
@@ -86,16 +86,16 @@ START_TEST(only_members_of_a_cycle_fall_back)
     struct view view;
     struct member *relay = cascading(&view);
     struct member *other = add_relay(&view, "d");
-    text_into(relay->tags.replicatefrom, "d");
-    text_into(other->tags.replicatefrom, "c");
+    copy_member_name(relay->tags.replicatefrom, "d");
+    copy_member_name(other->tags.replicatefrom, "c");
     ck_assert_str_eq(cascade_upstream(&view, "a"), "c");
     ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
     ck_assert_str_eq(cascade_upstream(&view, "d"), "b");
     /* The tags of the leader and of a nostream member close no cycle. */
     other->tags.nostream = true;
     ck_assert_str_eq(cascade_upstream(&view, "c"), "d");
-    text_into(relay->tags.replicatefrom, "b");
-    text_into(view_edit_peer(&view, "b")->member.tags.replicatefrom, "a");
+    copy_member_name(relay->tags.replicatefrom, "b");
+    copy_member_name(view_edit_peer(&view, "b")->member.tags.replicatefrom, "a");
     ck_assert_str_eq(cascade_upstream(&view, "a"), "c");
 }
 END_TEST
@@ -104,7 +104,7 @@ START_TEST(is_an_upstream_itself)
 {
     struct view view;
     view_of_standby(&view);
-    text_into(add_relay(&view, "c")->tags.replicatefrom, "a");
+    copy_member_name(add_relay(&view, "c")->tags.replicatefrom, "a");
     ck_assert_str_eq(cascade_upstream(&view, "c"), "a");
     view.pg.state = PG_STOPPING;
     ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
@@ -140,7 +140,7 @@ START_TEST(asks_the_leader_when_refused)
     view.pg.wal_missing = _i == 1;
     pass(&view, 0);
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
-    text_into(view.pg.upstream, "b");
+    copy_member_name(view.pg.upstream, "b");
     view.pg.wal_missing = false;
     pass(&view, 59999);
     view.pg.starved = true;
@@ -170,7 +170,7 @@ START_TEST(nostream_follows_nobody)
     view_of_standby(&view);
     view.tags.nostream = true;
     DECIDES(&view, "idle", ACT_WAIT); /* S5: /sync still names it */
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
     view.pg.upstream[0] = '\0';
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
@@ -190,7 +190,7 @@ START_TEST(clones_from_a_tagged_upstream)
     struct view view;
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_EMPTY;
-    text_into(view.tags.replicatefrom, "d");
+    copy_member_name(view.tags.replicatefrom, "d");
     struct member *ahead = add_relay(&view, "c"), *relay = add_relay(&view, "d");
     PLANS(&view, ACT_CLONE, "write data id, base backup:b, start standby:d");
     ahead->receive_lsn++;
@@ -209,12 +209,12 @@ START_TEST(is_never_synchronous)
     if (_i == 0)
         tags->nostream = true;
     else
-        text_into(tags->replicatefrom, "c");
-    ck_assert_uint_eq(sync_keep(&view, why).n, 0);
-    view.store.sync.standbys.n = 0;
-    ck_assert_uint_eq(sync_grown(&view).n, 0);
+        copy_member_name(tags->replicatefrom, "c");
+    ck_assert_uint_eq(sync_standbys_to_keep(&view, why).n, 0);
+    view.dcs.sync.standbys.n = 0;
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
     relay->state = MEMBER_STOPPED;
-    ck_assert_uint_eq(sync_grown(&view).n, _i == 0 ? 0 : 1);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, _i == 0 ? 0 : 1);
 }
 END_TEST
 
@@ -222,10 +222,10 @@ static void asynchronous_leader(struct view *view)
 {
     view_of_leader(view);
     view->policy.sync_on = false;
-    view->store.sync = (struct sync_state){ .exists = false };
-    view->pg.ssn = view->pg.ssn_disk = SSN_EMPTY;
+    view->dcs.sync = (struct sync_state){ .exists = false };
+    view->pg.sync_names = view->pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_edit_peer(view, "b")->member.streaming = true;
-    text_into(add_relay(view, "c")->tags.replicatefrom, "b");
+    copy_member_name(add_relay(view, "c")->tags.replicatefrom, "b");
 }
 
 START_TEST(switchover_waits_for_a_direct_connection)
@@ -237,13 +237,13 @@ START_TEST(switchover_waits_for_a_direct_connection)
     view_ask_failover(&view, "a", "c");
     ck_assert(cascade_is_direct(&view, "c"));
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.failover.age_ms = 8000;
+    view.dcs.failover.age_ms = 8000;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     view_add_walsender(&view, "c");
     DECIDES(&view, "switchover", ACT_HANDOVER);
     view_of_leader(&view);
     view_edit_peer(&view, "b")->member.streaming = true;
-    text_into(add_relay(&view, "c")->tags.replicatefrom, "b");
+    copy_member_name(add_relay(&view, "c")->tags.replicatefrom, "b");
     view_ask_failover(&view, "a", "c");
     ck_assert(!cascade_is_direct(&view, "c"));
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);

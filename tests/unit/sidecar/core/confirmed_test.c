@@ -11,7 +11,7 @@ static void setup(void)
 {
     boundaries.n = 0;
     view_of_leader(&view);
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
 }
 
 /* What would be published once the standby has flushed this far; LSN_NONE: nothing. */
@@ -59,12 +59,12 @@ START_TEST(the_position_only_advances_within_a_timeline)
 {
     confirmed_note_boundary(&boundaries, 100);
     confirmed_note_boundary(&boundaries, 200);
-    view.store.confirmed_exists = true;
-    view.store.confirmed = view.pg.timeline;
-    view.store.confirmed_lsn = 100;
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = view.pg.timeline;
+    view.dcs.confirmed_lsn = 100;
     ck_assert_uint_eq(published(100), LSN_NONE);
     ck_assert_uint_eq(published(200), 200);
-    view.store.confirmed.tli++;
+    view.dcs.confirmed.tli++;
     ck_assert_uint_eq(published(100), 100);
 }
 END_TEST

@@ -42,14 +42,14 @@ START_TEST(always_decides)
         for (int field = 0; field < 16; field++) {
             seed = seed * 1103515245 + 12345;
             bool on = seed >> 16 & 1;
-            bool *const fields[] = { &view.clear_head,          &view.guard.connected,
-                                     &view.guard.dead,          &view.guard.tree_alive,
-                                     &view.guard.has_deadline,  &view.guard.stop_requested,
-                                     &view.lease.owns_key,      &view.store.reachable,
-                                     &view.store.loaded,        &view.store.leader_exists,
-                                     &view.policy.pause,        &view.policy.sync_on,
-                                     &view.pg.in_recovery,      &view.pg.was_primary,
-                                     &view.store.config_exists, &view.store.failover.exists };
+            bool *const fields[] = { &view.no_time_jump,       &view.guard.connected,
+                                     &view.guard.dead,         &view.guard.tree_alive,
+                                     &view.guard.has_deadline, &view.guard.stop_requested,
+                                     &view.lease.owns_key,     &view.dcs.reachable,
+                                     &view.dcs.loaded,         &view.dcs.leader_exists,
+                                     &view.policy.pause,       &view.policy.sync_on,
+                                     &view.pg.in_recovery,     &view.pg.was_primary,
+                                     &view.dcs.config_exists,  &view.dcs.failover.exists };
             *fields[field] = on;
         }
         view.pg.state = (enum pg_state)(seed >> 20 & 3);
@@ -124,7 +124,7 @@ START_TEST(promotion_gives_way_to_safety_only)
 {
     for (int action = 0; action < ACT_MAX; action++) {
         bool safety = action == ACT_FENCE || action == ACT_DEMOTE;
-        ck_assert_int_eq(decide_interrupts(ACT_TAKE, (enum action)action), safety);
+        ck_assert_int_eq(decide_interrupts(ACT_ACQUIRE, (enum action)action), safety);
         ck_assert_int_eq(decide_interrupts(ACT_PROMOTE, (enum action)action), safety);
     }
 }
@@ -136,7 +136,7 @@ START_TEST(stop_waits_for_nothing_long)
 {
     static const enum action stops[] = { ACT_HANDOVER, ACT_LEAVE, ACT_STOPPED };
     static const enum action longest[] = { ACT_BOOTSTRAP, ACT_CLONE,   ACT_RECLONE,
-                                           ACT_REWIND,    ACT_RESTART, ACT_SETTLE };
+                                           ACT_REWIND,    ACT_RESTART, ACT_POST_PROMOTION };
     for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++)
         for (size_t k = 0; k < sizeof(longest) / sizeof(longest[0]); k++)
             ck_assert(decide_interrupts(longest[k], stops[i]));

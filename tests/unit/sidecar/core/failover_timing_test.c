@@ -3,13 +3,13 @@
 #include "tests/unit/support/suite.h"
 
 static struct failover_timing timing;
-static struct store_view store;
+static struct dcs_view dcs;
 static struct key_progress progress;
 
 static void setup(void)
 {
     timing = (struct failover_timing){ 0 };
-    store = (struct store_view){ .leader_exists = true };
+    dcs = (struct dcs_view){ .leader_exists = true };
     progress = (struct key_progress){ .loaded = true };
 }
 
@@ -18,13 +18,13 @@ static void see(int64_t revision)
 {
     struct mono now = { revision * 1000 };
     progress.revision = revision;
-    failover_timing_see(&timing, &store, progress, now);
-    failover_timing_fill(&timing, &store, now);
+    failover_timing_update(&timing, &dcs, progress, now);
+    failover_timing_fill(&timing, &dcs, now);
 }
 
 static void request(int64_t revision)
 {
-    store.failover = (struct failover_request){ .exists = true, .mod_revision = revision };
+    dcs.failover = (struct failover_request){ .exists = true, .mod_revision = revision };
 }
 
 START_TEST(a_request_must_follow_the_deletion_of_the_key)
@@ -32,64 +32,64 @@ START_TEST(a_request_must_follow_the_deletion_of_the_key)
     see(10);
     request(11);
     see(11);
-    ck_assert(!store.failover.after_leader_loss);
-    store.leader_exists = false;
+    ck_assert(!dcs.failover.after_leader_loss);
+    dcs.leader_exists = false;
     progress.leader_deleted_revision = 12;
     see(14);
-    ck_assert(!store.failover.after_leader_loss);
-    ck_assert_int_eq(store.failover.age_ms, 3000);
+    ck_assert(!dcs.failover.after_leader_loss);
+    ck_assert_int_eq(dcs.failover.age_ms, 3000);
     request(13);
     see(15);
-    ck_assert(store.failover.after_leader_loss);
-    ck_assert_int_eq(store.failover.age_ms, 0);
-    store.leader_exists = true;
+    ck_assert(dcs.failover.after_leader_loss);
+    ck_assert_int_eq(dcs.failover.age_ms, 0);
+    dcs.leader_exists = true;
     see(16);
-    ck_assert(!store.failover.after_leader_loss);
+    ck_assert(!dcs.failover.after_leader_loss);
 }
 END_TEST
 
 START_TEST(a_new_process_does_not_know_when_either_happened)
 {
-    store.leader_exists = progress.loaded = false;
+    dcs.leader_exists = progress.loaded = false;
     see(0);
     progress.loaded = true;
     request(11);
     see(20);
-    ck_assert(!store.failover.after_leader_loss);
-    ck_assert_int_eq(store.failover.age_ms, INT64_MAX);
+    ck_assert(!dcs.failover.after_leader_loss);
+    ck_assert_int_eq(dcs.failover.age_ms, INT64_MAX);
     request(21);
     see(21);
-    ck_assert(store.failover.after_leader_loss);
-    failover_timing_forget(&timing);
+    ck_assert(dcs.failover.after_leader_loss);
+    failover_timing_reset(&timing);
     request(22);
     see(30);
-    ck_assert(!store.failover.after_leader_loss);
-    ck_assert_int_eq(store.failover.age_ms, INT64_MAX);
+    ck_assert(!dcs.failover.after_leader_loss);
+    ck_assert_int_eq(dcs.failover.age_ms, INT64_MAX);
 }
 END_TEST
 
 START_TEST(a_release_is_dated_by_the_holder_record)
 {
-    store.leader_exists = false;
-    store.holder = (struct lease_holder){ .exists = true, .released = true, .mod_revision = 10 };
+    dcs.leader_exists = false;
+    dcs.holder = (struct lease_holder){ .exists = true, .released = true, .mod_revision = 10 };
     request(11);
     see(20);
-    ck_assert(store.failover.after_leader_loss);
+    ck_assert(dcs.failover.after_leader_loss);
 }
 END_TEST
 
 START_TEST(a_request_from_the_time_of_a_leader_that_was_never_seen_accepts_no_loss)
 {
-    store.leader_exists = false;
+    dcs.leader_exists = false;
     progress.leader_deleted_revision = 10;
     see(10);
     request(25);
     progress.renewed_revision = 28;
     see(31);
-    ck_assert(!store.failover.after_leader_loss);
+    ck_assert(!dcs.failover.after_leader_loss);
     request(32);
     see(32);
-    ck_assert(store.failover.after_leader_loss);
+    ck_assert(dcs.failover.after_leader_loss);
 }
 END_TEST
 

@@ -13,9 +13,9 @@ static struct mono in_ms(int64_t ms)
     return (struct mono){ VIEW_NOW_MS + ms };
 }
 
-static struct failsafe_ask ask_of(const char *name)
+static struct failsafe_request ask_of(const char *name)
 {
-    struct failsafe_ask ask = { .ttl_ms = VIEW_TTL_MS };
+    struct failsafe_request ask = { .ttl_ms = VIEW_TTL_MS };
     (void)text_copy(ask.name, LIMIT_NAME, name);
     return ask;
 }
@@ -25,21 +25,21 @@ static void view_of_lost_leader(struct view *view)
 {
     view_of_leaderless(view);
     view->policy.failsafe = true;
-    view->store.holder = (struct lease_holder){ .exists = true,
-                                                .lease_id = VIEW_OTHER_LEASE,
-                                                .lease_gone = true,
-                                                .mod_revision = 90,
-                                                .name = "b" };
-    view->store.failsafe = view_names("a", "b");
-    view->store.failsafe_mod_revision = 80;
-    view->store.failsafe_committed = true;
+    view->dcs.holder = (struct lease_holder){ .exists = true,
+                                              .lease_id = VIEW_OTHER_LEASE,
+                                              .lease_gone = true,
+                                              .mod_revision = 90,
+                                              .name = "b" };
+    view->dcs.failsafe = view_names("a", "b");
+    view->dcs.failsafe_mod_revision = 80;
+    view->dcs.failsafe_committed = true;
 }
 
 static void view_without_a_quorum(struct view *view)
 {
     view_of_standby(view);
     view->policy.failsafe = true;
-    view->store.reachable = false;
+    view->dcs.reachable = false;
 }
 
 /* --- what is answered --- */
@@ -49,13 +49,13 @@ START_TEST(accepts_without_a_quorum)
     struct view view;
     char why[LIMIT_REASON];
     view_without_a_quorum(&view);
-    struct failsafe_ask ask = ask_of("b");
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
-    view.store.loaded = false;
+    struct failsafe_request ask = ask_of("b");
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
+    view.dcs.loaded = false;
     view.policy.failsafe = false; /* nobody knows: a promise binds only us */
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
-    view.store.loaded = true;
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_OFF);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
+    view.dcs.loaded = true;
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_OFF);
 }
 END_TEST
 
@@ -66,15 +66,15 @@ START_TEST(refuses_with_a_quorum)
     char why[LIMIT_REASON];
     view_of_standby(&view);
     view.policy.failsafe = true;
-    struct failsafe_ask ask = ask_of("b");
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
-    ask.create_revision = view.store.leader_create_revision + 1;
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
+    struct failsafe_request ask = ask_of("b");
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
+    ask.create_revision = view.dcs.leader_create_revision + 1;
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
     ask = ask_of("c");
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
     ask = ask_of("b");
-    view.store.leader_exists = false;
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
+    view.dcs.leader_exists = false;
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
     ck_assert_ptr_nonnull(strstr(why, "etcd is reachable"));
 }
 END_TEST
@@ -85,35 +85,35 @@ START_TEST(refuses_for_another)
     struct view view;
     char why[LIMIT_REASON];
     view_without_a_quorum(&view);
-    struct failsafe_ask ask = ask_of("b");
+    struct failsafe_request ask = ask_of("b");
     (void)text_copy(ask.member, LIMIT_NAME, "c");
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_REFUSED);
     (void)text_copy(ask.member, LIMIT_NAME, "a");
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_ACCEPTED);
 }
 END_TEST
 
 /* Whoever leads, or has begun to take the key, gives no promise. */
 START_TEST(leading_or_about_to)
 {
-    static const enum action running[] = { ACT_TAKE, ACT_BOOTSTRAP, ACT_ADOPT, ACT_RETAKE };
+    static const enum action running[] = { ACT_ACQUIRE, ACT_BOOTSTRAP, ACT_ADOPT, ACT_REACQUIRE };
     struct view view;
     char why[LIMIT_REASON];
     view_of_lost_leader(&view);
-    view.store.reachable = false;
-    struct failsafe_ask ask = ask_of("b");
-    ck_assert_int_eq(failsafe_judge(&view, ACT_FOLLOW, &ask, why), FAILSAFE_ACCEPTED);
+    view.dcs.reachable = false;
+    struct failsafe_request ask = ask_of("b");
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_FOLLOW, &ask, why), FAILSAFE_ACCEPTED);
     for (size_t i = 0; i < sizeof(running) / sizeof(running[0]); i++)
-        ck_assert_int_eq(failsafe_judge(&view, running[i], &ask, why), FAILSAFE_LEADING);
+        ck_assert_int_eq(failsafe_check_request(&view, running[i], &ask, why), FAILSAFE_LEADING);
     view_of_leader(&view);
     view.policy.failsafe = true;
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_LEADING);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_LEADING);
     ck_assert_str_eq(why, "Running as a leader");
     view.lease.owns_key = false;
     view.lease.keyless = true; /* the key vanished under promises: it is taken anew */
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_LEADING);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_LEADING);
     view.lease.keyless = false; /* nothing holds, and Postgres is not stopped yet */
-    ck_assert_int_eq(failsafe_judge(&view, ACT_WAIT, &ask, why), FAILSAFE_LEADING);
+    ck_assert_int_eq(failsafe_check_request(&view, ACT_WAIT, &ask, why), FAILSAFE_LEADING);
 }
 END_TEST
 
@@ -123,15 +123,15 @@ START_TEST(promise_bars_the_race)
 {
     struct view view;
     view_of_lost_leader(&view);
-    DECIDES(&view, "race", ACT_TAKE);
-    struct failsafe_ask ask = ask_of("b");
-    failsafe_promise(&view.memory, view.now, &ask, VIEW_TTL_MS);
-    ck_assert_int_eq(view.memory.promised_until.ms, VIEW_NOW_MS + VIEW_TTL_MS);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    struct failsafe_request ask = ask_of("b");
+    failsafe_record_ack(&view.memory, view.now, &ask, VIEW_TTL_MS);
+    ck_assert_int_eq(view.memory.failsafe_ack_until.ms, VIEW_NOW_MS + VIEW_TTL_MS);
     view.now = in_ms(VIEW_TTL_MS - 1);
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "not joining the leader race");
     view.now = in_ms(VIEW_TTL_MS);
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -139,15 +139,15 @@ END_TEST
 START_TEST(promise_is_the_longer_one)
 {
     struct memory memory = { .handed_over = false };
-    struct failsafe_ask ask = ask_of("b");
+    struct failsafe_request ask = ask_of("b");
     ask.ttl_ms = 30000;
-    failsafe_promise(&memory, in_ms(0), &ask, 10000);
-    ck_assert_int_eq(memory.promised_until.ms, VIEW_NOW_MS + 30000);
+    failsafe_record_ack(&memory, in_ms(0), &ask, 10000);
+    ck_assert_int_eq(memory.failsafe_ack_until.ms, VIEW_NOW_MS + 30000);
     ask.ttl_ms = 0; /* Patroni tells none */
-    failsafe_promise(&memory, in_ms(1000), &ask, 10000);
-    ck_assert_int_eq(memory.promised_until.ms, VIEW_NOW_MS + 30000);
-    failsafe_promise(&memory, in_ms(25000), &ask, 10000);
-    ck_assert_int_eq(memory.promised_until.ms, VIEW_NOW_MS + 35000);
+    failsafe_record_ack(&memory, in_ms(1000), &ask, 10000);
+    ck_assert_int_eq(memory.failsafe_ack_until.ms, VIEW_NOW_MS + 30000);
+    failsafe_record_ack(&memory, in_ms(25000), &ask, 10000);
+    ck_assert_int_eq(memory.failsafe_ack_until.ms, VIEW_NOW_MS + 35000);
 }
 END_TEST
 
@@ -160,14 +160,14 @@ START_TEST(restarted_is_quiet)
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "just started");
     view.memory.started_at = in_ms(-VIEW_TTL_MS);
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.renewed_ttl_ms = 30000;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.renewed_ttl_ms = 30000;
     DECIDES(&view, "race", ACT_WAIT);
     view.memory.started_at = in_ms(-30000);
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     view.memory.started_at = in_ms(-1);
-    view.store.failsafe.n = 0; /* nobody can have asked */
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.failsafe.n = 0; /* nobody can have asked */
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -177,13 +177,13 @@ START_TEST(not_named_does_not_race)
     struct view view;
     view_of_lost_leader(&view);
     view.policy.failsafe = false;
-    names_remove(&view.store.failsafe, "a");
+    names_remove(&view.dcs.failsafe, "a");
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "/failsafe does not name");
     /* The holder has not written it since it leads: it cannot go on without etcd either. */
-    view.store.failsafe = view_names("c", NULL);
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.holder.name[0] = '\0'; /* who held is not told: it may have been c */
+    view.dcs.failsafe = view_names("c", NULL);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.holder.name[0] = '\0'; /* who held is not told: it may have been c */
     DECIDES(&view, "race", ACT_WAIT);
 }
 END_TEST
@@ -194,17 +194,17 @@ START_TEST(not_named_is_no_rival)
 {
     struct view view;
     view_of_lost_leader(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     view_edit_peer(&view, "b")->asked = true; /* in vain */
     struct peer *other = view_add_peer(&view, "c");
     other->asked = other->answered = other->in_recovery = true;
     other->timeline = view.pg.timeline;
     other->position = view.pg.position + 100;
-    names_add(&view.store.failsafe, "c");
+    names_add(&view.dcs.failsafe, "c");
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "better candidate");
-    names_remove(&view.store.failsafe, "c");
-    DECIDES(&view, "race", ACT_TAKE);
+    names_remove(&view.dcs.failsafe, "c");
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -213,12 +213,12 @@ START_TEST(release_frees)
 {
     struct view view;
     view_of_lost_leader(&view);
-    struct failsafe_ask ask = ask_of("b");
-    failsafe_promise(&view.memory, view.now, &ask, VIEW_TTL_MS);
-    names_remove(&view.store.failsafe, "a");
+    struct failsafe_request ask = ask_of("b");
+    failsafe_record_ack(&view.memory, view.now, &ask, VIEW_TTL_MS);
+    names_remove(&view.dcs.failsafe, "a");
     view.memory.started_at = view.now;
-    view.store.holder.released = true;
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.holder.released = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -236,22 +236,22 @@ START_TEST(members_of_failsafe)
     ck_assert(names.n == 2 && names_has(&names, "a") && names_has(&names, "b"));
     /* Its key is gone. As long as /sync names it, it may race, and must be asked. */
     b->has_key = false;
-    view.store.failsafe = names;
+    view.dcs.failsafe = names;
     names = failsafe_members(&view);
     ck_assert(names_has(&names, "b"));
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     names = failsafe_members(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
     /* b is back; it promised nothing in the round that the lease may stand on. */
-    view.store.failsafe = names;
+    view.dcs.failsafe = names;
     b->has_key = true;
-    view.lease.promised_until = mono_add(view.now, 1);
+    view.lease.failsafe_until = mono_add(view.now, 1);
     names = failsafe_members(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
     view.policy.failsafe = false; /* where nobody is named everybody may race */
     names = failsafe_members(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
-    view.lease.promised_until = view.now;
+    view.lease.failsafe_until = view.now;
     view.lease.inherited = true; /* the former process may have been promised something */
     names = failsafe_members(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
@@ -285,16 +285,16 @@ START_TEST(others_are_asked)
     struct names others;
     view_of_leader(&view);
     view.policy.failsafe = true;
-    view.store.failsafe = view_names("a", "b");
-    ck_assert(!failsafe_others(&view, &others)); /* a write of it is in doubt */
-    view.store.failsafe_committed = true;
-    ck_assert(failsafe_others(&view, &others));
+    view.dcs.failsafe = view_names("a", "b");
+    ck_assert(!failsafe_members_to_ask(&view, &others)); /* a write of it is in doubt */
+    view.dcs.failsafe_committed = true;
+    ck_assert(failsafe_members_to_ask(&view, &others));
     ck_assert(others.n == 1 && names_has(&others, "b"));
-    view.store.failsafe = view_names("b", NULL);
-    ck_assert(!failsafe_others(&view, &others));
-    view.store.failsafe = view_names("a", "b");
+    view.dcs.failsafe = view_names("b", NULL);
+    ck_assert(!failsafe_members_to_ask(&view, &others));
+    view.dcs.failsafe = view_names("a", "b");
     view.policy.failsafe = false;
-    ck_assert(!failsafe_others(&view, &others));
+    ck_assert(!failsafe_members_to_ask(&view, &others));
 }
 END_TEST
 
@@ -303,13 +303,13 @@ START_TEST(failsafe_before_sync)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
-    DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     view.policy.failsafe = true;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.failsafe = view_names("a", "b");
-    DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    view.dcs.failsafe = view_names("a", "b");
+    DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
 }
 END_TEST
 
@@ -322,7 +322,7 @@ START_TEST(due)
     ck_assert_int_eq(failsafe_due(&lease).ms, 13750);
     lease.held_ms = 4000; /* the ttl was raised since */
     ck_assert_int_eq(failsafe_due(&lease).ms, 17500);
-    lease.lifted = true;
+    lease.fencing_suspended = true;
     ck_assert_int_eq(failsafe_due(&lease).ms, INT64_MAX);
     lease = (struct lease){ .ttl_ms = 10000, .held_once = true, .held_until = { 20000 } };
     ck_assert_int_eq(failsafe_due(&lease).ms, INT64_MAX);
@@ -336,30 +336,30 @@ END_TEST
 /* By the record that a's own taking of the key has written (L7). */
 static void a_holds(struct view *view)
 {
-    view->store.holder =
+    view->dcs.holder =
         (struct lease_holder){ .exists = true, .lease_id = VIEW_LEASE, .mod_revision = 90 };
 }
 
 static void view_of_promised(struct view *view)
 {
     view_of_leader(view);
-    view->store.leader_exists = false;
-    view->store.leader[0] = '\0';
+    view->dcs.leader_exists = false;
+    view->dcs.leader[0] = '\0';
     a_holds(view);
-    view->lease.promised_until = view->lease.held_until;
+    view->lease.failsafe_until = view->lease.held_until;
 }
 
 START_TEST(retakes_under_promises)
 {
     struct view view;
     view_of_promised(&view);
-    PLANS(&view, ACT_RETAKE, "acquire key, guard deadline");
+    PLANS(&view, ACT_REACQUIRE, "acquire key, guard deadline");
     view.lease.owns_key = false;
     view.lease.keyless = true;
-    DECIDES(&view, "retake", ACT_RETAKE);
+    DECIDES(&view, "retake", ACT_REACQUIRE);
     view.lease.id = 0;
     DECIDES(&view, "retake", ACT_WAIT);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     struct decision decision = DECIDES(&view, "store-away", ACT_WAIT);
     SAYS(decision, "/failsafe");
     view.now = view.lease.held_until;
@@ -371,10 +371,10 @@ START_TEST(no_retake_without_promises)
 {
     struct view view;
     view_of_promised(&view);
-    view.lease.promised_until = (struct mono){ 0 };
+    view.lease.failsafe_until = (struct mono){ 0 };
     DECIDES(&view, "key-vanished", ACT_DEMOTE);
     view_of_promised(&view);
-    view.store.holder.exists = false; /* without the record anybody may take the key (L7) */
+    view.dcs.holder.exists = false; /* without the record anybody may take the key (L7) */
     DECIDES(&view, "key-vanished", ACT_DEMOTE);
     view_of_promised(&view);
     view.lease.owns_key = false; /* somebody else's key was seen */
@@ -382,8 +382,8 @@ START_TEST(no_retake_without_promises)
     view_of_promised(&view);
     view.lease.owns_key = false;
     view.lease.keyless = true;
-    view.store.leader_exists = true;
-    (void)text_copy(view.store.leader, LIMIT_NAME, "b");
+    view.dcs.leader_exists = true;
+    (void)text_copy(view.dcs.leader, LIMIT_NAME, "b");
     DECIDES(&view, "primary-without-key", ACT_FENCE);
 }
 END_TEST
@@ -394,16 +394,17 @@ static void view_of_pause(struct view *view)
 {
     view_of_leader(view);
     view->policy.pause = true;
-    view->store.self_paused = true;
+    view->dcs.self_paused = true;
     a_holds(view);
-    for (size_t i = 0; i < view->store.n_peers; i++)
-        view->store.peers[i].member.pause = true;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        view->dcs.peers[i].member.pause = true;
 }
 
 static void view_of_lift(struct view *view)
 {
     view_of_pause(view);
-    view->guard.lifted = view->lease.lifted = view->store.holder.lifted = true;
+    view->guard.fencing_suspended = view->lease.fencing_suspended =
+        view->dcs.holder.fencing_suspended = true;
     view->guard.has_deadline = false;
 }
 
@@ -411,15 +412,15 @@ START_TEST(lifts_when_all_show_pause)
 {
     struct view view;
     view_of_pause(&view);
-    PLANS(&view, ACT_LIFT, "record fencing suspension, suspend guard deadline");
-    view.store.self_paused = false;
+    PLANS(&view, ACT_SUSPEND_FENCING, "record fencing suspension, suspend guard deadline");
+    view.dcs.self_paused = false;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.self_paused = true;
+    view.dcs.self_paused = true;
     view_edit_peer(&view, "b")->member.pause = false;
     DECIDES(&view, "idle", ACT_WAIT);
     view_edit_peer(&view, "b")->has_key = false;
-    DECIDES(&view, "lift", ACT_LIFT);
-    view.guard.lifted = true;
+    DECIDES(&view, "lift", ACT_SUSPEND_FENCING);
+    view.guard.fencing_suspended = true;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -429,14 +430,14 @@ START_TEST(lift_survives)
 {
     struct view view;
     view_of_lift(&view);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     view.lease.held_until = in_ms(-60000);
     struct decision decision = DECIDES(&view, "store-away", ACT_WAIT);
     SAYS(decision, "fencing");
-    view.lease = (struct lease){ .lifted = true }; /* a new process */
-    view.store.loaded = false;
+    view.lease = (struct lease){ .fencing_suspended = true }; /* a new process */
+    view.dcs.loaded = false;
     DECIDES(&view, "adopt", ACT_WAIT);
-    view.store.loaded = view.store.reachable = true;
+    view.dcs.loaded = view.dcs.reachable = true;
     DECIDES(&view, "adopt", ACT_ADOPT);
 }
 END_TEST
@@ -445,16 +446,16 @@ START_TEST(lifted_retakes)
 {
     struct view view;
     view_of_lift(&view);
-    view.store.leader_exists = false;
-    view.lease = (struct lease){ .id = 701, .ttl_ms = VIEW_TTL_MS, .lifted = true };
-    PLANS(&view, ACT_RETAKE, "acquire key, suspend guard deadline");
-    view.store.holder.lease_id = 999; /* another has led since */
+    view.dcs.leader_exists = false;
+    view.lease = (struct lease){ .id = 701, .ttl_ms = VIEW_TTL_MS, .fencing_suspended = true };
+    PLANS(&view, ACT_REACQUIRE, "acquire key, suspend guard deadline");
+    view.dcs.holder.lease_id = 999; /* another has led since */
     DECIDES(&view, "primary-without-key", ACT_FENCE);
-    view.lease.tried = 701; /* … whatever this process has tried */
+    view.lease.acquire_attempt_id = 701; /* … whatever this process has tried */
     DECIDES(&view, "primary-without-key", ACT_FENCE);
-    view.lease.tried = 999; /* … which was this process, whose answer was lost */
-    DECIDES(&view, "retake", ACT_RETAKE);
-    view.store.holder.lifted = false;
+    view.lease.acquire_attempt_id = 999; /* … which was this process, whose answer was lost */
+    DECIDES(&view, "retake", ACT_REACQUIRE);
+    view.dcs.holder.fencing_suspended = false;
     DECIDES(&view, "primary-without-key", ACT_FENCE);
 }
 END_TEST
@@ -464,15 +465,15 @@ START_TEST(lifted_and_replaced)
 {
     struct view view;
     view_of_lift(&view);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     view.lease.owns_key = false;
-    (void)text_copy(view.store.leader, LIMIT_NAME, "b");
-    view.store.leader_create_revision = 120;
+    (void)text_copy(view.dcs.leader, LIMIT_NAME, "b");
+    view.dcs.leader_create_revision = 120;
     DECIDES(&view, "primary-without-key", ACT_FENCE);
     /* The watch may be ahead of the answer to our own taking. */
-    (void)text_copy(view.store.leader, LIMIT_NAME, "a");
-    view.store.reachable = true;
-    view.store.leader_lease = view.lease.tried = 701;
+    (void)text_copy(view.dcs.leader, LIMIT_NAME, "a");
+    view.dcs.reachable = true;
+    view.dcs.leader_lease = view.lease.acquire_attempt_id = 701;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -482,17 +483,19 @@ START_TEST(a_retake_is_seen_before_its_reply)
 {
     struct view view;
     view_of_lift(&view);
-    view.lease = (struct lease){ .id = 701, .ttl_ms = VIEW_TTL_MS, .lifted = true, .tried = 701 };
-    view.store.leader_lease = 701;
-    view.store.leader_create_revision = 300;
+    view.lease = (struct lease){
+        .id = 701, .ttl_ms = VIEW_TTL_MS, .fencing_suspended = true, .acquire_attempt_id = 701
+    };
+    view.dcs.leader_lease = 701;
+    view.dcs.leader_create_revision = 300;
     struct decision decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
     SAYS(decision, "confirmation did not arrive");
-    ck_assert(!decide_interrupts(ACT_RETAKE, ACT_ABANDON));
+    ck_assert(!decide_interrupts(ACT_REACQUIRE, ACT_ABANDON));
     view.lease.keyless = true; /* the same in failsafe mode */
     decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
     SAYS(decision, "confirmation did not arrive");
     view.lease.keyless = false;
-    view.lease.tried = 0;
+    view.lease.acquire_attempt_id = 0;
     ck_assert(decide(&view).action != ACT_ABANDON);
 }
 END_TEST
@@ -502,11 +505,11 @@ START_TEST(lift_is_taken_back)
     struct view view;
     view_of_lift(&view);
     view.policy.pause = false;
-    PLANS(&view, ACT_UNLIFT, "guard deadline, clear fencing suspension");
-    view.guard.lifted = view.lease.lifted = false;
+    PLANS(&view, ACT_RESUME_FENCING, "guard deadline, clear fencing suspension");
+    view.guard.fencing_suspended = view.lease.fencing_suspended = false;
     view.guard.has_deadline = true;
-    PLANS(&view, ACT_UNLIFT, "clear fencing suspension");
-    view.store.holder.lifted = false;
+    PLANS(&view, ACT_RESUME_FENCING, "clear fencing suspension");
+    view.dcs.holder.fencing_suspended = false;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -517,21 +520,21 @@ START_TEST(nobody_takes_from_a_lifted_leader)
 {
     struct view view;
     view_of_lost_leader(&view);
-    view.store.holder.lifted = true;
+    view.dcs.holder.fencing_suspended = true;
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "has not seen the pause end");
-    ck_assert(decision.refuses);
+    ck_assert(decision.race_blocked);
     view_ask_failover(&view, "b", "a");
-    view.store.failover.after_leader_loss = true;
+    view.dcs.failover.after_leader_loss = true;
     DECIDES(&view, "race", ACT_WAIT);
     view_ask_failover(&view, "", "a");
-    view.store.failover.after_leader_loss = false;
+    view.dcs.failover.after_leader_loss = false;
     DECIDES(&view, "race", ACT_WAIT);
-    view.store.failover.after_leader_loss = true;
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.failover.exists = false;
-    view.store.holder.released = true;
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.failover.after_leader_loss = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.failover.exists = false;
+    view.dcs.holder.released = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -540,21 +543,21 @@ START_TEST(last_leader_comes_back_down)
 {
     struct view view;
     view_of_stopped(&view);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     view.pg.was_primary = true;
-    view.store.holder = (struct lease_holder){
-        .exists = true, .lease_id = 555, .lifted = true, .mod_revision = 90, .name = "a"
+    view.dcs.holder = (struct lease_holder){
+        .exists = true, .lease_id = 555, .fencing_suspended = true, .mod_revision = 90, .name = "a"
     };
-    PLANS(&view, ACT_UNLIFT, "clear fencing suspension");
+    PLANS(&view, ACT_RESUME_FENCING, "clear fencing suspension");
     view.pg.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.lease.tried = 555;
-    DECIDES(&view, "lift-over", ACT_UNLIFT);
+    view.lease.acquire_attempt_id = 555;
+    DECIDES(&view, "lift-over", ACT_RESUME_FENCING);
     view.policy.pause = true;
     DECIDES(&view, "pause", ACT_WAIT);
-    view.orders.restart = true; /* before it starts as a standby */
-    DECIDES(&view, "lift-over", ACT_UNLIFT);
-    view.store.holder.lifted = view.orders.restart = false;
+    view.requests.restart = true; /* before it starts as a standby */
+    DECIDES(&view, "lift-over", ACT_RESUME_FENCING);
+    view.dcs.holder.fencing_suspended = view.requests.restart = false;
     DECIDES(&view, "pause", ACT_WAIT);
 }
 END_TEST

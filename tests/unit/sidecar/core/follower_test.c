@@ -24,7 +24,7 @@ static void setup(void)
 static void see(lsn_t flush, int64_t at_ms)
 {
     primary.walsenders[1].flush = flush;
-    follower_see(&follower, &primary, (struct mono){ at_ms });
+    follower_update(&follower, &primary, (struct mono){ at_ms });
 }
 
 /* While commits wait: who lies behind has to move, whatever the others do. */
@@ -101,22 +101,22 @@ START_TEST(time_without_an_answer_of_the_primary_does_not_count)
     view.pg.waiters = 1;
     view.pg.n_walsenders = 0;
     struct mono first = view.now, second = mono_add(first, 300);
-    followers_fill(followers, &view.pg, first, &view);
-    followers_see(followers, &view.pg, second);
+    followers_fill_view(followers, &view.pg, first, &view);
+    followers_update(followers, &view.pg, second);
     view.now = mono_add(second, 5000);
-    followers_fill(followers, &view.pg, second, &view);
-    ck_assert_int_eq(mono_diff(view.now, view.store.peers[0].progress_at), 300);
-    ck_assert_int_eq(mono_diff(view.now, view.store.peers[0].walsender_gone), 300);
+    followers_fill_view(followers, &view.pg, second, &view);
+    ck_assert_int_eq(mono_diff(view.now, view.dcs.peers[0].progress_at), 300);
+    ck_assert_int_eq(mono_diff(view.now, view.dcs.peers[0].walsender_gone), 300);
 
     /* A server that was down or a standby in between starts again. */
     view.pg.state = PG_DOWN;
-    followers_fill(followers, &view.pg, second, &view);
+    followers_fill_view(followers, &view.pg, second, &view);
     view.pg.state = PG_UP;
     view.pg.in_recovery = true;
-    followers_fill(followers, &view.pg, second, &view);
+    followers_fill_view(followers, &view.pg, second, &view);
     view.pg.in_recovery = false;
-    followers_fill(followers, &view.pg, view.now, &view);
-    ck_assert_int_eq(view.store.peers[0].progress_at.ms, view.now.ms);
+    followers_fill_view(followers, &view.pg, view.now, &view);
+    ck_assert_int_eq(view.dcs.peers[0].progress_at.ms, view.now.ms);
 }
 END_TEST
 

@@ -12,9 +12,9 @@ static struct view view;
 static void follow_with_record_at(int64_t revisions_after_the_key)
 {
     view_of_standby(&view);
-    view.store.holder = (struct lease_holder){
+    view.dcs.holder = (struct lease_holder){
         .exists = true,
-        .mod_revision = view.store.leader_create_revision + revisions_after_the_key,
+        .mod_revision = view.dcs.leader_create_revision + revisions_after_the_key,
     };
 }
 
@@ -31,7 +31,7 @@ START_TEST(a_record_older_than_the_key_is_outdated)
 {
     follow_with_record_at(-1);
     ck_assert(foreign_leader_outdates_records(&view));
-    view.store.holder.exists = false;
+    view.dcs.holder.exists = false;
     ck_assert(!foreign_leader_outdates_records(&view));
 }
 END_TEST
@@ -40,8 +40,8 @@ END_TEST
 START_TEST(records_stay_until_the_promotion)
 {
     follow_with_record_at(-1);
-    for (size_t i = 0; i < view.store.n_peers; i++)
-        view.store.peers[i].member.role = MEMBER_ROLE_REPLICA;
+    for (size_t i = 0; i < view.dcs.n_peers; i++)
+        view.dcs.peers[i].member.role = MEMBER_ROLE_REPLICA;
     ck_assert(!foreign_leader_outdates_records(&view));
 }
 END_TEST
@@ -51,14 +51,15 @@ START_TEST(a_promise_to_patroni_bars_the_race)
 {
     view_of_leaderless(&view);
     view.policy.failsafe = true;
-    view.store.failsafe = view_names("a", "b");
-    view.store.holder = (struct lease_holder){ .exists = false };
+    view.dcs.failsafe = view_names("a", "b");
+    view.dcs.holder = (struct lease_holder){ .exists = false };
     view.memory.started_at = view.now;
-    DECIDES(&view, "race", ACT_TAKE);
-    failsafe_promise(&view.memory, view.now, &(struct failsafe_ask){ .name = "b" }, VIEW_TTL_MS);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    failsafe_record_ack(&view.memory, view.now, &(struct failsafe_request){ .name = "b" },
+                        VIEW_TTL_MS);
     DECIDES(&view, "race", ACT_WAIT);
     view.now = mono_add(view.now, VIEW_TTL_MS);
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 

@@ -23,7 +23,7 @@ static struct effects judge_after(int64_t ms)
 {
     struct effects effects = { .cycle_now = false };
     view.now = mono_add(view.now, ms);
-    guard_watch_judge(&watch, &view, facts, running, &effects);
+    guard_watch_update(&watch, &view, facts, running, &effects);
     return effects;
 }
 
@@ -33,15 +33,15 @@ START_TEST(silence_suspends_renewal_after_500_ms)
     view.guard.connected = facts.dying = _i == 1;
     judge_after(0);
     ck_assert(!judge_after(500).guard_silent);
-    ck_assert(guard_watch_is_waiting(&watch) && !watch.suspended);
+    ck_assert(guard_watch_is_waiting(&watch) && !watch.renewal_suspended);
     ck_assert(judge_after(1).guard_silent);
-    ck_assert(!guard_watch_is_waiting(&watch) && watch.suspended);
+    ck_assert(!guard_watch_is_waiting(&watch) && watch.renewal_suspended);
     ck_assert(!judge_after(1).guard_silent); /* reported once */
-    ck_assert(watch.suspended);
+    ck_assert(watch.renewal_suspended);
     view.guard.connected = true;
     facts.dying = false;
     judge_after(1);
-    ck_assert(!guard_watch_is_waiting(&watch) && !watch.suspended);
+    ck_assert(!guard_watch_is_waiting(&watch) && !watch.renewal_suspended);
 }
 END_TEST
 
@@ -49,11 +49,11 @@ START_TEST(silence_that_endangers_nothing)
 {
     view.guard.connected = false;
     view.lease.owns_key = _i != 0;
-    view.lease.lifted = _i == 1;
+    view.lease.fencing_suspended = _i == 1;
     view.guard.gone = _i == 2;
     judge_after(0);
     judge_after(5000);
-    ck_assert(!watch.suspended);
+    ck_assert(!watch.renewal_suspended);
 }
 END_TEST
 
@@ -62,12 +62,12 @@ START_TEST(only_our_own_lost_guard_is_replaced)
     view.guard.dead = true;
     ck_assert(!judge_after(0).replace_guard);
     facts.ours = true;
-    ck_assert(judge_after(0).replace_guard && watch.suspended);
+    ck_assert(judge_after(0).replace_guard && watch.renewal_suspended);
     running = ACT_STOPPED;
-    ck_assert(!judge_after(0).replace_guard && !watch.suspended);
+    ck_assert(!judge_after(0).replace_guard && !watch.renewal_suspended);
     running = ACT_WAIT;
     view.memory.handed_over = true;
-    ck_assert(!judge_after(0).replace_guard && !watch.suspended);
+    ck_assert(!judge_after(0).replace_guard && !watch.renewal_suspended);
 }
 END_TEST
 

@@ -14,9 +14,9 @@
 static void leader_on_two(struct view *view)
 {
     view_of_standby(view);
-    view->store.sync.standbys.n = 0;
+    view->dcs.sync.standbys.n = 0;
     view_edit_peer(view, "b")->member.timeline = 2;
-    view->store.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
+    view->dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
 }
 
 static void down(struct view *view, bool was_primary, bool clean)
@@ -34,7 +34,7 @@ START_TEST(standby)
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
     view.pg.position = VIEW_LSN + 1;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
-    view.pg.timeline = view.store.confirmed;
+    view.pg.timeline = view.dcs.confirmed;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
     /* Two different timelines 2 (two crashed promotions). */
     view.pg.timeline.entries[0].switch_at--;
@@ -86,12 +86,12 @@ START_TEST(leader_history)
     leader_on_two(&view);
     struct peer *b = view_edit_peer(&view, "b");
     b->timeline = (struct timeline){ .tli = 2 };
-    view.store.confirmed.tli = 1; /* of the leader before */
-    view.store.confirmed.n = 0;
+    view.dcs.confirmed.tli = 1; /* of the leader before */
+    view.dcs.confirmed.n = 0;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
     b->timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
     b->timeline = (struct timeline){ .tli = 1 };
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
@@ -99,7 +99,7 @@ START_TEST(leader_history)
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
     b->member.timeline = 0;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
 }
 END_TEST
@@ -112,7 +112,7 @@ START_TEST(own_history_unknown)
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
     leader_on_two(&view);
     struct peer *b = view_edit_peer(&view, "b");
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     b->timeline = (struct timeline){ .tli = 0 };
     b->member.timeline = 0;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
@@ -135,7 +135,7 @@ START_TEST(surplus_wal)
     down(&view, false, true);
     view.pg.position = VIEW_LSN - 100;
     PLANS(&view, ACT_READ_WAL, "find end of WAL");
-    view.pg.end_sought = true;
+    view.pg.fork_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.continues_at = VIEW_LSN;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL");
@@ -166,7 +166,7 @@ END_TEST
 static struct decision mend(const struct view *view, enum history_verdict verdict)
 {
     struct decision decision = { .action = ACT_WAIT };
-    ck_assert(history_mend(view, &decision, verdict));
+    ck_assert(history_decide_repair(view, &decision, verdict));
     ck_assert_str_eq(decision.peer, "b");
     return decision;
 }
@@ -238,7 +238,7 @@ START_TEST(mends_after_the_checkpoint)
     ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_YES);
     b->member.state = MEMBER_STOPPING;
     ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_FAILED);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_FAILED);
 }
 END_TEST
@@ -250,7 +250,7 @@ START_TEST(a_search_without_a_result_is_repeated)
     down(&view, true, false);
     view.pg.position = VIEW_LSN - 100;
     view.policy.use_rewind = false;
-    view.pg.end_sought = true;
+    view.pg.fork_checked = true;
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.memory.wal_searched_at = mono_add(view.now, -29999);
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
@@ -285,7 +285,7 @@ START_TEST(mends_later)
 {
     struct view view;
     leader_on_two(&view);
-    view.store.sync.standbys = view_names("a", NULL);
+    view.dcs.sync.standbys = view_names("a", NULL);
     expect(&view, ACT_WAIT, "/sync still names this member");
     leader_on_two(&view);
     struct peer *b = view_edit_peer(&view, "b");
@@ -294,26 +294,26 @@ START_TEST(mends_later)
     b->member.role = MEMBER_ROLE_PRIMARY;
     b->member.state = MEMBER_STARTING;
     expect(&view, ACT_WAIT, "not ready yet");
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     expect(&view, ACT_WAIT, "not ready yet");
 }
 END_TEST
 
 /* S6: keys of yesterday may name a leader that lacks what only we have. */
-START_TEST(mends_only_in_the_known_store)
+START_TEST(mends_only_in_the_known_dcs)
 {
     struct view view;
     leader_on_two(&view);
-    view.store.same_cluster = false;
+    view.dcs.same_cluster = false;
     struct decision decision = { .action = ACT_REWIND };
-    ck_assert(history_mend(&view, &decision, HISTORY_DIVERGED));
+    ck_assert(history_decide_repair(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
-    view.store.recording = true; /* nothing for a person to do */
-    ck_assert(history_mend(&view, &decision, HISTORY_DIVERGED));
+    view.dcs.recording = true; /* nothing for a person to do */
+    ck_assert(history_decide_repair(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
     SAYS(decision, "saved to the state file");
-    view.store.recording = false;
+    view.dcs.recording = false;
     view.accept_restored = true;
     expect(&view, ACT_REWIND, "has diverged");
 }
@@ -325,15 +325,15 @@ START_TEST(clones_for_missing_wal)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     view_of_standby(&view);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     view.pg.wal_missing = view.policy.clone_on_divergence = true;
-    view.store.same_cluster = false;
-    ck_assert(!history_wal_missing(&view, &decision));
+    view.dcs.same_cluster = false;
+    ck_assert(!history_decide_wal_missing(&view, &decision));
     view.accept_restored = true; /* S6: a person has had a look */
-    ck_assert(history_wal_missing(&view, &decision));
+    ck_assert(history_decide_wal_missing(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_RECLONE);
     view.pg.upstream[0] = 'c'; /* led before: what it has removed b may still have */
-    ck_assert(!history_wal_missing(&view, &decision));
+    ck_assert(!history_decide_wal_missing(&view, &decision));
 }
 END_TEST
 
@@ -355,7 +355,7 @@ int main(void)
     tcase_add_test(tests, a_search_without_a_result_is_repeated);
     tcase_add_test(tests, mends_without_rewind);
     tcase_add_test(tests, mends_later);
-    tcase_add_test(tests, mends_only_in_the_known_store);
+    tcase_add_test(tests, mends_only_in_the_known_dcs);
     tcase_add_test(tests, clones_for_missing_wal);
     suite_add_tcase(suite, tests);
     return suite_run(suite);

@@ -49,7 +49,7 @@ static struct keeper_reply good_reply(void)
                      .term_read = 2,
                      .member_id = 1,
                      .keepalive_ttl_s = keeper.granted_ms / 1000,
-                     .traced_ms = keeper.lease.owns_key ? keeper.lease.ttl_ms : 0,
+                     .renewal_record_ms = keeper.lease.owns_key ? keeper.lease.ttl_ms : 0,
                      .key_exists = true,
                      .key_lease = LEASE,
                      .key_create_revision = KEY,
@@ -78,11 +78,11 @@ static void follow(void)
 static void lead(void)
 {
     follow();
-    ck_assert_int_eq(renewed(good_reply()), LEASE_COUNTS);
-    ck_assert(!effects().offer);
-    ck_assert(keeper_took(&keeper, LEASE, &(struct lease_taken){ KEY, now, 2, 1 }));
+    ck_assert_int_eq(renewed(good_reply()), LEASE_CONFIRMED);
+    ck_assert(!effects().send_deadline);
+    ck_assert(keeper_key_acquired(&keeper, LEASE, &(struct lease_acquisition){ KEY, now, 2, 1 }));
     struct keeper_effects taken = effects();
-    ck_assert(taken.offer && taken.cancel_renewals && taken.renew == KEEPER_FIRST_ATTEMPT);
+    ck_assert(taken.send_deadline && taken.cancel_renewals && taken.renew == KEEPER_FIRST_ATTEMPT);
 }
 
 START_TEST(asks_until_it_has_a_lease)
@@ -98,11 +98,11 @@ START_TEST(asks_until_it_has_a_lease)
     ck_assert(effects().grant);
     grant(10); /* etcd's minimum */
     ck_assert_int_eq(timer_in(), TTL_MS / 2);
-    ck_assert(keeper.lease.ttl_ms == TTL_MS && keeper.floor_ms == 10000);
+    ck_assert(keeper.lease.ttl_ms == TTL_MS && keeper.etcd_min_ttl_ms == 10000);
     keeper_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_FIRST_ATTEMPT);
     keeper.lease.keyless = true;
-    ck_assert(renewed(good_reply()) == LEASE_COUNTS && !effects().offer);
+    ck_assert(renewed(good_reply()) == LEASE_CONFIRMED && !effects().send_deadline);
 }
 END_TEST
 
@@ -111,7 +111,7 @@ START_TEST(a_follower_replaces_its_lease)
     follow();
     keeper_timer(&keeper, now);
     ck_assert_int_eq(timer_in(), TTL_MS / 16);
-    ck_assert_int_eq(renewed(good_reply()), LEASE_COUNTS);
+    ck_assert_int_eq(renewed(good_reply()), LEASE_CONFIRMED);
     ck_assert_int_eq(timer_in(), TTL_MS * 2 / 5);
     struct keeper_reply gone = good_reply();
     gone.renewal.keepalive_ttl_s = 0;
@@ -119,15 +119,15 @@ START_TEST(a_follower_replaces_its_lease)
 
     follow();
     keeper_set_ttl(&keeper, TTL_MS, now);
-    keeper_missed(&keeper, 0, now);
-    keeper_missed(&keeper, OTHER_LEASE, now);
+    keeper_lease_not_found(&keeper, 0, now);
+    keeper_lease_not_found(&keeper, OTHER_LEASE, now);
     ck_assert(!effects().arm);
     keeper_set_ttl(&keeper, 4000, now);
     ck_assert(effects().cancel_grant && keeper.lease.id == 0);
 
     lead();
     keeper_set_ttl(&keeper, 4000, now);
-    keeper_let_go(&keeper);
+    keeper_end_ownership(&keeper);
     keeper_timer(&keeper, now);
     ck_assert_int_eq(keeper.lease.id, 0);
 }
@@ -139,25 +139,25 @@ START_TEST(a_leader_renews_in_rounds)
     pass(TTL_MS / 8);
     keeper_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_NEXT_ATTEMPT);
-    ck_assert_int_eq(renewed(good_reply()), LEASE_COUNTS);
+    ck_assert_int_eq(renewed(good_reply()), LEASE_CONFIRMED);
     struct keeper_effects taken = effects();
-    ck_assert(taken.offer && taken.prefer_endpoint && taken.cancel_renewals);
+    ck_assert(taken.send_deadline && taken.prefer_endpoint && taken.cancel_renewals);
     ck_assert_int_eq(taken.deadline.ms, now.ms + TTL_MS - MARGIN_MS);
     ck_assert_int_eq(taken.timer.ms, now.ms + TTL_MS / 8);
     ck_assert(keeper.cookie_lease == LEASE && keeper.cookie_create == KEY);
 
     struct keeper_reply reply = good_reply();
     reply.renewal.term_read++;
-    ck_assert(renewed(reply) == LEASE_TERM_MOVED && effects().retry_endpoint);
+    ck_assert(renewed(reply) == LEASE_TERM_CHANGED && effects().retry_endpoint);
     reply = good_reply();
     reply.renewal.keepalive_ttl_s = 0;
     ck_assert(renewed(reply) == LEASE_GONE && timer_in() == 50);
     ck_assert(renewed((struct keeper_reply){ 0 }) == LEASE_NO_ANSWER && timer_in() == 50);
-    keeper_missed(&keeper, LEASE, now);
+    keeper_lease_not_found(&keeper, LEASE, now);
     ck_assert(timer_in() == 0 && keeper.lease.owns_key);
     pass(TTL_MS);
-    keeper_repeat(&keeper, now);
-    ck_assert(renewed(good_reply()) == LEASE_LATE && !effects().offer);
+    keeper_resend_deadline(&keeper, now);
+    ck_assert(renewed(good_reply()) == LEASE_LATE && !effects().send_deadline);
 }
 END_TEST
 
@@ -168,8 +168,8 @@ START_TEST(a_renewal_counts_only_with_its_trace)
     reply.txn_succeeded = false;
     ck_assert(renewed(reply) == LEASE_NO_ANSWER && keeper.skips_confirmed);
     reply.no_space = true;
-    reply.renewal.traced_ms = 1;
-    ck_assert(renewed(reply) == LEASE_COUNTS && keeper.traced_ms == TTL_MS);
+    reply.renewal.renewal_record_ms = 1;
+    ck_assert(renewed(reply) == LEASE_CONFIRMED && keeper.renewal_record_ms == TTL_MS);
     for (int lost = 0; lost < 3; lost++) {
         lead();
         reply = good_reply();
@@ -186,12 +186,12 @@ START_TEST(suspension_and_stall_stop_renewals_and_promises)
 {
     lead();
     struct mono until = keeper.lease.held_until;
-    keeper_suspend(&keeper, false, now);
+    keeper_suspend_renewal(&keeper, false, now);
     ck_assert(!effects().cancel_renewals);
-    keeper_suspend(&keeper, true, now);
+    keeper_suspend_renewal(&keeper, true, now);
     pass(1000);
     keeper_timer(&keeper, now);
-    keeper_promised(&keeper, now, TTL_MS);
+    keeper_failsafe_acked(&keeper, now, TTL_MS);
     ck_assert(effects().renew == KEEPER_NO_RENEWAL && keeper.lease.held_until.ms == until.ms);
     keeper_adopted(&keeper, &(struct lease_adoption){ LEASE, KEY, KEY, until }, now);
     ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
@@ -201,40 +201,40 @@ START_TEST(suspension_and_stall_stop_renewals_and_promises)
     keeper.policy.stall_limit_ms = 500;
     now = mono_add(now, 501);
     keeper_timer(&keeper, now);
-    keeper_promised(&keeper, now, TTL_MS);
+    keeper_failsafe_acked(&keeper, now, TTL_MS);
     ck_assert(keeper.stalled && keeper.lease.held_until.ms == until.ms);
     ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
     pass(0);
     keeper_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_FIRST_ATTEMPT);
-    keeper_promised(&keeper, now, 2 * TTL_MS);
+    keeper_failsafe_acked(&keeper, now, 2 * TTL_MS);
     ck_assert_int_eq(effects().deadline.ms, now.ms + TTL_MS - MARGIN_MS);
-    keeper_promised(&keeper, mono_add(now, TTL_MS), TTL_MS);
-    ck_assert(!effects().offer);
+    keeper_failsafe_acked(&keeper, mono_add(now, TTL_MS), TTL_MS);
+    ck_assert(!effects().send_deadline);
 }
 END_TEST
 
 START_TEST(nothing_is_offered_without_a_holding_or_in_pause)
 {
     follow();
-    keeper_repeat(&keeper, now);
-    ck_assert(!keeper_took(&keeper, OTHER_LEASE, &(struct lease_taken){ KEY, now }));
-    ck_assert(keeper_took(&keeper, LEASE, &(struct lease_taken){ KEY, now }));
+    keeper_resend_deadline(&keeper, now);
+    ck_assert(!keeper_key_acquired(&keeper, OTHER_LEASE, &(struct lease_acquisition){ KEY, now }));
+    ck_assert(keeper_key_acquired(&keeper, LEASE, &(struct lease_acquisition){ KEY, now }));
     keeper_adopted(&keeper, &(struct lease_adoption){ LEASE, KEY, KEY, MONO_NEVER }, now);
-    keeper_repeat(&keeper, now);
-    ck_assert(!effects().offer);
-    keeper_set_lift(&keeper, true, true, now);
-    keeper_set_lift(&keeper, true, true, now);
-    ck_assert(renewed(good_reply()) == LEASE_COUNTS && !effects().offer);
-    keeper_set_lift(&keeper, true, false, now);
+    keeper_resend_deadline(&keeper, now);
+    ck_assert(!effects().send_deadline);
+    keeper_set_fencing_suspended(&keeper, true, true, now);
+    keeper_set_fencing_suspended(&keeper, true, true, now);
+    ck_assert(renewed(good_reply()) == LEASE_CONFIRMED && !effects().send_deadline);
+    keeper_set_fencing_suspended(&keeper, true, false, now);
     ck_assert_int_eq(timer_in(), 0);
-    ck_assert(renewed(good_reply()) == LEASE_COUNTS && effects().offer);
+    ck_assert(renewed(good_reply()) == LEASE_CONFIRMED && effects().send_deadline);
 }
 END_TEST
 
 static bool starts_move(void)
 {
-    ck_assert_int_eq(renewed(good_reply()), LEASE_COUNTS);
+    ck_assert_int_eq(renewed(good_reply()), LEASE_CONFIRMED);
     return effects().move_grant;
 }
 
@@ -249,7 +249,7 @@ START_TEST(a_shorter_lease_waits_for_the_holding)
     lead();
     keeper_set_ttl(&keeper, 4000, now);
     ck_assert(!starts_move());
-    ck_assert_int_eq(keeper_promise_ms(&keeper), 4000);
+    ck_assert_int_eq(keeper_failsafe_ttl_ms(&keeper), 4000);
     pass(4000);
     ck_assert(starts_move() && !starts_move());
     keeper_move_granted(&keeper, &(struct keeper_grant){ .id = 0 });
@@ -261,7 +261,7 @@ START_TEST(a_shorter_lease_waits_for_the_holding)
     ck_assert(starts_move() && sends_move(4));
     keeper_move_ended(&keeper, ERR_OK, KEY + 1, now);
     struct keeper_effects taken = effects();
-    ck_assert(taken.moved && taken.offer && keeper.cookie_lease == OTHER_LEASE);
+    ck_assert(taken.moved && taken.send_deadline && keeper.cookie_lease == OTHER_LEASE);
     ck_assert(keeper.lease.mod_revision == KEY + 1 && keeper.granted_ms == 4000);
 }
 END_TEST
@@ -277,9 +277,9 @@ START_TEST(a_move_in_doubt_is_found_by_a_renewal)
     reply.renewal.key_lease = OTHER_LEASE;
     struct lease_renewal other = reply.renewal;
     other.key_create_revision++;
-    ck_assert(!lease_move_seen(&keeper.move, &keeper.lease, &other));
+    ck_assert(!lease_move_was_applied(&keeper.move, &keeper.lease, &other));
     other.key_exists = false;
-    ck_assert(!lease_move_seen(&keeper.move, &keeper.lease, &other));
+    ck_assert(!lease_move_was_applied(&keeper.move, &keeper.lease, &other));
     struct lease_move late = keeper.move;
     ck_assert(!lease_move_begin(&late, &keeper.lease, &holder, 20000, mono_add(now, 40000)));
     ck_assert(renewed(reply) == LEASE_VERDICT_MAX && keeper.lease.id == OTHER_LEASE);
@@ -290,13 +290,13 @@ START_TEST(no_move_without_the_key_or_while_fencing_is_suspended)
 {
     lead();
     keeper_set_ttl(&keeper, 20000, now);
-    holder.lifted = true;
+    holder.fencing_suspended = true;
     ck_assert(!starts_move());
     holder = (struct lease_holder){ .exists = false };
     ck_assert(!starts_move());
-    holder.exists = keeper.lease.lifted = true;
+    holder.exists = keeper.lease.fencing_suspended = true;
     ck_assert(!starts_move());
-    keeper.lease.lifted = false;
+    keeper.lease.fencing_suspended = false;
     ck_assert(starts_move());
     keeper.lease.owns_key = false;
     ck_assert(!sends_move(20) && !starts_move());
@@ -305,7 +305,8 @@ END_TEST
 
 static enum failsafe_progress begin(struct failsafe_rounds *rounds, size_t others)
 {
-    return failsafe_rounds_begin(rounds, &keeper.lease, keeper_promise_ms(&keeper), others, now);
+    return failsafe_rounds_begin(rounds, &keeper.lease, keeper_failsafe_ttl_ms(&keeper), others,
+                                 now);
 }
 
 START_TEST(a_failsafe_round_needs_everybody)
@@ -325,12 +326,12 @@ START_TEST(a_failsafe_round_needs_everybody)
     ck_assert_int_eq(failsafe_rounds_due(&rounds, &keeper.lease).ms, now.ms + TTL_MS / 16);
     pass(TTL_MS / 16);
     ck_assert_int_eq(begin(&rounds, 1), FAILSAFE_WAITING);
-    ck_assert_int_eq(failsafe_rounds_reply(&rounds, true, mono_add(now, 900)), FAILSAFE_COUNTS);
+    ck_assert_int_eq(failsafe_rounds_reply(&rounds, true, mono_add(now, 900)), FAILSAFE_CONFIRMED);
     ck_assert_int_eq(rounds.accepted.ms, now.ms);
-    keeper_promised(&keeper, rounds.accepted, TTL_MS - 1);
+    keeper_failsafe_acked(&keeper, rounds.accepted, TTL_MS - 1);
     ck_assert_int_eq(failsafe_rounds_due(&rounds, &keeper.lease).ms, now.ms + TTL_MS / 4);
     pass(TTL_MS / 4);
-    ck_assert_int_eq(begin(&rounds, 0), FAILSAFE_COUNTS);
+    ck_assert_int_eq(begin(&rounds, 0), FAILSAFE_CONFIRMED);
     pass(TTL_MS);
     ck_assert_int_eq(begin(&rounds, 0), FAILSAFE_IDLE);
 }

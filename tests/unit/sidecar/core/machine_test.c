@@ -6,7 +6,7 @@
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
-static const struct store_memory file = { true, 5, 40 };
+static const struct dcs_memory file = { true, 5, 40 };
 static struct view view;
 static struct machine machine;
 static struct machine_event observation;
@@ -22,7 +22,7 @@ static void set_up(void)
 {
     machine_init(&machine, &view, (struct mono){ 1 }, 0);
     view_of_standby(&view);
-    observation = (struct machine_event){ MACHINE_OBSERVED, .observed = { .store = { 5, 40 } } };
+    observation = (struct machine_event){ MACHINE_OBSERVED, .observed = { .dcs = { 5, 40 } } };
     SEND(MACHINE_RECORD_LOADED, .loaded = { &file });
     observe();
 }
@@ -83,7 +83,7 @@ START_TEST(safety_interrupts_and_begins_in_the_same_cycle)
     view_of_leader(&view);
     begin(ACT_RELOAD, STEP_WRITE_CONF);
     view.lease.owns_key = false;
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     view.guard.has_deadline = false;
     observe();
     ck_assert_int_eq(SEND(.kind = MACHINE_PLAN).ended.plan, OUTCOME_INTERRUPTED);
@@ -121,7 +121,7 @@ END_TEST
 
 START_TEST(urgent_actions_are_retried_after_100_ms)
 {
-    static const enum action urgent[] = { ACT_FENCE, ACT_DEMOTE, ACT_TAKE, ACT_PROMOTE,
+    static const enum action urgent[] = { ACT_FENCE, ACT_DEMOTE, ACT_ACQUIRE, ACT_PROMOTE,
                                           ACT_RELEASE };
     run_to(urgent[_i], ERR_SYSTEM);
     run_to(urgent[_i], ERR_SYSTEM);
@@ -135,9 +135,9 @@ START_TEST(any_start_that_ran_its_course_ends_a_restart_request)
     ck_assert(SEND(.kind = MACHINE_RESTART).cycle_now);
     run_to(ACT_FOLLOW, ERR_OK);
     run_to(starts[_i], ERR_CANCELLED);
-    ck_assert(view.orders.restart);
+    ck_assert(view.requests.restart);
     run_to(starts[_i], ERR_SYSTEM);
-    ck_assert(!view.orders.restart);
+    ck_assert(!view.requests.restart);
 }
 END_TEST
 
@@ -149,10 +149,10 @@ START_TEST(the_timeout_of_a_restart_lasts_until_postgres_is_up)
     run_to(ACT_RESTART, ERR_OK);
     view.pg.state = PG_STARTING;
     observe();
-    ck_assert_int_eq(view.orders.start_timeout_ms, 7000);
+    ck_assert_int_eq(view.requests.start_timeout_ms, 7000);
     view.pg.state = PG_UP;
     observe();
-    ck_assert_int_eq(view.orders.start_timeout_ms, 0);
+    ck_assert_int_eq(view.requests.start_timeout_ms, 0);
 }
 END_TEST
 
@@ -163,10 +163,10 @@ START_TEST(reload_and_reinit_last_until_they_succeed)
     run_to(ACT_RELOAD, ERR_SYSTEM);
     run_to(ACT_RECLONE, ERR_SYSTEM);
     ck_assert(!observe().reinit_canceled);
-    ck_assert(view.orders.reload && view.orders.reinit && view.orders.from_leader);
+    ck_assert(view.requests.reload && view.requests.reinit && view.requests.from_leader);
     run_to(ACT_RELOAD, ERR_OK);
     run_to(ACT_RECLONE, ERR_OK);
-    ck_assert(!view.orders.reload && !view.orders.reinit);
+    ck_assert(!view.requests.reload && !view.requests.reinit);
 }
 END_TEST
 
@@ -175,21 +175,21 @@ START_TEST(leading_cancels_a_reinit)
     view_of_leader(&view);
     SEND(.kind = MACHINE_REINIT);
     ck_assert(observe().reinit_canceled);
-    ck_assert(!view.orders.reinit);
+    ck_assert(!view.requests.reinit);
 }
 END_TEST
 
 START_TEST(accepting_an_empty_etcd_claims_it)
 {
     ck_assert(SEND(.kind = MACHINE_ACCEPT).cycle_now);
-    ck_assert(view.accept_restored && !view.orders.claim);
-    view.store.initialize = 0;
+    ck_assert(view.accept_restored && !view.requests.claim);
+    view.dcs.initialize = 0;
     SEND(.kind = MACHINE_ACCEPT);
     observe();
-    ck_assert(view.orders.claim);
-    view.store.initialize = view.pg.system_id;
+    ck_assert(view.requests.claim);
+    view.dcs.initialize = view.pg.system_id;
     observe();
-    ck_assert(!view.orders.claim);
+    ck_assert(!view.requests.claim);
 }
 END_TEST
 
@@ -217,7 +217,7 @@ START_TEST(only_a_failure_of_pg_rewind_itself_is_remembered)
     run_to(ACT_REWIND, ERR_CANCELLED);
     observe();
     ck_assert(view.memory.rewind_failed);
-    view.store.leader_create_revision++;
+    view.dcs.leader_create_revision++;
     observe();
     ck_assert(!view.memory.rewind_failed);
     run_to(ACT_REWIND, ERR_OK);
@@ -227,13 +227,13 @@ END_TEST
 
 START_TEST(promotion_growth_and_handover_are_remembered)
 {
-    run_to(ACT_TAKE, ERR_OK);
+    run_to(ACT_ACQUIRE, ERR_OK);
     ck_assert_int_eq(view.memory.promoted_at.ms, view.now.ms);
     view.now = mono_add(view.now, 5);
     run_to(ACT_PROMOTE, ERR_OK);
     ck_assert_int_eq(view.memory.promoted_at.ms, view.now.ms);
-    run_to(ACT_SYNC_GROW, ERR_TIMEOUT);
-    ck_assert_int_eq(view.memory.grow_failed_at.ms, view.now.ms);
+    run_to(ACT_SYNC_ADD, ERR_TIMEOUT);
+    ck_assert_int_eq(view.memory.sync_add_failed_at.ms, view.now.ms);
     ck_assert(!view.memory.handed_over);
     run_to(ACT_STOPPED, ERR_OK);
     ck_assert(view.memory.handed_over);
@@ -250,8 +250,9 @@ END_TEST
 
 START_TEST(a_promise_lasts_one_ttl)
 {
-    SEND(MACHINE_PROMISED, .promised = { view.now, &(struct failsafe_ask){ .name = "b" } });
-    ck_assert_int_eq(mono_diff(view.memory.promised_until, view.now), VIEW_TTL_MS);
+    SEND(MACHINE_FAILSAFE_ACKED,
+         .failsafe_acked = { view.now, &(struct failsafe_request){ .name = "b" } });
+    ck_assert_int_eq(mono_diff(view.memory.failsafe_ack_until, view.now), VIEW_TTL_MS);
 }
 END_TEST
 
@@ -259,13 +260,13 @@ END_TEST
 START_TEST(a_stall_or_a_clock_jump_spoils_one_view)
 {
     view.now = mono_add(view.now, 3000);
-    ck_assert(observe().stalled_ms == 0 && view.clear_head);
+    ck_assert(observe().stalled_ms == 0 && view.no_time_jump);
     view.now = mono_add(view.now, 3001);
-    ck_assert(observe().stalled_ms == 3001 && !view.clear_head);
+    ck_assert(observe().stalled_ms == 3001 && !view.no_time_jump);
     observation.observed.wall_offset_ms = -1001;
-    ck_assert(observe().stalled_ms == 0 && !view.clear_head);
+    ck_assert(observe().stalled_ms == 0 && !view.no_time_jump);
     observe();
-    ck_assert(view.clear_head);
+    ck_assert(view.no_time_jump);
 }
 END_TEST
 
@@ -273,7 +274,7 @@ static struct member shown(void)
 {
     struct member member = { .pause = false };
     observe();
-    machine_show(&machine, &member);
+    machine_fill_member(&machine, &member);
     return member;
 }
 
@@ -282,14 +283,14 @@ START_TEST(a_member_that_would_refuse_shows_nofailover)
 {
     SEND(MACHINE_RECORDED, .recorded = { view.now, false });
     ck_assert(!shown().tags.nofailover);
-    observation.observed.store.sync_revision++;
+    observation.observed.dcs.sync_revision++;
     ck_assert(shown().tags.nofailover);
     view.now = mono_add(view.now, 1000);
     ck_assert(observe().write_record);
     ck_assert(SEND(MACHINE_RECORDED, .recorded = { view.now, true }).cycle_now);
-    observation.observed.store.sync_revision++;
+    observation.observed.dcs.sync_revision++;
     ck_assert(!shown().tags.nofailover);
-    observation.observed.store.cluster_id++;
+    observation.observed.dcs.cluster_id++;
     ck_assert(shown().tags.nofailover);
 }
 END_TEST
@@ -304,10 +305,10 @@ START_TEST(the_member_key_shows_pause_and_a_pending_checkpoint)
     view.policy.pause = true;
     ck_assert(shown().checkpoint_pending && shown().pause);
     view.pg.checkpointed = true; /* PostgreSQL's own has ended, and the requested one follows */
-    begin(ACT_SETTLE, STEP_CHECKPOINT);
+    begin(ACT_POST_PROMOTION, STEP_CHECKPOINT);
     ck_assert(shown().checkpoint_pending);
     finish(ERR_OK);
-    begin(ACT_SETTLE, STEP_SLOTS);
+    begin(ACT_POST_PROMOTION, STEP_SLOTS);
     ck_assert(!shown().checkpoint_pending);
 }
 END_TEST
@@ -315,23 +316,23 @@ END_TEST
 START_TEST(peers_are_asked_in_a_race_and_a_handover)
 {
     static const enum step_kind waiting[] = { STEP_STOP_FAST, STEP_KILL_TREE, STEP_AWAIT_RECEIVED };
-    ck_assert_int_eq(begin(ACT_HANDOVER, STEP_WRITE_CONF).ask_peers_ms, 0);
-    machine.decision.ask_peers = true;
-    ck_assert_int_eq(finish(ERR_OK).ask_peers_ms, 500);
-    ck_assert_int_eq(begin(ACT_HANDOVER, waiting[_i]).ask_peers_ms, CYCLE_HANDOVER_MS);
-    ck_assert_int_eq(machine_pace(&machine).in_ms, CYCLE_HANDOVER_MS);
+    ck_assert_int_eq(begin(ACT_HANDOVER, STEP_WRITE_CONF).poll_peers_ms, 0);
+    machine.decision.poll_peers = true;
+    ck_assert_int_eq(finish(ERR_OK).poll_peers_ms, 500);
+    ck_assert_int_eq(begin(ACT_HANDOVER, waiting[_i]).poll_peers_ms, CYCLE_HANDOVER_MS);
+    ck_assert_int_eq(machine_next_cycle(&machine).in_ms, CYCLE_HANDOVER_MS);
 }
 END_TEST
 
 static void expect_pace(int64_t in_ms, int64_t slack_ms)
 {
-    ck_assert_int_eq(machine_pace(&machine).in_ms, in_ms);
-    ck_assert_int_eq(machine_pace(&machine).slack_ms, slack_ms);
+    ck_assert_int_eq(machine_next_cycle(&machine).in_ms, in_ms);
+    ck_assert_int_eq(machine_next_cycle(&machine).slack_ms, slack_ms);
 }
 
 START_TEST(whatever_goes_on_speeds_up_the_cycle)
 {
-    expect_pace(CYCLE_CALM_MS, CYCLE_SLACK_MS);
+    expect_pace(CYCLE_IDLE_MS, CYCLE_SLACK_MS);
     if (_i == 0)
         begin(ACT_RELOAD, STEP_WRITE_CONF);
     if (_i == 1)
@@ -339,10 +340,10 @@ START_TEST(whatever_goes_on_speeds_up_the_cycle)
     if (_i == 2)
         machine.guard.silent_since = view.now;
     view.pg.waiters = _i == 3;
-    view.store.leader_exists = _i != 4;
+    view.dcs.leader_exists = _i != 4;
     view.guard.stop_requested = _i == 5;
     view.pg.state = _i == 6 ? PG_STARTING : _i == 7 ? PG_STOPPING : PG_UP;
-    ck_assert(machine_pace(&machine).busy);
+    ck_assert(machine_next_cycle(&machine).busy);
     expect_pace(CYCLE_BUSY_MS, 0);
 }
 END_TEST
@@ -361,17 +362,17 @@ END_TEST
 START_TEST(the_cycle_runs_when_a_demotion_is_due)
 {
     view_of_leader(&view);
-    expect_pace(CYCLE_CALM_MS, CYCLE_SLACK_MS);
+    expect_pace(CYCLE_IDLE_MS, CYCLE_SLACK_MS);
     view.now = mono_add(view.lease.held_until, -lease_demote_ms(&view.lease, false) - 1200);
     expect_pace(1201, 0);
     view.now = mono_add(view.now, 1201);
-    expect_pace(CYCLE_CALM_MS, CYCLE_SLACK_MS);
+    expect_pace(CYCLE_IDLE_MS, CYCLE_SLACK_MS);
 }
 END_TEST
 
 START_TEST(a_witness_plans_nothing)
 {
-    SEND(.kind = MACHINE_WITNESSED);
+    SEND(.kind = MACHINE_WITNESS_CYCLE);
     ck_assert_str_eq(machine.decision.rule, "witness");
     ck_assert(!begins_plan());
 }

@@ -7,8 +7,8 @@ static void view_of_orphan(struct view *view)
 {
     view_of_nothing(view);
     view->policy.clone_without_leader = true;
-    view->store.initialize_exists = view->store.config_exists = true;
-    view->store.initialize = 42;
+    view->dcs.initialize_exists = view->dcs.config_exists = true;
+    view->dcs.initialize = 42;
 }
 
 START_TEST(clones_from_nobody)
@@ -29,7 +29,7 @@ START_TEST(leaves_data_and_a_pause_alone)
 {
     struct view view;
     view_of_orphan(&view);
-    view.policy.pause = view.orders.restart = true;
+    view.policy.pause = view.requests.restart = true;
     ck_assert_int_ne(decide(&view).action, ACT_CLONE);
     view_of_orphan(&view);
     view.pg.dir = DATA_DIR_VALID;
@@ -41,12 +41,12 @@ START_TEST(waits_for_a_bootstrap)
 {
     struct view view;
     view_of_orphan(&view);
-    view.store.config_exists = view.policy.may_bootstrap = false;
+    view.dcs.config_exists = view.policy.may_bootstrap = false;
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.store.config_exists = true;
-    view.store.initialize = 0;
+    view.dcs.config_exists = true;
+    view.dcs.initialize = 0;
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.store.initialize_exists = false;
+    view.dcs.initialize_exists = false;
     DECIDES(&view, "clone", ACT_CLONE);
     view.policy.may_bootstrap = true;
     DECIDES(&view, "empty-waits", ACT_WAIT);
@@ -59,7 +59,7 @@ START_TEST(not_while_sync_names_it)
     struct view view, standby;
     view_of_orphan(&view);
     view_of_standby(&standby);
-    view.store.sync = standby.store.sync;
+    view.dcs.sync = standby.dcs.sync;
     DECIDES(&view, "clone", ACT_WAIT);
 }
 END_TEST
@@ -69,17 +69,17 @@ START_TEST(does_not_lead_outside_failsafe)
     struct view view;
     view_of_leaderless(&view);
     view.policy.clone_without_leader = true;
-    view.store.failsafe = view_names("b", NULL);
-    DECIDES(&view, "race", ACT_TAKE); /* it has streamed */
+    view.dcs.failsafe = view_names("b", NULL);
+    DECIDES(&view, "race", ACT_ACQUIRE); /* it has streamed */
     view.memory.clone_unproven = true;
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
-    view.store.failsafe = view_names("a", "b");
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.failsafe = (struct names){ .n = 0 };
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.failsafe = view_names("b", NULL);
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    view.dcs.failsafe = view_names("a", "b");
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.failsafe = (struct names){ .n = 0 };
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.failsafe = view_names("b", NULL);
     view_ask_failover(&view, "", "a");
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 

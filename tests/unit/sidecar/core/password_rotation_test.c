@@ -7,7 +7,7 @@
 static const struct {
     const char *name;
     struct password_facts facts;
-    enum password_move move;
+    enum password_action move;
 } cases[] = {
     { "the new password has arrived by replication",
       { .in_force = true, .changed = true },
@@ -25,25 +25,25 @@ static const struct {
       { .leads = true, .changed = true },
       PASSWORD_LEAVE },
     { "set by hand, without a password file",
-      { .leads = true, .differs_ms = PASSWORD_PATIENCE_MS },
+      { .leads = true, .differs_ms = PASSWORD_PROPAGATION_MS },
       PASSWORD_LEAVE },
     { "the superuser's was set by hand before an upgrade",
-      { .leads = true, .from_file = true, .foreign = true, .differs_ms = PASSWORD_PATIENCE_MS },
+      { .leads = true, .from_file = true, .foreign = true, .differs_ms = PASSWORD_PROPAGATION_MS },
       PASSWORD_LEAVE },
     { "then its file changes",
       { .leads = true, .from_file = true, .foreign = true, .changed = true },
       PASSWORD_SET },
     { "promoted before the new file arrived",
-      { .leads = true, .from_file = true, .differs_ms = PASSWORD_PATIENCE_MS - 1 },
+      { .leads = true, .from_file = true, .differs_ms = PASSWORD_PROPAGATION_MS - 1 },
       PASSWORD_WAIT },
     { "no new file has arrived",
-      { .leads = true, .from_file = true, .differs_ms = PASSWORD_PATIENCE_MS },
+      { .leads = true, .from_file = true, .differs_ms = PASSWORD_PROPAGATION_MS },
       PASSWORD_SET },
 };
 
 START_TEST(only_a_newer_password_is_set_at_once)
 {
-    ck_assert_msg(password_move(&cases[_i].facts) == cases[_i].move, "%s", cases[_i].name);
+    ck_assert_msg(password_action(&cases[_i].facts) == cases[_i].move, "%s", cases[_i].name);
 }
 END_TEST
 

@@ -21,7 +21,7 @@ static void pass_check(struct view *view)
     PLANS(view, ACT_STOP_UNMANAGED, "stop unmanaged server");
     view->pg.unmanaged = FACT_FALSE;
     view->pg.unmanaged_primary = FACT_UNKNOWN;
-    pause_learn(view, ACT_STOP_UNMANAGED);
+    pause_note_plan_success(view, ACT_STOP_UNMANAGED);
     pause_observe(view);
 }
 
@@ -30,8 +30,8 @@ static void started_by_hand(struct view *view, bool primary)
     paused(view, primary ? view_of_lost_postmaster : view_of_stopped);
     view->pg.unmanaged = FACT_TRUE;
     view->pg.unmanaged_primary = fact_of(primary);
-    view->store.holder.lifted = primary;
-    text_into(view->store.holder.name, primary ? "a" : "b");
+    view->dcs.holder.fencing_suspended = primary;
+    copy_member_name(view->dcs.holder.name, primary ? "a" : "b");
     pause_observe(view);
 }
 
@@ -51,14 +51,14 @@ START_TEST(checks_before_the_key_is_released)
 {
     struct view view;
     paused(&view, view_of_lost_postmaster);
-    PLANS(&view, ACT_LIFT, "record fencing suspension");
+    PLANS(&view, ACT_SUSPEND_FENCING, "record fencing suspension");
     view.policy.pause = false;
     view.guard.connected = false;
     view.guard.gone = true;
     DECIDES(&view, "stop-unmanaged", ACT_WAIT);
     view_ask_failover(&view, "", "b");
     DECIDES(&view, "release-without-guard", ACT_RELEASE);
-    view.store.failover.exists = view.guard.gone = false;
+    view.dcs.failover.exists = view.guard.gone = false;
     view.guard.connected = view.guard.tree_alive = true;
     view.pg.state = PG_STARTING;
     DECIDES(&view, "starting", ACT_WAIT);
@@ -74,8 +74,8 @@ START_TEST(unmanaged_primary_bars_the_race_and_stays_leader)
     struct view view;
     started_by_hand(&view, true);
     DECIDES(&view, "pause", ACT_WAIT);
-    view.store.holder.lifted = false;
-    PLANS(&view, ACT_LIFT, "record fencing suspension");
+    view.dcs.holder.fencing_suspended = false;
+    PLANS(&view, ACT_SUSPEND_FENCING, "record fencing suspension");
     view.policy.pause = false;
     pass_check(&view);
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
@@ -91,7 +91,7 @@ START_TEST(unmanaged_primary_stops_before_the_key_goes)
     if (_i == 0)
         view.guard.stop_requested = true;
     else if (_i == 1)
-        view.store.leader_exists = false;
+        view.dcs.leader_exists = false;
     else if (_i == 2)
         view.lease.held_until = view.now;
     else
@@ -105,7 +105,7 @@ START_TEST(unmanaged_primary_stops_with_a_node_that_is_cut_off)
 {
     struct view view;
     started_by_hand(&view, true);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     view.guard.stop_requested = true;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
     view.lease.owns_key = false; /* the mark stays */
@@ -119,12 +119,12 @@ START_TEST(unmanaged_primary_outlives_etcd)
     struct view view;
     started_by_hand(&view, true);
     view.lease.held_until = view.now;
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "store-away", ACT_WAIT);
-    view.store.reachable = true;
-    view.lease.owns_key = view.store.leader_exists = view.store.holder.exists = false;
+    view.dcs.reachable = true;
+    view.lease.owns_key = view.dcs.leader_exists = view.dcs.holder.exists = false;
     DECIDES(&view, "pause", ACT_WAIT);
-    view.store.holder.exists = view.store.holder.released = true;
+    view.dcs.holder.exists = view.dcs.holder.released = true;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
@@ -141,7 +141,7 @@ START_TEST(unmanaged_standby)
     view.pg.unmanaged_primary = FACT_FALSE;
     view_ask_failover(&view, "b", "a");
     DECIDES(&view, "pause", ACT_WAIT);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     pass_check(&view);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
@@ -155,7 +155,7 @@ START_TEST(a_failover_starts_only_its_own_members)
     DECIDES(&view, "pause", ACT_WAIT);
     view_ask_failover(&view, "a", "b");
     ck_assert(pause_start_is_requested(&view));
-    pause_learn(&view, ACT_RELEASE);
+    pause_note_plan_success(&view, ACT_RELEASE);
     pause_observe(&view);
     DECIDES(&view, "pause", ACT_WAIT);
     view.policy.pause = false;
@@ -172,10 +172,10 @@ START_TEST(failover_from_a_stopped_leader)
     view_ask_failover(&view, "", "b");
     pass_check(&view);
     PLANS(&view, ACT_RELEASE, "kill, release key:b");
-    names_add(&view.store.sync.standbys, "lost");
-    view.store.sync.quorum = 1;
+    names_add(&view.dcs.sync.standbys, "lost");
+    view.dcs.sync.quorum = 1;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S9 */
-    view.store.failover.mod_revision = VIEW_KEY_REVISION - 1;
+    view.dcs.failover.mod_revision = VIEW_KEY_REVISION - 1;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
     view_ask_failover(&view, "c", "b");
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
@@ -183,7 +183,7 @@ START_TEST(failover_from_a_stopped_leader)
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
     view_ask_failover(&view, "a", "c");
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S1 */
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     PLANS(&view, ACT_RELEASE, "kill, release key:c");
     other->tags.nofailover = true;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
@@ -198,21 +198,22 @@ START_TEST(only_the_last_leader_reclaims_the_key)
 {
     struct view view;
     paused(&view, view_of_leaderless);
-    view.orders.restart = true;
+    view.requests.restart = true;
     pause_observe(&view);
     view.pg.was_primary = true;
-    text_into(view.store.holder.name, "b");
+    copy_member_name(view.dcs.holder.name, "b");
     pause_observe(&view);
     DECIDES(&view, "race", ACT_WAIT);
-    text_into(view.store.holder.name, "a");
+    copy_member_name(view.dcs.holder.name, "a");
     pause_observe(&view);
-    view.orders.restart = view.pg.was_primary = false;
+    view.requests.restart = view.pg.was_primary = false;
     pause_observe(&view);
-    struct decision decision = DECIDES(&view, "race", ACT_TAKE);
+    struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
     ck_assert(!decision.accepts_loss);
-    view.store.holder = (struct lease_holder){ .exists = true, .lifted = true, .lease_gone = true };
+    view.dcs.holder =
+        (struct lease_holder){ .exists = true, .fencing_suspended = true, .lease_gone = true };
     DECIDES(&view, "race", ACT_WAIT);
-    view.store.leader_exists = true;
+    view.dcs.leader_exists = true;
     pause_observe(&view);
     ck_assert(!view.memory.pause.reclaims);
 }
@@ -232,10 +233,11 @@ END_TEST
 static void restarted_sidecar(struct view *view)
 {
     view_of_stopped(view);
-    view->store.leader_exists = view->pg.in_recovery = false;
+    view->dcs.leader_exists = view->pg.in_recovery = false;
     view->pg.was_primary = true;
-    view->store.holder =
-        (struct lease_holder){ .exists = true, .lease_id = 555, .lifted = true, .name = "a" };
+    view->dcs.holder = (struct lease_holder){
+        .exists = true, .lease_id = 555, .fencing_suspended = true, .name = "a"
+    };
 }
 
 START_TEST(mark_stays_in_pause_whatever_the_check_says)
@@ -244,9 +246,9 @@ START_TEST(mark_stays_in_pause_whatever_the_check_says)
     paused(&view, restarted_sidecar);
     view.pg.unmanaged = (enum fact)_i;
     DECIDES(&view, "pause", ACT_WAIT);
-    view.orders.restart = true;
+    view.requests.restart = true;
     pass_check(&view);
-    DECIDES(&view, "lift-over", ACT_UNLIFT);
+    DECIDES(&view, "lift-over", ACT_RESUME_FENCING);
 }
 END_TEST
 
@@ -257,9 +259,9 @@ START_TEST(mark_is_cleared_only_after_a_check)
     restarted_sidecar(&view);
     view.pg.unmanaged = (enum fact)_i;
     pass_check(&view);
-    DECIDES(&view, "lift-over", ACT_UNLIFT);
+    DECIDES(&view, "lift-over", ACT_RESUME_FENCING);
     view.pg.unmanaged = FACT_UNKNOWN;
-    ck_assert(!pause_may_clear_mark(&view));
+    ck_assert(!pause_may_clear_suspension(&view));
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
@@ -268,15 +270,15 @@ START_TEST(last_leader_marks_without_the_key)
 {
     struct view view;
     paused(&view, restarted_sidecar);
-    view.store.holder.released = true;
-    PLANS(&view, ACT_LIFT, "record fencing suspension");
-    text_into(view.store.holder.name, "b");
+    view.dcs.holder.released = true;
+    PLANS(&view, ACT_SUSPEND_FENCING, "record fencing suspension");
+    copy_member_name(view.dcs.holder.name, "b");
     DECIDES(&view, "pause", ACT_WAIT);
     view.pg.unmanaged = view.pg.unmanaged_primary = FACT_TRUE;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED); /* a standby that was promoted by hand */
-    text_into(view.store.sync.leader, "a");
-    DECIDES(&view, "pause", ACT_LIFT);
-    view.store.reachable = false;
+    copy_member_name(view.dcs.sync.leader, "a");
+    DECIDES(&view, "pause", ACT_SUSPEND_FENCING);
+    view.dcs.reachable = false;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
@@ -297,13 +299,13 @@ START_TEST(no_race_while_the_last_leader_streams_without_its_sidecar)
 {
     struct view view;
     view_of_leaderless(&view);
-    text_into(view.store.holder.name, "b");
-    text_into(view.pg.upstream, "b");
+    copy_member_name(view.dcs.holder.name, "b");
+    copy_member_name(view.pg.upstream, "b");
     view.pg.streaming = true;
     view_edit_peer(&view, "b")->has_key = false;
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
     view.pg.streaming = false;
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 

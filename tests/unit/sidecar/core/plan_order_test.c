@@ -17,21 +17,21 @@ static void vary(struct view *view, int bits)
     view->pg.in_recovery = bits & 2;
     view->policy.sync_on = bits & 4;
     view->policy.sync_strict = bits & 8;
-    view->pg.ssn = bits & 16 ? SSN_NAMES : SSN_EMPTY;
+    view->pg.sync_names = bits & 16 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
     view->pg.checkpointed = !(bits & 32);
     view->pg.slots_differ = bits & 64;
-    view->store.config_exists = !(bits & 128);
-    view->store.initialize = bits & 256 ? 0 : 42;
+    view->dcs.config_exists = !(bits & 128);
+    view->dcs.initialize = bits & 256 ? 0 : 42;
     view->policy.pooler_pause_ms = bits & 256 ? 2000 : 0;
     view->policy.pre_promote = view->policy.before_stop = bits & 128;
     if (bits & 512)
-        names_add(&view->store.sync.standbys, view->self);
+        names_add(&view->dcs.sync.standbys, view->self);
     if (bits & 1024)
-        view->store.sync = (struct sync_state){ .exists = false };
-    view->store.sync.quorum = (bits & 48) == 48;
+        view->dcs.sync = (struct sync_state){ .exists = false };
+    view->dcs.sync.quorum = (bits & 48) == 48;
     view->pg.state = bits & 2048 ? PG_STARTING : PG_UP;
-    view->store.confirmed_exists = bits & 4096; /* nowhere near */
-    view->store.confirmed_lsn = view->pg.position + 1;
+    view->dcs.confirmed_exists = bits & 4096; /* nowhere near */
+    view->dcs.confirmed_lsn = view->pg.position + 1;
     if (bits & 64) { /* a crashed former primary, and a standby that replays slowly */
         view->lease.owns_key = view->pg.clean_stop = false;
         view->pg.was_primary = true;
@@ -78,7 +78,7 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
     (void)arg;
     ck_assert_uint_le(plan->n, LIMIT_STEPS);
     ck_assert_int_eq(plan->n == 0,
-                     plan->action == ACT_WAIT || (plan->action == ACT_SETTLE &&
+                     plan->action == ACT_WAIT || (plan->action == ACT_POST_PROMOTION &&
                                                   view->pg.checkpointed && !view->pg.slots_differ));
     for (size_t i = 0; i < plan->n; i++) {
         const struct step *step = &plan->steps[i];
@@ -136,7 +136,7 @@ static void check_deadline_first(const struct view *view, const struct plan *pla
         ck_assert(deadline >= 0 && deadline < start);
     if (deadline >= 0) {
         ck_assert(!plan->steps[deadline].optional);
-        ck_assert_int_lt(find(plan, STEP_TAKE_KEY), deadline);
+        ck_assert_int_lt(find(plan, STEP_ACQUIRE_KEY), deadline);
     }
 }
 
@@ -151,7 +151,7 @@ static void check_write_sync_last(const struct view *view, const struct plan *pl
 {
     int promote = find(plan, STEP_PROMOTE);
     (void)arg;
-    if (promote < 0 || (!view->policy.sync_on && !sync_in_force(&view->store.sync)))
+    if (promote < 0 || (!view->policy.sync_on && !sync_in_force(&view->dcs.sync)))
         return;
     const struct step *before = &plan->steps[promote - 1];
     ck_assert_int_eq(before->kind, STEP_WRITE_SYNC);
@@ -183,7 +183,7 @@ static void check_gone_first(const struct view *view, const struct plan *plan, v
         int at = find(plan, after[i]);
         ck_assert(at < 0 || at > kill);
         if (at >= 0 && after[i] != STEP_RELEASE_KEY)
-            ck_assert(!plan->steps[kill].until_inert);
+            ck_assert(!plan->steps[kill].until_no_commits);
     }
 }
 
@@ -197,10 +197,10 @@ END_TEST
  * made to wait for. */
 static void check_cover(const struct view *view, const struct plan *plan, void *arg)
 {
-    struct names sync = view->store.sync.standbys;
-    bool covered_by_ssn = true;
+    struct names sync = view->dcs.sync.standbys;
+    bool covered_by_sync_names = true;
     (void)arg;
-    if (plan->action != ACT_SYNC_GROW && plan->action != ACT_SYNC_SHRINK &&
+    if (plan->action != ACT_SYNC_ADD && plan->action != ACT_SYNC_REMOVE &&
         plan->action != ACT_SYNC_OFF)
         return;
     if (names_has(&sync, view->self))
@@ -211,10 +211,11 @@ static void check_cover(const struct view *view, const struct plan *plan, void *
             sync = step->names;
         if (step->kind == STEP_DELETE_SYNC)
             sync.n = 0;
-        if (step->kind == STEP_SET_SSN)
-            covered_by_ssn = step->ssn == SSN_NOBODY || names_covers(&step->names, &sync);
+        if (step->kind == STEP_SET_SYNC_NAMES)
+            covered_by_sync_names =
+                step->sync_names == SYNC_NAMES_PLACEHOLDER || names_covers(&step->names, &sync);
         bool protects = step->kind != STEP_WAKE_WAITERS;
-        ck_assert_msg(covered_by_ssn && protects != step->optional, "%s: %s",
+        ck_assert_msg(covered_by_sync_names && protects != step->optional, "%s: %s",
                       action_name(plan->action), step_name(step->kind));
     }
 }

@@ -3,8 +3,8 @@
 
 #include <check.h>
 
-#include "sidecar/core/preempt.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/preempt.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -29,9 +29,9 @@ static const struct step *step_of(enum action action, enum step_kind kind)
 
 START_TEST(the_lease_is_checked_after_pre_promote)
 {
-    const struct step *step = step_of(ACT_TAKE, STEP_PRE_PROMOTE);
+    const struct step *step = step_of(ACT_ACQUIRE, STEP_PRE_PROMOTE);
     ck_assert(!step->optional);
-    ck_assert_int_eq(step[-1].kind, STEP_TAKE_KEY);
+    ck_assert_int_eq(step[-1].kind, STEP_ACQUIRE_KEY);
     ck_assert_int_eq(step[1].kind, STEP_GUARD_DEADLINE);
     ck_assert_ptr_nonnull(step_of(ACT_PROMOTE, STEP_PRE_PROMOTE));
     ck_assert_ptr_null(step_of(ACT_START_PRIMARY, STEP_PRE_PROMOTE));
@@ -46,12 +46,12 @@ START_TEST(only_planned_stops_run_before_stop)
     const struct step *step = step_of(planned[_i], STEP_BEFORE_STOP);
     ck_assert(step->optional);
     ck_assert_int_eq(step[1].kind, STEP_STOP_FAST);
-    ck_assert(plan_gives_way(planned[_i], STEP_BEFORE_STOP, ACT_DEMOTE));
-    ck_assert(plan_gives_way(planned[_i], STEP_BEFORE_STOP, ACT_FENCE));
-    ck_assert(plan_gives_way(planned[_i], STEP_BEFORE_STOP, ACT_SYNC_SHRINK));
-    ck_assert(plan_gives_way(planned[_i], STEP_BEFORE_STOP, ACT_SYNC_WAKE));
-    ck_assert(plan_gives_way(planned[_i], STEP_BEFORE_STOP, ACT_TAKE));
-    ck_assert(!plan_gives_way(planned[_i], STEP_BEFORE_STOP, ACT_RELOAD));
+    ck_assert(plan_is_preempted(planned[_i], STEP_BEFORE_STOP, ACT_DEMOTE));
+    ck_assert(plan_is_preempted(planned[_i], STEP_BEFORE_STOP, ACT_FENCE));
+    ck_assert(plan_is_preempted(planned[_i], STEP_BEFORE_STOP, ACT_SYNC_REMOVE));
+    ck_assert(plan_is_preempted(planned[_i], STEP_BEFORE_STOP, ACT_SYNC_WAKE));
+    ck_assert(plan_is_preempted(planned[_i], STEP_BEFORE_STOP, ACT_ACQUIRE));
+    ck_assert(!plan_is_preempted(planned[_i], STEP_BEFORE_STOP, ACT_RELOAD));
     view.policy.pooler_pause_ms = 2000;
     ck_assert_int_eq(step_of(ACT_HANDOVER, STEP_BEFORE_STOP)[1].kind, STEP_PAUSE_POOLERS);
     view.pg.state = PG_STARTING;
@@ -119,7 +119,7 @@ START_TEST(a_failed_pre_promote_leaves_the_key_to_others)
                                MACHINE_OPERATION_ENDED,
                                .operation = { _i == 0 ? ERR_SYSTEM : ERR_REFUSED, NULL } });
     machine_step(&machine, &(struct machine_event){ .kind = MACHINE_ACT });
-    machine_show(&machine, &member);
+    machine_fill_member(&machine, &member);
     ck_assert(member.tags.nofailover == (_i == 0));
     if (_i == 0) {
         DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);

@@ -32,19 +32,19 @@ START_TEST(take)
 {
     struct view view;
     view_of_leaderless(&view);
-    PLANS(&view, ACT_TAKE, "acquire key, " PROMOTION);
+    PLANS(&view, ACT_ACQUIRE, "acquire key, " PROMOTION);
     /* In force is what /sync says, whatever `config` says. */
     view.policy.sync_on = false;
-    PLANS(&view, ACT_TAKE, "acquire key, " PROMOTION);
-    view.store.sync = (struct sync_state){ .exists = false };
+    PLANS(&view, ACT_ACQUIRE, "acquire key, " PROMOTION);
+    view.dcs.sync = (struct sync_state){ .exists = false };
     view_edit_peer(&view, "b")->has_key = false;
     /* S7's key is not renewed then: it would bar everybody once its history is too old. */
-    PLANS(&view, ACT_TAKE,
+    PLANS(&view, ACT_ACQUIRE,
           "acquire key, guard deadline, end blocking sessions?, drop confirmed, pg_promote, "
           "await primary, write history?");
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     PLANS(
-        &view, ACT_TAKE,
+        &view, ACT_ACQUIRE,
         "acquire key, guard deadline, end blocking sessions?, pg_promote, await primary, write history?");
 }
 END_TEST
@@ -55,8 +55,8 @@ START_TEST(take_with_loss)
     struct view view;
     view_of_leaderless(&view);
     view_ask_failover(&view, "", "a");
-    view.store.confirmed_lsn = VIEW_LSN + 1;
-    PLANS(&view, ACT_TAKE,
+    view.dcs.confirmed_lsn = VIEW_LSN + 1;
+    PLANS(&view, ACT_ACQUIRE,
           "acquire key, guard deadline, end blocking sessions?, drop confirmed, write /sync {}, "
           "pg_promote, await primary, write history?");
 }
@@ -69,11 +69,11 @@ START_TEST(take_in_strict_mode)
     view_of_leaderless(&view);
     view.policy.sync_strict = true;
     PLANS(
-        &view, ACT_TAKE,
+        &view, ACT_ACQUIRE,
         "acquire key, guard deadline, end blocking sessions?, set synchronous names=nobody, write /sync {}, "
         "pg_promote, await primary, write history?");
     view.policy.sync_on = false;
-    PLANS(&view, ACT_TAKE, "acquire key, " PROMOTION);
+    PLANS(&view, ACT_ACQUIRE, "acquire key, " PROMOTION);
 }
 END_TEST
 
@@ -95,7 +95,7 @@ START_TEST(fence_and_adopt_and_abandon)
     view.guard.lease_id = 0;
     PLANS(&view, ACT_FENCE, "kill");
     view_of_lost_postmaster(&view);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     PLANS(&view, ACT_ABANDON, "kill, revoke lease");
 }
 END_TEST
@@ -112,7 +112,8 @@ START_TEST(demote)
     ck_assert_int_eq(plan_make(&view, &decision).steps[0].deadline_ms, 499);
     view.lease.held_until = mono_add(view.now, 450);
     ck_assert_int_eq(plan_make(&view, &decision).steps[0].deadline_ms, 100);
-    view.lease.lifted = true; /* L8: a backend that does not end must not keep the plan for ever */
+    view.lease.fencing_suspended =
+        true; /* L8: a backend that does not end must not keep the plan for ever */
     ck_assert_int_eq(plan_make(&view, &decision).steps[0].deadline_ms, 20000);
 }
 END_TEST
@@ -127,9 +128,9 @@ START_TEST(bootstrap)
           "create initialize, initdb, write initialize, move initdb into place, acquire key, guard "
           "deadline, write /sync {}, start primary=empty, await primary, create roles, "
           "post_bootstrap, write config");
-    view.store.initialize_exists = true;
-    view.store.initialize = 42;
-    view.pg.dir = DATA_DIR_FRESH;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize = 42;
+    view.pg.dir = DATA_DIR_STAGED;
     view.pg.system_id = 42;
     view.policy.sync_on = false;
     PLANS(
@@ -153,10 +154,10 @@ START_TEST(finish_bootstrap)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.config_exists = false;
+    view.dcs.config_exists = false;
     PLANS(&view, ACT_FINISH_BOOTSTRAP, "create roles, post_bootstrap, write config");
-    view.store.config_exists = true;
-    view.store.initialize = 0;
+    view.dcs.config_exists = true;
+    view.dcs.initialize = 0;
     PLANS(&view, ACT_FINISH_BOOTSTRAP, "create roles, write initialize");
 }
 END_TEST
@@ -169,17 +170,17 @@ START_TEST(start_primary)
     view_of_lost_postmaster(&view);
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
     PLANS(&view, ACT_START_PRIMARY, "guard deadline, write /sync {b}, start primary=names {b}");
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     view.policy.sync_strict = true;
     PLANS(&view, ACT_START_PRIMARY, "guard deadline, write /sync {}, start primary=nobody");
     /* S4's transaction, where /sync names another leader. */
     view_of_lost_postmaster(&view);
-    view.store.sync.leader[0] = 'b';
+    view.dcs.sync.leader[0] = 'b';
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
     PLANS(&view, ACT_START_PRIMARY, "guard deadline, write /sync {}, start primary=empty");
     view.policy.sync_on = false;
     PLANS(&view, ACT_START_PRIMARY, "guard deadline, write /sync {}, start primary=empty");
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     view_edit_peer(&view, "b")->has_key = false;
     PLANS(&view, ACT_START_PRIMARY, "guard deadline, start primary=empty");
 }
@@ -218,8 +219,8 @@ START_TEST(release)
     view_of_lost_postmaster(&view);
     view.guard.stop_requested = true;
     view.lease.owns_key = false;
-    view.store.leader_exists = false;
-    view.store.holder.released = true;
+    view.dcs.leader_exists = false;
+    view.dcs.holder.released = true;
     PLANS(&view, ACT_STOPPED, "handed over");
 }
 END_TEST
@@ -234,7 +235,7 @@ START_TEST(leave)
     PLANS(&view, ACT_LEAVE, "ask to leave /sync?, await leaving /sync?, " STOP);
     struct decision decision = decide(&view);
     ck_assert_int_eq(plan_make(&view, &decision).steps[1].deadline_ms, 2000);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     PLANS(&view, ACT_LEAVE, STOP);
 }
 END_TEST
@@ -287,7 +288,7 @@ START_TEST(reclone)
 {
     struct view view;
     view_of_standby(&view);
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     PLANS(&view, ACT_RECLONE,
           "ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
           ", archive pending WAL:b, write data id, "
@@ -297,7 +298,7 @@ START_TEST(reclone)
           "reach the leader:b, ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
           ", archive pending WAL:b, write data id, remove data, base backup:b, start standby:b");
     view_of_stopped(&view);
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     PLANS(
         &view, ACT_RECLONE,
         "reach the leader:b, archive pending WAL:b, write data id, remove data, base backup:b, start standby:b");
@@ -308,7 +309,7 @@ START_TEST(rewind_and_follow)
 {
     struct view view;
     view_of_standby(&view);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     view.pg.starved = true;
     view.pg.upstream_check = UPSTREAM_SERVES;
     view_edit_peer(&view, "b")->member.timeline = 2;
@@ -329,11 +330,11 @@ START_TEST(restart)
 {
     struct view view;
     view_of_leader(&view);
-    view.orders.restart = true;
+    view.requests.restart = true;
     PLANS(&view, ACT_RESTART,
           "checkpoint?, " STOP ", guard deadline, write /sync {b}, start primary=names {b}");
     view_of_standby(&view);
-    view.orders.restart = true;
+    view.requests.restart = true;
     PLANS(&view, ACT_RESTART,
           "ask to leave /sync?, await leaving /sync?, " STOP ", start standby:b");
 }
@@ -345,21 +346,21 @@ START_TEST(sync_shrink)
     struct view view;
     view_of_leader(&view);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
-    PLANS(&view, ACT_SYNC_SHRINK,
+    PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync {}, set synchronous names=empty, await synchronous names=empty");
     view_of_leader(&view);
-    view.pg.ssn_names = view_names("b", "c");
+    view.pg.sync_names_list = view_names("b", "c");
     PLANS(
-        &view, ACT_SYNC_SHRINK,
+        &view, ACT_SYNC_REMOVE,
         "write /sync {b}, set synchronous names=names {b}, await synchronous names=names {b}, wake "
         "waiters {b}?");
     view.policy.sync_strict = true;
-    view.store.sync.standbys.n = 0;
-    PLANS(&view, ACT_SYNC_SHRINK,
+    view.dcs.sync.standbys.n = 0;
+    PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync {}, set synchronous names=nobody, await synchronous names=nobody");
 
     char words[VIEW_PLAN_TEXT];
-    struct decision two_stay = { .action = ACT_SYNC_SHRINK, .names = view_names("b", "c") };
+    struct decision two_stay = { .action = ACT_SYNC_REMOVE, .names = view_names("b", "c") };
     struct plan plan = plan_make(&view, &two_stay);
     ck_assert_str_eq(plan_words(&plan, words),
                      "write /sync {b,c}, set synchronous names=nobody, verify commits wait, "
@@ -374,10 +375,10 @@ START_TEST(sync_grow)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     PLANS(
-        &view, ACT_SYNC_GROW,
+        &view, ACT_SYNC_ADD,
         "verify commits do not wait, set synchronous names=nobody, verify commits wait, read flush "
         "position, set synchronous names=names {b}, await sync {b}, wake waiters {b}?, write "
         "/sync {b}");
@@ -385,7 +386,7 @@ START_TEST(sync_grow)
     view.policy.sync_count = 2;
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
-    PLANS(&view, ACT_SYNC_GROW,
+    PLANS(&view, ACT_SYNC_ADD,
           "set synchronous names=nobody, verify commits wait, read flush position, set synchronous "
           "names=names {b,c}, await sync {b,c}, wake waiters {b,c}?, write /sync {b,c}");
 }
@@ -398,7 +399,7 @@ START_TEST(sync_off)
     view_of_leader(&view);
     view.policy.sync_on = false;
     PLANS(&view, ACT_SYNC_OFF, "delete /sync, set synchronous names=empty");
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     PLANS(&view, ACT_SYNC_OFF, "set synchronous names=empty");
 }
 END_TEST
@@ -414,11 +415,11 @@ START_TEST(small_ones)
     PLANS(&view, ACT_RELOAD, "write configuration, reload");
     view_of_leader(&view);
     view.pg.checkpointed = false;
-    PLANS(&view, ACT_SETTLE, "write history?, checkpoint");
+    PLANS(&view, ACT_POST_PROMOTION, "write history?, checkpoint");
     view.pg.slots_differ = true;
-    PLANS(&view, ACT_SETTLE, "member slots, write history?, checkpoint");
+    PLANS(&view, ACT_POST_PROMOTION, "member slots, write history?, checkpoint");
     view.pg.checkpointed = true;
-    PLANS(&view, ACT_SETTLE, "member slots");
+    PLANS(&view, ACT_POST_PROMOTION, "member slots");
 }
 END_TEST
 

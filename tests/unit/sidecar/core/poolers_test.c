@@ -41,8 +41,8 @@ START_TEST(registrations_end)
     ck_assert(poolers_register(&roster, "alive", 7, mono_add(now, 1)));
     poolers_remove(&roster, "leaving");
     poolers_remove(&roster, "unknown");
-    ck_assert_uint_eq(poolers_observe(&roster, mono_add(now, POOLER_FRESH_MS)).registered, 2);
-    ck_assert_int_eq(poolers_observe(&roster, mono_add(now, POOLER_FRESH_MS + 1)).paused, 7);
+    ck_assert_uint_eq(poolers_observe(&roster, mono_add(now, POOLER_VALID_MS)).registered, 2);
+    ck_assert_int_eq(poolers_observe(&roster, mono_add(now, POOLER_VALID_MS + 1)).paused, 7);
 }
 END_TEST
 
@@ -78,9 +78,9 @@ START_TEST(only_planned_stops_wait)
         ck_assert(at > 0 && plan.steps[at].optional);
         ck_assert_int_eq(plan.steps[at].deadline_ms, 2000);
         ck_assert_int_eq(plan.steps[at + 1].kind, STEP_STOP_FAST);
-        ck_assert(plan_gives_way(action, STEP_PAUSE_POOLERS, ACT_DEMOTE));
-        ck_assert(plan_gives_way(action, STEP_PAUSE_POOLERS, ACT_FENCE));
-        ck_assert(plan_gives_way(action, STEP_PAUSE_POOLERS, ACT_SYNC_SHRINK));
+        ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_DEMOTE));
+        ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_FENCE));
+        ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_SYNC_REMOVE));
     }
     view.policy.pooler_pause_ms = 0;
     const struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_HANDOVER });

@@ -17,14 +17,14 @@ static void leads_as_standby(void)
     view_of_leader(&view);
     view.pg.in_recovery = true;
     view.pg.n_walsenders = 0;
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.store.confirmed_exists = false;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = false;
 }
 
 static void promoting(bool streams, bool archive)
 {
     leads_as_standby();
-    text_into(view.pg.upstream, REMOTE_NAME);
+    copy_member_name(view.pg.upstream, REMOTE_NAME);
     view.policy.standby_cluster = view.policy.promoting = true;
     view.policy.remote_streams = streams;
     view.policy.remote_archive = archive;
@@ -33,7 +33,7 @@ static void promoting(bool streams, bool archive)
 static bool is_blocked(void)
 {
     struct alarms alarms = { 0 };
-    promotion_alarm(&alarms, &view);
+    promotion_raise_alarm(&alarms, &view);
     return alarm_active(&alarms, ALARM_PROMOTION_BLOCKED);
 }
 
@@ -46,9 +46,9 @@ START_TEST(only_the_end_of_the_archive_counts)
     DECIDES(&view, "standby-leader", ACT_WAIT);
     ck_assert(is_blocked() == (_i != ARCHIVE_ENDS));
     ck_assert(promotion_observe(&view) == (_i == ARCHIVE_ENDS));
-    view.orders.accept_loss = true;
+    view.requests.accept_loss = true;
     (void)promotion_observe(&view);
-    ck_assert(promotion_is_cleared(&view));
+    ck_assert(promotion_wait_is_over(&view));
 }
 END_TEST
 
@@ -101,14 +101,14 @@ END_TEST
 START_TEST(consent_and_evidence_end_with_the_key_or_a_demotion)
 {
     promoting(false, true);
-    view.orders.accept_loss = true;
+    view.requests.accept_loss = true;
     ck_assert(promotion_observe(&view));
     if (_i == 0)
         view.lease.owns_key = false;
     else
         view.policy.promoting = false;
     ck_assert(!promotion_observe(&view));
-    ck_assert(!promotion_is_cleared(&view) && !view.orders.accept_loss);
+    ck_assert(!promotion_wait_is_over(&view) && !view.requests.accept_loss);
 }
 END_TEST
 
@@ -132,7 +132,7 @@ START_TEST(an_asynchronous_failover_keeps_restore_command)
     view.pg.archive_skipped = view.pg.pending_reload = true;
     DECIDES(&view, "restore-stalled", ACT_RELOAD);
     if (_i == 0)
-        view.orders.accept_loss = true;
+        view.requests.accept_loss = true;
     else
         view_ask_failover(&view, "b", "a");
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
@@ -143,7 +143,7 @@ END_TEST
 START_TEST(a_standby_may_become_consistent_without_the_archive)
 {
     view_of_leaderless(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     ck_assert(promotion_needs_archive(&view));
     view.pg.state = PG_STARTING;
     view.pg.restore_stalled_ms = 60000;
@@ -165,7 +165,7 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
 {
     view_of_leaderless(&view);
     if (_i == 1)
-        view.store.sync.standbys.n = 0;
+        view.dcs.sync.standbys.n = 0;
     (void)promotion_observe(&view);
     const struct memory memory = view.memory;
     view_of_leader(&view);

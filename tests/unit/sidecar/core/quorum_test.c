@@ -23,10 +23,11 @@ static struct names names_of(const char *letters)
 
 static void settled(const char *voters, int any)
 {
-    view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names = names_of(voters);
-    view.store.sync.quorum = (int)view.pg.ssn_names.n - any;
-    view.pg.ssn_any = view.pg.ssn_disk_any = any;
-    view.pg.ssn = view.pg.ssn_disk = any > 0 ? SSN_NAMES : SSN_EMPTY;
+    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+        names_of(voters);
+    view.dcs.sync.quorum = (int)view.pg.sync_names_list.n - any;
+    view.pg.sync_names_any = view.pg.sync_names_disk_any = any;
+    view.pg.sync_names = view.pg.sync_names_disk = any > 0 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
 }
 
 /* a leads in quorum mode, and `standbys` stream from it. */
@@ -34,7 +35,7 @@ static void leads(const char *standbys, const char *voters, int any)
 {
     const struct names names = names_of(standbys);
     view_of_leader(&view);
-    view.store.n_peers = view.pg.n_walsenders = 0;
+    view.dcs.n_peers = view.pg.n_walsenders = 0;
     view.policy.sync_quorum = true;
     view.policy.sync_count = any > 0 ? any : 1;
     for (size_t i = 0; i < names.n; i++) {
@@ -47,7 +48,7 @@ static void leads(const char *standbys, const char *voters, int any)
 static void expect(enum action action, const char *voters, int any)
 {
     const struct names names = names_of(voters);
-    const char *rule = action == ACT_SYNC_GROW ? "sync-grow" : "sync-shrink";
+    const char *rule = action == ACT_SYNC_ADD ? "sync-grow" : "sync-shrink";
     struct decision decision = DECIDES(&view, rule, action);
     ck_assert(names_equal(&decision.names, &names));
     ck_assert_int_eq(decision.any, any);
@@ -68,7 +69,7 @@ static void disconnect_last(void)
 START_TEST(first_voters)
 {
     leads("bc", "", 0);
-    PLANS(&view, ACT_SYNC_GROW,
+    PLANS(&view, ACT_SYNC_ADD,
           "write /sync {}, verify commits do not wait, " BARRIER "read flush position, "
           "set synchronous names=names any 1 {b,c}, await sync any 1 {b,c}, "
           "wake waiters any 1 {b,c}?, write /sync any 1 {b,c}");
@@ -82,7 +83,7 @@ END_TEST
 START_TEST(further_voter_enters_sync_first)
 {
     leads("bc", "b", 1);
-    PLANS(&view, ACT_SYNC_GROW,
+    PLANS(&view, ACT_SYNC_ADD,
           "write /sync any 1 {b,c}, " BARRIER "set synchronous names=names any 1 {b,c}, "
           "await synchronous names=names any 1 {b,c}, wake waiters any 1 {b,c}?");
 }
@@ -92,7 +93,7 @@ START_TEST(voter_leaves_sync_last)
 {
     leads("bc", "bc", 1);
     disconnect_last();
-    PLANS(&view, ACT_SYNC_SHRINK,
+    PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync any 1 {b,c}, " BARRIER "read flush position, "
           "set synchronous names=names any 1 {b}, await sync any 1 {b}, "
           "wake waiters any 1 {b}?, write /sync any 1 {b}");
@@ -103,30 +104,30 @@ START_TEST(node_count_changes)
 {
     leads("bc", "bc", 1);
     view.policy.sync_count = 5;
-    expect(ACT_SYNC_GROW, "bc", 2);
+    expect(ACT_SYNC_ADD, "bc", 2);
     view_edit_walsender(&view, "c")->flush = VIEW_LSN - SYNC_CATCH_UP_BYTES - 1;
     expect_idle(); /* commits would stall */
     settled("bc", 2);
     expect_idle();
     view.policy.sync_count = 1;
-    expect(ACT_SYNC_SHRINK, "bc", 1);
+    expect(ACT_SYNC_REMOVE, "bc", 1);
 }
 END_TEST
 
 START_TEST(failed_raise_is_undone_and_not_repeated)
 {
     leads("bc", "bc", 1);
-    view.policy.sync_count = view.pg.ssn_any = view.pg.ssn_disk_any = 2;
+    view.policy.sync_count = view.pg.sync_names_any = view.pg.sync_names_disk_any = 2;
     view_edit_walsender(&view, "c")->flush--;
-    expect(ACT_SYNC_SHRINK, "bc", 1);
+    expect(ACT_SYNC_REMOVE, "bc", 1);
     const struct step step = { .kind = STEP_AWAIT_SYNC, .names = names_of("bc"), .any = 2 };
-    sync_note_growth(&view.memory, &view, &step, false);
-    sync_note_growth(&view.memory, &view, &step, false);
+    sync_note_add_result(&view.memory, &view, &step, false);
+    sync_note_add_result(&view.memory, &view, &step, false);
     settled("bc", 1);
-    view.now = mono_add(view.now, SYNC_GROW_RETRY_MS);
+    view.now = mono_add(view.now, SYNC_ADD_RETRY_MS);
     expect_idle();
     view_edit_walsender(&view, "c")->flush++;
-    expect(ACT_SYNC_GROW, "bc", 2);
+    expect(ACT_SYNC_ADD, "bc", 2);
 }
 END_TEST
 
@@ -134,32 +135,33 @@ START_TEST(mode_changes)
 {
     leads("bc", "bc", 1);
     view.policy.sync_quorum = false;
-    PLANS(&view, ACT_SYNC_SHRINK,
+    PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync any 1 {b,c}, " BARRIER "read flush position, "
           "set synchronous names=names {b}, await sync {b}, wake waiters {b}?, write /sync {b}");
     view.policy.sync_count = 2;
-    view.pg.ssn_any = view.pg.ssn_disk_any = 0; /* it was interrupted before its last step */
-    expect(ACT_SYNC_SHRINK, "bc", 0);
+    view.pg.sync_names_any = view.pg.sync_names_disk_any =
+        0; /* it was interrupted before its last step */
+    expect(ACT_SYNC_REMOVE, "bc", 0);
     settled("bc", 2);
     ck_assert(quorum_in_use(&view));
-    view.pg.ssn_any = 0;
+    view.pg.sync_names_any = 0;
     ck_assert(quorum_in_use(&view));
-    expect(ACT_SYNC_SHRINK, "bc", 0);
-    view.pg.ssn_disk_any = 0;
+    expect(ACT_SYNC_REMOVE, "bc", 0);
+    view.pg.sync_names_disk_any = 0;
     expect_idle();
     view.policy.sync_quorum = true;
-    expect(ACT_SYNC_SHRINK, "bc", 2);
+    expect(ACT_SYNC_REMOVE, "bc", 2);
 }
 END_TEST
 
 START_TEST(weaker_parameter_empties_sync)
 {
     leads("bc", "bc", 2);
-    view.pg.ssn_any = 1;
-    expect(ACT_SYNC_SHRINK, "", 0);
+    view.pg.sync_names_any = 1;
+    expect(ACT_SYNC_REMOVE, "", 0);
     settled("bc", 2);
-    view.store.sync.quorum = 3; /* promises nothing */
-    expect(ACT_SYNC_SHRINK, "", 0);
+    view.dcs.sync.quorum = 3; /* promises nothing */
+    expect(ACT_SYNC_REMOVE, "", 0);
 }
 END_TEST
 
@@ -168,7 +170,7 @@ START_TEST(strict_mode_keeps_the_last_voters)
     leads("bc", "bc", 1);
     disconnect_last();
     disconnect_last();
-    expect(ACT_SYNC_SHRINK, "", 0);
+    expect(ACT_SYNC_REMOVE, "", 0);
     view.policy.sync_strict = true;
     view.policy.sync_quorum = _i == 0;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
@@ -184,13 +186,13 @@ START_TEST(irregular_member)
     c->member.tags.nofailover = _i == 0;
     c->member.votes = _i != 1; /* an earlier release */
     c->has_key = _i != 2;
-    expect(ACT_SYNC_SHRINK, "b", 1);
+    expect(ACT_SYNC_REMOVE, "b", 1);
     settled("b", 1);
     expect_idle();
     c->has_key = true;
     c->member.votes = _i == 0;
     view.policy.sync_count = 2;
-    expect(ACT_SYNC_GROW, "bc", 2);
+    expect(ACT_SYNC_ADD, "bc", 2);
 }
 END_TEST
 
@@ -200,22 +202,22 @@ START_TEST(choice_among_irregular_members)
     struct peer *b = view_edit_peer(&view, "b"), *c = view_edit_peer(&view, "c");
     b->member.votes = c->member.votes = false;
     view_edit_walsender(&view, "b")->flush -= 200;
-    expect(ACT_SYNC_GROW, "c", 1);
+    expect(ACT_SYNC_ADD, "c", 1);
     settled("b", 1);
     expect_idle();
     b->member.tags.nofailover = true;
-    PLANS(&view, ACT_SYNC_GROW,
+    PLANS(&view, ACT_SYNC_ADD,
           "write /sync any 1 {b,c}, " BARRIER "read flush position, "
           "set synchronous names=names any 1 {c}, await sync any 1 {c}, "
           "wake waiters any 1 {c}?, write /sync any 1 {c}");
     b->member.tags.nofailover = false;
     view.policy.max_lag_on_syncnode = 100;
-    expect(ACT_SYNC_GROW, "c", 1);
+    expect(ACT_SYNC_ADD, "c", 1);
     view.policy.max_lag_on_syncnode = 0;
     settled("bc", 1);
     view.pg.n_walsenders = 1; /* c may still return */
     view_edit_peer(&view, "c")->walsender_gone = view.now;
-    expect(ACT_SYNC_SHRINK, "b", 1);
+    expect(ACT_SYNC_REMOVE, "b", 1);
 }
 END_TEST
 
@@ -225,16 +227,16 @@ START_TEST(lagging_voter_leaves_and_does_not_flap)
     view.policy.max_lag_on_syncnode = 100;
     view_edit_walsender(&view, "c")->flush -= 101;
     sync_note_failures(&view);
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     SAYS(decision, "c lags");
     settled("b", 1);
     view_edit_walsender(&view, "c")->flush = VIEW_LSN;
     expect_idle();
     view.policy.sync_count = 2; /* unless it is needed */
-    expect(ACT_SYNC_GROW, "bc", 2);
+    expect(ACT_SYNC_ADD, "bc", 2);
     view.policy.sync_count = 1;
-    view.now = mono_add(view.now, SYNC_GROW_RETRY_MS);
-    expect(ACT_SYNC_GROW, "bc", 1);
+    view.now = mono_add(view.now, SYNC_ADD_RETRY_MS);
+    expect(ACT_SYNC_ADD, "bc", 1);
     view.pg.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -(VIEW_TTL_MS + 1));
     expect_idle(); /* it would be removed at once */
@@ -244,7 +246,7 @@ END_TEST
 START_TEST(enough_voters_have_flushed)
 {
     const struct step step = {
-        .kind = STEP_AWAIT_SYNC, .ssn = SSN_NAMES, .names = names_of("bcd"), .any = 2
+        .kind = STEP_AWAIT_SYNC, .sync_names = SYNC_NAMES_LIST, .names = names_of("bcd"), .any = 2
     };
     const struct plan_memory memory = { .flush = VIEW_LSN };
     leads("bcd", "bcd", 2);
@@ -255,7 +257,7 @@ START_TEST(enough_voters_have_flushed)
     c->holds_slot = _i != 1;
     c->sync = _i != 2;
     c->only_one = _i != 3;
-    view.pg.ssn_any = _i == 4 ? 1 : 2;
+    view.pg.sync_names_any = _i == 4 ? 1 : 2;
     ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_NOT_YET);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     disconnect_last();
@@ -269,9 +271,9 @@ START_TEST(confirmed_position)
     view_edit_walsender(&view, "b")->flush -= 20;
     view_edit_walsender(&view, "c")->flush -= 10;
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 10);
-    view.pg.ssn_any = 3; /* /sync is about to promise more */
+    view.pg.sync_names_any = 3; /* /sync is about to promise more */
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
-    view.pg.ssn_any = 2;
+    view.pg.sync_names_any = 2;
     view_edit_walsender(&view, "d")->sync = false; /* it is about to leave */
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
     view.pg.n_walsenders = 1;
@@ -297,10 +299,10 @@ START_TEST(one_stuck_voter_holds_up_nothing)
     view_edit_peer(&view, "b")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     ck_assert_ptr_nonnull(sync_stalled(&view));
     view_edit_walsender(&view, "b")->replay = VIEW_LSN;
-    view.pg.stalled_ms = SYNC_OVERLOOKED_MS;
+    view.pg.stalled_ms = SYNC_WAKEUP_MS;
     PLANS(&view, ACT_SYNC_WAKE, "wake waiters any 1 {b,c}");
-    view.pg.ssn_any = 2;
-    expect(ACT_SYNC_SHRINK, "bc", 1);
+    view.pg.sync_names_any = 2;
+    expect(ACT_SYNC_REMOVE, "bc", 1);
 }
 END_TEST
 
@@ -340,7 +342,7 @@ START_TEST(crash_with_too_few_voters_restarts_in_place)
     view_edit_peer(&view, "c")->member.state = _i == 0 ? MEMBER_STOPPED : MEMBER_RUNNING;
     PLANS(&view, ACT_START_PRIMARY,
           "guard deadline, write /sync any 1 {b,c}, start primary=names any 1 {b,c}");
-    view.store.sync.quorum = 2;
+    view.dcs.sync.quorum = 2;
     PLANS(&view, ACT_START_PRIMARY, "guard deadline, write /sync {}, start primary=empty");
     view.guard.tree_alive = true; /* nor is a slow recovery given up */
     view.guard.has_deadline = view.pg.crashed = true;

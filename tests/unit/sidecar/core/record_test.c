@@ -17,10 +17,10 @@ static struct record record;
 /* A standby whose file knows this etcd, and its only peer b. */
 static void set_up(void)
 {
-    static struct store_memory file;
+    static struct dcs_memory file;
     view_of_standby(&view);
     (void)text_copy(view_edit_peer(&view, "b")->member.api_url, LIMIT_URL, "http://b");
-    file = (struct store_memory){ true, CLUSTER, REVISION };
+    file = (struct dcs_memory){ true, CLUSTER, REVISION };
     known_members_add(&file.members, "b", "http://b");
     memset(&record, 0, sizeof(record));
     record_loaded(&record, &file);
@@ -28,7 +28,8 @@ static void set_up(void)
 
 static bool judge(uint64_t cluster_id, int64_t sync_revision)
 {
-    return record_judge(&record, &view, (struct store_identity){ cluster_id, sync_revision });
+    return record_check_identity(&record, &view,
+                                 (struct dcs_identity){ cluster_id, sync_revision });
 }
 
 static void add_peer(const char *name, const char *url)
@@ -39,10 +40,10 @@ static void add_peer(const char *name, const char *url)
 START_TEST(the_same_etcd_needs_no_write)
 {
     ck_assert(!judge(CLUSTER, REVISION));
-    ck_assert(view.store.same_cluster && !view.store.recording);
-    view.store.loaded = false;
+    ck_assert(view.dcs.same_cluster && !view.dcs.recording);
+    view.dcs.loaded = false;
     ck_assert(!judge(CLUSTER, REVISION));
-    ck_assert(!view.store.same_cluster && !view.store.recording);
+    ck_assert(!view.dcs.same_cluster && !view.dcs.recording);
 }
 END_TEST
 
@@ -51,21 +52,21 @@ START_TEST(a_newer_sync_counts_once_it_is_written)
     ck_assert(judge(CLUSTER, REVISION + 1));
     ck_assert_int_eq(record.writing.sync_revision, REVISION + 1);
     ck_assert(!judge(CLUSTER, REVISION + 1)); /* one write at a time */
-    ck_assert(!view.store.same_cluster && view.store.recording);
+    ck_assert(!view.dcs.same_cluster && view.dcs.recording);
     record_written(&record, view.now, true);
     ck_assert(!judge(CLUSTER, REVISION + 1));
-    ck_assert(view.store.same_cluster && !view.store.recording);
+    ck_assert(view.dcs.same_cluster && !view.dcs.recording);
 }
 END_TEST
 
 START_TEST(only_the_leader_stays_fit_while_recording)
 {
-    (void)text_copy(view.store.leader, LIMIT_NAME, view.self);
+    (void)text_copy(view.dcs.leader, LIMIT_NAME, view.self);
     judge(CLUSTER, REVISION + 1);
-    ck_assert(view.store.same_cluster && !view.store.recording);
-    view.store.leader_exists = false;
+    ck_assert(view.dcs.same_cluster && !view.dcs.recording);
+    view.dcs.leader_exists = false;
     judge(CLUSTER, REVISION + 1);
-    ck_assert(!view.store.same_cluster && view.store.recording);
+    ck_assert(!view.dcs.same_cluster && view.dcs.recording);
 }
 END_TEST
 
@@ -75,14 +76,14 @@ START_TEST(another_etcd_must_be_accepted)
     uint64_t id = _i == 0 ? CLUSTER + 1 : CLUSTER;
     int64_t revision = REVISION - _i;
     ck_assert(!judge(id, revision));
-    ck_assert(view_distrusts_store(&view));
+    ck_assert(view_distrusts_dcs(&view));
     view.accept_restored = true;
     ck_assert(judge(id, revision));
     record_written(&record, view.now, true);
     judge(id, revision);
-    ck_assert(view.store.same_cluster && !view.accept_restored);
+    ck_assert(view.dcs.same_cluster && !view.accept_restored);
     judge(id + 1, revision);
-    ck_assert(view_distrusts_store(&view));
+    ck_assert(view_distrusts_dcs(&view));
 }
 END_TEST
 
@@ -90,8 +91,8 @@ START_TEST(a_new_volume_records_any_etcd)
 {
     memset(&record, 0, sizeof(record));
     ck_assert(!judge(CLUSTER, REVISION)); /* not before the file was read */
-    ck_assert(view.store.recording);
-    record_loaded(&record, &(struct store_memory){ .exists = false });
+    ck_assert(view.dcs.recording);
+    record_loaded(&record, &(struct dcs_memory){ .exists = false });
     ck_assert(judge(CLUSTER, REVISION));
     ck_assert(record.writing.exists);
     ck_assert_uint_eq(record.writing.etcd_cluster_id, CLUSTER);
@@ -102,7 +103,7 @@ START_TEST(an_unreadable_file_trusts_no_etcd)
 {
     record_loaded(&record, NULL);
     ck_assert(!judge(CLUSTER, REVISION));
-    ck_assert(view_distrusts_store(&view));
+    ck_assert(view_distrusts_dcs(&view));
 }
 END_TEST
 
@@ -113,7 +114,7 @@ START_TEST(a_failed_write_is_retried_after_a_second)
     ck_assert(record_is_failing(&record));
     view.now = mono_add(view.now, 999);
     ck_assert(!judge(CLUSTER, REVISION + 1));
-    ck_assert(view.store.recording);
+    ck_assert(view.dcs.recording);
     view.now = mono_add(view.now, 1);
     ck_assert(judge(CLUSTER, REVISION + 1));
     record_written(&record, view.now, true);
@@ -130,7 +131,7 @@ START_TEST(a_new_member_is_written_down)
     known_members_add(&record.known.members, "away", "http://away");
     add_peer("c", "http://c");
     ck_assert(judge(CLUSTER, REVISION));
-    ck_assert(view.store.same_cluster);
+    ck_assert(view.dcs.same_cluster);
     ck_assert_uint_eq(record.writing.members.n, 3);
     ck_assert(!judge(CLUSTER, REVISION));
 }
@@ -155,8 +156,8 @@ START_TEST(a_newer_sync_drops_members_that_cannot_lead)
     known_members_add(&record.known.members, "gone", "http://gone");
     known_members_add(&record.known.members, "in-sync", "http://in-sync");
     known_members_add(&record.known.members, "in-failsafe", "http://in-failsafe");
-    names_add(&view.store.sync.standbys, "in-sync");
-    names_add(&view.store.failsafe, "in-failsafe");
+    names_add(&view.dcs.sync.standbys, "in-sync");
+    names_add(&view.dcs.failsafe, "in-failsafe");
     ck_assert(judge(CLUSTER, REVISION + 1));
     const struct known_members *members = &record.writing.members;
     ck_assert_uint_eq(members->n, 3);

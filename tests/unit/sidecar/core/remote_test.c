@@ -25,8 +25,8 @@ static void set_standby_cluster(struct view *view)
 
 static void forget_sync(struct view *view)
 {
-    view->store.sync = (struct sync_state){ .exists = false };
-    view->store.confirmed_exists = false;
+    view->dcs.sync = (struct sync_state){ .exists = false };
+    view->dcs.confirmed_exists = false;
 }
 
 static void standby_leader(struct view *view)
@@ -36,7 +36,7 @@ static void standby_leader(struct view *view)
     forget_sync(view);
     view->pg.in_recovery = view->pg.streaming = true;
     view->guard.has_deadline = false;
-    text_into(view->pg.upstream, REMOTE_NAME);
+    copy_member_name(view->pg.upstream, REMOTE_NAME);
 }
 
 static void stuck(struct view *view)
@@ -105,7 +105,7 @@ START_TEST(a_demoted_primary_starts_as_standby)
     PLANS(&view, ACT_START_STANDBY,
           "finish last WAL segment?, archive pending WAL:" REMOTE_NAME
           "?, delete /sync, " START_REMOTE);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     view.pg.was_primary = false;
     view.pg.in_recovery = true;
     PLANS(&view, ACT_START_STANDBY, START_REMOTE);
@@ -121,11 +121,11 @@ START_TEST(the_winner_is_not_promoted)
     struct view view;
     view_of_leaderless(&view);
     set_standby_cluster(&view);
-    PLANS(&view, ACT_TAKE, "acquire key, drop confirmed, delete /sync");
+    PLANS(&view, ACT_ACQUIRE, "acquire key, drop confirmed, delete /sync");
     leaderless(&view);
-    PLANS(&view, ACT_TAKE, "acquire key");
+    PLANS(&view, ACT_ACQUIRE, "acquire key");
     standby_leader(&view);
-    text_into(view.pg.upstream, "b");
+    copy_member_name(view.pg.upstream, "b");
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:" REMOTE_NAME);
 }
 END_TEST
@@ -135,9 +135,9 @@ START_TEST(promotion_needs_a_deadline)
     struct view view;
     standby_leader(&view);
     ck_assert(remote_needs_no_deadline(&view));
-    view.guard.lifted = true;
+    view.guard.fencing_suspended = true;
     ck_assert(!remote_needs_no_deadline(&view));
-    view.guard.lifted = view.guard.connected = false;
+    view.guard.fencing_suspended = view.guard.connected = false;
     ck_assert(!remote_is_unfenced(&view));
     view.guard.connected = true;
     view.pg.in_recovery = false;
@@ -159,11 +159,11 @@ START_TEST(the_guard_gets_no_deadline_until_then)
     keeper_init(&keeper, &(struct keeper_policy){ .ttl_ms = VIEW_TTL_MS }, view.now);
     keeper.lease = view.lease;
     keeper_set_standby(&keeper, true);
-    keeper_repeat(&keeper, view.now);
-    ck_assert(!keeper_take_effects(&keeper).offer);
+    keeper_resend_deadline(&keeper, view.now);
+    ck_assert(!keeper_take_effects(&keeper).send_deadline);
     keeper_set_standby(&keeper, false);
-    keeper_repeat(&keeper, view.now);
-    ck_assert(keeper_take_effects(&keeper).offer);
+    keeper_resend_deadline(&keeper, view.now);
+    ck_assert(keeper_take_effects(&keeper).send_deadline);
 }
 END_TEST
 
@@ -175,23 +175,23 @@ START_TEST(gives_up_the_key_without_a_stop)
     PLANS(&view, ACT_HANDOVER, "release key:b");
     view.guard.has_deadline = true;
     PLANS(&view, ACT_HANDOVER, "fast stop?, kill, release key:b");
-    view.store.failover.mod_revision = 1;
+    view.dcs.failover.mod_revision = 1;
     PLANS(&view, ACT_CLEAR_FAILOVER, "clear failover");
     standby_leader(&view);
     view.lease.held_until = view.now;
     PLANS(&view, ACT_RELEASE, "release key");
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     PLANS(&view, ACT_ABANDON, "revoke lease");
     view.pg.state = PG_STARTING;
     PLANS(&view, ACT_ABANDON, "kill, revoke lease");
     view_of_leader(&view); /* a primary that is stopped before its demotion */
     set_standby_cluster(&view);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     view.guard.stop_requested = true;
     PLANS(&view, ACT_HANDOVER, "checkpoint?, fast stop?, kill, release key");
     view.guard.stop_requested = false;
     view.pg.slots_differ = true;
-    struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_SETTLE });
+    struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_POST_PROMOTION });
     ck_assert_uint_eq(plan.n, 1);
 }
 END_TEST
@@ -202,30 +202,30 @@ START_TEST(upkeep)
     standby_leader(&view);
     view.tags.nofailover = true;
     waits(&view, "streaming from the remote", false);
-    view.store.sync.exists = true;
+    view.dcs.sync.exists = true;
     DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);
     view.tags.nofailover = false;
-    PLANS(&view, ACT_SETTLE, "delete /sync");
+    PLANS(&view, ACT_POST_PROMOTION, "delete /sync");
     standby_leader(&view);
-    view.store.confirmed_exists = true;
-    view.store.confirmed = view.pg.timeline;
-    PLANS(&view, ACT_SETTLE, "drop confirmed");
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = view.pg.timeline;
+    PLANS(&view, ACT_POST_PROMOTION, "drop confirmed");
     standby_leader(&view);
-    view.store.config_exists = false;
-    PLANS(&view, ACT_SETTLE, "write config");
+    view.dcs.config_exists = false;
+    PLANS(&view, ACT_POST_PROMOTION, "write config");
     standby_leader(&view);
     view.pg.slots_differ = true;
-    PLANS(&view, ACT_SETTLE, "member slots");
+    PLANS(&view, ACT_POST_PROMOTION, "member slots");
     standby_leader(&view);
     view.pg.timeline = forked;
-    PLANS(&view, ACT_SETTLE, "write history");
-    view.store.history_end.tli = 1;
-    PLANS(&view, ACT_SETTLE, "write history");
-    view.store.history_end = forked.entries[0];
+    PLANS(&view, ACT_POST_PROMOTION, "write history");
+    view.dcs.history_end.tli = 1;
+    PLANS(&view, ACT_POST_PROMOTION, "write history");
+    view.dcs.history_end = forked.entries[0];
     waits(&view, "streaming from the remote", false);
     view.pg.timeline = (struct timeline){ .tli = 1 };
-    PLANS(&view, ACT_SETTLE, "write history");
-    view.orders.restart = true;
+    PLANS(&view, ACT_POST_PROMOTION, "write history");
+    view.requests.restart = true;
     PLANS(&view, ACT_RESTART, "fast stop?, kill, " START_REMOTE);
 }
 END_TEST
@@ -244,7 +244,7 @@ START_TEST(says_why_it_does_not_stream)
     view.pg.timeline.tli = 0;
     waits(&view, "not streaming", false);
     diverged(&view);
-    text_into(view.pg.upstream, "b");
+    copy_member_name(view.pg.upstream, "b");
     view.pg.wal_missing = true;
     DECIDES(&view, "follow-remote", ACT_FOLLOW);
     stuck(&view);
@@ -273,18 +273,18 @@ START_TEST(rewinds_against_the_remote)
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
     view.policy.clone_on_rewind_failure = true;
     ck_assert(!DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
-    view.store.same_cluster = false; /* S6 */
+    view.dcs.same_cluster = false; /* S6 */
     waits(&view, "diverged", true);
     diverged(&view);
-    view.store.sync.exists = true;
-    text_into(view.store.sync.leader, "a");
-    PLANS(&view, ACT_SETTLE, "delete /sync");
+    view.dcs.sync.exists = true;
+    copy_member_name(view.dcs.sync.leader, "a");
+    PLANS(&view, ACT_POST_PROMOTION, "delete /sync");
 
     struct step reach = { .kind = STEP_REACH_LEADER, .name = REMOTE_NAME };
     ck_assert_int_eq(step_await(&view, &reach, &(struct plan_memory){ 0 }), AWAIT_YES);
-    text_into(view.store.leader, "b");
+    copy_member_name(view.dcs.leader, "b");
     ck_assert_int_eq(step_await(&view, &reach, &(struct plan_memory){ 0 }), AWAIT_FAILED);
-    ck_assert(!remote_is_wanted(&view));
+    ck_assert(!remote_history_is_needed(&view));
 }
 END_TEST
 
@@ -302,7 +302,7 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
     view.pg.archive = false;
     view.memory.clone_unproven = true;
     waits(&view, "no longer has the WAL", true);
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     view.policy.remote_streams = false;
     PLANS(&view, ACT_RECLONE, "fast stop?, kill, " RECLONE("remove data"));
 }
@@ -312,7 +312,7 @@ START_TEST(without_a_leader)
 {
     struct view view;
     leaderless(&view);
-    view.store.optime = VIEW_LSN + (2 << 20);
+    view.dcs.optime = VIEW_LSN + (2 << 20);
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:" REMOTE_NAME);
     view.pg.state = PG_STARTING;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:" REMOTE_NAME);
@@ -346,7 +346,7 @@ START_TEST(the_last_copy_is_replaced_from_the_remote)
     view.policy.pause = true;
     DECIDES(&view, "pause", ACT_WAIT);
     view.policy.pause = false;
-    view.store.sync = (struct sync_state){ .exists = true, .leader = "b" };
+    view.dcs.sync = (struct sync_state){ .exists = true, .leader = "b" };
     DECIDES(&view, "empty-waits", ACT_WAIT);
     view_of_lost_postmaster(&view);
     set_standby_cluster(&view);
@@ -362,25 +362,25 @@ START_TEST(bootstrap_writes_config_before_anybody_can_race)
     struct view view;
     view_of_nothing(&view);
     set_standby_cluster(&view);
-    ck_assert(!remote_founds_cluster(&view));
+    ck_assert(!remote_bootstraps_cluster(&view));
     PLANS(&view, ACT_BOOTSTRAP, "create initialize, base backup:" REMOTE_NAME);
-    view.store.config_exists = true;
+    view.dcs.config_exists = true;
     PLANS(&view, ACT_BOOTSTRAP, "create initialize, base backup:" REMOTE_NAME);
     view.pg.dir = DATA_DIR_VALID;
     view.pg.system_id = 42;
-    ck_assert(!remote_founds_cluster(&view));
+    ck_assert(!remote_bootstraps_cluster(&view));
     PLANS(&view, ACT_CLAIM, "write config, write initialize");
     view.pg.was_primary = true;
     PLANS(&view, ACT_CLAIM, "write config, claim the cluster");
-    view.store.config_exists = false;
-    ck_assert(remote_founds_cluster(&view));
+    view.dcs.config_exists = false;
+    ck_assert(remote_bootstraps_cluster(&view));
     view.pg.state = PG_UP;
-    ck_assert(!remote_founds_cluster(&view));
-    view.store.reachable = false;
-    ck_assert(!remote_founds_cluster(&view));
-    view.store.initialize = 42; /* an interrupted initdb is finished as it was begun */
+    ck_assert(!remote_bootstraps_cluster(&view));
+    view.dcs.reachable = false;
+    ck_assert(!remote_bootstraps_cluster(&view));
+    view.dcs.initialize = 42; /* an interrupted initdb is finished as it was begun */
     struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_BOOTSTRAP });
-    ck_assert_int_eq(plan.steps[0].kind, STEP_ADOPT_NEW);
+    ck_assert_int_eq(plan.steps[0].kind, STEP_INSTALL_NEW_CLUSTER);
 }
 END_TEST
 
@@ -406,7 +406,7 @@ END_TEST
 
 static void observe(struct machine *machine)
 {
-    const struct machine_event event = { MACHINE_OBSERVED, .observed.store.cluster_id = 1 };
+    const struct machine_event event = { MACHINE_OBSERVED, .observed.dcs.cluster_id = 1 };
     (void)machine_step(machine, &event);
 }
 
@@ -417,18 +417,18 @@ START_TEST(the_machine_keeps_orders_and_forgets_rewinds)
     machine_init(&machine, &view, (struct mono){ 1 }, 0);
     standby_leader(&view);
     observe(&machine);
-    view.orders.reinit = view.memory.rewind_failed = true;
+    view.requests.reinit = view.memory.rewind_failed = true;
     observe(&machine);
-    ck_assert(view.orders.reinit && !view.memory.rewind_failed);
+    ck_assert(view.requests.reinit && !view.memory.rewind_failed);
 }
 END_TEST
 
 START_TEST(data_of_another_scope_may_found_a_standby_cluster)
 {
     static struct machine machine;
-    static const struct store_memory old = { .exists = true,
-                                             .etcd_cluster_id = 1,
-                                             .sync_revision = 9 };
+    static const struct dcs_memory old = { .exists = true,
+                                           .etcd_cluster_id = 1,
+                                           .sync_revision = 9 };
     struct view view;
     machine_init(&machine, &view, (struct mono){ 1 }, 0);
     view_of_nothing(&view);

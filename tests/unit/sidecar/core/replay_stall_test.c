@@ -15,9 +15,9 @@ static struct view view;
 static void setup(void)
 {
     view_of_standby(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.store.confirmed_exists = false;
-    view.store.optime = view.pg.replayed = view.pg.position = VIEW_LSN;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = false;
+    view.dcs.optime = view.pg.replayed = view.pg.position = VIEW_LSN;
     replay_observe(&view);
 }
 
@@ -25,7 +25,7 @@ static void pass(int seconds, bool leader_renews)
 {
     for (int i = 0; i < seconds; i++) {
         view.now = mono_add(view.now, 1000);
-        view.store.renewed_mod_revision += leader_renews;
+        view.dcs.renewed_mod_revision += leader_renews;
         replay_observe(&view);
     }
 }
@@ -50,7 +50,7 @@ static const char *alarm_text(void)
     static struct alarms alarms;
     const struct decision decision = { .reason = "the cluster is paused" };
     alarm_clear(&alarms, ALARM_REPLAY_STALLED);
-    replay_alarm(&alarms, &view, &decision);
+    replay_raise_alarm(&alarms, &view, &decision);
     return alarms.message[ALARM_REPLAY_STALLED];
 }
 #define ALARM_SAYS(words) ck_assert_msg(strstr(alarm_text(), words) != NULL, "%s", alarm_text())
@@ -61,14 +61,14 @@ static struct member shown(void)
                              .xlog_location = view.pg.position,
                              .receive_lsn = view.pg.position,
                              .replay_lsn = view.pg.replayed };
-    replay_show(&view, &member);
+    replay_adjust_member(&view, &member);
     return member;
 }
 
 static bool fit(void)
 {
     char why[LIMIT_REASON];
-    return candidate_fit(&view, why);
+    return candidate_is_eligible(&view, why);
 }
 
 START_TEST(idle_delayed_and_partly_received_are_no_stall)
@@ -89,7 +89,7 @@ END_TEST
 START_TEST(the_keys_of_a_lost_leader_stall_nobody)
 {
     starve();
-    view.store.optime += 1000;
+    view.dcs.optime += 1000;
     pass(100, false);
     ck_assert_str_eq(alarm_text(), "");
     ck_assert(fit());
@@ -99,19 +99,19 @@ END_TEST
 START_TEST(a_stall_outlasts_the_leader_and_ends_with_progress)
 {
     starve();
-    view.store.optime += 1000;
+    view.dcs.optime += 1000;
     view.pg.upstream_check = UPSTREAM_SERVES;
     pass(12, true);
     ALARM_SAYS("missing, damaged or differs");
     ck_assert(!shown().streaming && replay_is_broken(&view));
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     view.pg.upstream_check = UPSTREAM_REFUSES;
     pass(100, false);
     ck_assert(!fit());
     view_ask_failover(&view, "", "a");
-    view.store.failover.after_leader_loss = true;
+    view.dcs.failover.after_leader_loss = true;
     ck_assert(fit());
-    view.store.failover.exists = false;
+    view.dcs.failover.exists = false;
     view.pg.replayed++;
     pass(1, false);
     ck_assert(fit());
@@ -122,7 +122,7 @@ START_TEST(a_member_of_sync_stays_a_candidate_without_wal)
 {
     view_of_standby(&view);
     view.pg.replayed = view.pg.position;
-    view.store.optime = view.pg.position + 1000;
+    view.dcs.optime = view.pg.position + 1000;
     starve();
     pass(20, true);
     ALARM_SAYS("streaming delivers no WAL");
@@ -151,14 +151,14 @@ START_TEST(a_member_ahead_of_its_standby_leader_shows_its_wal)
     view.pg.replayed = view.pg.position = VIEW_LSN + 120;
     view.pg.upstream_check = UPSTREAM_BEHIND;
     pass(20, true);
-    ck_assert(!replay_bars_promotion(&view));
+    ck_assert(!replay_blocks_promotion(&view));
     ck_assert_uint_eq(shown().receive_lsn, VIEW_LSN + 120);
 }
 END_TEST
 
 START_TEST(a_hung_startup_process_bars_promotion)
 {
-    view.store.optime = view.pg.position += 40;
+    view.dcs.optime = view.pg.position += 40;
     pass(14, false);
     ck_assert(fit());
     pass(3, false);
@@ -170,7 +170,7 @@ END_TEST
 
 START_TEST(held_replay_is_reported_and_may_be_promoted)
 {
-    view.store.optime = view.pg.position += 40;
+    view.dcs.optime = view.pg.position += 40;
     view.pg.replay_wait = _i == 0 ? REPLAY_PAUSED : REPLAY_BLOCKED;
     pass(65, true);
     ALARM_SAYS(_i == 0 ? "pg_wal_replay_resume" : "cancel the query");
@@ -187,7 +187,7 @@ START_TEST(nostream_stalls_only_far_behind)
     view.tags.nostream = true;
     pass(100, true);
     ck_assert_str_eq(alarm_text(), "");
-    view.store.optime += 100 << 20;
+    view.dcs.optime += 100 << 20;
     pass(1, true);
     ALARM_SAYS("restore_command");
 }
@@ -201,11 +201,11 @@ START_TEST(divergence_is_remembered_without_a_leader)
     pass(1, true);
     ck_assert(!fit() && shown().xlog_location == LSN_NONE);
     ck_assert_str_eq(alarm_text(), "");
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     pass(20, false);
     ck_assert(!fit());
     ALARM_SAYS("diverged");
-    view.store.leader_exists = true;
+    view.dcs.leader_exists = true;
     leader->timeline.entries[0].switch_at = VIEW_LSN;
     pass(1, true);
     ck_assert(fit());
@@ -227,13 +227,13 @@ END_TEST
 START_TEST(wal_past_the_fork_does_not_count_in_an_asynchronous_race)
 {
     view_of_leaderless(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.store.confirmed_exists = false;
-    view.store.optime = view.pg.position;
-    view.store.n_peers = 0;
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.history_end = (struct timeline_entry){ 1, VIEW_LSN / 2 };
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = false;
+    view.dcs.optime = view.pg.position;
+    view.dcs.n_peers = 0;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN / 2 };
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
 }
 END_TEST
 
@@ -251,18 +251,18 @@ END_TEST
 
 START_TEST(a_cut_off_standby_is_a_candidate_within_the_lag_limit)
 {
-    view.store.optime += 1000;
+    view.dcs.optime += 1000;
     cut_off();
     ALARM_SAYS("cannot stream from b: no response");
-    ck_assert(!shown().streaming && replay_is_broken(&view) && replay_bars_handover(&view));
-    view.store.leader_exists = view.store.holder.exists = false;
-    view.store.leader[0] = '\0';
-    view.store.n_peers = 0;
+    ck_assert(!shown().streaming && replay_is_broken(&view) && replay_blocks_handover(&view));
+    view.dcs.leader_exists = view.dcs.holder.exists = false;
+    view.dcs.leader[0] = '\0';
+    view.dcs.n_peers = 0;
     pass(5, false);
-    ck_assert(!replay_bars_handover(&view));
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.optime += (lsn_t)view.policy.max_lag_on_failover;
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
+    ck_assert(!replay_blocks_handover(&view));
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.optime += (lsn_t)view.policy.max_lag_on_failover;
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
 }
 END_TEST
 
@@ -290,7 +290,7 @@ END_TEST
 START_TEST(a_hung_restore_command_is_no_broken_replay)
 {
     starve();
-    view.store.optime += 1000;
+    view.dcs.optime += 1000;
     view.pg.upstream_check = UPSTREAM_SERVES;
     view.pg.replay_wait = REPLAY_RESTORING;
     pass(30, true);
@@ -301,7 +301,7 @@ END_TEST
 
 START_TEST(a_cut_off_standby_that_rejects_its_own_wal_is_no_candidate)
 {
-    view.store.optime = view.pg.position += 40;
+    view.dcs.optime = view.pg.position += 40;
     cut_off();
     ck_assert(!fit());
 }
@@ -310,16 +310,16 @@ END_TEST
 START_TEST(a_running_primary_does_not_hand_over_to_a_cut_off_standby)
 {
     view_of_leader(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     view.policy.sync_on = false;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_edit_peer(&view, "b")->member.streaming = true;
     ck_assert_ptr_nonnull(view_ready_successor(&view));
     view_edit_peer(&view, "b")->member.streaming = false;
     ck_assert_ptr_null(view_ready_successor(&view));
     view_ask_failover(&view, "a", "");
     ck_assert_int_ne(decide(&view).action, ACT_CLEAR_FAILOVER);
-    view.store.failover.age_ms = 8000;
+    view.dcs.failover.age_ms = 8000;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     view.pg.state = PG_DOWN;
     ck_assert_ptr_nonnull(view_ready_successor(&view));
@@ -329,8 +329,8 @@ END_TEST
 START_TEST(a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream)
 {
     view_of_leader(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.store.confirmed_exists = view.policy.sync_on = false;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = view.policy.sync_on = false;
     view.policy.primary_start_timeout_ms = 300000;
     view.pg.state = PG_STARTING;
     view.pg.state_since = mono_add(view.now, -301000);
@@ -342,9 +342,9 @@ END_TEST
 START_TEST(a_standby_of_a_stalled_leader_may_be_asked_to_take_over)
 {
     cut_off();
-    ck_assert(replay_bars_handover(&view));
+    ck_assert(replay_blocks_handover(&view));
     view_edit_peer(&view, "b")->member.stalled = true;
-    ck_assert(!replay_bars_handover(&view));
+    ck_assert(!replay_blocks_handover(&view));
 }
 END_TEST
 

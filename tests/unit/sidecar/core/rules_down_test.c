@@ -28,7 +28,7 @@ START_TEST(asynchronous_restarts_first)
 {
     struct view view;
     view_of_lost_postmaster(&view);
-    view.store.sync = (struct sync_state){ 0 };
+    view.dcs.sync = (struct sync_state){ 0 };
     view.policy.primary_start_timeout_ms = 300000;
     view.pg.state_since = view.now;
     struct decision decision = DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
@@ -64,12 +64,12 @@ START_TEST(releases_without_a_guard)
     DECIDES(&view, "guard-away", ACT_WAIT);
     view.guard.gone = true;
     DECIDES(&view, "release-without-guard", ACT_RELEASE);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "guard-away", ACT_WAIT);
-    view.store.reachable = true;
-    view.clear_head = false;
+    view.dcs.reachable = true;
+    view.no_time_jump = false;
     DECIDES(&view, "guard-away", ACT_WAIT);
-    view.clear_head = true;
+    view.no_time_jump = true;
     nobody_else(&view);
     DECIDES(&view, "guard-away", ACT_WAIT);
 }
@@ -96,8 +96,8 @@ START_TEST(waits_for_the_successor)
     struct view view;
     view_of_lost_postmaster(&view);
     view.lease.owns_key = false;
-    view.store.leader_exists = false;
-    view.store.holder.released = true;
+    view.dcs.leader_exists = false;
+    view.dcs.holder.released = true;
     view.pg.state_since = mono_add(view.now, -1999);
     struct decision decision = DECIDES(&view, "successor-comes", ACT_WAIT);
     SAYS(decision, "b is about to take over");
@@ -115,7 +115,7 @@ END_TEST
 /* Who has no usable data does not keep the key from others. */
 START_TEST(releases_without_data)
 {
-    static const enum data_dir useless[] = { DATA_DIR_EMPTY, DATA_DIR_FRESH, DATA_DIR_BROKEN };
+    static const enum data_dir useless[] = { DATA_DIR_EMPTY, DATA_DIR_STAGED, DATA_DIR_BROKEN };
     struct view view;
     view_of_lost_postmaster(&view);
     nobody_else(&view);
@@ -148,19 +148,19 @@ START_TEST(never_restarts_without_what_was_confirmed)
     struct view view;
     view_of_lost_postmaster(&view);
     nobody_else(&view);
-    view.store.confirmed_exists = true;
-    view.store.confirmed = (struct timeline){ .tli = 1 };
-    view.store.confirmed_lsn = VIEW_LSN;
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = (struct timeline){ .tli = 1 };
+    view.dcs.confirmed_lsn = VIEW_LSN;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
     /* The checkpoint lies before it: WAL is read, and then believed. */
-    view.store.confirmed_lsn = VIEW_LSN + 1;
+    view.dcs.confirmed_lsn = VIEW_LSN + 1;
     DECIDES(&view, "read-wal", ACT_READ_WAL);
     view.pg.wal_read = true;
     struct decision decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
     SAYS(decision, "lacks WAL");
-    view.pg.wal_whole = VIEW_LSN + 1;
+    view.pg.wal_verified_to = VIEW_LSN + 1;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
-    view.store.confirmed_lsn++; /* read up to another position */
+    view.dcs.confirmed_lsn++; /* read up to another position */
     DECIDES(&view, "release-without-data", ACT_RELEASE);
 }
 END_TEST
@@ -170,9 +170,9 @@ START_TEST(reads_wal_only_for_itself)
 {
     struct view view;
     view_of_lost_postmaster(&view);
-    view.store.confirmed_exists = true;
-    view.store.confirmed = (struct timeline){ .tli = 1 };
-    view.store.confirmed_lsn = VIEW_LSN + 1;
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = (struct timeline){ .tli = 1 };
+    view.dcs.confirmed_lsn = VIEW_LSN + 1;
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
     ck_assert(decide_interrupts(ACT_READ_WAL, ACT_RELEASE));
     nobody_else(&view);
@@ -183,7 +183,7 @@ START_TEST(reads_wal_only_for_itself)
     view.pg.was_primary = false; /* what a standby has is in its control file */
     DECIDES(&view, "release-without-data", ACT_RELEASE);
     view.pg.was_primary = true;
-    view.store.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
+    view.dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
     DECIDES(&view, "release-without-data", ACT_RELEASE);
     view.lease.owns_key = false;
     ck_assert_int_ne(decide(&view).action, ACT_READ_WAL);
@@ -222,7 +222,7 @@ START_TEST(clones)
     *b = good;
     b->has_key = false;
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     DECIDES(&view, "empty-waits", ACT_WAIT);
 }
 END_TEST
@@ -233,7 +233,7 @@ START_TEST(clones_after_the_bootstrap)
     struct view view;
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_EMPTY;
-    view.store.config_exists = false;
+    view.dcs.config_exists = false;
     DECIDES(&view, "empty-waits", ACT_WAIT);
 }
 END_TEST
@@ -244,7 +244,7 @@ START_TEST(clones_only_outside_sync)
     struct view view;
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_EMPTY;
-    view.store.sync.standbys = view_names("a", NULL);
+    view.dcs.sync.standbys = view_names("a", NULL);
     struct decision decision = DECIDES(&view, "clone", ACT_WAIT);
     SAYS(decision, "/sync still names this member");
 }
@@ -255,11 +255,11 @@ START_TEST(empty_waits)
     struct view view;
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_EMPTY;
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     struct decision decision = DECIDES(&view, "empty-waits", ACT_WAIT);
     SAYS(decision, "no leader");
-    view.store.leader_exists = true;
-    view.policy.pause = view.orders.restart = true;
+    view.dcs.leader_exists = true;
+    view.policy.pause = view.requests.restart = true;
     DECIDES(&view, "empty-waits", ACT_WAIT);
 }
 END_TEST
@@ -269,13 +269,13 @@ START_TEST(reinit)
 {
     struct view view;
     view_of_standby(&view);
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     struct decision decision = DECIDES(&view, "reinit", ACT_RECLONE);
     ck_assert_str_eq(decision.peer, "b");
     view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
     DECIDES(&view, "idle", ACT_WAIT);
     view_of_leader(&view);
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -285,7 +285,7 @@ static void stopped_primary(struct view *view)
     view_of_stopped(view);
     view->pg.was_primary = true;
     view_edit_peer(view, "b")->member.timeline = 2;
-    view->store.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
+    view->dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
 }
 
 /* Part 6: the old primary compares content, and waits for somebody to compare with. */
@@ -308,7 +308,7 @@ START_TEST(old_primary_waits_for_the_history)
 {
     struct view view;
     stopped_primary(&view);
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     view.pg.state_since = mono_add(view.now, -4999);
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_WAIT);
     SAYS(decision, "history of b");
@@ -342,7 +342,7 @@ START_TEST(crashed_primary_is_rewound)
     view.pg.position = VIEW_LSN - 200;
     view.pg.clean_stop = false;
     PLANS(&view, ACT_READ_WAL, "find end of WAL");
-    view.pg.end_sought = true;
+    view.pg.fork_checked = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "may have diverged");
     PLANS(&view, ACT_REWIND,
@@ -389,7 +389,7 @@ START_TEST(starts_without_leader)
 {
     struct view view;
     view_of_stopped(&view);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     struct decision decision = DECIDES(&view, "start-standby", ACT_START_STANDBY);
     ck_assert_str_eq(decision.peer, "");
     view.pg.rewinding = true;
@@ -443,11 +443,11 @@ START_TEST(each_alone)
     ck_assert(!rule_rewind_stopped(&view, &decision));
     ck_assert(!rule_start_standby(&view, &decision));
     view_of_lost_postmaster(&view);
-    view.lease.owns_key = view.store.leader_exists = false;
+    view.lease.owns_key = view.dcs.leader_exists = false;
     view.pg.state_since = view.now;
-    ck_assert(rule_successor_comes(&view, &decision));
+    ck_assert(rule_await_successor(&view, &decision));
     view.pg.dir = DATA_DIR_BROKEN;
-    ck_assert(!rule_successor_comes(&view, &decision));
+    ck_assert(!rule_await_successor(&view, &decision));
 }
 END_TEST
 

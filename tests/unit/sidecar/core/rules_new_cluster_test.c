@@ -14,13 +14,13 @@ START_TEST(bootstraps)
     view_of_nothing(&view);
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* It is already ours: begun and cut short. */
-    view.store.initialize_exists = true;
-    view.store.initialize_lease = VIEW_LEASE;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize_lease = VIEW_LEASE;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.pg.dir = DATA_DIR_FRESH;
+    view.pg.dir = DATA_DIR_STAGED;
     view.pg.system_id = 42;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.store.initialize_lease = VIEW_OTHER_LEASE;
+    view.dcs.initialize_lease = VIEW_OTHER_LEASE;
     struct decision decision = DECIDES(&view, "bootstrap", ACT_WAIT);
     SAYS(decision, "another member");
 }
@@ -42,20 +42,20 @@ START_TEST(never_bootstraps_beside_data)
     b->has_key = true;
     b->member.role = MEMBER_ROLE_UNINITIALIZED;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    ck_assert(text_copy(view.store.with_data, LIMIT_NAME, "c"));
+    ck_assert(text_copy(view.dcs.with_data, LIMIT_NAME, "c"));
     decision = DECIDES(&view, "bootstrap", ACT_WAIT);
     SAYS(decision, "c has a data directory");
-    view.orders.claim = true;
+    view.requests.claim = true;
     DECIDES(&view, "bootstrap", ACT_WAIT);
-    view.store.with_data[0] = '\0';
-    ck_assert(text_copy(view.store.unsaid, LIMIT_NAME, "c"));
+    view.dcs.with_data[0] = '\0';
+    ck_assert(text_copy(view.dcs.unreported, LIMIT_NAME, "c"));
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.orders.claim = false;
+    view.requests.claim = false;
     decision = DECIDES(&view, "bootstrap", ACT_WAIT);
     SAYS(decision, "waiting for c");
     /* Begun already: everybody had said so. */
-    view.store.initialize_exists = true;
-    view.store.initialize_lease = VIEW_LEASE;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize_lease = VIEW_LEASE;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
 }
 END_TEST
@@ -81,20 +81,20 @@ START_TEST(claims)
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.in_recovery = false;
     /* Nothing is started meanwhile: the trace of the primary would be gone. */
-    view.store.same_cluster = false;
-    view.store.recording = true;
+    view.dcs.same_cluster = false;
+    view.dcs.recording = true;
     DECIDES(&view, "claim", ACT_WAIT);
-    view.store.same_cluster = true;
-    view.store.recording = false;
-    view.store.initialize_exists = true;
-    view.store.initialize_lease = VIEW_OTHER_LEASE;
+    view.dcs.same_cluster = true;
+    view.dcs.recording = false;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize_lease = VIEW_OTHER_LEASE;
     struct decision decision = DECIDES(&view, "claim", ACT_WAIT);
     SAYS(decision, "another member");
-    view.store.initialize_lease = VIEW_LEASE; /* of our own bootstrap, before the data came */
+    view.dcs.initialize_lease = VIEW_LEASE; /* of our own bootstrap, before the data came */
     DECIDES(&view, "claim", ACT_CLAIM);
-    view.store.initialize = 42;
+    view.dcs.initialize = 42;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.store.initialize = 43;
+    view.dcs.initialize = 43;
     DECIDES(&view, "foreign-system", ACT_WAIT);
 }
 END_TEST
@@ -110,9 +110,9 @@ START_TEST(claims_not_beside_another_primary)
     b->member.role = MEMBER_ROLE_DEMOTED;
     struct decision decision = DECIDES(&view, "claim", ACT_WAIT);
     SAYS(decision, "and b last ran as primary");
-    view.orders.claim = true;
+    view.requests.claim = true;
     DECIDES(&view, "claim", ACT_CLAIM);
-    view.orders.claim = false;
+    view.requests.claim = false;
     b->has_key = false; /* it is not there to say so */
     DECIDES(&view, "claim", ACT_CLAIM);
 }
@@ -124,7 +124,7 @@ START_TEST(claims_not_as_holder)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     data_without_cluster(&view);
-    view.orders.claim = true;
+    view.requests.claim = true;
     DECIDES(&view, "claim", ACT_CLAIM);
     view.lease.owns_key = true;
     DECIDES(&view, "key-vanished", ACT_ABANDON);
@@ -139,20 +139,20 @@ START_TEST(claims_for_a_person)
     data_without_cluster(&view);
     view.pg.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.orders.claim = true;
+    view.requests.claim = true;
     struct decision decision = DECIDES(&view, "claim", ACT_CLAIM);
     SAYS(decision, "an administrator");
-    view.store.same_cluster = false; /* S6 */
+    view.dcs.same_cluster = false; /* S6 */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.accept_restored = true;
     DECIDES(&view, "claim", ACT_CLAIM);
     view_of_leaderless(&view);
-    view.store.initialize = 0;
-    view.store.initialize_exists = false;
+    view.dcs.initialize = 0;
+    view.dcs.initialize_exists = false;
     decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
-    ck_assert(decision.refuses);
-    view.orders.claim = true;
+    ck_assert(decision.race_blocked);
+    view.requests.claim = true;
     DECIDES(&view, "claim", ACT_CLAIM);
 }
 END_TEST
@@ -167,20 +167,20 @@ START_TEST(never_bootstraps)
         view.policy.may_bootstrap = false;
         break;
     case 1:
-        view.store.sync.exists = true;
+        view.dcs.sync.exists = true;
         break;
     case 2:
-        view.store.config_exists = true;
+        view.dcs.config_exists = true;
         break;
     case 3:
         view.lease.id = 0;
         break;
     case 4:
-        view.store.same_cluster = false;
+        view.dcs.same_cluster = false;
         break; /* S6 */
     case 5:
-        view.store.initialize_exists = true;
-        view.store.initialize = 42;
+        view.dcs.initialize_exists = true;
+        view.dcs.initialize = 42;
         break;
     default:
         ck_abort();
@@ -196,17 +196,17 @@ START_TEST(never_bootstraps_beside_a_leader_or_in_pause)
     view.pg.dir = DATA_DIR_EMPTY;
     DECIDES(&view, "clone", ACT_CLONE);
     view_of_nothing(&view);
-    view.policy.pause = view.orders.restart = true;
+    view.policy.pause = view.requests.restart = true;
     DECIDES(&view, "empty-waits", ACT_WAIT);
 }
 END_TEST
 
 /* S6: until a person accepts it. */
-START_TEST(bootstraps_in_an_accepted_store)
+START_TEST(bootstraps_in_an_accepted_dcs)
 {
     struct view view;
     view_of_nothing(&view);
-    view.store.same_cluster = false;
+    view.dcs.same_cluster = false;
     view.accept_restored = true;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
 }
@@ -217,19 +217,19 @@ START_TEST(finishes_its_own_initdb)
 {
     struct view view;
     view_of_nothing(&view);
-    view.store.initialize_exists = true;
-    view.store.initialize = 42;
-    view.pg.dir = DATA_DIR_FRESH;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize = 42;
+    view.pg.dir = DATA_DIR_STAGED;
     view.pg.system_id = 42;
     struct decision decision = DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     SAYS(decision, "interrupted bootstrap");
-    view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
+    view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.store.holder.lease_gone = true;
+    view.dcs.holder.lease_gone = true;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.store.holder.lifted = true; /* L8: it may run without a lease */
+    view.dcs.holder.fencing_suspended = true; /* L8: it may run without a lease */
     DECIDES(&view, "empty-waits", ACT_WAIT);
-    view.store.holder.lifted = false;
+    view.dcs.holder.fencing_suspended = false;
     view.pg.system_id = 43;
     DECIDES(&view, "empty-waits", ACT_WAIT);
 }
@@ -240,31 +240,31 @@ START_TEST(finishes_its_own_restore)
 {
     struct view view;
     view_of_nothing(&view);
-    view.store.initialize_exists = true;
-    view.store.initialize = 42;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize = 42;
     view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .restoring = true };
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.store.config_exists = true; /* a person was faster */
+    view.dcs.config_exists = true; /* a person was faster */
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* The holding under which it began has not ended yet, or its key is still there. */
-    view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
+    view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
     struct decision decision = DECIDES(&view, "start-standby", ACT_WAIT);
     SAYS(decision, "previous leader lease");
-    view.store.leader_exists = true;
-    ck_assert(text_copy(view.store.leader, LIMIT_NAME, view.self));
+    view.dcs.leader_exists = true;
+    ck_assert(text_copy(view.dcs.leader, LIMIT_NAME, view.self));
     DECIDES(&view, "start-standby", ACT_WAIT);
-    view.store.leader_exists = false;
-    view.store.holder.lease_gone = true;
+    view.dcs.leader_exists = false;
+    view.dcs.holder.lease_gone = true;
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* An etcd that was made anew meanwhile. */
-    view.store.initialize_exists = false;
-    view.store.initialize = 0;
+    view.dcs.initialize_exists = false;
+    view.dcs.initialize = 0;
     decision = DECIDES(&view, "start-standby", ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
-    view.orders.claim = true;
+    view.requests.claim = true;
     DECIDES(&view, "claim", ACT_CLAIM);
-    view.store.initialize_exists = true;
-    view.store.initialize = 42;
+    view.dcs.initialize_exists = true;
+    view.dcs.initialize = 42;
     view.pg.restoring = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view_of_lost_postmaster(&view);
@@ -298,7 +298,7 @@ int main(void)
     tcase_add_test(tests, claims_for_a_person);
     tcase_add_loop_test(tests, never_bootstraps, 0, 6);
     tcase_add_test(tests, never_bootstraps_beside_a_leader_or_in_pause);
-    tcase_add_test(tests, bootstraps_in_an_accepted_store);
+    tcase_add_test(tests, bootstraps_in_an_accepted_dcs);
     tcase_add_test(tests, finishes_its_own_initdb);
     tcase_add_test(tests, finishes_its_own_restore);
     tcase_add_test(tests, a_cut_restore_follows_a_leader);

@@ -11,8 +11,8 @@ START_TEST(only_for_the_leader)
 {
     static rule_fn *const rules[] = { rule_finish_bootstrap, rule_failover_request_done,
                                       rule_switchover,       rule_sync_off,
-                                      rule_sync_shrink,      rule_sync_wake,
-                                      rule_sync_grow,        rule_settle };
+                                      rule_sync_remove,      rule_sync_wake,
+                                      rule_sync_add,         rule_post_promotion };
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     view_of_leader(&view);
@@ -22,7 +22,7 @@ START_TEST(only_for_the_leader)
     view.pg.in_recovery = true;
     ck_assert(!rules[_i](&view, &decision));
     view.pg.in_recovery = false;
-    view.store.leader_create_revision++;
+    view.dcs.leader_create_revision++;
     ck_assert(!rules[_i](&view, &decision));
 }
 END_TEST
@@ -32,11 +32,11 @@ START_TEST(finishes_bootstrap)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.config_exists = false;
+    view.dcs.config_exists = false;
     struct decision decision = DECIDES(&view, "finish-bootstrap", ACT_FINISH_BOOTSTRAP);
     SAYS(decision, "/config");
-    view.store.config_exists = true;
-    view.store.initialize = 0;
+    view.dcs.config_exists = true;
+    view.dcs.initialize = 0;
     decision = DECIDES(&view, "finish-bootstrap", ACT_FINISH_BOOTSTRAP);
     SAYS(decision, "/initialize");
 }
@@ -48,7 +48,7 @@ START_TEST(clears_old_requests)
     struct view view;
     view_of_leader(&view);
     view_ask_failover(&view, "b", "a");
-    view.store.failover.mod_revision = VIEW_KEY_REVISION - 1;
+    view.dcs.failover.mod_revision = VIEW_KEY_REVISION - 1;
     struct decision decision = DECIDES(&view, "failover-request-done", ACT_CLEAR_FAILOVER);
     SAYS(decision, "predates");
     view_ask_failover(&view, "a", "a");
@@ -73,7 +73,7 @@ START_TEST(switches_over)
     ck_assert_str_eq(decision.peer, "b");
     view_ask_failover(&view, "", "b");
     DECIDES(&view, "switchover", ACT_HANDOVER);
-    view.store.failover.due = false;
+    view.dcs.failover.due = false;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -100,7 +100,7 @@ START_TEST(refuses_switchover)
     case 3:
         view_add_peer(&view, "c");
         view_add_walsender(&view, "c");
-        view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names =
+        view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
             view_names("c", NULL);
         break;
     default:
@@ -131,9 +131,9 @@ START_TEST(clears_what_is_stale)
     struct view view;
     view_of_leader(&view);
     view_ask_failover(&view, "a", "b");
-    view.store.failover.due = false;
+    view.dcs.failover.due = false;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.failover.stale = true;
+    view.dcs.failover.stale = true;
     struct decision decision = DECIDES(&view, "failover-request-done", ACT_CLEAR_FAILOVER);
     SAYS(decision, "has passed");
 }
@@ -145,8 +145,8 @@ START_TEST(switches_over_without_sync)
     struct view view;
     view_of_leader(&view);
     view.policy.sync_on = false;
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_ask_failover(&view, "a", "b");
     struct walsender *sender = view_edit_walsender(&view, "b");
     sender->flush = VIEW_LSN - (lsn_t)view.policy.max_lag_on_failover;
@@ -159,13 +159,13 @@ START_TEST(switches_over_without_sync)
     DECIDES(&view, "idle", ACT_WAIT);
     sender->streaming = false;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.failover.age_ms = 8000;
+    view.dcs.failover.age_ms = 8000;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     sender->streaming = true;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
     view.pg.n_walsenders = 0;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
-    view.store.failover.age_ms = 0;
+    view.dcs.failover.age_ms = 0;
     view_edit_peer(&view, "b")->member.tags.nostream = true;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
 }
@@ -178,13 +178,13 @@ START_TEST(ends_sync)
     view_of_leader(&view);
     view.policy.sync_on = false;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
-    view.pg.ssn = SSN_EMPTY;
+    view.pg.sync_names = SYNC_NAMES_EMPTY;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
-    view.pg.ssn_disk = SSN_NOBODY;
+    view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
-    view.pg.ssn_disk = SSN_EMPTY;
+    view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -195,18 +195,18 @@ START_TEST(leaves_a_users_names)
     struct view view;
     view_of_leader(&view);
     view.policy.sync_on = false;
-    view.pg.ssn = view.pg.ssn_disk = SSN_FOREIGN;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_FOREIGN;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.ssn = SSN_NAMES;
+    view.pg.sync_names = SYNC_NAMES_LIST;
     DECIDES(&view, "idle", ACT_WAIT);
     /* Written by ourselves, in place of ours: shown, and none of our names are on the disk. */
-    view.pg.ssn_disk = SSN_EMPTY;
+    view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.ssn = SSN_FOREIGN;
+    view.pg.sync_names = SYNC_NAMES_FOREIGN;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.ssn = SSN_NOBODY; /* ours: it would block for ever */
+    view.pg.sync_names = SYNC_NAMES_PLACEHOLDER; /* ours: it would block for ever */
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
 }
 END_TEST
@@ -217,12 +217,12 @@ START_TEST(sync_names_the_leader)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.sync.exists = false;
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.dcs.sync.exists = false;
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
     view_of_leader(&view);
-    view.store.sync.leader[0] = 'b';
-    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.dcs.sync.leader[0] = 'b';
+    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
 }
 END_TEST
@@ -233,15 +233,15 @@ START_TEST(foreign_names_shrink)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.ssn = SSN_FOREIGN;
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.sync_names = SYNC_NAMES_FOREIGN;
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
-    view.pg.ssn = SSN_EMPTY;
-    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.sync_names = SYNC_NAMES_EMPTY;
+    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
-    view.pg.ssn = SSN_NAMES;
-    view.pg.ssn_names = view_names("c", NULL);
-    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.sync_names = SYNC_NAMES_LIST;
+    view.pg.sync_names_list = view_names("c", NULL);
+    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
     SAYS(decision, "does not include");
 }
@@ -253,19 +253,19 @@ START_TEST(names_agree_again)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.ssn_names = view_names("b", "c");
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
-    ck_assert(names_equal(&decision.names, &view.store.sync.standbys));
-    view.pg.ssn = SSN_NOBODY;
-    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
-    ck_assert(names_equal(&decision.names, &view.store.sync.standbys));
+    view.pg.sync_names_list = view_names("b", "c");
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
+    ck_assert(names_equal(&decision.names, &view.dcs.sync.standbys));
+    view.pg.sync_names = SYNC_NAMES_PLACEHOLDER;
+    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
+    ck_assert(names_equal(&decision.names, &view.dcs.sync.standbys));
     /* What is on disk would be in force at the next start (S2). */
     view_of_leader(&view);
-    view.pg.ssn_disk = SSN_EMPTY;
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     view_of_leader(&view);
-    view.pg.ssn_disk_names = view_names("b", "c");
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.sync_names_disk_list = view_names("b", "c");
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
 }
 END_TEST
 
@@ -275,7 +275,7 @@ START_TEST(shrinks)
     struct view view;
     view_of_leader(&view);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
     SAYS(decision, "b is tagged nosync or asked to leave");
 }
@@ -302,11 +302,11 @@ START_TEST(strict_replaces)
     view_add_walsender(&view, "c");
     DECIDES(&view, "idle", ACT_WAIT);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
-    PLANS(&view, ACT_SYNC_SHRINK,
+    PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync {}, set synchronous names=nobody, await synchronous names=nobody");
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_NOBODY;
-    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
+    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     ck_assert(names_has(&decision.names, "c"));
 }
 END_TEST
@@ -317,11 +317,11 @@ START_TEST(strict_waits_for_nobody)
     struct view view;
     view_of_leader(&view);
     view.policy.sync_strict = true;
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view.pg.n_walsenders = 0;
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
-    view.pg.ssn = view.pg.ssn_disk = SSN_NOBODY;
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -335,8 +335,9 @@ START_TEST(strict_shrinks_to_one)
     view.policy.sync_count = 2;
     view_add_peer(&view, "c")->member.tags.nosync = true;
     view_add_walsender(&view, "c");
-    view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names = view_names("b", "c");
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+        view_names("b", "c");
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 1);
     ck_assert(names_has(&decision.names, "b"));
 }
@@ -363,7 +364,7 @@ START_TEST(wakes_what_was_overlooked)
     ck_assert(!rule_sync_wake(&view, &decision));
     view.pg.n_walsenders = 0;
     ck_assert(!rule_sync_wake(&view, &decision));
-    view.store.sync.standbys.n = 0; /* strict mode: they wait on purpose */
+    view.dcs.sync.standbys.n = 0; /* strict mode: they wait on purpose */
     ck_assert(!rule_sync_wake(&view, &decision));
 }
 END_TEST
@@ -374,9 +375,9 @@ START_TEST(wakes_without_etcd)
     view_of_leader(&view);
     view_edit_walsender(&view, "b")->replay = view.pg.position;
     view.pg.stalled_ms = 80;
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
-    view.store.loaded = false;
+    view.dcs.loaded = false;
     DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
 }
 END_TEST
@@ -388,8 +389,8 @@ START_TEST(no_wake_instead_of_a_shrink)
     view_of_leader(&view);
     view_edit_walsender(&view, "b")->replay = view.pg.position;
     view.pg.stalled_ms = 80;
-    names_add(&view.pg.ssn_names, "c");
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    names_add(&view.pg.sync_names_list, "c");
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
 }
 END_TEST
 
@@ -398,17 +399,17 @@ START_TEST(grows)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
-    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     ck_assert_uint_eq(decision.names.n, 1);
     SAYS(decision, "b");
-    view.memory.grow_failed_at = mono_add(view.now, -1999);
+    view.memory.sync_add_failed_at = mono_add(view.now, -1999);
     DECIDES(&view, "idle", ACT_WAIT);
-    view.memory.grow_failed_at = mono_add(view.now, -2000);
-    DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    view.memory.sync_add_failed_at = mono_add(view.now, -2000);
+    DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     view.policy.sync_on = false;
-    ck_assert(!rule_sync_grow(&view, &decision));
+    ck_assert(!rule_sync_add(&view, &decision));
 }
 END_TEST
 
@@ -418,11 +419,11 @@ START_TEST(settles)
     struct view view;
     view_of_leader(&view);
     view.pg.checkpointed = false;
-    struct decision decision = DECIDES(&view, "settle", ACT_SETTLE);
+    struct decision decision = DECIDES(&view, "settle", ACT_POST_PROMOTION);
     SAYS(decision, "no checkpoint");
     view.pg.checkpointed = true;
     view.pg.slots_differ = true;
-    decision = DECIDES(&view, "settle", ACT_SETTLE);
+    decision = DECIDES(&view, "settle", ACT_POST_PROMOTION);
     SAYS(decision, "slots");
 }
 END_TEST
@@ -437,18 +438,18 @@ START_TEST(a_fresh_primary_does_no_housekeeping)
     view.pg.pending_reload = true;
     view.memory.promoted_at = mono_add(view.now, -499);
     DECIDES(&view, "idle", ACT_WAIT);
-    view.orders.reload = true;
+    view.requests.reload = true;
     struct decision decision = DECIDES(&view, "reload", ACT_RELOAD);
     SAYS(decision, "was requested");
-    view.orders.reload = false;
+    view.requests.reload = false;
     view.memory.promoted_at = mono_add(view.now, -500);
     decision = DECIDES(&view, "reload", ACT_RELOAD);
     SAYS(decision, "settings and role"); /* a promotion changes the files, too */
     view.pg.pending_reload = false;
-    DECIDES(&view, "settle", ACT_SETTLE);
+    DECIDES(&view, "settle", ACT_POST_PROMOTION);
     view.memory.promoted_at = view.now;
     view.pg.checkpointed = true; /* slots that differ later are made at once */
-    DECIDES(&view, "settle", ACT_SETTLE);
+    DECIDES(&view, "settle", ACT_POST_PROMOTION);
 }
 END_TEST
 
@@ -461,7 +462,7 @@ START_TEST(strict_mode_lets_the_last_standby_go_for_a_reinit)
     standby->tags.nosync = true;
     ck_assert_int_eq(decide(&view).action, ACT_WAIT);
     standby->state = MEMBER_CREATING_REPLICA;
-    ck_assert_uint_eq(DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK).names.n, 0);
+    ck_assert_uint_eq(DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE).names.n, 0);
 }
 END_TEST
 

@@ -51,7 +51,7 @@ START_TEST(waits_to_adopt)
 {
     struct view view;
     restarted(&view);
-    view.store = (struct store_view){ .reachable = false };
+    view.dcs = (struct dcs_view){ .reachable = false };
     DECIDES(&view, "adopt", ACT_WAIT);
     view.pg.in_recovery = true;
     DECIDES(&view, "store-unread", ACT_WAIT);
@@ -78,10 +78,10 @@ START_TEST(never_adopts_what_differs)
         view.guard.create_revision--;
         break;
     case 3:
-        view.store.leader_exists = false;
+        view.dcs.leader_exists = false;
         break;
     case 4:
-        view.store.leader[0] = 'b';
+        view.dcs.leader[0] = 'b';
         break;
     case 5:
         view.guard.has_deadline = false;
@@ -135,7 +135,7 @@ START_TEST(demotes_before_expiry)
     view_of_leader(&view);
     int64_t demote_ms = lease_demote_ms(&view.lease, false);
     ck_assert_int_eq(demote_ms, 1250);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     view.lease.held_until = mono_add(view.now, demote_ms);
     DECIDES(&view, "store-away", ACT_WAIT);
     view.lease.held_until = mono_add(view.now, demote_ms - 1);
@@ -175,15 +175,15 @@ START_TEST(key_vanished)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     DECIDES(&view, "key-vanished", ACT_DEMOTE);
     view_of_leader(&view);
-    view.store.leader_create_revision += 50; /* another holding, whatever the name says */
+    view.dcs.leader_create_revision += 50; /* another holding, whatever the name says */
     DECIDES(&view, "key-vanished", ACT_DEMOTE);
     view.guard.connected = false;
     DECIDES(&view, "guard-away", ACT_WAIT);
     view_of_lost_postmaster(&view);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     struct decision decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
     SAYS(decision, "is down");
 }
@@ -194,11 +194,11 @@ START_TEST(key_vanished_is_a_fact)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.leader_exists = false;
-    view.store.reachable = false;
+    view.dcs.leader_exists = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "store-away", ACT_WAIT);
-    view.store.reachable = true;
-    view.store.loaded = false;
+    view.dcs.reachable = true;
+    view.dcs.loaded = false;
     DECIDES(&view, "store-unread", ACT_WAIT);
 }
 END_TEST
@@ -209,7 +209,7 @@ START_TEST(key_vanished_while_promoting)
     struct view view;
     view_of_leader(&view);
     view.pg.in_recovery = true;
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     DECIDES(&view, "key-vanished", ACT_DEMOTE);
     view.guard.has_deadline = false;
     struct decision decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
@@ -223,13 +223,13 @@ START_TEST(our_lease_bars_the_key)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_LEASE };
+    view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_LEASE };
     DECIDES(&view, "key-vanished", ACT_ABANDON);
-    view.store.holder.released = true;
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.holder = (struct lease_holder){ .exists = false };
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_LEASE };
+    view.dcs.holder.released = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.holder = (struct lease_holder){ .exists = false };
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_LEASE };
     view.lease.id = 0; /* a process that has no lease bars nobody */
     DECIDES(&view, "race", ACT_WAIT);
 }
@@ -243,9 +243,9 @@ START_TEST(holding_ran_out)
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
     view.lease.held_until = view.now;
     DECIDES(&view, "holding-ran-out", ACT_RELEASE);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "store-away", ACT_WAIT);
-    view.store.reachable = true;
+    view.dcs.reachable = true;
     view.lease.held_once = false; /* just taken: its first renewal is under way */
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
 }
@@ -277,7 +277,7 @@ START_TEST(restarted_beside_a_standby)
     view.lease = (struct lease){ .id = 0 };
     view.guard.has_deadline = false;
     view.guard.lease_id = 0;
-    view.store.loaded = view.store.reachable = false;
+    view.dcs.loaded = view.dcs.reachable = false;
     view.pg.state = PG_STARTING;
     view.pg.in_recovery = false; /* not known */
     DECIDES(&view, "store-unread", ACT_WAIT);
@@ -290,7 +290,8 @@ END_TEST
 static void lifted(struct view *view)
 {
     view_of_leader(view);
-    view->guard.lifted = view->lease.lifted = view->store.holder.lifted = true;
+    view->guard.fencing_suspended = view->lease.fencing_suspended =
+        view->dcs.holder.fencing_suspended = true;
     view->guard.has_deadline = false;
 }
 
@@ -299,9 +300,9 @@ START_TEST(key_vanished_under_a_lift)
 {
     struct view view;
     lifted(&view);
-    view.store.leader_exists = false;
-    DECIDES(&view, "retake", ACT_RETAKE);
-    view.store.holder.lease_id = VIEW_OTHER_LEASE;
+    view.dcs.leader_exists = false;
+    DECIDES(&view, "retake", ACT_REACQUIRE);
+    view.dcs.holder.lease_id = VIEW_OTHER_LEASE;
     DECIDES(&view, "key-vanished", ACT_DEMOTE);
 }
 END_TEST
@@ -312,11 +313,13 @@ START_TEST(lifted_beside_a_namesake)
 {
     struct view view;
     lifted(&view);
-    view.lease = (struct lease){ .id = 701, .ttl_ms = VIEW_TTL_MS, .lifted = true, .tried = 701 };
-    view.store.leader_lease = VIEW_OTHER_LEASE;
-    view.store.reachable = false;
+    view.lease = (struct lease){
+        .id = 701, .ttl_ms = VIEW_TTL_MS, .fencing_suspended = true, .acquire_attempt_id = 701
+    };
+    view.dcs.leader_lease = VIEW_OTHER_LEASE;
+    view.dcs.reachable = false;
     DECIDES(&view, "store-away", ACT_WAIT);
-    view.store.reachable = true;
+    view.dcs.reachable = true;
     DECIDES(&view, "primary-without-key", ACT_FENCE);
 }
 END_TEST
@@ -328,11 +331,11 @@ START_TEST(each_alone)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     lifted(&view);
-    view.lease.owns_key = view.store.leader_exists = false;
+    view.lease.owns_key = view.dcs.leader_exists = false;
     ck_assert(!rule_primary_without_key(&view, &decision));
-    view.store = (struct store_view){ .reachable = true };
+    view.dcs = (struct dcs_view){ .reachable = true };
     ck_assert(!rule_primary_without_key(&view, &decision));
-    view.store.loaded = true;
+    view.dcs.loaded = true;
     ck_assert(rule_primary_without_key(&view, &decision));
 }
 END_TEST

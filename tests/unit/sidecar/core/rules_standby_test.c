@@ -30,14 +30,14 @@ START_TEST(not_fit_to_lead)
 {
     struct view view;
     half_promoted(&view);
-    view.store.confirmed_exists = true;
-    view.store.confirmed = (struct timeline){ .tli = 1 };
-    view.store.confirmed_lsn = VIEW_LSN + 1;
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = (struct timeline){ .tli = 1 };
+    view.dcs.confirmed_lsn = VIEW_LSN + 1;
     struct decision decision = DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);
     SAYS(decision, "lacks WAL that the cluster has confirmed");
     half_promoted(&view);
-    view.store.sync.leader[0] = 'b';
-    view.store.sync.standbys = view_names("c", NULL);
+    view.dcs.sync.leader[0] = 'b';
+    view.dcs.sync.standbys = view_names("c", NULL);
     decision = DECIDES(&view, "not-fit-to-lead", ACT_RELEASE);
     SAYS(decision, "/sync does not name this member");
 }
@@ -48,7 +48,7 @@ START_TEST(key_of_a_former_process)
 {
     struct view view;
     view_of_standby(&view);
-    view.store.leader[0] = 'a';
+    view.dcs.leader[0] = 'a';
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -58,7 +58,7 @@ START_TEST(races)
 {
     struct view view;
     view_of_leaderless(&view);
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     view_of_standby(&view);
     DECIDES(&view, "idle", ACT_WAIT);
 }
@@ -68,9 +68,8 @@ static void diverged(struct view *view)
 {
     view_of_standby(view);
     view_edit_peer(view, "b")->member.timeline = 2;
-    view->store.confirmed =
-        (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 1 } } };
-    view->store.sync.standbys.n = 0;
+    view->dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 1 } } };
+    view->dcs.sync.standbys.n = 0;
 }
 
 /* Part 6: by content of the histories. */
@@ -80,7 +79,7 @@ START_TEST(rewinds_what_diverged)
     diverged(&view);
     struct decision decision = DECIDES(&view, "rewind-running", ACT_REWIND);
     ck_assert_str_eq(decision.peer, "b");
-    view.store.confirmed.entries[0].switch_at = VIEW_LSN;
+    view.dcs.confirmed.entries[0].switch_at = VIEW_LSN;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -98,13 +97,13 @@ START_TEST(stays_out_and_asks_nobody)
     view.pg.upstream[0] = '\0';
     decision = DECIDES(&view, "rewind-running", ACT_WAIT);
     SAYS(decision, "pgvigilctl reinit");
-    view.store.confirmed.entries[0].switch_at = VIEW_LSN; /* another leader, whose way it is on */
+    view.dcs.confirmed.entries[0].switch_at = VIEW_LSN; /* another leader, whose way it is on */
     decision = DECIDES(&view, "follow", ACT_FOLLOW);
     ck_assert_str_eq(decision.peer, "b");
     /* Where nobody knows, asking may yet succeed. */
     diverged(&view);
     view.policy.use_rewind = false;
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     view.pg.starved = true;
     view.pg.upstream_check = UPSTREAM_SERVES;
     DECIDES(&view, "rewind-running", ACT_WAIT);
@@ -116,7 +115,7 @@ START_TEST(looks_when_streaming_is_refused)
 {
     struct view view;
     diverged(&view);
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     DECIDES(&view, "idle", ACT_WAIT);
     view.pg.follow_stuck = view.pg.starved = true;
     view.pg.upstream_check = UPSTREAM_REFUSES; /* a wrong password says nothing about timelines */
@@ -137,7 +136,7 @@ START_TEST(follows)
     view.pg.upstream[0] = 'c';
     struct decision decision = DECIDES(&view, "follow", ACT_FOLLOW);
     ck_assert_str_eq(decision.peer, "b");
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     decision = DECIDES(&view, "follow", ACT_WAIT);
     SAYS(decision, "member key does not exist");
 }
@@ -147,11 +146,11 @@ START_TEST(restarts)
 {
     struct view view;
     view_of_standby(&view);
-    view.orders.restart = true;
+    view.requests.restart = true;
     struct decision decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "b");
     view_of_leader(&view);
-    view.orders.restart = true;
+    view.requests.restart = true;
     decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "");
     view_of_standby(&view);
@@ -174,12 +173,12 @@ START_TEST(restarts)
     view.pg.replay_held = true;
     DECIDES(&view, "restart", ACT_RESTART);
     view_of_stopped(&view);
-    view.orders.restart = true;
+    view.requests.restart = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_VALID;
     view.guard.tree_alive = true; /* the probe has not seen it yet */
-    view.orders.restart = true;
+    view.requests.restart = true;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -191,7 +190,7 @@ START_TEST(reloads)
     view.pg.pending_reload = true;
     struct decision decision = DECIDES(&view, "reload", ACT_RELOAD);
     SAYS(decision, "files do not match");
-    view.orders.reload = true;
+    view.requests.reload = true;
     decision = DECIDES(&view, "reload", ACT_RELOAD);
     SAYS(decision, "was requested");
 }
@@ -205,8 +204,8 @@ START_TEST(reloads_for_a_moved_upstream)
     view_of_leaderless(&view);
     view.pg.upstream[0] = 'b';
     view.pg.pending_reload = view.pg.follow_stuck = true;
-    DECIDES(&view, "race", ACT_TAKE);
-    view.store.reachable = !_i;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.reachable = !_i;
     view.tags.nofailover = true;
     struct decision decision = DECIDES(&view, rule, ACT_RELOAD);
     SAYS(decision, "not streaming from b");
@@ -227,8 +226,8 @@ START_TEST(each_alone)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     half_promoted(&view);
-    ck_assert(!rule_not_fit_to_lead(&view, &decision));
-    view.store.leader_exists = false; /* rule_key_vanished has seen to it */
+    ck_assert(!rule_not_eligible(&view, &decision));
+    view.dcs.leader_exists = false; /* rule_key_vanished has seen to it */
     ck_assert(!rule_race(&view, &decision));
     ck_assert(!rule_promote(&view, &decision));
 }
@@ -240,15 +239,15 @@ START_TEST(wal_is_missing)
 {
     struct view view;
     view_of_standby(&view);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     view.pg.streaming = false;
     view.pg.follow_stuck = view.pg.wal_missing = true;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "b no longer has the WAL");
     SAYS(decision, "pgvigilctl reinit");
-    view.orders.reload = true; /* an archive may be what a person configures then */
+    view.requests.reload = true; /* an archive may be what a person configures then */
     DECIDES(&view, "reload", ACT_RELOAD);
-    view.orders.reload = false;
+    view.requests.reload = false;
     view.policy.clone_on_divergence = true;
     decision = DECIDES(&view, "rewind-running", ACT_RECLONE);
     ck_assert_str_eq(decision.peer, "b");
@@ -259,12 +258,12 @@ START_TEST(wal_is_missing)
     decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "nor does the archive");
     view.pg.archive = false;
-    view.store.same_cluster = false; /* S6 */
+    view.dcs.same_cluster = false; /* S6 */
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.same_cluster = true;
-    view.store.sync.standbys = view_names("a", NULL);
+    view.dcs.same_cluster = true;
+    view.dcs.sync.standbys = view_names("a", NULL);
     DECIDES(&view, "idle", ACT_WAIT);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
     DECIDES(&view, "idle", ACT_WAIT);
 }

@@ -28,9 +28,9 @@ START_TEST(stop_comes_before_waiting)
     struct view view;
     view_of_leader(&view);
     view.guard.stop_requested = true;
-    view.clear_head = false;
+    view.no_time_jump = false;
     view.policy.pause = true;
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "stop-primary", ACT_HANDOVER);
     view.lease.held_until = view.now;
     DECIDES(&view, "primary-without-key", ACT_FENCE);
@@ -72,8 +72,8 @@ START_TEST(order_of_the_end)
     view.guard.stop_requested = true;
     DECIDES(&view, "stop-release", ACT_RELEASE);
     view.lease.owns_key = false;
-    view.store.leader_exists = false;
-    view.store.holder.released = true;
+    view.dcs.leader_exists = false;
+    view.dcs.holder.released = true;
     DECIDES(&view, "stopped", ACT_STOPPED);
     view.memory.handed_over = true;
     DECIDES(&view, "stopped", ACT_WAIT);
@@ -97,9 +97,9 @@ START_TEST(former_primary_stays_for_its_successor)
     view.pg.was_primary = false; /* a standby has no successor */
     DECIDES(&view, "stopped", ACT_STOPPED);
     view.pg.was_primary = true;
-    view.store.leader_exists = false;
-    view.store.holder.released = true;
-    view.store.n_peers = 0;
+    view.dcs.leader_exists = false;
+    view.dcs.holder.released = true;
+    view.dcs.n_peers = 0;
     DECIDES(&view, "stopped", ACT_STOPPED);
 }
 END_TEST

@@ -11,10 +11,10 @@ START_TEST(dizzy)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.clear_head = false;
+    view.no_time_jump = false;
     DECIDES(&view, "dizzy", ACT_WAIT);
     view_of_lost_postmaster(&view);
-    view.clear_head = false;
+    view.no_time_jump = false;
     DECIDES(&view, "dizzy", ACT_WAIT);
 }
 END_TEST
@@ -30,18 +30,18 @@ START_TEST(guard_away)
 END_TEST
 
 /* E4: no quorum: nothing is guessed. */
-START_TEST(store_away)
+START_TEST(dcs_away)
 {
     struct view view;
     view_of_leaderless(&view);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     struct decision decision = DECIDES(&view, "store-away", ACT_WAIT);
     SAYS(decision, "no quorum");
     view_of_leader(&view);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     decision = DECIDES(&view, "store-away", ACT_WAIT);
     SAYS(decision, "lease is valid (9500 ms");
-    view.store.loaded = false;
+    view.dcs.loaded = false;
     DECIDES(&view, "store-unread", ACT_WAIT);
 }
 END_TEST
@@ -56,7 +56,7 @@ START_TEST(pause)
     SAYS(decision, "no leader: the cluster is paused");
     view_of_lost_postmaster(&view);
     view.policy.pause = true;
-    DECIDES(&view, "pause", ACT_LIFT);
+    DECIDES(&view, "pause", ACT_SUSPEND_FENCING);
     view_of_stopped(&view);
     view.policy.pause = true;
     DECIDES(&view, "pause", ACT_WAIT);
@@ -70,7 +70,7 @@ START_TEST(pause_is_no_neglect)
     view_of_leader(&view);
     view.policy.pause = true;
     view_edit_peer(&view, "b")->member.tags.nosync = true;
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     view_of_standby(&view);
     view.policy.pause = true;
     view.pg.upstream[0] = 'x';
@@ -118,21 +118,21 @@ START_TEST(orders_go_through_pause)
     struct view view;
     view_of_leader(&view);
     view.policy.pause = true;
-    view.orders.restart = true;
+    view.requests.restart = true;
     DECIDES(&view, "restart", ACT_RESTART);
     view_of_standby(&view);
     view.policy.pause = true;
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     DECIDES(&view, "reinit", ACT_RECLONE);
     view_of_leader(&view);
     view.policy.pause = true;
     view_ask_failover(&view, "a", "b");
     DECIDES(&view, "switchover", ACT_HANDOVER);
-    view.store.failover.scheduled = true;
+    view.dcs.failover.scheduled = true;
     DECIDES(&view, "idle", ACT_WAIT);
     /* A reinit waits for the leader, not for the end of the pause. */
     view_of_stopped(&view);
-    view.policy.pause = view.orders.reinit = true;
+    view.policy.pause = view.requests.reinit = true;
     view.pg.dir = DATA_DIR_EMPTY;
     view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
     struct decision decision = DECIDES(&view, "empty-waits", ACT_WAIT);
@@ -146,8 +146,9 @@ START_TEST(a_lift_of_nobody_stands)
 {
     struct view view;
     view_of_stopped(&view);
-    view.store.leader_exists = false;
-    view.store.holder = (struct lease_holder){ .exists = true, .lifted = true, .name = "b" };
+    view.dcs.leader_exists = false;
+    view.dcs.holder =
+        (struct lease_holder){ .exists = true, .fencing_suspended = true, .name = "b" };
     view.lease.id = 0;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
@@ -165,7 +166,7 @@ START_TEST(foreign_system)
     view_of_stopped(&view);
     view.pg.system_id = 43;
     DECIDES(&view, "foreign-system", ACT_WAIT);
-    view.orders.reinit = true; /* the way out */
+    view.requests.reinit = true; /* the way out */
     DECIDES(&view, "reinit", ACT_RECLONE);
 }
 END_TEST
@@ -175,14 +176,14 @@ START_TEST(not_foreign)
 {
     struct view view;
     view_of_stopped(&view);
-    view.pg.dir = DATA_DIR_FRESH;
+    view.pg.dir = DATA_DIR_STAGED;
     view.pg.system_id = 43;
     DECIDES(&view, "clone", ACT_CLONE);
     view_of_stopped(&view);
     view.pg.system_id = 0;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.system_id = 43;
-    view.store.initialize = 0;
+    view.dcs.initialize = 0;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
 END_TEST
@@ -221,7 +222,7 @@ START_TEST(fallback_in_pause)
     view_of_lost_postmaster(&view);
     view.policy.pause = true;
     view.pg.start_failures = 1;
-    DECIDES(&view, "pause", ACT_LIFT);
+    DECIDES(&view, "pause", ACT_SUSPEND_FENCING);
     view.pg.fallback_due = true;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
 }
@@ -239,9 +240,9 @@ START_TEST(reload_without_session)
     view.pg.state_since = view.now;
     view.pg.pending_reload = true;
     DECIDES(&view, "starting", ACT_RELOAD);
-    view.pg.ssn_disk = SSN_EMPTY;
+    view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     DECIDES(&view, "starting", ACT_WAIT);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     DECIDES(&view, "starting", ACT_RELOAD);
 }
 END_TEST
@@ -258,7 +259,7 @@ START_TEST(starting_behind_another)
     view.pg.state_since = mono_add(view.now, -1001);
     struct decision decision = DECIDES(&view, "starting", ACT_FOLLOW);
     ck_assert_str_eq(decision.peer, "b");
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     DECIDES(&view, "starting", ACT_WAIT);
 }
 END_TEST
@@ -268,7 +269,7 @@ START_TEST(starting_in_vain)
 {
     struct view view;
     view_of_standby(&view);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     view.pg.state = PG_STARTING;
     view.pg.wal_missing = true;
     struct decision decision = DECIDES(&view, "starting", ACT_WAIT);
@@ -284,7 +285,7 @@ START_TEST(starting_in_vain)
     view.policy.pause = true;
     DECIDES(&view, "starting", ACT_WAIT);
     view.policy.pause = false;
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     decision = DECIDES(&view, "starting", ACT_WAIT);
     SAYS(decision, "PostgreSQL is starting");
 }
@@ -296,7 +297,7 @@ START_TEST(reinit_while_starting)
     struct view view;
     view_of_standby(&view);
     view.pg.state = PG_STARTING;
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     DECIDES(&view, "reinit", ACT_RECLONE);
     view.pg.state = PG_STOPPING;
     view.pg.state_since = view.now;
@@ -347,7 +348,7 @@ START_TEST(idle)
     decision = DECIDES(&view, "idle", ACT_WAIT);
     ck_assert_str_eq(decision.reason, "not streaming from b");
     /* The key of a former process of ours: it must run out first. */
-    view.store.leader[0] = 'a';
+    view.dcs.leader[0] = 'a';
     decision = DECIDES(&view, "idle", ACT_WAIT);
     ck_assert_str_eq(decision.reason, "nothing to do");
 }
@@ -358,15 +359,15 @@ START_TEST(idle_with_one_copy)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view.pg.n_walsenders = 0;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no synchronous standby");
     view_add_walsender(&view, "b");
     view_edit_walsender(&view, "b")->flush--;
-    view.memory.late[view.memory.n_late++] =
-        (struct late){ "b", 3, VIEW_LSN, mono_add(view.now, 1) };
+    view.memory.backoffs[view.memory.n_backoffs++] =
+        (struct sync_backoff){ "b", 3, VIEW_LSN, mono_add(view.now, 1) };
     decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "b is streaming but did not confirm WAL in time (3 in a row)");
 }
@@ -382,8 +383,8 @@ START_TEST(idle_in_strict_mode)
     view.pg.n_walsenders = 0;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no commit is acknowledged (synchronous_mode_strict): b has stopped");
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_NOBODY;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no commit is acknowledged until a standby is synchronous");
 }
@@ -396,14 +397,14 @@ START_TEST(each_alone)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     view_of_leader(&view);
-    view.policy.pause = view.store.self_paused = true;
+    view.policy.pause = view.dcs.self_paused = true;
     view_edit_peer(&view, "b")->member.pause = true;
-    ck_assert(rule_lift(&view, &decision));
+    ck_assert(rule_suspend_fencing(&view, &decision));
     view.pg.state = PG_STARTING;
-    ck_assert(!rule_lift(&view, &decision));
+    ck_assert(!rule_suspend_fencing(&view, &decision));
     view.pg.state = PG_UP;
     view.lease.held_until = view.now;
-    ck_assert(!rule_lift(&view, &decision));
+    ck_assert(!rule_suspend_fencing(&view, &decision));
 }
 END_TEST
 
@@ -413,13 +414,14 @@ START_TEST(only_valid_data_end_a_lift)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     view_of_stopped(&view);
-    view.store.leader_exists = false;
-    view.store.holder = (struct lease_holder){ .exists = true, .lifted = true, .name = "a" };
+    view.dcs.leader_exists = false;
+    view.dcs.holder =
+        (struct lease_holder){ .exists = true, .fencing_suspended = true, .name = "a" };
     view.pg.was_primary = true;
-    ck_assert(rule_lift_over(&view, &decision));
-    ck_assert_int_eq(decision.action, ACT_UNLIFT);
+    ck_assert(rule_resume_fencing(&view, &decision));
+    ck_assert_int_eq(decision.action, ACT_RESUME_FENCING);
     view.pg.dir = DATA_DIR_UNKNOWN;
-    ck_assert(!rule_lift_over(&view, &decision));
+    ck_assert(!rule_resume_fencing(&view, &decision));
 }
 END_TEST
 
@@ -429,7 +431,7 @@ int main(void)
     TCase *tests = tcase_create("wait");
     tcase_add_test(tests, dizzy);
     tcase_add_test(tests, guard_away);
-    tcase_add_test(tests, store_away);
+    tcase_add_test(tests, dcs_away);
     tcase_add_test(tests, pause);
     tcase_add_test(tests, pause_is_no_neglect);
     tcase_add_test(tests, switchover_ends_in_pause);

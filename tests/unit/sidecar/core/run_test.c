@@ -18,7 +18,7 @@ static void set_up(void)
 {
     memset(&test, 0, sizeof(test));
     view_of_leader(&test.view);
-    test.view.store.config_mod_revision = 33;
+    test.view.dcs.config_mod_revision = 33;
     test.run.plan.action = ACT_HANDOVER;
 }
 
@@ -105,15 +105,15 @@ START_TEST(step_by_step)
 }
 END_TEST
 
-/* L8: TAKE_KEY compares `config` as it was when the plan began; the memory lives as long as the plan
- * and not longer. */
+/* L8: ACQUIRE_KEY compares `config` as it was when the plan began; the memory lives as long as the
+ * plan and not longer. */
 START_TEST(memory_of_the_plan)
 {
-    add(STEP_TAKE_KEY, 1000);
+    add(STEP_ACQUIRE_KEY, 1000);
     add(STEP_WRITE_SYNC, 1000);
     start();
     ck_assert_int_eq(test.run.memory.config_mod_revision, 33);
-    test.view.store.config_mod_revision = 34;
+    test.view.dcs.config_mod_revision = 34;
     test.run.memory.sync_mod_revision = 5;
     done(ERR_OK, NULL);
     ck_assert(!cycle());
@@ -254,10 +254,10 @@ END_TEST
 START_TEST(condition_fails_meanwhile)
 {
     add(STEP_REACH_LEADER, 1000);
-    (void)text_copy(test.run.plan.steps[0].name, LIMIT_NAME, test.view.store.leader);
+    (void)text_copy(test.run.plan.steps[0].name, LIMIT_NAME, test.view.dcs.leader);
     start();
     ck_assert(!cycle());
-    test.view.store.leader_exists = false;
+    test.view.dcs.leader_exists = false;
     ck_assert(cycle());
     expect_ended(OUTCOME_FAILED, STEP_REACH_LEADER, ERR_REFUSED);
 }

@@ -29,9 +29,9 @@ START_TEST(failed_rewind_keeps_the_data)
     PLANS(
         &view, ACT_RECLONE,
         "reach the leader:b, check free space:b, archive pending WAL:b, write data id, move data aside, base backup:b, start standby:b");
-    view.pg.no_room = true;
+    view.pg.no_space = true;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
-    view.pg.no_room = false;
+    view.pg.no_space = false;
     view.memory.clone_unproven = true;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
 }
@@ -60,8 +60,8 @@ START_TEST(missing_wal_keeps_the_data)
     struct decision decision = DECIDES(&view, "rewind-running", ACT_RECLONE);
     struct plan plan = plan_make(&view, &decision);
     ck_assert_int_eq(plan.steps[0].kind, STEP_REACH_LEADER);
-    ck_assert(plan.steps[2].kind == STEP_AWAIT_OUT && !plan.steps[2].optional);
-    view.store.sync.standbys.n = 0;
+    ck_assert(plan.steps[2].kind == STEP_AWAIT_SYNC_REMOVAL && !plan.steps[2].optional);
+    view.dcs.sync.standbys.n = 0;
     ck_assert(DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
     view.policy.clone_on_rewind_failure = true;
     ck_assert(!DECIDES(&view, "rewind-running", ACT_RECLONE).keeps_data);
@@ -79,12 +79,12 @@ START_TEST(strict_mode_lets_its_last_standby_clone)
     standby->member.tags.nosync = true;
     DECIDES(&view, "idle", ACT_WAIT);
     standby->walsender_gone = mono_add(view.now, -2 * VIEW_TTL_MS);
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
-    ck_assert_int_eq(plan_make(&view, &decision).steps[1].ssn, SSN_NOBODY);
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
+    ck_assert_int_eq(plan_make(&view, &decision).steps[1].sync_names, SYNC_NAMES_PLACEHOLDER);
     standby->member.tags.nosync = false;
     DECIDES(&view, "idle", ACT_WAIT);
     standby->member.role = MEMBER_ROLE_UNINITIALIZED;
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     standby->has_key = false;
     DECIDES(&view, "idle", ACT_WAIT);
 }
@@ -125,7 +125,7 @@ START_TEST(slow_crash_restart)
     DECIDES(&view, "starting", ACT_RELEASE);
     view.policy.primary_start_timeout_ms = 300000;
     view.pg.state_since = mono_add(view.now, -5000);
-    view.store.sync = (struct sync_state){ .exists = false }; /* a standby may lack commits */
+    view.dcs.sync = (struct sync_state){ .exists = false }; /* a standby may lack commits */
     DECIDES(&view, "starting", ACT_WAIT);
 }
 END_TEST

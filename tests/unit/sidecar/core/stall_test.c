@@ -35,8 +35,8 @@ static void stalled_leader(int64_t for_ms)
 static void asynchronous(void)
 {
     view.policy.sync_on = false;
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
 }
 
 static void stays(const char *why)
@@ -91,7 +91,7 @@ START_TEST(it_is_reported_first_and_replaced_in_time)
     ck_assert_int_eq(stall_find(&view).cause, STALL_NONE);
     stalled_leader(TTL);
     stays("unless it recovers");
-    stall_show(&view, &member);
+    stall_fill_member(&view, &member);
     ck_assert(member.stalled && !member.tags.nofailover);
     stalled_leader(2 * TTL); /* the lease of processes that cannot be killed needs the rest */
     ck_assert(DECIDES(&view, "stalled", ACT_RELEASE).preempts);
@@ -115,10 +115,10 @@ START_TEST(it_stays_without_a_proven_successor)
     view_edit_peer(&view, "b")->member.tags.nofailover = true;
     stays("not shown");
     stalled_leader(9 * TTL);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     stays("no synchronous standby");
     stalled_leader(9 * TTL);
-    view.pg.ssn = SSN_EMPTY;
+    view.pg.sync_names = SYNC_NAMES_EMPTY;
     stays("may lack");
     stalled_leader(9 * TTL);
     asynchronous();
@@ -127,10 +127,10 @@ START_TEST(it_stays_without_a_proven_successor)
     view.policy.pause = true;
     stays("paused");
     stalled_leader(9 * TTL);
-    view.store.reachable = false;
+    view.dcs.reachable = false;
     DECIDES(&view, "store-away", ACT_WAIT);
     stalled_leader(9 * TTL);
-    view.clear_head = false;
+    view.no_time_jump = false;
     DECIDES(&view, "dizzy", ACT_WAIT);
 }
 END_TEST
@@ -139,8 +139,8 @@ START_TEST(enough_voters_must_work)
 {
     stalled_leader(9 * TTL);
     view.policy.sync_quorum = true;
-    view.store.sync.quorum = view.pg.ssn_any = 1;
-    view.store.sync.standbys = view.pg.ssn_names = view_names("b", "c");
+    view.dcs.sync.quorum = view.pg.sync_names_any = 1;
+    view.dcs.sync.standbys = view.pg.sync_names_list = view_names("b", "c");
     struct peer *other = view_add_peer(&view, "c");
     stays("not shown");
     verify(other);
@@ -172,11 +172,11 @@ START_TEST(it_keeps_its_standby)
     view_of_leader(&view);
     view.pg.n_walsenders = 0;
     view_edit_peer(&view, "b")->walsender_gone = ago(600);
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     view.pg.stall.connect_since = ago(600);
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.ssn = SSN_EMPTY; /* S1 comes first */
-    DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.pg.sync_names = SYNC_NAMES_EMPTY; /* S1 comes first */
+    DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
 }
 END_TEST
 
@@ -185,7 +185,7 @@ START_TEST(requests_do_not_wait_for_a_checkpoint)
     stalled_leader(TTL);
     view.pg.state = _i == 0 ? PG_UP : _i == 1 ? PG_STARTING : PG_STOPPING;
     view_edit_peer(&view, "b")->member.verified = false;
-    view.orders.restart = true;
+    view.requests.restart = true;
     DECIDES(&view, "stalled", ACT_FENCE);
     view_ask_failover(&view, "a", "b");
     struct decision decision = DECIDES(&view, "stalled", ACT_RELEASE);
@@ -193,7 +193,7 @@ START_TEST(requests_do_not_wait_for_a_checkpoint)
     ck_assert(decision_preempts(&decision, ACT_HANDOVER));
     ck_assert(!decision_preempts(&decision, ACT_RELEASE));
     ck_assert(!decision_preempts(&decision, ACT_DEMOTE));
-    view.store.failover.exists = false;
+    view.dcs.failover.exists = false;
     view.guard.stop_requested = true;
     DECIDES(&view, "stalled", ACT_RELEASE);
 }
@@ -223,7 +223,7 @@ START_TEST(only_a_failover_gives_up_asynchronous_commits)
     DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
     view_ask_failover(&view, "", "b");
     DECIDES(&view, "stalled", ACT_RELEASE);
-    view.store.failover.exists = false;
+    view.dcs.failover.exists = false;
     view.guard.stop_requested = true;
     DECIDES(&view, "stop-primary", ACT_HANDOVER);
 }
@@ -251,9 +251,9 @@ START_TEST(slow_reads_beside_a_slow_test_write_are_no_stall)
     stalled_leader(0);
     view.pg.stall =
         (struct stall_facts){ .fsync_since = ago(2 * TTL), .clients_since = ago(2 * TTL) };
-    ck_assert(!stall_of_leader(&view));
+    ck_assert(!stall_leader_is_stalled(&view));
     view.pg.stall.fsync_since = view.pg.stall.clients_since = ago(5 * TTL);
-    ck_assert(stall_of_leader(&view));
+    ck_assert(stall_leader_is_stalled(&view));
 }
 END_TEST
 
@@ -287,10 +287,10 @@ START_TEST(a_stalled_standby_is_no_candidate)
     view_of_leaderless(&view);
     view.policy.stall_timeout_ms = 3 * TTL;
     view.pg.stall.fsync_since = ago(TTL); /* slow */
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     view.pg.stall.fsync_since = ago(2 * TTL);
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
-    stall_show(&view, &member);
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    stall_fill_member(&view, &member);
     ck_assert(member.tags.nofailover && !member.stalled);
 }
 END_TEST
@@ -300,7 +300,7 @@ START_TEST(a_leader_in_recovery_is_replaced_until_sync_is_reset)
     stalled_leader(2 * TTL);
     view.pg.in_recovery = true;
     DECIDES(&view, "stalled", ACT_RELEASE);
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     DECIDES(&view, "promote", ACT_PROMOTE);
 
     asynchronous();
@@ -315,7 +315,7 @@ START_TEST(time_in_which_the_sidecar_did_not_run_is_no_stall)
 {
     stalled_leader(3 * TTL);
     view.pg.stall.connect_since = ago(3 * TTL);
-    stall_facts_discount(&view.pg.stall, view.now);
+    stall_facts_restart_timing(&view.pg.stall, view.now);
     ck_assert_int_eq(stall_find(&view).cause, STALL_NONE);
     ck_assert(stall_is_suspected(&view));
     ck_assert_int_eq(view.pg.stall.disk_since.ms, 0);

@@ -17,7 +17,7 @@ static void gone(struct view *view, int64_t for_ms)
 static void expect_leaves(const struct view *view, const char *words)
 {
     char why[LIMIT_REASON];
-    struct names keep = sync_keep(view, why);
+    struct names keep = sync_standbys_to_keep(view, why);
     ck_assert_uint_eq(keep.n, 0);
     ck_assert_msg(strstr(why, words) != NULL, "%s", why);
 }
@@ -25,8 +25,8 @@ static void expect_leaves(const struct view *view, const char *words)
 static void expect_stays(const struct view *view)
 {
     char why[LIMIT_REASON];
-    struct names keep = sync_keep(view, why);
-    ck_assert(names_equal(&keep, &view->store.sync.standbys));
+    struct names keep = sync_standbys_to_keep(view, why);
+    ck_assert(names_equal(&keep, &view->dcs.sync.standbys));
     ck_assert_str_eq(why, "");
 }
 
@@ -64,7 +64,7 @@ START_TEST(asked_to_leave)
     view_of_leader(&view);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     expect_leaves(&view, "b is tagged nosync or asked to leave");
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     expect_leaves(&view, "b is no longer a member");
 }
 END_TEST
@@ -92,12 +92,12 @@ START_TEST(silence_of_one)
     view_of_leader(&view);
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
-    view.store.sync.standbys = view_names("b", "c");
+    view.dcs.sync.standbys = view_names("b", "c");
     view.policy.sync_count = 2;
     view.pg.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -(VIEW_TTL_MS + 1));
     char why[LIMIT_REASON];
-    struct names keep = sync_keep(&view, why);
+    struct names keep = sync_standbys_to_keep(&view, why);
     ck_assert(keep.n == 1 && names_has(&keep, "b"));
     ck_assert_str_eq(why, "c has not confirmed WAL for one ttl while commits are waiting");
 }
@@ -162,10 +162,10 @@ START_TEST(could_not_take_over)
     view.policy.sync_count = 2; /* there is room for both */
     expect_stays(&view);
     view.policy.sync_count = 1;
-    struct late *late = &view.memory.late[view.memory.n_late++];
-    *late = (struct late){ .name = "c", .times = 1, .retry_at = view.now };
+    struct sync_backoff *late = &view.memory.backoffs[view.memory.n_backoffs++];
+    *late = (struct sync_backoff){ .name = "c", .times = 1, .retry_at = view.now };
     expect_stays(&view);
-    late->retry_at = mono_add(view.now, -SYNC_LATE_MAX_MS);
+    late->retry_at = mono_add(view.now, -SYNC_BACKOFF_MAX_MS);
     expect_leaves(&view, "b is not a failover candidate");
 }
 END_TEST
@@ -179,18 +179,18 @@ START_TEST(one_makes_room)
     view_add_walsender(&view, "c");
     view_add_peer(&view, "d");
     view_add_walsender(&view, "d");
-    view.store.sync.standbys = view_names("b", "c");
+    view.dcs.sync.standbys = view_names("b", "c");
     view.policy.sync_count = 2;
     view_edit_peer(&view, "b")->member.tags.nofailover = true;
     view_edit_peer(&view, "c")->member.tags.nofailover = true;
     char why[LIMIT_REASON];
-    struct names keep = sync_keep(&view, why);
+    struct names keep = sync_standbys_to_keep(&view, why);
     ck_assert(keep.n == 1 && names_has(&keep, "c"));
     view_edit_peer(&view, "b")->member.tags.nofailover = false;
-    keep = sync_keep(&view, why);
+    keep = sync_standbys_to_keep(&view, why);
     ck_assert(keep.n == 1 && names_has(&keep, "b"));
-    view.store.sync.standbys = view_names("away", "c");
-    ck_assert_uint_eq(sync_keep(&view, why).n, 0);
+    view.dcs.sync.standbys = view_names("away", "c");
+    ck_assert_uint_eq(sync_standbys_to_keep(&view, why).n, 0);
     ck_assert_str_eq(why, "c is not a failover candidate, and another standby can replace it");
 }
 END_TEST
@@ -201,9 +201,9 @@ START_TEST(one_too_many)
     view_of_leader(&view);
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
-    view.store.sync.standbys = view_names("b", "c");
+    view.dcs.sync.standbys = view_names("b", "c");
     char why[LIMIT_REASON];
-    struct names keep = sync_keep(&view, why);
+    struct names keep = sync_standbys_to_keep(&view, why);
     ck_assert_uint_eq(keep.n, 1);
     ck_assert(names_has(&keep, "b"));
     ck_assert_str_eq(why, "c exceeds synchronous_node_count");
@@ -217,14 +217,14 @@ END_TEST
 static void alone(struct view *view)
 {
     view_of_leader(view);
-    view->store.sync.standbys.n = 0;
+    view->dcs.sync.standbys.n = 0;
 }
 
 START_TEST(joins_what_streams)
 {
     struct view view;
     alone(&view);
-    struct names grown = sync_grown(&view);
+    struct names grown = sync_with_joiners(&view);
     ck_assert_uint_eq(grown.n, 1);
     ck_assert(names_has(&grown, "b"));
 }
@@ -268,7 +268,7 @@ START_TEST(does_not_join)
     default:
         ck_abort();
     }
-    ck_assert_uint_eq(sync_grown(&view).n, 0);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
 }
 END_TEST
 
@@ -279,9 +279,9 @@ START_TEST(maximum_lag)
     alone(&view);
     view.policy.max_lag_on_syncnode = 100;
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 100;
-    ck_assert_uint_eq(sync_grown(&view).n, 1);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
     view_edit_walsender(&view, "b")->flush--;
-    ck_assert_uint_eq(sync_grown(&view).n, 0);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
 }
 END_TEST
 
@@ -289,7 +289,7 @@ END_TEST
 static void fails(struct view *view, enum step_kind at)
 {
     const struct step step = { .kind = at, .names = view_names("b", NULL) };
-    sync_note_growth(&view->memory, view, &step, false);
+    sync_note_add_result(&view->memory, view, &step, false);
 }
 
 /* S2, S5: commits wait while the set grows: who answers but does not flush is tried more and more
@@ -299,32 +299,32 @@ START_TEST(late_ones_are_held_back)
     struct view view;
     alone(&view);
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
-    int64_t pause_ms = SYNC_GROW_RETRY_MS;
+    int64_t pause_ms = SYNC_ADD_RETRY_MS;
     for (unsigned times = 1; times < 12; times++) {
         fails(&view, STEP_AWAIT_SYNC);
-        ck_assert_uint_eq(sync_late(&view)->times, times);
+        ck_assert_uint_eq(sync_find_backoff(&view)->times, times);
         view.now = mono_add(view.now, pause_ms - 1);
-        ck_assert_uint_eq(sync_grown(&view).n, 0);
+        ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
         ck_assert(!sync_has_joiner(&view));
         view.now = mono_add(view.now, 1);
-        ck_assert_uint_eq(sync_grown(&view).n, 1);
-        ck_assert_ptr_null(sync_late(&view));
-        pause_ms = pause_ms * 2 < SYNC_LATE_MAX_MS ? pause_ms * 2 : SYNC_LATE_MAX_MS;
+        ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+        ck_assert_ptr_null(sync_find_backoff(&view));
+        pause_ms = pause_ms * 2 < SYNC_BACKOFF_MAX_MS ? pause_ms * 2 : SYNC_BACKOFF_MAX_MS;
     }
-    ck_assert_int_eq(pause_ms, SYNC_LATE_MAX_MS);
+    ck_assert_int_eq(pause_ms, SYNC_BACKOFF_MAX_MS);
     fails(&view, STEP_AWAIT_SYNC);
-    ck_assert_uint_eq(sync_grown(&view).n, 0);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
     view.policy.sync_strict = true; /* commits wait already: nothing is spared by holding back */
-    ck_assert_uint_eq(sync_grown(&view).n, 1);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
     view.policy.sync_strict = false;
     view_edit_walsender(&view, "b")->flush = VIEW_LSN;
-    ck_assert_uint_eq(sync_grown(&view).n, 1);
-    ck_assert_ptr_null(sync_late(&view));
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+    ck_assert_ptr_null(sync_find_backoff(&view));
     /* It had flushed: the next failure is the first of its kind. */
     view.pg.position = VIEW_LSN + 100;
     fails(&view, STEP_AWAIT_SYNC);
-    ck_assert_uint_eq(sync_late(&view)->times, 1);
-    ck_assert_uint_eq(view.memory.n_late, 1);
+    ck_assert_uint_eq(sync_find_backoff(&view)->times, 1);
+    ck_assert_uint_eq(view.memory.n_backoffs, 1);
 }
 END_TEST
 
@@ -333,26 +333,26 @@ START_TEST(late_is_who_was_waited_for)
     struct view view;
     alone(&view);
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
-    fails(&view, STEP_PROBE_WAITS); /* nothing to do with b */
-    ck_assert_uint_eq(view.memory.n_late, 0);
-    ck_assert_int_eq(view.memory.grow_failed_at.ms, view.now.ms);
-    view.store.sync.standbys = view_names("b", NULL); /* a growth by another one */
+    fails(&view, STEP_VERIFY_COMMIT_WAITS); /* nothing to do with b */
+    ck_assert_uint_eq(view.memory.n_backoffs, 0);
+    ck_assert_int_eq(view.memory.sync_add_failed_at.ms, view.now.ms);
+    view.dcs.sync.standbys = view_names("b", NULL); /* a growth by another one */
     fails(&view, STEP_AWAIT_SYNC);
-    ck_assert_uint_eq(view.memory.n_late, 0);
-    view.store.sync.standbys.n = view.pg.n_walsenders = 0; /* it is gone: S5 */
+    ck_assert_uint_eq(view.memory.n_backoffs, 0);
+    view.dcs.sync.standbys.n = view.pg.n_walsenders = 0; /* it is gone: S5 */
     fails(&view, STEP_AWAIT_SYNC);
-    ck_assert_uint_eq(view.memory.n_late, 0);
+    ck_assert_uint_eq(view.memory.n_backoffs, 0);
     /* Another one takes its place meanwhile; who succeeds is forgotten. */
     alone(&view);
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
     fails(&view, STEP_AWAIT_SYNC);
-    struct names grown = sync_grown(&view);
+    struct names grown = sync_with_joiners(&view);
     ck_assert(grown.n == 1 && names_has(&grown, "c"));
     const struct step done = { .kind = STEP_WRITE_SYNC, .names = view_names("b", NULL) };
-    sync_note_growth(&view.memory, &view, &done, true);
-    ck_assert_uint_eq(view.memory.n_late, 0);
+    sync_note_add_result(&view.memory, &view, &done, true);
+    ck_assert_uint_eq(view.memory.n_backoffs, 0);
 }
 END_TEST
 
@@ -362,11 +362,11 @@ START_TEST(late_without_room)
     struct view view;
     alone(&view);
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
-    view.memory.n_late = LIMIT_MEMBERS;
+    view.memory.n_backoffs = LIMIT_MEMBERS;
     fails(&view, STEP_AWAIT_SYNC);
-    ck_assert_uint_eq(view.memory.n_late, LIMIT_MEMBERS);
-    ck_assert_ptr_null(sync_late(&view));
-    ck_assert_uint_eq(sync_grown(&view).n, 1);
+    ck_assert_uint_eq(view.memory.n_backoffs, LIMIT_MEMBERS);
+    ck_assert_ptr_null(sync_find_backoff(&view));
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
 }
 END_TEST
 
@@ -379,7 +379,7 @@ static void two_joiners(struct view *view)
 
 static void expect_joins(const struct view *view, const char *name)
 {
-    struct names grown = sync_grown(view);
+    struct names grown = sync_with_joiners(view);
     ck_assert_uint_eq(grown.n, 1);
     ck_assert_msg(names_has(&grown, name), "%s joins", grown.name[0]);
 }
@@ -410,11 +410,11 @@ START_TEST(as_many_as_asked_for)
     struct view view;
     two_joiners(&view);
     view.policy.sync_count = 2;
-    ck_assert_uint_eq(sync_grown(&view).n, 2);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 2);
     view.policy.sync_count = 5;
-    ck_assert_uint_eq(sync_grown(&view).n, 2);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 2);
     view.policy.sync_count = 1;
-    view.store.sync.standbys = view_names("c", NULL);
+    view.dcs.sync.standbys = view_names("c", NULL);
     expect_joins(&view, "c");
 }
 END_TEST
@@ -425,9 +425,9 @@ START_TEST(never_more_than_fit)
     two_joiners(&view);
     view.policy.sync_count = LIMIT_MEMBERS + 1;
     for (int i = 0; i < LIMIT_MEMBERS; i++)
-        names_add(&view.store.sync.standbys, (const char[]){ (char)('k' + i), '\0' });
-    ck_assert(names_full(&view.store.sync.standbys));
-    ck_assert_uint_eq(sync_grown(&view).n, LIMIT_MEMBERS);
+        names_add(&view.dcs.sync.standbys, (const char[]){ (char)('k' + i), '\0' });
+    ck_assert(names_full(&view.dcs.sync.standbys));
+    ck_assert_uint_eq(sync_with_joiners(&view).n, LIMIT_MEMBERS);
 }
 END_TEST
 
@@ -446,12 +446,14 @@ START_TEST(higher_priority_joins_before_the_other_leaves)
     struct view view;
     c_is_preferred(&view);
     expect_stays(&view);
-    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_GROW);
+    struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     ck_assert_uint_eq(decision.names.n, 2);
-    view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names = decision.names;
-    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+        decision.names;
+    decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert(decision.names.n == 1 && names_has(&decision.names, "c"));
-    view.store.sync.standbys = view.pg.ssn_names = view.pg.ssn_disk_names = decision.names;
+    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+        decision.names;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -468,13 +470,14 @@ START_TEST(no_replacement)
     if (_i == 2)
         view_edit_walsender(&view, "c")->streaming = false;
     if (_i == 3) /* strict mode can keep a name that is no member's */
-        view.store.sync.standbys = view_names("away", NULL);
-    if (_i == 4) { /* that is for sync_keep */
+        view.dcs.sync.standbys = view_names("away", NULL);
+    if (_i == 4) { /* that is for sync_standbys_to_keep */
         view_edit_peer(&view, "b")->has_key = false;
         c->member.tags.sync_priority = 1;
-        view.memory.late[view.memory.n_late++] = (struct late){ .name = "c", .retry_at = view.now };
+        view.memory.backoffs[view.memory.n_backoffs++] =
+            (struct sync_backoff){ .name = "c", .retry_at = view.now };
     }
-    ck_assert_uint_eq(sync_grown(&view).n, 1);
+    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
 }
 END_TEST
 
@@ -482,13 +485,13 @@ END_TEST
 static void c_fails(struct view *view, int how)
 {
     view->policy.max_lag_on_syncnode = 100;
-    view->store.sync.standbys = view_names("c", NULL);
+    view->dcs.sync.standbys = view_names("c", NULL);
     view->pg.n_walsenders = how == 0 ? 1 : 2;
     view->pg.walsenders[1].flush = VIEW_LSN - 101;
     view_edit_peer(view, "c")->walsender_gone = mono_add(view->now, -1000);
     sync_note_failures(view);
     sync_note_failures(view); /* the same failure in the next cycle */
-    view->store.sync.standbys = view_names("b", NULL);
+    view->dcs.sync.standbys = view_names("b", NULL);
     view->pg.n_walsenders = 2;
     view->pg.walsenders[1].flush = VIEW_LSN;
     sync_note_failures(view);
@@ -497,25 +500,25 @@ static void c_fails(struct view *view, int how)
 static void expect_probation(struct view *view, int64_t for_ms)
 {
     view->now = mono_add(view->now, for_ms - 1);
-    ck_assert_uint_eq(sync_grown(view).n, 1);
+    ck_assert_uint_eq(sync_with_joiners(view).n, 1);
     view->now = mono_add(view->now, 1);
-    ck_assert_uint_eq(sync_grown(view).n, 2);
+    ck_assert_uint_eq(sync_with_joiners(view).n, 2);
 }
 
 START_TEST(flapping_standby_waits_longer_each_time)
 {
     struct view view;
     c_is_preferred(&view);
-    for (int64_t for_ms = SYNC_GROW_RETRY_MS; for_ms < 20000; for_ms *= 2) {
+    for (int64_t for_ms = SYNC_ADD_RETRY_MS; for_ms < 20000; for_ms *= 2) {
         c_fails(&view, _i);
         expect_probation(&view, for_ms);
     }
-    view.now = mono_add(view.now, SYNC_LATE_MAX_MS + 1);
+    view.now = mono_add(view.now, SYNC_BACKOFF_MAX_MS + 1);
     c_fails(&view, _i);
-    view.store.sync.standbys.n = 0; /* a missing standby is added at once */
+    view.dcs.sync.standbys.n = 0; /* a missing standby is added at once */
     expect_joins(&view, "c");
-    view.store.sync.standbys = view_names("b", NULL);
-    expect_probation(&view, SYNC_GROW_RETRY_MS);
+    view.dcs.sync.standbys = view_names("b", NULL);
+    expect_probation(&view, SYNC_ADD_RETRY_MS);
 }
 END_TEST
 
@@ -525,9 +528,9 @@ START_TEST(failed_replacement_is_not_repeated_at_once)
     c_is_preferred(&view);
     view.memory.n_failed = LIMIT_MEMBERS; /* names of former members */
     const struct step step = { .kind = STEP_AWAIT_SYNC, .names = view_names("b", "c") };
-    sync_note_growth(&view.memory, &view, &step, false);
+    sync_note_add_result(&view.memory, &view, &step, false);
     ck_assert(!sync_on_probation(&view, "b"));
-    expect_probation(&view, SYNC_GROW_RETRY_MS);
+    expect_probation(&view, SYNC_ADD_RETRY_MS);
 }
 END_TEST
 
@@ -542,7 +545,7 @@ START_TEST(replay_lag_replaces_in_pause)
     view_edit_walsender(&view, "b")->replay = VIEW_LSN - 101;
     expect_stays(&view);
     view_edit_peer(&view, "b")->replay_owed = true;
-    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_SHRINK);
+    struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     SAYS(decision, "maximum_lag_on_syncnode");
 }
 END_TEST
@@ -555,12 +558,12 @@ START_TEST(names_for_a_set)
     struct view view;
     view_of_leader(&view);
     const struct names nobody = { .n = 0 }, b = view_names("b", NULL);
-    ck_assert_int_eq(sync_ssn_for(&view, &b), SSN_NAMES);
-    ck_assert_int_eq(sync_ssn_for(&view, &nobody), SSN_EMPTY);
+    ck_assert_int_eq(sync_names_kind_for(&view, &b), SYNC_NAMES_LIST);
+    ck_assert_int_eq(sync_names_kind_for(&view, &nobody), SYNC_NAMES_EMPTY);
     view.policy.sync_strict = true;
-    ck_assert_int_eq(sync_ssn_for(&view, &nobody), SSN_NOBODY);
+    ck_assert_int_eq(sync_names_kind_for(&view, &nobody), SYNC_NAMES_PLACEHOLDER);
     view.policy.sync_on = false;
-    ck_assert_int_eq(sync_ssn_for(&view, &nobody), SSN_EMPTY);
+    ck_assert_int_eq(sync_names_kind_for(&view, &nobody), SYNC_NAMES_EMPTY);
 }
 END_TEST
 
@@ -570,7 +573,7 @@ START_TEST(confirmed)
     struct view view;
     two_joiners(&view);
     ck_assert_uint_eq(sync_confirmed(&view), LSN_NONE);
-    view.store.sync.standbys = view_names("b", "c");
+    view.dcs.sync.standbys = view_names("b", "c");
     view_edit_walsender(&view, "c")->flush -= 10;
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 10);
     view_edit_walsender(&view, "b")->flush -= 20;

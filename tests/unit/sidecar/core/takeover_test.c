@@ -3,8 +3,8 @@
 
 #include "sidecar/core/await.h"
 #include "sidecar/core/checkpoint.h"
-#include "sidecar/core/preempt.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/sync.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -31,8 +31,8 @@ static void stopping(void)
 
 static void released(void)
 {
-    view.lease.owns_key = view.store.leader_exists = false;
-    view.store.holder.released = true;
+    view.lease.owns_key = view.dcs.leader_exists = false;
+    view.dcs.holder.released = true;
 }
 
 START_TEST(the_key_goes_when_every_process_is_exiting)
@@ -66,11 +66,11 @@ END_TEST
 START_TEST(suspended_fencing_needs_the_processes_gone)
 {
     view_of_leader(&view);
-    view.guard.lifted = true;
+    view.guard.fencing_suspended = true;
     view_ask_failover(&view, "a", "b");
-    ck_assert(!planned().steps[1].until_inert);
+    ck_assert(!planned().steps[1].until_no_commits);
     view.guard.exiting = true;
-    ck_assert(!view_is_inert(&view) && view_is_primary(&view));
+    ck_assert(!view_cannot_commit(&view) && view_is_primary(&view));
 }
 END_TEST
 
@@ -102,10 +102,10 @@ START_TEST(a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint)
     expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_YES);
     expect(&plan.steps[5], STEP_STOP_FAST, AWAIT_NOT_YET);
     expect(&plan.steps[6], STEP_KILL_TREE, AWAIT_NOT_YET);
-    view.store.n_peers = 0; /* the successor has left the cluster */
+    view.dcs.n_peers = 0; /* the successor has left the cluster */
     expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_YES);
     view.guard.tree_alive = false;
-    ck_assert(!view_is_inert(&view));
+    ck_assert(!view_cannot_commit(&view));
 }
 END_TEST
 
@@ -114,7 +114,7 @@ START_TEST(a_server_that_is_shut_down_is_left_to_exit)
     view_of_leader(&view);
     stopping();
     view.pg.shutdown_at = VIEW_LSN;
-    view.store.leader_exists = false; /* the watch is ahead of the release's reply */
+    view.dcs.leader_exists = false; /* the watch is ahead of the release's reply */
     ck_assert(!decide_interrupts(ACT_HANDOVER, decide(&view).action));
     released();
     DECIDES(&view, "stopping", ACT_WAIT);
@@ -130,7 +130,7 @@ START_TEST(the_control_file_of_a_starting_server_is_not_believed)
     view.guard.stop_requested = true;
     const struct plan plan = planned();
     ck_assert_int_eq(plan.steps[0].kind, STEP_STOP_FAST);
-    ck_assert(!plan.steps[0].until_inert && !plan.steps[1].until_inert);
+    ck_assert(!plan.steps[0].until_no_commits && !plan.steps[1].until_no_commits);
 }
 END_TEST
 
@@ -138,11 +138,11 @@ START_TEST(an_asynchronous_handover_waits_for_the_exit)
 {
     view_of_leader(&view);
     view.policy.sync_on = false;
-    view.store.sync = (struct sync_state){ .exists = false };
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_ask_failover(&view, "a", "b");
     const struct plan plan = planned();
-    ck_assert(plan.steps[1].hurry && !plan.steps[1].until_inert);
+    ck_assert(plan.steps[1].urgent && !plan.steps[1].until_no_commits);
 }
 END_TEST
 
@@ -166,9 +166,9 @@ START_TEST(a_successor_first_catches_up_with_replay)
     struct walsender *sender = view_edit_walsender(&view, "b");
     sender->replay = sender->flush - (9 << 20);
     const struct plan plan = planned();
-    ck_assert(plan.steps[0].optional && plan.steps[1].hurry);
+    ck_assert(plan.steps[0].optional && plan.steps[1].urgent);
     expect(&plan.steps[0], STEP_AWAIT_REPLAY, AWAIT_NOT_YET);
-    ck_assert(plan_gives_way(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_SHRINK));
+    ck_assert(plan_is_preempted(ACT_HANDOVER, STEP_AWAIT_REPLAY, ACT_SYNC_REMOVE));
     view.guard.stop_requested = true;
     ck_assert_int_eq(planned().steps[0].deadline_ms, 1000);
     sender->replay = sender->flush - (7 << 20);
@@ -183,7 +183,7 @@ START_TEST(a_stopping_primary_wakes_its_standby_but_keeps_it)
     view_of_leader(&view);
     view.guard.stop_requested = true;
     view_edit_walsender(&view, "b")->replay = view.pg.position;
-    view.pg.stalled_ms = SYNC_OVERLOOKED_MS;
+    view.pg.stalled_ms = SYNC_WAKEUP_MS;
     DECIDES(&view, "stop-primary", ACT_SYNC_WAKE);
     view.pg.stalled_ms = 0;
     view_edit_peer(&view, "b")->member.tags.nosync = true;
@@ -193,19 +193,19 @@ END_TEST
 
 START_TEST(checkpoints_repeat_while_they_shrink)
 {
-    ck_assert(!checkpoint_repeats(1, 0, CHECKPOINT_SHORT_MS));
-    ck_assert(checkpoint_repeats(1, 0, 4000));
-    ck_assert(checkpoint_repeats(2, 4000, 1900));
-    ck_assert(!checkpoint_repeats(2, 4000, 2000));
-    ck_assert(!checkpoint_repeats(CHECKPOINT_ROUNDS_MAX, 4000, 400));
+    ck_assert(!checkpoint_should_repeat(1, 0, CHECKPOINT_SHORT_MS));
+    ck_assert(checkpoint_should_repeat(1, 0, 4000));
+    ck_assert(checkpoint_should_repeat(2, 4000, 1900));
+    ck_assert(!checkpoint_should_repeat(2, 4000, 2000));
+    ck_assert(!checkpoint_should_repeat(CHECKPOINT_ROUNDS_MAX, 4000, 400));
 }
 END_TEST
 
 static void promoted(int64_t ago_ms)
 {
     view_of_leader(&view);
-    view.store.sync.standbys.n = 0;
-    view.pg.ssn = view.pg.ssn_disk = SSN_EMPTY;
+    view.dcs.sync.standbys.n = 0;
+    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view.pg.n_walsenders = 0;
     view.pg.checkpointed = false;
     view.memory.promoted_at = mono_add(view.now, -ago_ms);
@@ -217,14 +217,14 @@ START_TEST(the_first_checkpoint_waits_for_a_standby)
     promoted(CHECKPOINT_POSTPONED_MS - 1);
     DECIDES(&view, "idle", ACT_WAIT);
     view.pg.slots_differ = true;
-    PLANS(&view, ACT_SETTLE, "member slots, write history?");
+    PLANS(&view, ACT_POST_PROMOTION, "member slots, write history?");
     promoted(CHECKPOINT_POSTPONED_MS);
-    PLANS(&view, ACT_SETTLE, "write history?, checkpoint");
+    PLANS(&view, ACT_POST_PROMOTION, "write history?, checkpoint");
     promoted(1000);
     view_edit_peer(&view, "b")->data_id_revision = VIEW_KEY_REVISION + 1; /* it has to rewind */
     ck_assert(checkpoint_is_due(&view));
     promoted(1000);
-    view.store.sync.standbys = view_names("b", NULL);
+    view.dcs.sync.standbys = view_names("b", NULL);
     ck_assert(checkpoint_is_due(&view));
     promoted(1000);
     view.policy.sync_on = false;
@@ -238,13 +238,13 @@ START_TEST(a_fresh_primary_wakes_for_its_slots_and_its_standby)
     machine_init(&machine, &view, (struct mono){ 1 }, 0);
     promoted(300);
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
-    ck_assert_int_eq(machine_pace(&machine).in_ms, 200);
+    ck_assert_int_eq(machine_next_cycle(&machine).in_ms, 200);
     view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
-    ck_assert(machine_pace(&machine).busy);
+    ck_assert(machine_next_cycle(&machine).busy);
     view.policy.sync_on = false;
-    ck_assert(!machine_pace(&machine).busy);
+    ck_assert(!machine_next_cycle(&machine).busy);
     promoted(SYNC_EXPECTED_MS);
-    ck_assert(!machine_pace(&machine).busy);
+    ck_assert(!machine_next_cycle(&machine).busy);
 }
 END_TEST
 

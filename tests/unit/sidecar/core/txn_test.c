@@ -14,37 +14,37 @@ static struct view view;
 static struct keeper keeper;
 static struct step step;
 static struct plan_memory memory;
-static struct store_step_input input;
-static struct store_step op;
+static struct dcs_step_input input;
+static struct dcs_step op;
 
 /* Every key has a revision of its own, so that a comparison with the wrong one shows. */
 static void reset(void (*situation)(struct view *))
 {
     situation(&view);
-    view.store.leader_mod_revision = 101;
-    view.store.holder.mod_revision = 11;
-    view.store.sync.mod_revision = 12;
-    view.store.config_mod_revision = 13;
-    view.store.failsafe_mod_revision = 14;
-    view.store.renewed_mod_revision = 15;
-    view.store.failover.mod_revision = 16;
+    view.dcs.leader_mod_revision = 101;
+    view.dcs.holder.mod_revision = 11;
+    view.dcs.sync.mod_revision = 12;
+    view.dcs.config_mod_revision = 13;
+    view.dcs.failsafe_mod_revision = 14;
+    view.dcs.renewed_mod_revision = 15;
+    view.dcs.failover.mod_revision = 16;
     view.lease.id = VIEW_LEASE;
     view.lease.mod_revision = 102;
     keeper = (struct keeper){ .policy.ttl_ms = VIEW_TTL_MS, .lease = view.lease };
     step = (struct step){ .kind = STEP_MAX };
     memory = (struct plan_memory){ .flush = LSN_NONE };
-    input = (struct store_step_input){ .step = &step,
-                                       .view = &view,
-                                       .memory = &memory,
-                                       .self = "a",
-                                       .now = now,
-                                       .deadline = MONO_NEVER };
+    input = (struct dcs_step_input){ .step = &step,
+                                     .view = &view,
+                                     .memory = &memory,
+                                     .self = "a",
+                                     .now = now,
+                                     .deadline = MONO_NEVER };
 }
 
 static enum err_code begin(enum step_kind kind)
 {
     step.kind = kind;
-    return store_step_begin(&op, &keeper, &input, NULL);
+    return dcs_step_begin(&op, &keeper, &input, NULL);
 }
 
 /* "leader.create=0 -> leader@700 -sync": comparisons, then puts with their lease, and deletions. */
@@ -96,7 +96,7 @@ START_TEST(bootstrap)
     SENDS(STEP_WRITE_INITIALIZE, "initialize.create=0 -> initialize");
     ck_assert_uint_eq(op.txn.system_id, 42);
     SENDS(STEP_CLAIM, "initialize.create=0 sync.mod=12 -> initialize sync");
-    view.store.sync = (struct sync_state){ .exists = true, .leader = "b" };
+    view.dcs.sync = (struct sync_state){ .exists = true, .leader = "b" };
     SENDS(STEP_CLAIM, "initialize.create=0 -> initialize");
 
     input.initialize.value = "";
@@ -121,54 +121,55 @@ END_TEST
 
 START_TEST(steps_need_a_lease_or_the_key)
 {
-    static const enum step_kind with_key[] = { STEP_MARK_LIFTED,    STEP_RELEASE_KEY,
-                                               STEP_WRITE_SYNC,     STEP_DELETE_SYNC,
-                                               STEP_DROP_CONFIRMED, STEP_WRITE_HISTORY };
+    static const enum step_kind with_key[] = { STEP_RECORD_SUSPENSION, STEP_RELEASE_KEY,
+                                               STEP_WRITE_SYNC,        STEP_DELETE_SYNC,
+                                               STEP_DROP_CONFIRMED,    STEP_WRITE_HISTORY };
     reset(view_of_leaderless);
     for (size_t at = 0; at < sizeof(with_key) / sizeof(with_key[0]); at++)
         REFUSES(with_key[at]);
     keeper.lease.id = 0;
     REFUSES(STEP_CREATE_INITIALIZE);
-    REFUSES(STEP_TAKE_KEY);
+    REFUSES(STEP_ACQUIRE_KEY);
     REFUSES(STEP_REVOKE_LEASE);
-    ck_assert(store_step_handles(STEP_TAKE_KEY) && !store_step_handles(STEP_PROMOTE));
+    ck_assert(dcs_step_handles(STEP_ACQUIRE_KEY) && !dcs_step_handles(STEP_PROMOTE));
 }
 END_TEST
 
 START_TEST(take_compares_what_was_decided_on)
 {
     reset(view_of_leaderless);
-    SENDS(STEP_TAKE_KEY, "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 failsafe.mod=14 "
-                         "renewed.mod=15 -> leader@700 holder renewed");
-    ck_assert_int_eq(keeper.lease.tried, VIEW_LEASE);
+    SENDS(STEP_ACQUIRE_KEY,
+          "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 failsafe.mod=14 "
+          "renewed.mod=15 -> leader@700 holder renewed");
+    ck_assert_int_eq(keeper.lease.acquire_attempt_id, VIEW_LEASE);
     ck_assert_int_eq(op.deadline.ms, now.ms + 3000);
     ck_assert_str_eq(op.txn.holder.name, "a");
     ck_assert(op.txn.holder.lease_id == VIEW_LEASE && !op.txn.holder.released);
     memory.config_mod_revision = 3;
     memory.sync_mod_revision = 4;
-    SENDS(STEP_TAKE_KEY, "leader.create=0 holder.mod=11 sync.mod=4 config.mod=3 failsafe.mod=14 "
-                         "renewed.mod=15 -> leader@700 holder renewed");
-    view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
-    REFUSES(STEP_TAKE_KEY);
+    SENDS(STEP_ACQUIRE_KEY, "leader.create=0 holder.mod=11 sync.mod=4 config.mod=3 failsafe.mod=14 "
+                            "renewed.mod=15 -> leader@700 holder renewed");
+    view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
+    REFUSES(STEP_ACQUIRE_KEY);
     reset(view_of_leader);
-    REFUSES(STEP_TAKE_KEY);
+    REFUSES(STEP_ACQUIRE_KEY);
 }
 END_TEST
 
 START_TEST(retake_ignores_our_own_trace)
 {
     reset(view_of_leader);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     view.policy.failsafe = true;
-    view.store.failsafe = view_names("a", "b");
-    view.store.failsafe_committed = true;
-    view.lease.promised_until = view.lease.held_until;
+    view.dcs.failsafe = view_names("a", "b");
+    view.dcs.failsafe_committed = true;
+    view.lease.failsafe_until = view.lease.held_until;
     for (int owns = 0; owns < 2; owns++) {
         view.lease.owns_key = owns;
         view.lease.keyless = !owns;
         keeper.lease = view.lease;
-        SENDS(STEP_TAKE_KEY, "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 "
-                             "failsafe.mod=14 -> leader@700 holder renewed");
+        SENDS(STEP_ACQUIRE_KEY, "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 "
+                                "failsafe.mod=14 -> leader@700 holder renewed");
     }
 }
 END_TEST
@@ -189,9 +190,9 @@ START_TEST(adoption)
     ck_assert_int_eq(op.adoption.guard_deadline.ms, view.guard.deadline.ms);
     view.guard.has_deadline = false;
     REFUSES(STEP_ADOPT_KEY);
-    view.guard.lifted = true;
+    view.guard.fencing_suspended = true;
     SENDS(STEP_ADOPT_KEY, sent);
-    ck_assert(op.txn.holder.lifted);
+    ck_assert(op.txn.holder.fencing_suspended);
     ck_assert_int_eq(op.adoption.guard_deadline.ms, MONO_NEVER.ms);
     view.guard.lease_id = 0;
     REFUSES(STEP_ADOPT_KEY);
@@ -201,20 +202,20 @@ END_TEST
 START_TEST(fencing_suspension)
 {
     reset(view_of_leader);
-    SENDS(STEP_MARK_LIFTED, LEADING "holder.mod=11 config.mod=13 -> holder");
-    ck_assert(op.txn.holder.lifted);
-    SENDS_NOTHING(STEP_CLEAR_LIFTED);
-    view.store.holder.lifted = true;
-    SENDS(STEP_CLEAR_LIFTED, LEADING "holder.mod=11 -> holder");
-    ck_assert(!op.txn.holder.lifted);
+    SENDS(STEP_RECORD_SUSPENSION, LEADING "holder.mod=11 config.mod=13 -> holder");
+    ck_assert(op.txn.holder.fencing_suspended);
+    SENDS_NOTHING(STEP_CLEAR_SUSPENSION);
+    view.dcs.holder.fencing_suspended = true;
+    SENDS(STEP_CLEAR_SUSPENSION, LEADING "holder.mod=11 -> holder");
+    ck_assert(!op.txn.holder.fencing_suspended);
     keeper.lease.owns_key = false;
-    REFUSES(STEP_CLEAR_LIFTED);
+    REFUSES(STEP_CLEAR_SUSPENSION);
     view.guard.tree_alive = false;
-    SENDS(STEP_CLEAR_LIFTED, "holder.mod=11 -> holder");
-    view.guard.lifted = true;
-    REFUSES(STEP_CLEAR_LIFTED);
-    view.store.holder.exists = false;
-    SENDS_NOTHING(STEP_CLEAR_LIFTED);
+    SENDS(STEP_CLEAR_SUSPENSION, "holder.mod=11 -> holder");
+    view.guard.fencing_suspended = true;
+    REFUSES(STEP_CLEAR_SUSPENSION);
+    view.dcs.holder.exists = false;
+    SENDS_NOTHING(STEP_CLEAR_SUSPENSION);
 }
 END_TEST
 
@@ -222,12 +223,12 @@ START_TEST(release_ends_the_holding_before_it_is_sent)
 {
     reset(view_of_leader);
     SENDS(STEP_RELEASE_KEY, LEADING "-> -leader holder");
-    ck_assert(op.txn.holder.released && !lease_holds(&keeper.lease, now));
+    ck_assert(op.txn.holder.released && !lease_is_held(&keeper.lease, now));
     reset(view_of_leader);
     (void)text_copy(step.name, sizeof(step.name), "b");
     SENDS(STEP_RELEASE_KEY, LEADING "-> -leader holder failover");
     ck_assert_str_eq(op.txn.candidate, "b");
-    store_step_failed(&op, &keeper, ERR_TIMEOUT, now);
+    dcs_step_failed(&op, &keeper, ERR_TIMEOUT, now);
     ck_assert(keeper.lease.id == 0 && keeper.effects.revoke == 0);
 }
 END_TEST
@@ -237,19 +238,19 @@ START_TEST(revocation_marks_our_own_record)
     reset(view_of_leader);
     SENDS_NOTHING(STEP_REVOKE_LEASE);
     ck_assert(op.revokes);
-    view.store.leader_exists = false;
+    view.dcs.leader_exists = false;
     SENDS(STEP_REVOKE_LEASE, "leader.create=0 holder.mod=11 -> holder");
     ck_assert(op.revokes && op.txn.holder.released && !keeper.lease.owns_key);
-    view.store.holder.released = true;
+    view.dcs.holder.released = true;
     SENDS_NOTHING(STEP_REVOKE_LEASE);
-    view.store.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
+    view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
     SENDS_NOTHING(STEP_REVOKE_LEASE);
-    view.store.holder.exists = false;
+    view.dcs.holder.exists = false;
     SENDS_NOTHING(STEP_REVOKE_LEASE);
-    store_step_revoking(&op, &keeper, now);
+    dcs_step_revoking(&op, &keeper, now);
     ck_assert_int_eq(keeper.lease.id, 0);
     keeper.lease.id = 900;
-    store_step_revoking(&op, &keeper, now);
+    dcs_step_revoking(&op, &keeper, now);
     ck_assert_int_eq(keeper.lease.id, 900);
 }
 END_TEST
@@ -264,29 +265,29 @@ START_TEST(sync_compares_the_data_of_its_members)
     SENDS(STEP_WRITE_SYNC, LEADING "sync.mod=12 datab.mod<=50 datac.mod<=50 -> sync");
     SENDS(STEP_DELETE_SYNC, LEADING "sync.mod=12 -> -sync");
     REFUSES(STEP_WRITE_DATA_ID);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     SENDS_NOTHING(STEP_DELETE_SYNC);
     input.data_id = 9;
     SENDS(STEP_WRITE_DATA_ID, "sync.mod=0 -> data");
     ck_assert_uint_eq(op.txn.data_id, 9);
-    SENDS_NOTHING(STEP_ASK_OUT);
-    ck_assert(op.asks_out);
+    SENDS_NOTHING(STEP_REQUEST_SYNC_REMOVAL);
+    ck_assert(op.requests_sync_removal);
 }
 END_TEST
 
 START_TEST(other_keys)
 {
     reset(view_of_leader);
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     SENDS_NOTHING(STEP_DROP_CONFIRMED);
     SENDS_NOTHING(STEP_CLEAR_FAILOVER);
     SENDS_NOTHING(STEP_WRITE_HISTORY);
-    view.store.confirmed_exists = view.store.failover.exists = input.has_value = true;
+    view.dcs.confirmed_exists = view.dcs.failover.exists = input.has_value = true;
     SENDS(STEP_DROP_CONFIRMED, LEADING "-> -confirmed");
     SENDS(STEP_CLEAR_FAILOVER, "failover.mod=16 -> failover");
     SENDS(STEP_WRITE_HISTORY, "leader.create=100 -> history");
     SENDS_NOTHING(STEP_GUARD_DEADLINE);
-    ck_assert(keeper.effects.offer);
+    ck_assert(keeper.effects.send_deadline);
 }
 END_TEST
 
@@ -300,7 +301,7 @@ START_TEST(transactions_beside_the_steps)
     ck_assert_str_eq(words(&txn), "leader.create=100 leader.lease=700 sync.mod=12 "
                                   "confirmed.mod=17 -> renewed confirmed");
     txn_init(&txn, "a");
-    txn_name_failsafe(&txn, &keeper.lease, 14);
+    txn_put_failsafe(&txn, &keeper.lease, 14);
     ck_assert_str_eq(words(&txn), "leader.create=100 failsafe.mod=14 leader.mod=102 -> failsafe");
     txn_init(&txn, "a");
     lease_move_txn(&(struct lease_move){ .lease_id = 900, .holder_revision = 11 }, &keeper.lease,
@@ -312,22 +313,22 @@ END_TEST
 static enum err_code applied(enum step_kind kind, int64_t revision)
 {
     op.kind = kind;
-    return store_step_applied(&op, &keeper, &memory,
-                              &(struct lease_taken){ .revision = revision, .now = now }, NULL);
+    return dcs_step_applied(&op, &keeper, &memory,
+                            &(struct lease_acquisition){ .revision = revision, .now = now }, NULL);
 }
 
 START_TEST(results_update_the_lease_and_the_plan)
 {
     reset(view_of_leaderless);
-    ck_assert_int_eq(begin(STEP_TAKE_KEY), ERR_OK);
-    ck_assert_int_eq(applied(STEP_TAKE_KEY, 200), ERR_OK);
+    ck_assert_int_eq(begin(STEP_ACQUIRE_KEY), ERR_OK);
+    ck_assert_int_eq(applied(STEP_ACQUIRE_KEY, 200), ERR_OK);
     ck_assert(keeper.lease.owns_key && keeper.lease.create_revision == 200);
     ck_assert(applied(STEP_WRITE_SYNC, 201) == ERR_OK && memory.sync_mod_revision == 201);
     ck_assert(applied(STEP_WRITE_CONFIG, 202) == ERR_OK && memory.config_mod_revision == 202);
     op.adoption.lease_id = 900;
     ck_assert(applied(STEP_ADOPT_KEY, 203) == ERR_OK && keeper.lease.mod_revision == 203);
-    ck_assert_int_eq(applied(STEP_TAKE_KEY, 204), ERR_CONFLICT);
-    store_step_failed(&op, &keeper, ERR_TIMEOUT, now);
+    ck_assert_int_eq(applied(STEP_ACQUIRE_KEY, 204), ERR_CONFLICT);
+    dcs_step_failed(&op, &keeper, ERR_TIMEOUT, now);
     ck_assert_int_eq(keeper.lease.id, 900);
 }
 END_TEST
@@ -336,14 +337,14 @@ START_TEST(a_take_in_doubt_revokes_the_lease)
 {
     reset(view_of_leaderless);
     ck_assert_int_eq(begin(STEP_CLEAR_FAILOVER), ERR_OK);
-    store_step_failed(&op, &keeper, ERR_TIMEOUT, now);
-    ck_assert_int_eq(begin(STEP_TAKE_KEY), ERR_OK);
-    store_step_failed(&op, &keeper, ERR_CONFLICT, now);
+    dcs_step_failed(&op, &keeper, ERR_TIMEOUT, now);
+    ck_assert_int_eq(begin(STEP_ACQUIRE_KEY), ERR_OK);
+    dcs_step_failed(&op, &keeper, ERR_CONFLICT, now);
     ck_assert_int_eq(keeper.lease.id, VIEW_LEASE);
-    store_step_failed(&op, &keeper, ERR_TIMEOUT, now);
+    dcs_step_failed(&op, &keeper, ERR_TIMEOUT, now);
     ck_assert(keeper.lease.id == 0 && keeper.effects.revoke == VIEW_LEASE);
     keeper.lease.id = VIEW_LEASE;
-    store_step_failed(&op, &keeper, ERR_NOT_FOUND, now);
+    dcs_step_failed(&op, &keeper, ERR_NOT_FOUND, now);
     ck_assert_int_eq(keeper.effects.expired, VIEW_LEASE);
 }
 END_TEST

@@ -17,7 +17,7 @@ START_TEST(situations)
     view_of_standby(&view);
     DECIDES(&view, "idle", ACT_WAIT);
     view_of_leaderless(&view);
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     view_of_lost_postmaster(&view);
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
     view_of_stopped(&view);
@@ -68,11 +68,11 @@ START_TEST(who_leads)
     view_of_leader(&view);
     ck_assert(view_self_leads(&view));
     ck_assert(!view_other_leads(&view));
-    view.store.leader_create_revision++;
+    view.dcs.leader_create_revision++;
     ck_assert(!view_self_leads(&view));
     ck_assert(!view_other_leads(&view)); /* the name is still ours */
-    view.store.leader_create_revision--;
-    view.store.leader_exists = false;
+    view.dcs.leader_create_revision--;
+    view.dcs.leader_exists = false;
     ck_assert(!view_self_leads(&view));
     ck_assert(!view_other_leads(&view));
     view_of_standby(&view);
@@ -87,7 +87,7 @@ START_TEST(finds_by_name)
     view_of_leader(&view);
     view_add_peer(&view, "c");
     view_add_walsender(&view, "c");
-    ck_assert_ptr_eq(view_peer(&view, "c"), &view.store.peers[1]);
+    ck_assert_ptr_eq(view_peer(&view, "c"), &view.dcs.peers[1]);
     ck_assert_ptr_null(view_peer(&view, "d"));
     ck_assert_ptr_eq(view_walsender(&view, "c"), &view.pg.walsenders[1]);
     ck_assert_ptr_null(view_walsender(&view, "d"));
@@ -100,11 +100,11 @@ START_TEST(confirmed)
     struct view view;
     view_of_standby(&view);
     ck_assert(view_has_confirmed(&view));
-    view.store.confirmed_lsn = VIEW_LSN;
+    view.dcs.confirmed_lsn = VIEW_LSN;
     ck_assert(view_has_confirmed(&view));
-    view.store.confirmed_lsn = VIEW_LSN + 1;
+    view.dcs.confirmed_lsn = VIEW_LSN + 1;
     ck_assert(!view_has_confirmed(&view));
-    view.store.confirmed_exists = false;
+    view.dcs.confirmed_exists = false;
     ck_assert(view_has_confirmed(&view));
 }
 END_TEST
@@ -130,26 +130,26 @@ START_TEST(successor_in_sync_mode)
     struct peer *c = view_add_peer(&view, "c");
     c->member.receive_lsn = VIEW_LSN + 100;
     ck_assert_str_eq(view_ready_successor(&view)->member.name, "b");
-    view.store.sync.standbys.n = 0;
+    view.dcs.sync.standbys.n = 0;
     ck_assert_ptr_null(view_ready_successor(&view));
 }
 END_TEST
 
 /* S6: while the newest /sync is being written nothing is wrong yet, before the store was read nothing known. */
-START_TEST(distrusts_store)
+START_TEST(distrusts_dcs)
 {
     struct view view;
     view_of_standby(&view);
-    ck_assert(!view_distrusts_store(&view));
-    view.store.same_cluster = false;
-    ck_assert(view_distrusts_store(&view));
-    view.store.recording = true;
-    ck_assert(!view_distrusts_store(&view));
-    view.store.recording = false;
+    ck_assert(!view_distrusts_dcs(&view));
+    view.dcs.same_cluster = false;
+    ck_assert(view_distrusts_dcs(&view));
+    view.dcs.recording = true;
+    ck_assert(!view_distrusts_dcs(&view));
+    view.dcs.recording = false;
     view.accept_restored = true;
-    ck_assert(!view_distrusts_store(&view));
-    view.accept_restored = view.store.loaded = false;
-    ck_assert(!view_distrusts_store(&view));
+    ck_assert(!view_distrusts_dcs(&view));
+    view.accept_restored = view.dcs.loaded = false;
+    ck_assert(!view_distrusts_dcs(&view));
 }
 END_TEST
 
@@ -182,7 +182,7 @@ START_TEST(successor_without_sync)
 {
     struct view view;
     view_of_leader(&view);
-    view.store.sync = (struct sync_state){ .exists = false };
+    view.dcs.sync = (struct sync_state){ .exists = false };
     struct peer *b = view_edit_peer(&view, "b"), *c = view_add_peer(&view, "c");
     b->member.streaming = c->member.streaming = true;
     c->member.receive_lsn = VIEW_LSN + 100;
@@ -191,7 +191,7 @@ START_TEST(successor_without_sync)
     ck_assert_ptr_eq(view_ready_successor(&view), b);
     b->member.receive_lsn = c->member.receive_lsn = VIEW_LSN - (1 << 20) - 1;
     ck_assert_ptr_null(view_ready_successor(&view));
-    view.store.optime = LSN_NONE;
+    view.dcs.optime = LSN_NONE;
     ck_assert_ptr_nonnull(view_ready_successor(&view));
 }
 END_TEST
@@ -203,10 +203,10 @@ START_TEST(forgets_a_former_leader)
                              .rewind_checked = true,
                              .clone_unproven = true,
                              .handed_over = true,
-                             .n_late = 1 };
+                             .n_backoffs = 1 };
     memory_forget_leader(&memory);
     ck_assert(!memory.rewind_failed && !memory.rewind_checked && !memory.clone_unproven);
-    ck_assert_uint_eq(memory.n_late, 0);
+    ck_assert_uint_eq(memory.n_backoffs, 0);
     ck_assert(memory.handed_over);
 }
 END_TEST
@@ -217,11 +217,11 @@ START_TEST(failover_is_due)
     struct view view;
     view_of_leader(&view);
     view_ask_failover(&view, "a", "b");
-    view.store.failover.scheduled = true;
+    view.dcs.failover.scheduled = true;
     ck_assert(view_failover_due(&view));
     view.policy.pause = true;
     ck_assert(!view_failover_due(&view));
-    view.store.failover.scheduled = false;
+    view.dcs.failover.scheduled = false;
     ck_assert(view_failover_due(&view));
 }
 END_TEST
@@ -238,10 +238,10 @@ START_TEST(clone_source)
     ck_assert_str_eq(view_clone_source(&view), "c");
     c->member.role = MEMBER_ROLE_PRIMARY; /* it has better things to do */
     ck_assert_str_eq(view_clone_source(&view), "d");
-    view.orders.reinit = true;
+    view.requests.reinit = true;
     ck_assert_str_eq(view_clone_source(&view), "d");
-    view.orders.from_leader = true;
-    ck_assert_str_eq(view_clone_source(&view), view.store.leader);
+    view.requests.from_leader = true;
+    ck_assert_str_eq(view_clone_source(&view), view.dcs.leader);
 }
 END_TEST
 
@@ -252,9 +252,9 @@ START_TEST(fresh_primary)
     view_of_leader(&view);
     view.pg.checkpointed = false;
     view.memory.promoted_at = view.now;
-    ck_assert(view_fresh_primary(&view));
+    ck_assert(view_just_promoted(&view));
     view.pg.state = PG_STOPPING;
-    ck_assert(!view_fresh_primary(&view));
+    ck_assert(!view_just_promoted(&view));
 }
 END_TEST
 
@@ -266,16 +266,16 @@ START_TEST(a_confirmed_position_older_than_the_kept_history)
     for (uint32_t i = 0; i < LIMIT_TIMELINES; i++)
         view.pg.timeline.entries[i] =
             (struct timeline_entry){ 300 - LIMIT_TIMELINES + i, 5000 + i };
-    view.store.confirmed_exists = true;
-    view.store.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, 1000 } } };
-    view.store.confirmed_lsn = 2000;
+    view.dcs.confirmed_exists = true;
+    view.dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, 1000 } } };
+    view.dcs.confirmed_lsn = 2000;
     ck_assert(!view_has_confirmed(&view)); /* nothing shows that the cluster took this way */
-    view.store.history_end = view.pg.timeline.entries[LIMIT_TIMELINES - 1];
+    view.dcs.history_end = view.pg.timeline.entries[LIMIT_TIMELINES - 1];
     ck_assert(view_has_confirmed(&view));
-    view.store.confirmed_lsn = 5001;
+    view.dcs.confirmed_lsn = 5001;
     ck_assert(!view_has_confirmed(&view));
-    view.store.confirmed_lsn = 2000;
-    view.store.confirmed.tli = 299;
+    view.dcs.confirmed_lsn = 2000;
+    view.dcs.confirmed.tli = 299;
     ck_assert(!view_has_confirmed(&view));
 }
 END_TEST
@@ -286,7 +286,7 @@ int main(void)
     TCase *tests = tcase_create("view");
     tcase_add_test(tests, situations);
     tcase_add_test(tests, lease_holds_until);
-    tcase_add_test(tests, distrusts_store);
+    tcase_add_test(tests, distrusts_dcs);
     tcase_add_test(tests, who_is_primary);
     tcase_add_test(tests, who_leads);
     tcase_add_test(tests, finds_by_name);

@@ -24,9 +24,9 @@ static void votes(const char *name, lsn_t position)
 static void race(void)
 {
     view_of_leaderless(&view);
-    view.store.holder.mod_revision = RACE;
-    view.store.sync.standbys = view_names("a", "c");
-    view.store.sync.quorum = 1;
+    view.dcs.holder.mod_revision = RACE;
+    view.dcs.sync.standbys = view_names("a", "c");
+    view.dcs.sync.quorum = 1;
     view.pg.upstream[0] = '\0';
     view.pg.final_position = VIEW_LSN;
     view_edit_peer(&view, "b")->asked = true;
@@ -38,11 +38,11 @@ START_TEST(needs_a_vote)
     race();
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "too few voters");
-    ck_assert(decision.refuses && decision.ask_peers);
+    ck_assert(decision.race_blocked && decision.poll_peers);
     votes("c", VIEW_LSN);
-    ck_assert(!DECIDES(&view, "race", ACT_TAKE).accepts_loss);
+    ck_assert(!DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
     view_edit_peer(&view, "c")->vote.revision = VOTE_OF_PATRONI;
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -56,7 +56,7 @@ START_TEST(vote_that_does_not_count)
     if (_i == 1)
         c->vote.revision--;
     if (_i == 2)
-        view.store.sync.mod_revision = RACE + 1;
+        view.dcs.sync.mod_revision = RACE + 1;
     if (_i == 3) { /* it is no rival, but it has more */
         c->member.tags.nofailover = true;
         votes("c", VIEW_LSN + 1);
@@ -68,7 +68,7 @@ START_TEST(vote_that_does_not_count)
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     bool ahead = _i >= 3;
     SAYS(decision, ahead ? "failover --candidate c" : "waiting for other voters");
-    ck_assert(decision.refuses == ahead && decision.ask_peers);
+    ck_assert(decision.race_blocked == ahead && decision.poll_peers);
 }
 END_TEST
 
@@ -79,9 +79,9 @@ START_TEST(only_voters_count)
     view_add_peer(&view, "e");
     votes("d", VIEW_LSN);
     ck_assert_int_eq(vote_missing(&view), 1);
-    names_add(&view.store.sync.standbys, "d");
+    names_add(&view.dcs.sync.standbys, "d");
     ck_assert_int_eq(vote_missing(&view), 0);
-    view.store.sync.quorum = 2;
+    view.dcs.sync.quorum = 2;
     ck_assert_int_eq(vote_missing(&view), 1);
     ck_assert(vote_is_out_of_reach(&view));
     view_edit_peer(&view, "c")->asked = false;
@@ -92,16 +92,16 @@ END_TEST
 START_TEST(last_leader_has_everything)
 {
     race();
-    names_add(&view.store.sync.standbys, "d");
-    view.store.sync.quorum = 2;
+    names_add(&view.dcs.sync.standbys, "d");
+    view.dcs.sync.quorum = 2;
     votes("b", VIEW_LSN + 1);
     DECIDES(&view, "race", ACT_WAIT);
     votes("b", VIEW_LSN);
-    DECIDES(&view, "race", ACT_TAKE);
+    DECIDES(&view, "race", ACT_ACQUIRE);
     race();
-    view.store.sync.leader[0] = 'a';
-    view.store.sync.standbys = view_names("b", "c");
-    DECIDES(&view, "race", ACT_TAKE);
+    view.dcs.sync.leader[0] = 'a';
+    view.dcs.sync.standbys = view_names("b", "c");
+    DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST
 
@@ -110,18 +110,18 @@ START_TEST(manual_failover_accepts_the_loss)
     race();
     view_ask_failover(&view, "", "a");
     view.policy.ttl_ms = _i == 0 ? 3000 : VIEW_TTL_MS;
-    view.store.failover.age_ms = _i == 0 ? 1499 : 1999;
+    view.dcs.failover.age_ms = _i == 0 ? 1499 : 1999;
     DECIDES(&view, "race", ACT_WAIT); /* the votes may still come */
-    view.store.failover.age_ms++;
+    view.dcs.failover.age_ms++;
     view_add_peer(&view, "d");
     DECIDES(&view, "race", ACT_WAIT);
     votes("d", VIEW_LSN + 1); /* not a voter */
-    ck_assert(DECIDES(&view, "race", ACT_TAKE).accepts_loss);
+    ck_assert(DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
     votes("c", VIEW_LSN + 1);
     struct decision decision = DECIDES(&view, "race", ACT_WAIT);
     SAYS(decision, "failover --candidate c");
     votes("c", VIEW_LSN);
-    ck_assert(!DECIDES(&view, "race", ACT_TAKE).accepts_loss);
+    ck_assert(!DECIDES(&view, "race", ACT_ACQUIRE).accepts_loss);
 }
 END_TEST
 
@@ -145,8 +145,8 @@ START_TEST(keeps_streaming_while_the_leader_may_serve)
 {
     race();
     view.pg.upstream[0] = 'b';
-    view.store.holder.released = false;
-    view.store.holder.lease_gone = view.store.holder.lifted = _i == 1;
+    view.dcs.holder.released = false;
+    view.dcs.holder.lease_gone = view.dcs.holder.fencing_suspended = _i == 1;
     DECIDES(&view, "race", ACT_WAIT);
 }
 END_TEST
@@ -154,11 +154,11 @@ END_TEST
 START_TEST(has_no_vote)
 {
     race();
-    view.store.leader_exists = _i == 0;
+    view.dcs.leader_exists = _i == 0;
     view.pg.state = _i == 1 ? PG_STOPPING : PG_UP;
-    view.store.sync.quorum = _i != 2;
+    view.dcs.sync.quorum = _i != 2;
     if (_i == 3)
-        names_remove(&view.store.sync.standbys, "a");
+        names_remove(&view.dcs.sync.standbys, "a");
     ck_assert_uint_eq(vote_cast(&view).position, LSN_NONE);
 }
 END_TEST
@@ -167,12 +167,12 @@ static struct txn narrowed(void)
 {
     const struct step step = { .kind = STEP_NARROW_SYNC };
     const struct plan_memory memory = { .flush = LSN_NONE };
-    const struct store_step_input input = {
+    const struct dcs_step_input input = {
         .step = &step, .view = &view, .memory = &memory, .self = "a", .deadline = MONO_NEVER
     };
     struct keeper keeper = { .lease = view.lease };
-    struct store_step op;
-    ck_assert_int_eq(store_step_begin(&op, &keeper, &input, NULL), ERR_OK);
+    struct dcs_step op;
+    ck_assert_int_eq(dcs_step_begin(&op, &keeper, &input, NULL), ERR_OK);
     return op.txn;
 }
 
@@ -180,8 +180,8 @@ START_TEST(handover_names_who_has_the_shutdown_record)
 {
     view_of_lost_postmaster(&view);
     view_add_peer(&view, "c");
-    view.store.sync.standbys = view_names("b", "c");
-    view.store.sync.quorum = 1;
+    view.dcs.sync.standbys = view_names("b", "c");
+    view.dcs.sync.quorum = 1;
     votes("b", VIEW_LSN + 1);
     votes("c", VIEW_LSN);
     ck_assert_uint_eq(narrowed().n_writes, 0); /* after a crash there is no such record */

@@ -26,8 +26,8 @@ START_TEST(it_does_not_become_leader)
     struct member member = { .role = MEMBER_ROLE_REPLICA };
     view_of_leaderless(&view);
     view.guard.watchdog_failed = true;
-    ck_assert(DECIDES(&view, "race", ACT_WAIT).refuses);
-    machine_show(&machine, &member);
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    machine_fill_member(&machine, &member);
     ck_assert(member.tags.nofailover);
 
     view_of_nothing(&view);
@@ -36,7 +36,7 @@ START_TEST(it_does_not_become_leader)
 
     view_of_lost_postmaster(&view);
     view.guard.watchdog_failed = true;
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     DECIDES(&view, "watchdog-failed", ACT_RELEASE);
 }
 END_TEST

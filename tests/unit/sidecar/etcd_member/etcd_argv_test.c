@@ -30,7 +30,7 @@ static struct config_managed_etcd managed(void)
 static bool has(const struct etcd_argv *argv, const char *word)
 {
     for (size_t at = 0; at < argv->n; at++) {
-        if (strcmp(argv->word[at], word) == 0)
+        if (strcmp(argv->args[at], word) == 0)
             return true;
     }
     return false;
@@ -39,7 +39,7 @@ static bool has(const struct etcd_argv *argv, const char *word)
 static bool mentions(const struct etcd_argv *argv, const char *part)
 {
     for (size_t at = 0; at < argv->n; at++) {
-        if (strstr(argv->word[at], part) != NULL)
+        if (strstr(argv->args[at], part) != NULL)
             return true;
     }
     return false;
@@ -63,8 +63,8 @@ static struct etcd_argv build(enum etcd_begin begin, int64_t ttl_ms)
 START_TEST(begins)
 {
     struct etcd_argv argv = build(ETCD_BEGIN_NEW, 10000);
-    ck_assert_str_eq(argv.word[0], "/usr/bin/etcd");
-    ck_assert_ptr_null(argv.word[argv.n]);
+    ck_assert_str_eq(argv.args[0], "/usr/bin/etcd");
+    ck_assert_ptr_null(argv.args[argv.n]);
     ck_assert(has(&argv, "--initial-cluster-state=new"));
     ck_assert(has(&argv, "--initial-cluster=n2=http://n2.example:2380"));
     ck_assert(has(&argv, "--initial-cluster-token=demo-1"));
@@ -74,7 +74,7 @@ START_TEST(begins)
     ck_assert(has(&argv, "--initial-cluster=n2=u,m1=v"));
     ck_assert(has(&argv, "--initial-cluster-state=existing"));
     etcd_argv_done(&argv);
-    argv = build(ETCD_BEGIN_AGAIN, 10000);
+    argv = build(ETCD_BEGIN_EXISTING, 10000);
     ck_assert(!mentions(&argv, "state=new") && !mentions(&argv, "force"));
     etcd_argv_done(&argv);
     argv = build(ETCD_BEGIN_FORCE, 10000);
@@ -86,12 +86,12 @@ END_TEST
 /* Part 3: 50 ms and 500 ms when ttl < 6 s. fsync stays on. */
 START_TEST(pace)
 {
-    struct etcd_argv argv = build(ETCD_BEGIN_AGAIN, 5000);
+    struct etcd_argv argv = build(ETCD_BEGIN_EXISTING, 5000);
     ck_assert(has(&argv, "--heartbeat-interval=50"));
     ck_assert(has(&argv, "--election-timeout=500"));
     ck_assert(!mentions(&argv, "fsync"));
     etcd_argv_done(&argv);
-    argv = build(ETCD_BEGIN_AGAIN, 6000);
+    argv = build(ETCD_BEGIN_EXISTING, 6000);
     ck_assert(has(&argv, "--heartbeat-interval=100"));
     ck_assert(has(&argv, "--election-timeout=1000"));
     etcd_argv_done(&argv);
@@ -103,7 +103,7 @@ START_TEST(tls)
 {
     struct config_managed_etcd etcd = managed();
     static char cert[] = "/c", key[] = "/k", ca[] = "/a";
-    struct etcd_argv argv = build(ETCD_BEGIN_AGAIN, 10000);
+    struct etcd_argv argv = build(ETCD_BEGIN_EXISTING, 10000);
     ck_assert(!mentions(&argv, "cert"));
     etcd_argv_done(&argv);
     etcd.cert = cert;

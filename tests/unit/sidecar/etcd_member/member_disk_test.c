@@ -73,12 +73,12 @@ static struct member_disk_facts scan(void)
 START_TEST(empty)
 {
     struct member_disk_facts facts = scan();
-    ck_assert(!facts.data && !facts.pgdata && !facts.mark && !facts.complete);
-    ck_assert_str_eq(facts.trouble, "");
+    ck_assert(!facts.data && !facts.pgdata && !facts.marker && !facts.complete);
+    ck_assert_str_eq(facts.last_error, "");
     make_dir(etcd_dir);
     make_dir(pgdata);
     facts = scan();
-    ck_assert(!facts.data && !facts.pgdata && !facts.mark);
+    ck_assert(!facts.data && !facts.pgdata && !facts.marker);
 }
 END_TEST
 
@@ -113,22 +113,22 @@ START_TEST(marks)
     make_file("pg/pgvigil", "mark.json",
               "{\"cluster\": \"ab\", \"member\": \"cd\", \"generation\": 1}");
     struct member_disk_facts facts = scan();
-    ck_assert(facts.mark && !facts.complete);
-    ck_assert_uint_eq(facts.is.cluster_id, 0xab);
-    ck_assert_uint_eq(facts.is.member_id, 0xcd);
-    ck_assert_int_eq(facts.is.generation, 1);
+    ck_assert(facts.marker && !facts.complete);
+    ck_assert_uint_eq(facts.contents.cluster_id, 0xab);
+    ck_assert_uint_eq(facts.contents.member_id, 0xcd);
+    ck_assert_int_eq(facts.contents.generation, 1);
     make_file("etcd/pgvigil", "mark.json", "{\"cluster\": \"ab\", \"member\": \"ce\"}");
     facts = scan();
-    ck_assert(facts.mark && !facts.complete);
-    ck_assert_uint_eq(facts.is.member_id, 0xce); /* etcd's volume tells whose the data are */
+    ck_assert(facts.marker && !facts.complete);
+    ck_assert_uint_eq(facts.contents.member_id, 0xce); /* etcd's volume tells whose the data are */
     make_file("etcd/pgvigil", "mark.json", "rubbish");
     facts = scan();
-    ck_assert(facts.mark && !facts.complete);
-    ck_assert_uint_eq(facts.is.member_id, 0xcd);
+    ck_assert(facts.marker && !facts.complete);
+    ck_assert_uint_eq(facts.contents.member_id, 0xcd);
     make_file("pg/pgvigil", "mark.json", "");
     facts = scan();
-    ck_assert(facts.mark);
-    ck_assert_uint_eq(facts.is.cluster_id, 0);
+    ck_assert(facts.marker);
+    ck_assert_uint_eq(facts.contents.cluster_id, 0);
 }
 END_TEST
 
@@ -138,7 +138,7 @@ static void stop(void *arg)
 }
 
 static struct member_disk_facts run(struct member_disk *disk, struct loop *loop,
-                                    enum member_disk_job kind, const struct member_mark *mark)
+                                    enum member_disk_job kind, const struct member_marker *mark)
 {
     member_disk_run(disk, kind, mark);
     ck_assert(member_disk_busy(disk));
@@ -156,23 +156,23 @@ START_TEST(jobs)
     loop_run(loop);
     ck_assert_ptr_nonnull(member_disk_facts(disk));
 
-    const struct member_mark mark = { UINT64_MAX, 7, 3 };
-    struct member_disk_facts facts = run(disk, loop, MEMBER_DISK_MARK, &mark);
-    ck_assert(facts.mark && facts.complete);
-    ck_assert_uint_eq(facts.is.cluster_id, UINT64_MAX);
-    ck_assert_int_eq(facts.is.generation, 3);
-    facts = run(disk, loop, MEMBER_DISK_FORGET, NULL);
-    ck_assert(!facts.mark);
+    const struct member_marker mark = { UINT64_MAX, 7, 3 };
+    struct member_disk_facts facts = run(disk, loop, MEMBER_DISK_WRITE_MARKER, &mark);
+    ck_assert(facts.marker && facts.complete);
+    ck_assert_uint_eq(facts.contents.cluster_id, UINT64_MAX);
+    ck_assert_int_eq(facts.contents.generation, 3);
+    facts = run(disk, loop, MEMBER_DISK_REMOVE_MARKER, NULL);
+    ck_assert(!facts.marker);
 
     make_file("etcd/data/member/wal", "0.wal", "");
     facts = run(disk, loop, MEMBER_DISK_SET_ASIDE, NULL);
     ck_assert(!facts.data);
-    ck_assert_str_eq(facts.trouble, "");
+    ck_assert_str_eq(facts.last_error, "");
     char command[256];
     (void)snprintf(command, sizeof(command), "%s/member", etcd_dir);
     ck_assert_int_ne(access(command, F_OK), 0);
     facts = run(disk, loop, MEMBER_DISK_SET_ASIDE, NULL); /* there is nothing: said, not hidden */
-    ck_assert_str_ne(facts.trouble, "");
+    ck_assert_str_ne(facts.last_error, "");
 
     member_disk_run(disk, MEMBER_DISK_SCAN, NULL); /* freed while it runs */
     member_disk_free(disk);
@@ -196,7 +196,7 @@ START_TEST(few_are_kept_aside)
     make_file("etcd/data/member.old-1000000001/wal", "0.wal", "");
     make_file("etcd/data/member.old-1000000002/wal", "0.wal", "");
     make_file("etcd/data/member/wal", "0.wal", "");
-    ck_assert_str_eq(run(disk, loop, MEMBER_DISK_SET_ASIDE, NULL).trouble, "");
+    ck_assert_str_eq(run(disk, loop, MEMBER_DISK_SET_ASIDE, NULL).last_error, "");
     ck_assert(!exists("member") && !exists("member.old-1000000001"));
     ck_assert(exists("member.old-1000000002/wal/0.wal"));
     member_disk_free(disk);
@@ -209,7 +209,7 @@ START_TEST(newest_stays_after_the_clock_was_set_back)
     make_file("etcd/data/member.old-9000000001/wal", "0.wal", "");
     make_file("etcd/data/member.old-9000000002/wal", "0.wal", "");
     make_file("etcd/data/member/wal", "0.wal", "");
-    ck_assert_int_eq(member_disk_give_up(&config, NULL), ERR_OK);
+    ck_assert_int_eq(member_disk_discard(&config, NULL), ERR_OK);
     ck_assert(!exists("member") && !exists("member.old-9000000001"));
     ck_assert(exists("member.old-9000000002"));
 }
@@ -225,7 +225,7 @@ START_TEST(unreadable_is_not_empty)
     struct member_disk_facts facts = scan();
     ck_assert(facts.data);
     ck_assert(facts.pgdata);
-    ck_assert_str_ne(facts.trouble, "");
+    ck_assert_str_ne(facts.last_error, "");
 }
 END_TEST
 

@@ -63,7 +63,7 @@ static void answer(void *arg, int events)
     (void)events;
     if (recv(connection->fd, request, sizeof(request), 0) > 0 &&
         connection->node->membership != NULL) {
-        const char *body = membership_status(connection->node->membership)->formation;
+        const char *body = membership_status(connection->node->membership)->peer_status;
         (void)snprintf(head, sizeof(head),
                        "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
                        strlen(body));
@@ -245,7 +245,7 @@ static bool all_voters(void)
     for (size_t at = 0; at < world.n; at++) {
         if (world.nodes[at].membership == NULL || !status(at)->voter ||
             status(at)->voters != (int)world.n ||
-            strstr(status(at)->formation, "\"mark\": true") == NULL)
+            strstr(status(at)->peer_status, "\"mark\": true") == NULL)
             return false;
     }
     return true;
@@ -262,7 +262,7 @@ static bool all_of_one_generation(void)
     static const char key[] = "\"generation\": ";
     long long first = 0;
     for (size_t at = 0; at < world.n; at++) {
-        const char *word = strstr(status(at)->formation, key);
+        const char *word = strstr(status(at)->peer_status, key);
         long long generation = word == NULL ? 0 : strtoll(word + sizeof(key) - 1, NULL, 10);
         if (generation == 0 || (at > 0 && generation != first))
             return false;
@@ -273,12 +273,12 @@ static bool all_of_one_generation(void)
 
 static bool first_without_quorum(void)
 {
-    return status(0)->trouble != NULL && strstr(status(0)->trouble, "no quorum") != NULL;
+    return status(0)->warning != NULL && strstr(status(0)->warning, "no quorum") != NULL;
 }
 
 static bool first_waits(void)
 {
-    return status(0)->trouble != NULL && strstr(status(0)->trouble, "waiting for w's") != NULL;
+    return status(0)->warning != NULL && strstr(status(0)->warning, "waiting for w's") != NULL;
 }
 
 static bool first_stopped(void)
@@ -288,7 +288,7 @@ static bool first_stopped(void)
 
 static bool first_has_pgdata(void)
 {
-    return strstr(status(0)->formation, "\"pgdata\": true") != NULL;
+    return strstr(status(0)->peer_status, "\"pgdata\": true") != NULL;
 }
 
 static void stop_loop(void *arg)
@@ -313,7 +313,7 @@ static void wait_until(bool (*look)(void), const char *what, int ms)
     while (up + 1 < world.n && world.nodes[up].membership == NULL)
         up++;
     ck_assert_msg(left_ms > 0, "%s: not within %d ms; %s says %s", what, ms, world.nodes[up].name,
-                  status(up)->formation);
+                  status(up)->peer_status);
 }
 
 /* --- tests --- */
@@ -352,14 +352,14 @@ END_TEST
 
 static bool first_is_troubled(void)
 {
-    return status(0)->trouble != NULL &&
-           strstr(status(0)->trouble, "cannot use the etcd data") != NULL;
+    return status(0)->warning != NULL &&
+           strstr(status(0)->warning, "cannot use the etcd data") != NULL;
 }
 
 static bool first_is_marked(void)
 {
-    return status(0)->trouble == NULL && status(0)->voter &&
-           strstr(status(0)->formation, "\"member\": \"0\"") == NULL;
+    return status(0)->warning == NULL && status(0)->voter &&
+           strstr(status(0)->peer_status, "\"member\": \"0\"") == NULL;
 }
 
 /* E1: a mark that could not be written is written once the disk takes it, without a restart. */
@@ -424,8 +424,8 @@ static void commit_two(void)
     for (int left = 2; left > 0; left--) {
         bool done = false;
         const struct etcd_put put = { .key = "x", .value = "" };
-        struct etcd_call *call =
-            etcd_put(world.nodes[0].etcd, &put, (struct etcd_how){ 5000, ETCD_ANY }, on_put, &done);
+        struct etcd_call *call = etcd_put(world.nodes[0].etcd, &put,
+                                          (struct etcd_options){ 5000, ETCD_ANY }, on_put, &done);
         for (int looks = 0; !done && looks < 250; looks++)
             go_on();
         ck_assert(done);
@@ -440,14 +440,14 @@ static bool others_vote(void)
 
 static bool others_know_themselves(void)
 {
-    return strstr(status(1)->formation, "waiting for n1's") != NULL &&
-           strstr(status(2)->formation, "waiting for n1's") != NULL;
+    return strstr(status(1)->peer_status, "waiting for n1's") != NULL &&
+           strstr(status(2)->peer_status, "waiting for n1's") != NULL;
 }
 
 static bool first_stays_down(void)
 {
-    return status(0)->trouble != NULL &&
-           strstr(status(0)->trouble, "votes in the previous one") != NULL;
+    return status(0)->warning != NULL &&
+           strstr(status(0)->warning, "votes in the previous one") != NULL;
 }
 
 static void order(size_t at, bool join, int wanted)
@@ -515,8 +515,8 @@ END_TEST
 
 static bool orders_are_settled(void)
 {
-    return strstr(status(1)->formation, "\"founds\"") == NULL &&
-           strstr(status(2)->formation, "\"founds\"") == NULL;
+    return strstr(status(1)->peer_status, "\"founds\"") == NULL &&
+           strstr(status(2)->peer_status, "\"founds\"") == NULL;
 }
 
 /* Once it has heard that the other gave way. */

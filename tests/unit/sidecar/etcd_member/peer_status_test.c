@@ -9,38 +9,38 @@
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
-static enum err_code parse(const char *body, const char *name, struct member_word *word)
+static enum err_code parse(const char *body, const char *name, struct member_peer_status *word)
 {
-    return formation_parse(body, strlen(body), name, word, NULL);
+    return peer_status_parse(body, strlen(body), name, word, NULL);
 }
 
 /* What one sidecar writes the other reads. */
 START_TEST(round_trip)
 {
-    const struct member_word word = {
+    const struct member_peer_status word = {
         .data = true,
-        .mark = true,
+        .marker = true,
         .cluster_id = 0xffb905e58512c507,
         .member_id = 0xee606ef98683f60,
         .generation = 2,
-        .wants = true,
+        .wants_to_join = true,
         .tries = 3,
         .running = true,
         .voter = true,
         .leader = 0xf000000000000001,
         .witness = true,
-        .n_heard = 2,
-        .heard = { { 0xee606ef98683f60, 12000 }, { 1, 0 } },
+        .n_contacts = 2,
+        .contacts = { { 0xee606ef98683f60, 12000 }, { 1, 0 } },
     };
-    struct member_word back = { 0 };
-    auto_text struct text json = text_new(FORMATION_MAX);
-    formation_write(&json, "n\"1", &word, "calm\n");
+    struct member_peer_status back = { 0 };
+    auto_text struct text json = text_new(PEER_STATUS_MAX);
+    peer_status_write(&json, "n\"1", &word, "calm\n");
     ck_assert_int_eq(parse(text_str(&json), "n\"1", &back), ERR_OK);
-    auto_text struct text again = text_new(FORMATION_MAX);
-    formation_write(&again, "n\"1", &back, "calm\n");
+    auto_text struct text again = text_new(PEER_STATUS_MAX);
+    peer_status_write(&again, "n\"1", &back, "calm\n");
     ck_assert_str_eq(text_str(&json), text_str(&again));
-    ck_assert(back.data && back.voter && back.witness && back.n_heard == 2);
-    ck_assert_uint_eq(back.heard[0].id, word.heard[0].id);
+    ck_assert(back.data && back.voter && back.witness && back.n_contacts == 2);
+    ck_assert_uint_eq(back.contacts[0].id, word.contacts[0].id);
     ck_assert_uint_eq(back.leader, word.leader);
 }
 END_TEST
@@ -48,8 +48,8 @@ END_TEST
 /* E1: `data`, `pgdata` and `mark` are the contract. */
 START_TEST(contract)
 {
-    auto_text struct text json = text_new(FORMATION_MAX);
-    formation_write(&json, "n1", &(struct member_word){ .pgdata = true }, "");
+    auto_text struct text json = text_new(PEER_STATUS_MAX);
+    peer_status_write(&json, "n1", &(struct member_peer_status){ .pgdata = true }, "");
     auto_json json_t *object = NULL;
     ck_assert_int_eq(json_parse(text_str(&json), json.len, "n1", &object, NULL), ERR_OK);
     ck_assert(json_is_false(json_object_get(object, "data")));
@@ -62,12 +62,12 @@ END_TEST
 /* E1: who has not looked at its disk yet, or is somebody else, has not answered. */
 START_TEST(no_answer)
 {
-    struct member_word word;
-    auto_text struct text json = text_new(FORMATION_MAX);
-    formation_write_starting(&json, "n1");
+    struct member_peer_status word;
+    auto_text struct text json = text_new(PEER_STATUS_MAX);
+    peer_status_write_starting(&json, "n1");
     ck_assert_int_eq(parse(text_str(&json), "n1", &word), ERR_PROTOCOL);
     text_clear(&json);
-    formation_write(&json, "n2", &(struct member_word){ 0 }, "");
+    peer_status_write(&json, "n2", &(struct member_peer_status){ 0 }, "");
     ck_assert_int_eq(parse(text_str(&json), "n1", &word), ERR_PROTOCOL);
     static const char *const wrong[] = {
         "",
@@ -86,16 +86,16 @@ END_TEST
 /* The largest word fits its buffer. */
 START_TEST(fits)
 {
-    struct member_word word = { .n_heard = LIMIT_MEMBERS };
+    struct member_peer_status word = { .n_contacts = LIMIT_MEMBERS };
     char says[LIMIT_REASON];
     char name[LIMIT_NAME];
     memset(says, '"', sizeof(says) - 1);
     memset(name, 'n', sizeof(name) - 1);
     says[sizeof(says) - 1] = name[sizeof(name) - 1] = '\0';
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
-        word.heard[at] = (struct member_heard){ UINT64_MAX, INT64_MAX };
-    auto_text struct text json = text_new(FORMATION_MAX);
-    formation_write(&json, name, &word, says);
+        word.contacts[at] = (struct member_contact){ UINT64_MAX, INT64_MAX };
+    auto_text struct text json = text_new(PEER_STATUS_MAX);
+    peer_status_write(&json, name, &word, says);
     ck_assert(!json.overflow);
 }
 END_TEST
@@ -109,14 +109,14 @@ START_TEST(heard)
         "etcd_network_peer_received_bytes_total{From=\"628170c800dbcee\"} 1.2345e+06\n"
         "etcd_network_peer_received_bytes_total{From=\"84d295b27093a4bc\"} 7732\n"
         "etcd_network_peer_received_bytes_total{From=\"99";
-    struct heard_sample samples[4];
-    ck_assert_uint_eq(heard_parse(metrics, samples, 4), 2);
+    struct traffic_sample samples[4];
+    ck_assert_uint_eq(peer_traffic_parse(metrics, samples, 4), 2);
     ck_assert_uint_eq(samples[0].id, 0x628170c800dbcee);
     ck_assert(samples[0].bytes == 1.2345e+06);
     ck_assert_uint_eq(samples[1].id, 0x84d295b27093a4bc);
     ck_assert(samples[1].bytes == 7732.0);
-    ck_assert_uint_eq(heard_parse(metrics, samples, 1), 1);
-    ck_assert_uint_eq(heard_parse("", samples, 4), 0);
+    ck_assert_uint_eq(peer_traffic_parse(metrics, samples, 1), 1);
+    ck_assert_uint_eq(peer_traffic_parse("", samples, 4), 0);
 }
 END_TEST
 

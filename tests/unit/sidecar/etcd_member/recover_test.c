@@ -22,8 +22,8 @@ static void setup(void)
     for (size_t at = 0; at < N; at++)
         (void)text_copy(view->peers[at].name, LIMIT_NAME, names[at]);
     view->peers[SELF].answered = view->disk_known = view->guard.connected = true;
-    view->peers[SELF].word = (struct member_word){
-        .data = true, .mark = true, .cluster_id = 0xc1, .member_id = 1, .running = true
+    view->peers[SELF].status = (struct member_peer_status){
+        .data = true, .marker = true, .cluster_id = 0xc1, .member_id = 1, .running = true
     };
     view->me = (struct member_self){ .answers = true, .id = 1, .cluster_id = 0xc1 };
 }
@@ -47,12 +47,13 @@ static void expect(bool join, bool force, const char *refusal)
 START_TEST(beside_a_quorum)
 {
     membership.view.peers[OTHER].answered = true;
-    membership.view.peers[OTHER].word = (struct member_word){ .data = true, .voter = true };
+    membership.view.peers[OTHER].status =
+        (struct member_peer_status){ .data = true, .voter = true };
     expect(false, false, "second cluster");
     expect(false, true, "second cluster");
     expect(true, false, "");
     membership.view.peers[OTHER].answered = false;
-    membership.view.list.fresh = true; /* their etcd says it where their sidecars are silent */
+    membership.view.list.current = true; /* their etcd says it where their sidecars are silent */
     expect(false, true, "second cluster");
     expect(true, false, "");
 }
@@ -64,10 +65,11 @@ START_TEST(without_a_quorum)
     expect(false, false, "");
     expect(true, true, "no reachable member");
     membership.view.peers[OTHER].answered = true;
-    membership.view.peers[OTHER].word = (struct member_word){ .data = true, .running = true };
+    membership.view.peers[OTHER].status =
+        (struct member_peer_status){ .data = true, .running = true };
     expect(false, false, "n2 is reachable and has etcd data");
     expect(false, true, "");
-    membership.view.peers[OTHER].word.founds = true; /* two orders at once */
+    membership.view.peers[OTHER].status.rebuilding = true; /* two orders at once */
     expect(false, true, "n2 is already rebuilding");
 }
 END_TEST
@@ -79,43 +81,43 @@ START_TEST(not_needed)
     expect(false, true, "nothing to recover");
     expect(true, true, "nothing to recover");
     membership.view.peers[OTHER].answered = true; /* … but there are two */
-    membership.view.peers[OTHER].word =
-        (struct member_word){ .voter = true, .leader = 3, .generation = 1 };
+    membership.view.peers[OTHER].status =
+        (struct member_peer_status){ .voter = true, .leader = 3, .generation = 1 };
     expect(false, true, "nothing to recover");
     expect(true, false, "");
     membership.view.peers[OTHER].answered = false;
     membership.view.me = (struct member_self){ .answers = false };
-    membership.view.list.fresh = true;
+    membership.view.list.current = true;
     membership.view.list.cluster_id = 0xc1;
-    membership.view.peers[SELF].word.data = false;
+    membership.view.peers[SELF].status.data = false;
     expect(true, true, "join it automatically");
     membership.view.list.cluster_id = 0xc2; /* not with the mark of another cluster */
     expect(true, false, "");
 }
 END_TEST
 
-static void agree(bool agreed, enum member_order wanted)
+static void agree(bool agreed, enum member_request wanted)
 {
     membership.recovery.agreed = agreed;
-    membership.recovery.order = membership.view.order = MEMBER_ORDER_FOUND;
-    membership_agree(&membership);
-    ck_assert_int_eq(membership.recovery.order, wanted);
-    ck_assert_int_eq(membership.view.order, wanted);
+    membership.recovery.request = membership.view.request = MEMBER_REQUEST_REBUILD;
+    membership_check_rebuild(&membership);
+    ck_assert_int_eq(membership.recovery.request, wanted);
+    ck_assert_int_eq(membership.view.request, wanted);
 }
 
 /* A quorum that comes back while etcd still ends here is not made an end of. */
 START_TEST(given_up)
 {
     struct member_peer *other = &membership.view.peers[OTHER];
-    agree(false, MEMBER_ORDER_FOUND);
-    other->answered = other->word.founds = true;
-    agree(false, MEMBER_ORDER_NONE);
-    agree(true, MEMBER_ORDER_FOUND); /* it was ordered after us, and gives way itself */
-    other->word = (struct member_word){ .voter = true };
-    agree(false, MEMBER_ORDER_NONE);
-    agree(true, MEMBER_ORDER_NONE);
-    membership.view.unasked = true;
-    agree(true, MEMBER_ORDER_FOUND); /* the order is not carried out meanwhile */
+    agree(false, MEMBER_REQUEST_REBUILD);
+    other->answered = other->status.rebuilding = true;
+    agree(false, MEMBER_REQUEST_NONE);
+    agree(true, MEMBER_REQUEST_REBUILD); /* it was ordered after us, and gives way itself */
+    other->status = (struct member_peer_status){ .voter = true };
+    agree(false, MEMBER_REQUEST_NONE);
+    agree(true, MEMBER_REQUEST_NONE);
+    membership.view.awaits_peers = true;
+    agree(true, MEMBER_REQUEST_REBUILD); /* the order is not carried out meanwhile */
 }
 END_TEST
 

@@ -247,9 +247,9 @@ START_TEST(deadline_and_lift)
     run_until(is_connected);
     ck_assert_int_eq(offer(300, key), ERR_OK);
     ck_assert_int_eq(start(sleeper, true, key), ERR_OK);
-    guard_lift_deadline(world.client, (struct guard_cookie){ 0 }, on_done, NULL);
+    guard_suspend_deadline(world.client, (struct guard_cookie){ 0 }, on_done, NULL);
     ck_assert_int_eq(answer(), ERR_OK);
-    ck_assert(status()->lifted && !status()->has_deadline);
+    ck_assert(status()->fencing_suspended && !status()->has_deadline);
     ck_assert_int_eq(offer(100, key), ERR_OK);
     run_until(is_none);
     ck_assert(status()->killed_by_deadline);
@@ -355,9 +355,10 @@ START_TEST(dead_guard)
     ck_assert_int_eq(answer(), ERR_TIMEOUT);
     run_until(is_dead);
     ck_assert(!status()->connected);
-    guard_client_gone(world.client, status()->losses - 1); /* found out before that loss */
+    guard_client_set_gone(world.client,
+                          status()->disconnect_count - 1); /* found out before that loss */
     ck_assert(!status()->gone && status()->child == GUARD_CHILD_RUNNING);
-    guard_client_gone(world.client, status()->losses);
+    guard_client_set_gone(world.client, status()->disconnect_count);
     ck_assert(status()->gone && status()->child == GUARD_CHILD_NONE && !status()->lock_held);
     /* An orphan of ours; its reaper may take a moment. */
     ck_assert_msg(until(world.loop, is_gone, &child, PATIENCE_MS), "process %d still runs", child);
@@ -366,7 +367,7 @@ START_TEST(dead_guard)
     start_guard();
     run_until(is_connected);
     ck_assert(!status()->dead && !status()->gone && status()->guard_since.ms != before.ms);
-    guard_client_gone(world.client, status()->losses);
+    guard_client_set_gone(world.client, status()->disconnect_count);
     ck_assert(!status()->gone);
 }
 END_TEST

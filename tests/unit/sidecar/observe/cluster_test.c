@@ -16,12 +16,12 @@
 static struct loop *loop;
 static struct etcd_cluster servers;
 /* Not on a stack: what a failed check leaves armed still points there. */
-static struct store_node a;
-static struct store_node b;
+static struct dcs_node a;
+static struct dcs_node b;
 
 static void setup_servers(int n)
 {
-    loop = store_nodes_start(&servers, n, &a, NULL);
+    loop = dcs_nodes_start(&servers, n, &a, NULL);
 }
 
 static void setup(void)
@@ -36,7 +36,7 @@ static void setup_three(void)
 
 static void teardown(void)
 {
-    store_nodes_stop(&servers, &a, NULL);
+    dcs_nodes_stop(&servers, &a, NULL);
 }
 
 static bool has_value(const char *name, const char *value)
@@ -50,35 +50,35 @@ static void put_and_see(const char *name, const char *value)
 {
     char key[LIMIT_PATH];
     (void)snprintf(key, sizeof(key), "/service/t/%s", name);
-    store_node_put(&a, key, value);
+    dcs_node_put(&a, key, value);
     WAIT_UNTIL(loop, has_value(name, value));
 }
 
-static bool sees(struct store_node *node, const char *config)
+static bool sees(struct dcs_node *node, const char *config)
 {
     const char *value = cluster_value(node->cluster, "config");
     return value != NULL && strcmp(value, config) == 0;
 }
 
-static bool sees_one(struct store_node *node)
+static bool sees_one(struct dcs_node *node)
 {
     return sees(node, "1");
 }
 
-static bool sees_two(struct store_node *node)
+static bool sees_two(struct dcs_node *node)
 {
     return sees(node, "2");
 }
 
-static bool is_reachable(struct store_node *node)
+static bool is_reachable(struct dcs_node *node)
 {
-    struct view *view = store_node_view(node);
-    bool reachable = view->store.reachable;
+    struct view *view = dcs_node_view(node);
+    bool reachable = view->dcs.reachable;
     free(view);
     return reachable;
 }
 
-static bool is_unreachable(struct store_node *node)
+static bool is_unreachable(struct dcs_node *node)
 {
     return !is_reachable(node);
 }
@@ -87,16 +87,16 @@ static bool is_unreachable(struct store_node *node)
 START_TEST(the_watch_tells)
 {
     int changes = a.changes;
-    store_node_put(&a, "/service/t/config", "1");
-    store_node_put(&a, "/service/t/config", "2");
-    store_node_wait(&a, sees_two, 200);
+    dcs_node_put(&a, "/service/t/config", "1");
+    dcs_node_put(&a, "/service/t/config", "2");
+    dcs_node_wait(&a, sees_two, 200);
     ck_assert_int_gt(a.changes, changes);
     struct cluster_key key;
     ck_assert(cluster_get(a.cluster, "config", &key));
     ck_assert_int_eq(key.mod_revision, key.create_revision + 1);
     put_and_see("config", NULL);
     ck_assert(!cluster_get(a.cluster, "config", &key));
-    store_node_put(&a, "/service/other/config", "3"); /* not ours */
+    dcs_node_put(&a, "/service/other/config", "3"); /* not ours */
     run_for(loop, 100);
     ck_assert(!cluster_get(a.cluster, "config", &key));
 }
@@ -106,65 +106,65 @@ END_TEST
  * */
 START_TEST(the_watch_survives_a_restart)
 {
-    store_node_put(&a, "/service/t/config", "1");
-    store_node_wait(&a, sees_one, 2000);
+    dcs_node_put(&a, "/service/t/config", "1");
+    dcs_node_wait(&a, sees_one, 2000);
     etcd_server_kill(&servers, 0);
-    store_node_wait(&a, is_unreachable, STORE_NODES_TTL_MS);
-    struct view *view = store_node_view(&a);
-    ck_assert(view->store.loaded); /* the last that was seen, with its age */
-    ck_assert_int_ge(view->store.age_ms, 1000);
-    ck_assert(view->store.config_exists);
+    dcs_node_wait(&a, is_unreachable, DCS_NODES_TTL_MS);
+    struct view *view = dcs_node_view(&a);
+    ck_assert(view->dcs.loaded); /* the last that was seen, with its age */
+    ck_assert_int_ge(view->dcs.age_ms, 1000);
+    ck_assert(view->dcs.config_exists);
     free(view);
     etcd_server_start(&servers, 0);
-    store_node_put(&a, "/service/t/config", "2");
-    store_node_wait(&a, sees_two, 2000);
-    store_node_wait(&a, is_reachable, 2000);
-    store_node_put(&a, "/service/t/config", "1");
-    store_node_put(&a, "/service/t/config", "2");
-    store_node_wait(&a, sees_two, 500);
+    dcs_node_put(&a, "/service/t/config", "2");
+    dcs_node_wait(&a, sees_two, 2000);
+    dcs_node_wait(&a, is_reachable, 2000);
+    dcs_node_put(&a, "/service/t/config", "1");
+    dcs_node_put(&a, "/service/t/config", "2");
+    dcs_node_wait(&a, sees_two, 500);
 }
 END_TEST
 
-static bool sees_leader(struct store_node *node)
+static bool sees_leader(struct dcs_node *node)
 {
     return cluster_value(node->cluster, "leader") != NULL;
 }
 
-static bool sees_no_leader(struct store_node *node)
+static bool sees_no_leader(struct dcs_node *node)
 {
     return !sees_leader(node);
 }
 
 /* As a cycle would: again, until nothing is in its way. */
-static bool takes_key(struct store_node *node)
+static bool takes_key(struct dcs_node *node)
 {
-    return store_node_step(node, STEP_TAKE_KEY, "") == ERR_OK;
+    return dcs_node_step(node, STEP_ACQUIRE_KEY, "") == ERR_OK;
 }
 
 /* Bounds of part 3: the etcd member that we watch vanishes without a word, and the leader with it:
  * its key's end is seen within ttl + 1 s, through another member. */
 START_TEST(a_silent_endpoint_is_left)
 {
-    store_node_start(&b, &servers, "b", STORE_NODES_TTL_MS);
+    dcs_node_start(&b, &servers, "b", DCS_NODES_TTL_MS);
     for (int server = 0; server < 3; server++) {
-        store_node_wait(&b, takes_key, 10000);
-        store_node_wait(&b, store_node_holds, 2000);
-        store_node_wait(&a, sees_leader, 5000);
+        dcs_node_wait(&b, takes_key, 10000);
+        dcs_node_wait(&b, dcs_node_holds, 2000);
+        dcs_node_wait(&a, sees_leader, 5000);
         struct mono last = lease_keeper_lease(b.keeper)->held_until;
         etcd_server_signal(&servers, server, SIGSTOP);
-        lease_keeper_suspend(b.keeper, true);
-        store_node_wait(&a, sees_no_leader, STORE_NODES_TTL_MS + 4000);
+        lease_keeper_suspend_renewal(b.keeper, true);
+        dcs_node_wait(&a, sees_no_leader, DCS_NODES_TTL_MS + 4000);
         /* A raft leader that is lost in the same moment extends leases: ttl + 2 x election + ... */
-        ck_assert_int_lt(mono_diff(clock_mono(), last), STORE_NODES_TTL_MS + 2000);
+        ck_assert_int_lt(mono_diff(clock_mono(), last), DCS_NODES_TTL_MS + 2000);
         /* Not thawed: etcd 3.5.16's former raft leader then revokes leases that live. */
         etcd_server_kill(&servers, server);
         etcd_server_start(&servers, server);
-        lease_keeper_suspend(b.keeper, false);
-        keeper_give_up(lease_keeper_state(b.keeper), clock_mono());
-        lease_keeper_run(b.keeper);
+        lease_keeper_suspend_renewal(b.keeper, false);
+        keeper_revoke_lease(lease_keeper_state(b.keeper), clock_mono());
+        lease_keeper_run_effects(b.keeper);
         etcd_server_wait(&servers, b.etcd, server);
     }
-    store_node_stop(&b);
+    dcs_node_stop(&b);
 }
 END_TEST
 
@@ -173,37 +173,37 @@ END_TEST
  * it every 2/5 of the ttl. Where no trace comes the watch is looked at again. */
 START_TEST(at_rest_few_requests)
 {
-    store_node_start(&b, &servers, "b", STORE_NODES_TTL_MS);
-    store_node_wait(&b, store_node_ready, 5000);
-    ck_assert_msg(store_node_step(&b, STEP_TAKE_KEY, "") == ERR_OK, "%s", b.error);
-    store_node_wait(&b, store_node_holds, 2000);
-    run_for(loop, STORE_NODES_TTL_MS / 2);
-    uint64_t of_a = etcd_requests(a.etcd);
-    uint64_t of_b = etcd_requests(b.etcd);
+    dcs_node_start(&b, &servers, "b", DCS_NODES_TTL_MS);
+    dcs_node_wait(&b, dcs_node_ready, 5000);
+    ck_assert_msg(dcs_node_step(&b, STEP_ACQUIRE_KEY, "") == ERR_OK, "%s", b.error);
+    dcs_node_wait(&b, dcs_node_holds, 2000);
+    run_for(loop, DCS_NODES_TTL_MS / 2);
+    uint64_t of_a = etcd_request_count(a.etcd);
+    uint64_t of_b = etcd_request_count(b.etcd);
     for (int part = 0; part < 8; part++) {
-        run_for(loop, STORE_NODES_TTL_MS / 4);
+        run_for(loop, DCS_NODES_TTL_MS / 4);
         ck_assert(is_reachable(&a));
         ck_assert(is_reachable(&b));
     }
-    of_a = etcd_requests(a.etcd) - of_a;
-    of_b = etcd_requests(b.etcd) - of_b;
+    of_a = etcd_request_count(a.etcd) - of_a;
+    of_b = etcd_request_count(b.etcd) - of_b;
     ck_assert_uint_ge(of_a, 8);
     ck_assert_uint_le(of_a, 12);
     ck_assert_uint_ge(of_b, 14);
     ck_assert_uint_le(of_b, 18);
-    lease_keeper_suspend(b.keeper, true);
-    run_for(loop, STORE_NODES_TTL_MS / 2);
-    of_a = etcd_requests(a.etcd);
-    run_for(loop, STORE_NODES_TTL_MS);
-    ck_assert_uint_ge(etcd_requests(a.etcd) - of_a, 4 + 2);
-    store_node_stop(&b);
+    lease_keeper_suspend_renewal(b.keeper, true);
+    run_for(loop, DCS_NODES_TTL_MS / 2);
+    of_a = etcd_request_count(a.etcd);
+    run_for(loop, DCS_NODES_TTL_MS);
+    ck_assert_uint_ge(etcd_request_count(a.etcd) - of_a, 4 + 2);
+    dcs_node_stop(&b);
 }
 END_TEST
 
 /* S6: without /sync, the revision at which it was first missed stands in for its own. */
 START_TEST(identity_without_sync)
 {
-    struct store_identity first = cluster_identity(a.cluster);
+    struct dcs_identity first = cluster_identity(a.cluster);
     ck_assert_uint_eq(first.cluster_id, cluster_id(a.cluster));
     ck_assert(first.cluster_id != 0 && first.sync_revision != 0);
     put_and_see("config", "1");
@@ -211,24 +211,24 @@ START_TEST(identity_without_sync)
 }
 END_TEST
 
-static bool is_another(struct store_node *node)
+static bool is_another(struct dcs_node *node)
 {
-    struct view *view = store_node_view(node);
-    bool loaded = view->store.loaded;
+    struct view *view = dcs_node_view(node);
+    bool loaded = view->dcs.loaded;
     free(view);
     return loaded && cluster_identity(node->cluster).sync_revision < 50;
 }
 
 /* S6: an etcd that was made anew behind our back: nothing of the former one is believed, and the
  * volume is asked about the new one. */
-START_TEST(a_store_made_anew_is_noticed)
+START_TEST(a_dcs_made_anew_is_noticed)
 {
     for (int write = 0; write < 50; write++)
-        store_node_put(&a, "/service/t/config", "1");
+        dcs_node_put(&a, "/service/t/config", "1");
     put_and_see("sync", "{\"leader\":\"b\",\"quorum\":0}");
-    struct view *view = store_node_view(&a);
-    ck_assert(view->store.sync.exists && view->store.config_exists);
-    ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, view->store.sync.mod_revision);
+    struct view *view = dcs_node_view(&a);
+    ck_assert(view->dcs.sync.exists && view->dcs.config_exists);
+    ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, view->dcs.sync.mod_revision);
     ck_assert_int_gt(cluster_identity(a.cluster).sync_revision, 50);
     free(view);
     etcd_server_kill(&servers, 0);
@@ -237,9 +237,9 @@ START_TEST(a_store_made_anew_is_noticed)
     const char *argv[] = { "rm", "-rf", command, NULL };
     tool_run(&servers, argv);
     etcd_server_start(&servers, 0);
-    store_node_wait(&a, is_another, 10000);
-    view = store_node_view(&a);
-    ck_assert(!view->store.sync.exists && !view->store.config_exists);
+    dcs_node_wait(&a, is_another, 10000);
+    view = dcs_node_view(&a);
+    ck_assert(!view->dcs.sync.exists && !view->dcs.config_exists);
     free(view);
 }
 END_TEST
@@ -248,20 +248,20 @@ END_TEST
  * */
 START_TEST(a_wish_is_dated)
 {
-    ck_assert_int_eq(store_node_step(&a, STEP_TAKE_KEY, ""), ERR_OK);
-    store_node_put(&a, "/service/t/failover", "{\"member\":\"b\"}");
-    store_node_put(&a, "/service/t/leader", NULL);
-    store_node_wait(&a, sees_no_leader, 500);
+    ck_assert_int_eq(dcs_node_step(&a, STEP_ACQUIRE_KEY, ""), ERR_OK);
+    dcs_node_put(&a, "/service/t/failover", "{\"member\":\"b\"}");
+    dcs_node_put(&a, "/service/t/leader", NULL);
+    dcs_node_wait(&a, sees_no_leader, 500);
     run_for(loop, 200);
-    struct view *view = store_node_view(&a);
-    ck_assert(view->store.failover.exists && view->store.failover.due);
-    ck_assert(!view->store.failover.after_leader_loss);
-    ck_assert_int_ge(view->store.failover.age_ms, 100);
+    struct view *view = dcs_node_view(&a);
+    ck_assert(view->dcs.failover.exists && view->dcs.failover.due);
+    ck_assert(!view->dcs.failover.after_leader_loss);
+    ck_assert_int_ge(view->dcs.failover.age_ms, 100);
     free(view);
     put_and_see("failover", "{\"member\":\"b\",\"x\":1}");
-    view = store_node_view(&a);
-    ck_assert(view->store.failover.after_leader_loss);
-    ck_assert_int_lt(view->store.failover.age_ms, 200);
+    view = dcs_node_view(&a);
+    ck_assert(view->dcs.failover.after_leader_loss);
+    ck_assert_int_lt(view->dcs.failover.age_ms, 200);
     free(view);
 }
 END_TEST
@@ -281,10 +281,10 @@ START_TEST(a_scheduled_wish_waits)
                        "{\"leader\":\"a\",\"member\":\"b\",\"scheduled_at\":\"%s\"}",
                        clock_iso(when, iso));
         put_and_see("failover", value);
-        struct view *view = store_node_view(&a);
-        ck_assert(view->store.failover.exists);
-        ck_assert_msg(view->store.failover.due == cases[at].due, "%s", value);
-        ck_assert_msg(view->store.failover.stale == cases[at].stale, "%s", value);
+        struct view *view = dcs_node_view(&a);
+        ck_assert(view->dcs.failover.exists);
+        ck_assert_msg(view->dcs.failover.due == cases[at].due, "%s", value);
+        ck_assert_msg(view->dcs.failover.stale == cases[at].stale, "%s", value);
         free(view);
     }
 }
@@ -305,7 +305,7 @@ int main(void)
     tcase_add_test(slow, identity_without_sync);
     tcase_add_test(slow, at_rest_few_requests);
     tcase_add_test(slow, the_watch_survives_a_restart);
-    tcase_add_test(slow, a_store_made_anew_is_noticed);
+    tcase_add_test(slow, a_dcs_made_anew_is_noticed);
     TCase *three = suite_add_slow(suite, "three etcds", 90);
     tcase_add_checked_fixture(three, setup_three, teardown);
     tcase_add_test(three, a_silent_endpoint_is_left);

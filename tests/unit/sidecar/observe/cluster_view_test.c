@@ -10,7 +10,7 @@
 #include "json/json.h"
 
 static struct etcd_table table;
-static struct cluster_words words; /* too large for some stacks */
+static struct parsed_cluster_keys words; /* too large for some stacks */
 
 static void setup(void)
 {
@@ -34,15 +34,15 @@ static void put(const char *name, const char *value)
                                               .lease = 7 });
 }
 
-static const struct store_view *read(void)
+static const struct dcs_view *read(void)
 {
     cluster_view_read(&table, "a", &words);
     return &words.view;
 }
 
-START_TEST(an_empty_store_is_empty)
+START_TEST(an_empty_dcs_is_empty)
 {
-    const struct store_view *view = read();
+    const struct dcs_view *view = read();
     ck_assert(!view->leader_exists && !view->sync.exists && !view->initialize_exists);
     ck_assert(!view->config_exists && !view->failover.exists && !view->confirmed_exists);
     ck_assert(!view->holder.exists);
@@ -73,7 +73,7 @@ START_TEST(every_key_is_read)
                      "\"timeline\":2}");
     put("pgvigil/data/b", "x");
     put("pgvigil/data/c", "y");
-    const struct store_view *view = read();
+    const struct dcs_view *view = read();
     ck_assert_str_eq(view->leader, "b");
     ck_assert_int_eq(view->leader_lease, 7);
     ck_assert(view->holder.released && view->holder.lease_id == 77);
@@ -100,10 +100,10 @@ START_TEST(an_unreadable_key_closes_the_way)
     put("initialize", "garbage");
     put("members/b", "nonsense");
     put("failover", "{{{");
-    const struct store_view *view = read();
+    const struct dcs_view *view = read();
     ck_assert(sync_in_force(&view->sync));
-    ck_assert(!sync_names(&view->sync, "a"));
-    ck_assert(!lease_may_take(&view->holder, 99));
+    ck_assert(!sync_lists_member(&view->sync, "a"));
+    ck_assert(!lease_may_acquire(&view->holder, 99));
     ck_assert(view->confirmed_exists);
     ck_assert_uint_eq(view->confirmed_lsn, UINT64_MAX);
     ck_assert(view->initialize_exists);
@@ -118,7 +118,7 @@ END_TEST
 START_TEST(an_emptied_wish_is_none)
 {
     put("failover", "{}");
-    const struct store_view *view = read();
+    const struct dcs_view *view = read();
     ck_assert(!view->failover.exists);
     ck_assert_int_gt(view->failover.mod_revision, 0);
 }
@@ -132,7 +132,7 @@ START_TEST(history_gives_content_to_its_leader_only)
                    "[2,200,\"x\",\"2026-01-31T00:00:00+00:00\",\"b\"]]");
     put("members/b", "{\"state\":\"running\",\"role\":\"primary\",\"timeline\":3}");
     put("members/c", "{\"state\":\"running\",\"role\":\"replica\",\"timeline\":3}");
-    const struct store_view *view = read();
+    const struct dcs_view *view = read();
     ck_assert_uint_eq(view->peers[0].timeline.tli, 3);
     ck_assert_uint_eq(view->peers[0].timeline.n, 2);
     ck_assert_uint_eq(view->peers[0].timeline.entries[1].switch_at, 200);
@@ -225,7 +225,7 @@ int main(void)
     Suite *suite = suite_create("cluster_view");
     TCase *tcase = tcase_create("view");
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, an_empty_store_is_empty);
+    tcase_add_test(tcase, an_empty_dcs_is_empty);
     tcase_add_test(tcase, a_patroni_standby_has_a_position);
     tcase_add_test(tcase, every_key_is_read);
     tcase_add_test(tcase, an_unreadable_key_closes_the_way);

@@ -53,13 +53,13 @@ static void teardown(void)
 
 START_TEST(nospace_in_the_status_is_reported)
 {
-    ck_assert_ptr_null(etcd_health_trouble(health));
-    etcd_sign(etcd);
+    ck_assert_ptr_null(etcd_health_warning(health));
+    etcd_health_hint(etcd);
     ck_assert(until(loop, has_changed, NULL, 20000));
     ck_assert_ptr_nonnull(strstr(stub.request, "/v3/maintenance/status"));
-    ck_assert_ptr_nonnull(etcd_health_trouble(health));
+    ck_assert_ptr_nonnull(etcd_health_warning(health));
     health = etcd_health_free(health);
-    ck_assert_ptr_null(etcd_health_trouble(health));
+    ck_assert_ptr_null(etcd_health_warning(health));
 }
 END_TEST
 

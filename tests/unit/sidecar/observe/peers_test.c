@@ -16,7 +16,7 @@
 static struct loop *loop;
 static struct http *http;
 static struct peers *peers;
-static struct store_view view; /* too large for some stacks */
+static struct dcs_view view; /* too large for some stacks */
 static struct rest_stub stubs[3];
 static int changes;
 
@@ -41,7 +41,7 @@ static void setup(void)
     http = http_new(loop, 2000);
     peers = peers_new(&(struct peers_spec){
         .loop = loop, .http = http, .username = "u", .password = "p", .changed = on_changed });
-    view = (struct store_view){ 0 };
+    view = (struct dcs_view){ 0 };
     changes = 0;
     rest_stub_start(&stubs[0], loop,
                     "{\"role\":\"replica\",\"xlog\":{\"received_location\":500,"

@@ -40,7 +40,7 @@ static void teardown(void)
 static void await(pg_until_fn *until, const char *what)
 {
     bool met = pg_node_wait(&node, until, NULL, PATIENCE_MS);
-    ck_assert_msg(met, "%s: %s", what, postgres_facts(node.postgres)->trouble);
+    ck_assert_msg(met, "%s: %s", what, postgres_facts(node.postgres)->last_error);
 }
 
 static enum err_code do_step(enum step_kind kind)
@@ -70,17 +70,17 @@ static void listen_elsewhere(void)
 /* A server is asked where it was started, by the next sidecar as well; a new one where it is told to listen. */
 START_TEST(test_another_address)
 {
-    int port = node.postgres->place.port;
+    int port = node.postgres->paths.port;
     listen_elsewhere();
     ck_assert_int_eq(do_step(STEP_WRITE_CONF), ERR_OK);
     pg_node_leave(&node);
     pg_node_open(&node, loop, settings);
     await(pg_node_is_up, "taken over");
-    ck_assert_int_eq(node.postgres->place.port, port);
+    ck_assert_int_eq(node.postgres->paths.port, port);
     stop();
     ck_assert_int_eq(do_step(STEP_START_PRIMARY), ERR_OK);
     await(pg_node_is_up, "started elsewhere");
-    ck_assert_int_ne(node.postgres->place.port, port);
+    ck_assert_int_ne(node.postgres->paths.port, port);
     ck_assert_int_eq(do_step(STEP_CHECKPOINT), ERR_OK);
 }
 END_TEST
@@ -99,7 +99,7 @@ END_TEST
 
 static bool is_up_or_alarmed(struct pg_node *starting, void *arg)
 {
-    return postgres_facts(starting->postgres)->trouble[0] != '\0' ||
+    return postgres_facts(starting->postgres)->last_error[0] != '\0' ||
            alarm_active(postgres_alarms(starting->postgres), ALARM_PROBE_FAILING) ||
            pg_node_is_up(starting, arg);
 }
@@ -125,7 +125,7 @@ START_TEST(test_slow_start_raises_no_alarm)
     struct mono began = clock_mono();
     ck_assert_msg(do_step(STEP_START_STANDBY) == ERR_OK, "%s", node.err.text);
     ck_assert(pg_node_wait(&node, is_up_or_alarmed, NULL, 3 * PATIENCE_MS));
-    ck_assert_msg(pg_node_is_up(&node, NULL), "%s", postgres_facts(node.postgres)->trouble);
+    ck_assert_msg(pg_node_is_up(&node, NULL), "%s", postgres_facts(node.postgres)->last_error);
     ck_assert_int_gt(mono_diff(clock_mono(), began), 8000);
 }
 END_TEST

@@ -55,13 +55,13 @@ static bool is_held(struct pg_node *node, void *arg)
 
 static bool says(struct pg_node *node, void *arg)
 {
-    return strstr(postgres_facts(node->postgres)->trouble, arg) != NULL;
+    return strstr(postgres_facts(node->postgres)->last_error, arg) != NULL;
 }
 
 static void await(struct pg_node *node, pg_until_fn *until, const char *what)
 {
     bool met = pg_node_wait(node, until, (void *)(uintptr_t)what, PATIENCE_MS);
-    ck_assert_msg(met, "%s: %s: %s", node->name, what, postgres_facts(node->postgres)->trouble);
+    ck_assert_msg(met, "%s: %s: %s", node->name, what, postgres_facts(node->postgres)->last_error);
 }
 
 static void clone(void)

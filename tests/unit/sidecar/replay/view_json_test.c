@@ -62,10 +62,10 @@ static void fill_pg(struct pg_view *pg)
     pg->replay_wait = REPLAY_BLOCKED;
     pg->upstream_check = UPSTREAM_REFUSES;
     text_copy(pg->upstream_fault, LIMIT_REASON, "refused");
-    pg->ssn = SSN_FOREIGN;
-    pg->ssn_disk = SSN_NOBODY;
-    fill_names(&pg->ssn_names);
-    fill_names(&pg->ssn_disk_names);
+    pg->sync_names = SYNC_NAMES_FOREIGN;
+    pg->sync_names_disk = SYNC_NAMES_PLACEHOLDER;
+    fill_names(&pg->sync_names_list);
+    fill_names(&pg->sync_names_disk_list);
     memset(pg->walsenders, 0, sizeof(pg->walsenders));
     pg->n_walsenders = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
@@ -73,30 +73,30 @@ static void fill_pg(struct pg_view *pg)
     pg->state_since = MONO_NEVER;
 }
 
-static void fill_store(struct store_view *store)
+static void fill_dcs(struct dcs_view *dcs)
 {
-    memset(store, 1, sizeof(*store));
-    memset(store->leader, 0, LIMIT_NAME);
-    text_copy(store->leader, LIMIT_NAME, "a");
-    memset(&store->sync.leader, 0, LIMIT_NAME);
-    text_copy(store->sync.leader, LIMIT_NAME, "a");
-    fill_names(&store->sync.standbys);
-    fill_names(&store->failsafe);
-    memset(store->holder.name, 0, LIMIT_NAME);
-    text_copy(store->holder.name, LIMIT_NAME, "a");
-    memset(store->failover.leader, 0, LIMIT_NAME);
-    memset(store->failover.candidate, 0, LIMIT_NAME);
-    text_copy(store->failover.leader, LIMIT_NAME, "a");
-    text_copy(store->failover.candidate, LIMIT_NAME, "b");
-    memset(store->with_data, 0, LIMIT_NAME);
-    memset(store->unsaid, 0, LIMIT_NAME);
-    text_copy(store->with_data, LIMIT_NAME, "b");
-    store->initialize = UINT64_MAX;
-    fill_timeline(&store->confirmed);
-    memset(store->peers, 0, sizeof(store->peers));
-    store->n_peers = LIMIT_MEMBERS;
+    memset(dcs, 1, sizeof(*dcs));
+    memset(dcs->leader, 0, LIMIT_NAME);
+    text_copy(dcs->leader, LIMIT_NAME, "a");
+    memset(&dcs->sync.leader, 0, LIMIT_NAME);
+    text_copy(dcs->sync.leader, LIMIT_NAME, "a");
+    fill_names(&dcs->sync.standbys);
+    fill_names(&dcs->failsafe);
+    memset(dcs->holder.name, 0, LIMIT_NAME);
+    text_copy(dcs->holder.name, LIMIT_NAME, "a");
+    memset(dcs->failover.leader, 0, LIMIT_NAME);
+    memset(dcs->failover.candidate, 0, LIMIT_NAME);
+    text_copy(dcs->failover.leader, LIMIT_NAME, "a");
+    text_copy(dcs->failover.candidate, LIMIT_NAME, "b");
+    memset(dcs->with_data, 0, LIMIT_NAME);
+    memset(dcs->unreported, 0, LIMIT_NAME);
+    text_copy(dcs->with_data, LIMIT_NAME, "b");
+    dcs->initialize = UINT64_MAX;
+    fill_timeline(&dcs->confirmed);
+    memset(dcs->peers, 0, sizeof(dcs->peers));
+    dcs->n_peers = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-        struct peer *peer = &store->peers[i];
+        struct peer *peer = &dcs->peers[i];
         memset(peer, 1, sizeof(*peer));
         fill_member(&peer->member, "b");
         fill_timeline(&peer->timeline);
@@ -108,12 +108,12 @@ static void fill_memory(struct memory *memory)
 {
     memset(memory, 1, sizeof(*memory));
     memory->replay.stall = REPLAY_STALL_NO_WAL;
-    memset(memory->promised_to, 0, LIMIT_NAME);
-    memset(memory->late, 0, sizeof(memory->late));
-    memory->n_late = LIMIT_MEMBERS;
+    memset(memory->failsafe_ack_to, 0, LIMIT_NAME);
+    memset(memory->backoffs, 0, sizeof(memory->backoffs));
+    memory->n_backoffs = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        memory->late[i] = (struct late){ "b", 3, 0x3000060, MONO_NEVER };
-    memcpy(memory->failed, memory->late, sizeof(memory->failed));
+        memory->backoffs[i] = (struct sync_backoff){ "b", 3, 0x3000060, MONO_NEVER };
+    memcpy(memory->failed, memory->backoffs, sizeof(memory->failed));
     memory->n_failed = LIMIT_MEMBERS;
 }
 
@@ -127,7 +127,7 @@ static struct view *full_view(void)
     fill_member(&member, "a");
     view->tags = member.tags;
     fill_pg(&view->pg);
-    fill_store(&view->store);
+    fill_dcs(&view->dcs);
     fill_memory(&view->memory);
     return view;
 }
@@ -148,9 +148,9 @@ START_TEST(comes_back)
     ck_assert(json_equal(json, again));
     ck_assert_int_eq(memcmp(&view->lease, &copy->lease, offsetof(struct lease, owns_key)), 0);
     ck_assert(view->pg.system_id == copy->pg.system_id);
-    ck_assert(view->store.initialize == copy->store.initialize);
-    ck_assert_int_eq(copy->store.peers[3].member.tags.failover_priority, -3);
-    ck_assert(timeline_equal(&view->store.confirmed, &copy->store.confirmed));
+    ck_assert(view->dcs.initialize == copy->dcs.initialize);
+    ck_assert_int_eq(copy->dcs.peers[3].member.tags.failover_priority, -3);
+    ck_assert(timeline_equal(&view->dcs.confirmed, &copy->dcs.confirmed));
     ck_assert(copy->pg.state_since.ms == MONO_NEVER.ms);
     free(view);
     free(copy);
@@ -167,7 +167,7 @@ START_TEST(nothing_is_forgotten)
     struct policy *policy = &view->policy;
     memset(policy, 1, sizeof(*policy));
     fill_memory(&view->memory);
-    memset(&view->orders, 1, sizeof(view->orders));
+    memset(&view->requests, 1, sizeof(view->requests));
     memset(&view->guard, 1, sizeof(view->guard));
     auto_json json_t *json = view_to_json(view, NULL);
     ck_assert_int_eq(view_from_json(json, copy, NULL), ERR_OK);

@@ -30,7 +30,7 @@ static void put(const char *dir, const char *name, const char *content)
     char folder[LIMIT_PATH], path[LIMIT_PATH];
     (void)mkdir(path_join(folder, root, dir), 0700);
     ck_assert_int_eq(
-        file_replace_soon(path_join(path, folder, name), content, strlen(content), 0600, NULL),
+        file_replace_unsynced(path_join(path, folder, name), content, strlen(content), 0600, NULL),
         ERR_OK);
 }
 
@@ -69,7 +69,7 @@ static void expect(const char *name, const char *data, const char *more, const c
         ck_assert_str_eq(config->state_dir + strlen(root) + 1, dir);
         struct config *reloaded = load(name, data, more);
         state_dir_keep(config, reloaded);
-        ck_assert_ptr_null(config_other_identity(config, reloaded));
+        ck_assert_ptr_null(config_changed_identity_key(config, reloaded));
         ck_assert(text_starts_with(reloaded->postgresql.pgpass, config->state_dir));
         config_free(reloaded);
     }
@@ -84,8 +84,8 @@ START_TEST(new_instances_share_nothing)
     struct config *a = load("a", "a", ""), *b = load("b", "b", "");
     ck_assert_int_eq(state_dir_claim(b, &err), ERR_OK);
     ck_assert_int_eq(state_dir_claim(a, &err), ERR_OK);
-    ck_assert_str_eq(a->managed.mark_dir + strlen(root), "/etcd/pgvigil");
-    ck_assert_str_eq(b->managed.mark_dir + strlen(root), "/etcd/b.pgvigil");
+    ck_assert_str_eq(a->managed.marker_dir + strlen(root), "/etcd/pgvigil");
+    ck_assert_str_eq(b->managed.marker_dir + strlen(root), "/etcd/b.pgvigil");
     config_free(a);
     config_free(b);
 }

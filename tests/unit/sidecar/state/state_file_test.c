@@ -17,7 +17,7 @@ static struct loop *loop;
 static struct state_file *file;
 static int answers;
 static enum err_code last_code;
-static struct store_memory last;
+static struct dcs_memory last;
 
 static void setup(void)
 {
@@ -34,7 +34,7 @@ static void teardown(void)
     ck_assert_int_eq(dir_remove(folder, NULL), ERR_OK);
 }
 
-static void on_done(void *arg, enum err_code code, const struct store_memory *memory,
+static void on_done(void *arg, enum err_code code, const struct dcs_memory *memory,
                     const struct err *err)
 {
     (void)err;
@@ -49,9 +49,9 @@ static void on_done(void *arg, enum err_code code, const struct store_memory *me
 START_TEST(test_life)
 {
     const int four = 4;
-    const struct store_memory one = { .etcd_cluster_id = 14841639068965178418ULL,
-                                      .sync_revision = 7 };
-    const struct store_memory two = {
+    const struct dcs_memory one = { .etcd_cluster_id = 14841639068965178418ULL,
+                                    .sync_revision = 7 };
+    const struct dcs_memory two = {
         .etcd_cluster_id = 5,
         .sync_revision = 9000000000,
         .members = { .n = 2, .member = { { "b", "http://b:8008/patroni" }, { "c \"1\"", "" } } }
@@ -117,7 +117,7 @@ END_TEST
 START_TEST(test_freed)
 {
     const int once = 1;
-    const struct store_memory one = { .sync_revision = 1 };
+    const struct dcs_memory one = { .sync_revision = 1 };
     state_file_write(file, &one, on_done, (void *)(uintptr_t)&once);
     state_file_write(file, &one, on_done, (void *)(uintptr_t)&once);
     file = state_file_free(file);

@@ -16,7 +16,7 @@
 START_TEST(founder_founds)
 {
     struct member_view view = empty_view(FOUNDER);
-    expect(&view, "found", MEMBER_FOUND);
+    expect(&view, "found", MEMBER_BOOTSTRAP);
 }
 END_TEST
 
@@ -31,13 +31,13 @@ START_TEST(any_trace_forbids_founding)
             unsigned four = bits >> (4 * at) & 15U;
             view.peers[at].answered = at == FOUNDER || (four & 1) == 0;
             own_silence = own_silence || (at == FOUNDER && (four & 1) != 0);
-            view.peers[at].word.data = (four & 2) != 0;
-            view.peers[at].word.pgdata = (four & 4) != 0;
-            view.peers[at].word.mark = (four & 8) != 0;
+            view.peers[at].status.data = (four & 2) != 0;
+            view.peers[at].status.pgdata = (four & 4) != 0;
+            view.peers[at].status.marker = (four & 8) != 0;
         }
         if (bits == 1 && own_silence)
             continue; /* we do not ask ourselves */
-        ck_assert_int_ne(member_decide(&view).action, MEMBER_FOUND);
+        ck_assert_int_ne(member_decide(&view).action, MEMBER_BOOTSTRAP);
     }
 }
 END_TEST
@@ -47,19 +47,19 @@ END_TEST
 START_TEST(half_founded)
 {
     struct member_view view = empty_view(FOUNDER);
-    view.peers[FOUNDER].word.data = true;
+    view.peers[FOUNDER].status.data = true;
     expect(&view, "half-founded", MEMBER_SET_ASIDE);
     view.peers[WITNESS].answered = false;
     expect(&view, "half-founded", MEMBER_WAIT);
     ck_assert_str_eq(member_decide(&view).reason, "waiting for w's sidecar at http://w:8008");
     for (unsigned trace = 0; trace < 5; trace++) {
         view = empty_view(FOUNDER);
-        view.peers[FOUNDER].word.data = true;
-        view.peers[FOUNDER].word.mark = trace == 0;
-        view.peers[FOUNDER].word.pgdata = trace == 1;
-        view.peers[STANDBY].word.mark = trace == 2;
-        view.peers[STANDBY].word.pgdata = trace == 3;
-        view.peers[STANDBY].word.data = trace == 4;
+        view.peers[FOUNDER].status.data = true;
+        view.peers[FOUNDER].status.marker = trace == 0;
+        view.peers[FOUNDER].status.pgdata = trace == 1;
+        view.peers[STANDBY].status.marker = trace == 2;
+        view.peers[STANDBY].status.pgdata = trace == 3;
+        view.peers[STANDBY].status.data = trace == 4;
         expect(&view, "restart", MEMBER_START);
     }
 }
@@ -82,7 +82,7 @@ START_TEST(formation_says_for_whom_it_waits)
     view.peers[STANDBY].answered = false;
     struct member_decision decision = member_decide(&view);
     ck_assert_str_eq(decision.rule, "formation");
-    ck_assert(decision.trouble);
+    ck_assert(decision.is_warning);
     ck_assert_str_eq(decision.reason, "waiting for n2's sidecar at http://n2:8008");
     view.peers[WITNESS].answered = false;
     decision = member_decide(&view);
@@ -110,15 +110,15 @@ START_TEST(who_asks_to_join)
 {
     struct member_view founder = empty_view(FOUNDER);
     struct member_view standby = empty_view(STANDBY);
-    ck_assert(!member_wants(&founder));
-    ck_assert(member_wants(&standby));
-    founder.peers[WITNESS].word.data = true;
-    ck_assert(member_wants(&founder));
-    founder.peers[WITNESS].word.data = false;
-    founder.peers[FOUNDER].word.mark = true;
-    ck_assert(member_wants(&founder));
-    standby.peers[STANDBY].word.data = true;
-    ck_assert(!member_wants(&standby));
+    ck_assert(!member_wants_to_join(&founder));
+    ck_assert(member_wants_to_join(&standby));
+    founder.peers[WITNESS].status.data = true;
+    ck_assert(member_wants_to_join(&founder));
+    founder.peers[WITNESS].status.data = false;
+    founder.peers[FOUNDER].status.marker = true;
+    ck_assert(member_wants_to_join(&founder));
+    standby.peers[STANDBY].status.data = true;
+    ck_assert(!member_wants_to_join(&standby));
 }
 END_TEST
 
@@ -128,7 +128,7 @@ START_TEST(founder_adds_learners)
     struct member_view view = empty_view(FOUNDER);
     list_member(&view, FOUNDER, true, false);
     runs(&view, FOUNDER, true);
-    view.guard.alive = view.guard.running = view.marks_complete = true;
+    view.guard.alive = view.guard.running = view.markers_complete = true;
     view.me =
         (struct member_self){ .answers = true, .id = 0xa0, .cluster_id = CLUSTER, .leader = 0xa0 };
     expect(&view, "add", MEMBER_ADD);
@@ -150,16 +150,16 @@ START_TEST(learner_joins)
     list_member(&view, FOUNDER, true, false);
     expect(&view, "ask", MEMBER_WAIT);
     list_member(&view, STANDBY, false, true);
-    expect(&view, "join", MEMBER_ENTER);
-    struct member_word *us = &view.peers[STANDBY].word;
-    us->mark = view.marks_complete = true;
+    expect(&view, "join", MEMBER_WRITE_JOIN_MARKER);
+    struct member_peer_status *us = &view.peers[STANDBY].status;
+    us->marker = view.markers_complete = true;
     us->cluster_id = CLUSTER;
     expect(&view, "join", MEMBER_JOIN);
     us->member_id = 0x99;
-    expect(&view, "join", MEMBER_ENTER);
+    expect(&view, "join", MEMBER_WRITE_JOIN_MARKER);
     us->member_id = 0;
-    view.peers[FOUNDER].word.generation = 1;
-    expect(&view, "join", MEMBER_ENTER);
+    view.peers[FOUNDER].status.generation = 1;
+    expect(&view, "join", MEMBER_WRITE_JOIN_MARKER);
 }
 END_TEST
 
@@ -170,7 +170,7 @@ START_TEST(stale_list_lets_nobody_in)
     runs(&view, FOUNDER, true);
     list_member(&view, FOUNDER, true, false);
     list_member(&view, STANDBY, false, true);
-    view.list.fresh = false;
+    view.list.current = false;
     expect(&view, "ask", MEMBER_WAIT);
 }
 END_TEST
@@ -182,8 +182,8 @@ START_TEST(failed_joins_are_added_anew)
     runs(&view, FOUNDER, true);
     list_member(&view, FOUNDER, true, false);
     list_member(&view, STANDBY, false, true);
-    struct member_word *us = &view.peers[STANDBY].word;
-    us->mark = view.marks_complete = true;
+    struct member_peer_status *us = &view.peers[STANDBY].status;
+    us->marker = view.markers_complete = true;
     us->cluster_id = CLUSTER;
     us->tries = MEMBER_TRIES;
     view.tried_id = 0xa0 + STANDBY;
@@ -195,9 +195,9 @@ START_TEST(failed_joins_are_added_anew)
     leader.list.n = 1;
     list_member(&leader, STANDBY, false, true);
     lose(&leader, STANDBY);
-    leader.peers[STANDBY].word.tries = MEMBER_TRIES - 1;
+    leader.peers[STANDBY].status.tries = MEMBER_TRIES - 1;
     expect(&leader, "calm", MEMBER_WAIT);
-    leader.peers[STANDBY].word.tries = MEMBER_TRIES;
+    leader.peers[STANDBY].status.tries = MEMBER_TRIES;
     expect(&leader, "again", MEMBER_REMOVE);
     ck_assert_uint_eq(member_decide(&leader).target, 0xa0 + STANDBY);
 }
@@ -208,12 +208,12 @@ START_TEST(learner_is_promoted)
 {
     struct member_view view = formed_view(FOUNDER);
     view.list.members[WITNESS].learner = true;
-    view.peers[WITNESS].word.voter = false;
+    view.peers[WITNESS].status.voter = false;
     expect(&view, "promote", MEMBER_PROMOTE);
     ck_assert_uint_eq(member_decide(&view).target, 0xa0 + WITNESS);
-    view.peers[WITNESS].word.running = false;
+    view.peers[WITNESS].status.running = false;
     expect(&view, "calm", MEMBER_WAIT);
-    view.peers[WITNESS].word.running = true;
+    view.peers[WITNESS].status.running = true;
     view.me.leader = 0xa0 + STANDBY; /* not ours to do */
     expect(&view, "calm", MEMBER_WAIT);
 }
@@ -223,14 +223,14 @@ END_TEST
 START_TEST(mark_is_written)
 {
     struct member_view view = formed_view(STANDBY);
-    view.marks_complete = false;
-    expect(&view, "remember", MEMBER_REMEMBER);
-    view.marks_complete = true;
-    view.peers[STANDBY].word.member_id = 0;
-    expect(&view, "remember", MEMBER_REMEMBER);
-    view.peers[STANDBY].word.cluster_id = 0xdead;
+    view.markers_complete = false;
+    expect(&view, "remember", MEMBER_WRITE_MARKER);
+    view.markers_complete = true;
+    view.peers[STANDBY].status.member_id = 0;
+    expect(&view, "remember", MEMBER_WRITE_MARKER);
+    view.peers[STANDBY].status.cluster_id = 0xdead;
     expect(&view, "remember", MEMBER_WAIT);
-    ck_assert(member_decide(&view).trouble);
+    ck_assert(member_decide(&view).is_warning);
 }
 END_TEST
 
@@ -238,10 +238,10 @@ END_TEST
 START_TEST(no_mark_without_a_quorum)
 {
     struct member_view view = formed_view(STANDBY);
-    view.marks_complete = false;
-    view.list.fresh = false;
+    view.markers_complete = false;
+    view.list.current = false;
     expect(&view, "calm", MEMBER_WAIT);
-    view.list.fresh = true;
+    view.list.current = true;
     view.me.leader = 0;
     expect(&view, "no-quorum", MEMBER_WAIT);
 }
@@ -252,18 +252,19 @@ END_TEST
 START_TEST(one_generation)
 {
     struct member_view view = formed_view(STANDBY);
-    view.peers[WITNESS].word.generation = 1;
-    view.peers[WITNESS].word.leader = 0xa0 + WITNESS;
+    view.peers[WITNESS].status.generation = 1;
+    view.peers[WITNESS].status.leader = 0xa0 + WITNESS;
     expect(&view, "beside", MEMBER_WAIT);
-    ck_assert(member_decide(&view).trouble);
+    ck_assert(member_decide(&view).is_warning);
     ck_assert_int_eq(member_generation(&view), 0);
-    view.peers[WITNESS].word.leader = view.me.leader;
-    expect(&view, "remember", MEMBER_REMEMBER);
+    view.peers[WITNESS].status.leader = view.me.leader;
+    expect(&view, "remember", MEMBER_WRITE_MARKER);
     ck_assert_int_eq(member_generation(&view), 1);
     view.peers[WITNESS].answered = false;
     expect(&view, "calm", MEMBER_WAIT);
-    view.peers[STANDBY].word.generation = 2; /* written before we were let in, of another quorum */
-    view.peers[STANDBY].word.member_id = 0;
+    view.peers[STANDBY].status.generation =
+        2; /* written before we were let in, of another quorum */
+    view.peers[STANDBY].status.member_id = 0;
     ck_assert_int_eq(member_generation(&view), 0);
 }
 END_TEST
@@ -275,12 +276,12 @@ START_TEST(data_start)
 {
     for (unsigned bits = 0; bits < 8; bits++) {
         struct member_view view = empty_view(STANDBY);
-        view.peers[STANDBY].word.data = true;
+        view.peers[STANDBY].status.data = true;
         view.peers[FOUNDER].answered = (bits & 1) != 0;
         view.peers[WITNESS].answered = (bits & 2) != 0;
-        view.peers[WITNESS].word.data = (bits & 4) != 0;
+        view.peers[WITNESS].status.data = (bits & 4) != 0;
         expect(&view, "restart", MEMBER_START);
-        view.unasked = true; /* … or might still */
+        view.awaits_peers = true; /* … or might still */
         expect(&view, "restart", MEMBER_WAIT);
     }
 }
@@ -290,13 +291,13 @@ END_TEST
 START_TEST(pause_after_failures)
 {
     struct member_view view = empty_view(STANDBY);
-    view.peers[STANDBY].word.data = true;
+    view.peers[STANDBY].status.data = true;
     view.guard.failures = 1;
     view.guard.start_at = mono_add(view.now, 1);
     expect(&view, "pause", MEMBER_WAIT);
-    ck_assert(!member_decide(&view).trouble);
+    ck_assert(!member_decide(&view).is_warning);
     view.guard.failures = 3;
-    ck_assert(member_decide(&view).trouble);
+    ck_assert(member_decide(&view).is_warning);
     view.now = view.guard.start_at;
     expect(&view, "restart", MEMBER_START);
 }
@@ -306,24 +307,24 @@ END_TEST
 START_TEST(removed_data_are_set_aside)
 {
     struct member_view view = empty_view(STANDBY);
-    struct member_word *us = &view.peers[STANDBY].word;
-    us->data = us->mark = true;
+    struct member_peer_status *us = &view.peers[STANDBY].status;
+    us->data = us->marker = true;
     us->cluster_id = CLUSTER;
     us->member_id = 0x99;
     list_member(&view, FOUNDER, true, false);
     expect(&view, "removed", MEMBER_SET_ASIDE);
-    view.list.fresh = false; /* no quorum has said so */
+    view.list.current = false; /* no quorum has said so */
     expect(&view, "restart", MEMBER_START);
-    view.list.fresh = true;
+    view.list.current = true;
     view.list.cluster_id = 0xdead; /* another cluster's quorum: a person must say which counts */
     expect(&view, "other-cluster", MEMBER_WAIT);
     view.list.cluster_id = CLUSTER;
     us->member_id = 0; /* whose they are is not known */
     expect(&view, "restart", MEMBER_START);
     us->member_id = 0xa0;
-    view.guard.retired = 1;
+    view.guard.clean_exits = 1;
     expect(&view, "restart", MEMBER_START);
-    view.guard.retired = 2; /* etcd itself says so */
+    view.guard.clean_exits = 2; /* etcd itself says so */
     expect(&view, "removed", MEMBER_SET_ASIDE);
 }
 END_TEST
@@ -337,7 +338,7 @@ START_TEST(spoilt_data_are_set_aside)
     struct member_view view = formed_view(STANDBY);
     view.guard.alive = view.guard.running = false;
     view.me = (struct member_self){ .answers = false };
-    view.guard.failures = view.guard.data_failures = MEMBER_SPOILT;
+    view.guard.failures = view.guard.data_failures = MEMBER_DATA_FAILURES_MAX;
     view.guard.start_at = mono_add(view.now, 1);
     expect(&view, "spoilt", MEMBER_SET_ASIDE);
 
@@ -345,7 +346,7 @@ START_TEST(spoilt_data_are_set_aside)
     changed.guard.data_failures--;
     expect(&changed, "pause", MEMBER_WAIT);
     changed = view;
-    changed.list.fresh = false;
+    changed.list.current = false;
     expect(&changed, "pause", MEMBER_WAIT);
     changed = view;
     changed.list.cluster_id = 0xdead;
@@ -354,7 +355,7 @@ START_TEST(spoilt_data_are_set_aside)
     changed.peers[WITNESS].answered = false;
     expect(&changed, "pause", MEMBER_WAIT);
     changed = view;
-    changed.peers[FOUNDER].word.voter = false;
+    changed.peers[FOUNDER].status.voter = false;
     expect(&changed, "pause", MEMBER_WAIT);
 }
 END_TEST
@@ -367,7 +368,8 @@ START_TEST(data_that_the_quorum_needs_are_kept)
         view.n = view.list.n = n;
         view.guard.alive = view.guard.running = false;
         view.me = (struct member_self){ .answers = false };
-        view.guard.failures = view.guard.data_failures = view.guard.retired = MEMBER_SPOILT;
+        view.guard.failures = view.guard.data_failures = view.guard.clean_exits =
+            MEMBER_DATA_FAILURES_MAX;
         view.guard.start_at = mono_add(view.now, 1);
         expect(&view, "pause", MEMBER_WAIT);
     }
@@ -381,11 +383,11 @@ START_TEST(replacement)
     struct member_view view = formed_view(FOUNDER);
     lose(&view, WITNESS);
     expect(&view, "replace-waits", MEMBER_WAIT); /* nobody has said when */
-    unheard(&view, FOUNDER, WITNESS, MEMBER_UNHEARD_MS);
+    unheard(&view, FOUNDER, WITNESS, MEMBER_SILENCE_MS);
     expect(&view, "replace-waits", MEMBER_WAIT); /* the standby has not */
-    unheard(&view, STANDBY, WITNESS, MEMBER_UNHEARD_MS - 1);
+    unheard(&view, STANDBY, WITNESS, MEMBER_SILENCE_MS - 1);
     expect(&view, "replace-waits", MEMBER_WAIT); /* it did hear it */
-    view.peers[STANDBY].word.heard[0].ago_ms++;
+    view.peers[STANDBY].status.contacts[0].ago_ms++;
     expect(&view, "replace", MEMBER_REMOVE);
     ck_assert_uint_eq(member_decide(&view).target, 0xa0 + WITNESS);
 
@@ -393,13 +395,13 @@ START_TEST(replacement)
     changed.peers[STANDBY].answered = false;
     expect(&changed, "replace-waits", MEMBER_WAIT);
     changed = view;
-    changed.peers[STANDBY].word.voter = false;
+    changed.peers[STANDBY].status.voter = false;
     expect(&changed, "replace-waits", MEMBER_WAIT);
     changed = view;
-    changed.peers[FOUNDER].word.heard[0].ago_ms = 0;
+    changed.peers[FOUNDER].status.contacts[0].ago_ms = 0;
     expect(&changed, "replace-waits", MEMBER_WAIT);
     changed = view;
-    changed.list.fresh = false;
+    changed.list.current = false;
     expect(&changed, "calm", MEMBER_WAIT);
     changed = view;
     changed.me.leader = 0xa0 + STANDBY;
@@ -417,7 +419,7 @@ START_TEST(two_came_back_empty)
     for (size_t at = STANDBY; at < N; at++) {
         view.list.members[at].learner = true;
         lose(&view, at);
-        unheard(&view, FOUNDER, at, MEMBER_UNHEARD_MS);
+        unheard(&view, FOUNDER, at, MEMBER_SILENCE_MS);
     }
     expect(&view, "replace", MEMBER_REMOVE);
     view.peers[WITNESS].answered = false; /* it may hear the old one */
@@ -433,10 +435,10 @@ START_TEST(absence_removes_nobody)
     unheard(&view, FOUNDER, WITNESS, 1000000);
     unheard(&view, STANDBY, WITNESS, 1000000);
     expect(&view, "replace", MEMBER_REMOVE);
-    view.peers[WITNESS].word.wants = false;
+    view.peers[WITNESS].status.wants_to_join = false;
     expect(&view, "calm", MEMBER_WAIT);
-    view.peers[WITNESS].word.wants = true;
-    view.peers[WITNESS].word.data = true;
+    view.peers[WITNESS].status.wants_to_join = true;
+    view.peers[WITNESS].status.data = true;
     expect(&view, "calm", MEMBER_WAIT);
 }
 END_TEST
@@ -446,7 +448,7 @@ START_TEST(foreign_volume_stays_out)
 {
     struct member_view view = formed_view(FOUNDER);
     lose(&view, WITNESS);
-    view.peers[WITNESS].word.cluster_id = 0xdead;
+    view.peers[WITNESS].status.cluster_id = 0xdead;
     unheard(&view, FOUNDER, WITNESS, 1000000);
     unheard(&view, STANDBY, WITNESS, 1000000);
     expect(&view, "calm", MEMBER_WAIT);
@@ -454,11 +456,11 @@ START_TEST(foreign_volume_stays_out)
     expect(&view, "calm", MEMBER_WAIT);
 
     struct member_view newcomer = empty_view(WITNESS);
-    newcomer.peers[WITNESS].word.cluster_id = 0xdead;
-    newcomer.peers[WITNESS].word.mark = true;
+    newcomer.peers[WITNESS].status.cluster_id = 0xdead;
+    newcomer.peers[WITNESS].status.marker = true;
     list_member(&newcomer, FOUNDER, true, false);
     expect(&newcomer, "other-cluster", MEMBER_WAIT);
-    ck_assert(member_decide(&newcomer).trouble);
+    ck_assert(member_decide(&newcomer).is_warning);
 }
 END_TEST
 
@@ -479,7 +481,7 @@ START_TEST(stopping)
     struct member_view view = empty_view(FOUNDER);
     view.stopping = true;
     expect(&view, "stopping", MEMBER_WAIT);
-    ck_assert(!member_wants(&view));
+    ck_assert(!member_wants_to_join(&view));
 }
 END_TEST
 
@@ -489,9 +491,9 @@ START_TEST(silent)
     struct member_view view = formed_view(STANDBY);
     view.me.answers = false;
     view.me.silent_since = mono_add(view.now, -9999);
-    ck_assert(!member_decide(&view).trouble);
+    ck_assert(!member_decide(&view).is_warning);
     view.me.silent_since = mono_add(view.now, -10000);
-    ck_assert(member_decide(&view).trouble);
+    ck_assert(member_decide(&view).is_warning);
 }
 END_TEST
 

@@ -15,12 +15,12 @@ START_TEST(no_quorum_does_nothing)
         struct member_view view = formed_view(FOUNDER);
         view.me.leader = 0;
         view.me.leaderless_since = mono_add(view.now, (bits & 1) != 0 ? -MEMBER_LOST_MS : -1);
-        view.list.fresh = (bits & 2) != 0;
+        view.list.current = (bits & 2) != 0;
         view.me.no_space = (bits & 4) != 0;
         if ((bits & 8) != 0)
             lose(&view, WITNESS);
         expect(&view, "no-quorum", MEMBER_WAIT);
-        ck_assert_int_eq(member_decide(&view).trouble, (bits & 1) != 0);
+        ck_assert_int_eq(member_decide(&view).is_warning, (bits & 1) != 0);
     }
 }
 END_TEST
@@ -31,12 +31,12 @@ START_TEST(pgdata_without_etcd)
     for (size_t at = 0; at < N; at++)
         for (size_t self = 0; self < N; self++) {
             struct member_view view = empty_view(self);
-            view.peers[at].word.pgdata = true;
+            view.peers[at].status.pgdata = true;
             expect(&view, "nothing-left", MEMBER_WAIT);
-            view.peers[at].word.pgdata = false;
-            view.peers[at].word.mark = true;
+            view.peers[at].status.pgdata = false;
+            view.peers[at].status.marker = true;
             expect(&view, "nothing-left", MEMBER_WAIT);
-            ck_assert(member_decide(&view).trouble);
+            ck_assert(member_decide(&view).is_warning);
         }
 }
 END_TEST
@@ -46,27 +46,28 @@ START_TEST(recovery_with_data)
 {
     struct member_view view = formed_view(STANDBY);
     view.me.leader = 0;
-    view.list.fresh = false;
-    view.order = MEMBER_ORDER_FOUND;
-    view.young = true; /* a living quorum may not have been heard yet */
+    view.list.current = false;
+    view.request = MEMBER_REQUEST_REBUILD;
+    view.just_started = true; /* a living quorum may not have been heard yet */
     expect(&view, "recover", MEMBER_WAIT);
-    view.young = false;
+    view.just_started = false;
     expect(&view, "recover", MEMBER_END);
     view.guard.alive = view.guard.running = false;
-    view.founding = 7;
-    expect(&view, "recover", MEMBER_NOTE); /* before anything can come of it */
-    view.peers[STANDBY].word.ordered = 7;
+    view.new_generation = 7;
+    expect(&view, "recover", MEMBER_RECORD_REQUEST); /* before anything can come of it */
+    view.peers[STANDBY].status.requested = 7;
     expect(&view, "recover", MEMBER_FORCE);
-    view.unasked = true; /* others may have the same order */
+    view.awaits_peers = true; /* others may have the same order */
     expect(&view, "recover", MEMBER_WAIT);
     view = formed_view(STANDBY);
-    view.peers[STANDBY].word.ordered = 7;
-    expect(&view, "remember", MEMBER_REMEMBER);
-    ck_assert_int_eq(member_mark(&view, MEMBER_REMEMBER).generation, 0); /* etcd began as before */
+    view.peers[STANDBY].status.requested = 7;
+    expect(&view, "remember", MEMBER_WRITE_MARKER);
+    ck_assert_int_eq(member_marker(&view, MEMBER_WRITE_MARKER).generation,
+                     0); /* etcd began as before */
     view.list.n = 0;
     list_member(&view, STANDBY, true, false);
     view.me.leader = view.me.id;
-    ck_assert_int_eq(member_mark(&view, MEMBER_REMEMBER).generation, 7);
+    ck_assert_int_eq(member_marker(&view, MEMBER_WRITE_MARKER).generation, 7);
 }
 END_TEST
 
@@ -74,12 +75,12 @@ END_TEST
 START_TEST(recovery_without_data)
 {
     struct member_view view = empty_view(STANDBY);
-    view.order = MEMBER_ORDER_FOUND;
-    view.marks_complete = view.peers[STANDBY].word.mark = true;
-    view.peers[STANDBY].word.cluster_id = CLUSTER;
-    expect(&view, "recover", MEMBER_NOTE);
-    view.peers[STANDBY].word.cluster_id = 0;
-    expect(&view, "recover", MEMBER_FOUND);
+    view.request = MEMBER_REQUEST_REBUILD;
+    view.markers_complete = view.peers[STANDBY].status.marker = true;
+    view.peers[STANDBY].status.cluster_id = CLUSTER;
+    expect(&view, "recover", MEMBER_RECORD_REQUEST);
+    view.peers[STANDBY].status.cluster_id = 0;
+    expect(&view, "recover", MEMBER_BOOTSTRAP);
 }
 END_TEST
 
@@ -90,23 +91,23 @@ START_TEST(disputed_data_are_not_started)
     struct member_view view = formed_view(STANDBY);
     view.guard.alive = view.guard.running = false;
     view.me = (struct member_self){ .answers = false };
-    struct member_word *us = &view.peers[STANDBY].word;
+    struct member_peer_status *us = &view.peers[STANDBY].status;
     us->generation = 7;
     us->member_id = 0x99;
-    expect(&view, "disputed", MEMBER_NOTE);
-    struct member_mark mark = member_mark(&view, MEMBER_NOTE);
+    expect(&view, "disputed", MEMBER_RECORD_REQUEST);
+    struct member_marker mark = member_marker(&view, MEMBER_RECORD_REQUEST);
     ck_assert_int_eq(mark.generation, 0); /* the others must not take theirs for older */
-    ck_assert_int_eq(mark.ordered, 7);
+    ck_assert_int_eq(mark.requested, 7);
     ck_assert_uint_eq(mark.member_id, 0x99);
     us->generation = mark.generation;
-    us->ordered = mark.ordered;
+    us->requested = mark.requested;
     expect(&view, "disputed", MEMBER_WAIT);
-    ck_assert(member_decide(&view).trouble);
-    view.peers[FOUNDER].word.voter = view.peers[WITNESS].word.voter = view.list.fresh = false;
+    ck_assert(member_decide(&view).is_warning);
+    view.peers[FOUNDER].status.voter = view.peers[WITNESS].status.voter = view.list.current = false;
     expect(&view, "disputed", MEMBER_WAIT);
-    ck_assert(member_decide(&view).trouble);
-    view.peers[WITNESS].word.voter = true; /* of one that was made since */
-    view.peers[WITNESS].word.generation = 8;
+    ck_assert(member_decide(&view).is_warning);
+    view.peers[WITNESS].status.voter = true; /* of one that was made since */
+    view.peers[WITNESS].status.generation = 8;
     expect(&view, "superseded", MEMBER_SET_ASIDE);
 }
 END_TEST
@@ -116,15 +117,15 @@ END_TEST
 START_TEST(a_late_network_is_waited_for)
 {
     struct member_view view = empty_view(STANDBY);
-    struct member_word *us = &view.peers[STANDBY].word;
-    us->data = us->mark = view.young = true;
+    struct member_peer_status *us = &view.peers[STANDBY].status;
+    us->data = us->marker = view.just_started = true;
     view.peers[FOUNDER].answered = view.peers[WITNESS].answered = false;
     expect(&view, "restart", MEMBER_START);
     us->generation = 7;
     expect(&view, "restart", MEMBER_WAIT);
-    view.young = false;
+    view.just_started = false;
     expect(&view, "restart", MEMBER_START);
-    view.young = view.peers[WITNESS].answered = true;
+    view.just_started = view.peers[WITNESS].answered = true;
     expect(&view, "restart", MEMBER_START);
 }
 END_TEST
@@ -135,17 +136,17 @@ START_TEST(recovery_into_the_others)
     for (unsigned bits = 0; bits < 4; bits++) {
         struct member_view view = formed_view(STANDBY);
         view.me.leader = 0;
-        view.list.fresh = (bits & 1) != 0;
+        view.list.current = (bits & 1) != 0;
         view.peers[FOUNDER].answered = view.peers[WITNESS].answered = (bits & 2) != 0;
-        view.order = MEMBER_ORDER_JOIN;
+        view.request = MEMBER_REQUEST_JOIN;
         expect(&view, "recover", MEMBER_END);
         view.guard.running = false;
         expect(&view, "recover", MEMBER_WAIT);
         view.guard.alive = false;
         expect(&view, "recover", MEMBER_SET_ASIDE);
-        view.peers[STANDBY].word.data = false;
-        expect(&view, "recover", MEMBER_FORGET);
-        view.peers[STANDBY].word = (struct member_word){ .wants = true };
+        view.peers[STANDBY].status.data = false;
+        expect(&view, "recover", MEMBER_REMOVE_MARKER);
+        view.peers[STANDBY].status = (struct member_peer_status){ .wants_to_join = true };
         ck_assert_int_eq(member_decide(&view).action, MEMBER_WAIT);
         ck_assert_str_ne(member_decide(&view).rule, "recover");
     }
@@ -156,16 +157,16 @@ END_TEST
 START_TEST(superseded_data_are_set_aside)
 {
     struct member_view view = empty_view(WITNESS);
-    view.peers[WITNESS].word.data = true;
-    view.peers[STANDBY].word.generation = 1;
-    view.peers[STANDBY].word.data = true;
+    view.peers[WITNESS].status.data = true;
+    view.peers[STANDBY].status.generation = 1;
+    view.peers[STANDBY].status.data = true;
     expect(&view, "superseded", MEMBER_WAIT);
-    view.peers[STANDBY].word.voter = true;
+    view.peers[STANDBY].status.voter = true;
     expect(&view, "superseded", MEMBER_SET_ASIDE);
     view.peers[STANDBY].answered = false;
     expect(&view, "restart", MEMBER_START);
     view.peers[STANDBY].answered = true;
-    view.peers[WITNESS].word.generation = 1;
+    view.peers[WITNESS].status.generation = 1;
     expect(&view, "restart", MEMBER_START);
 }
 END_TEST
@@ -175,14 +176,14 @@ END_TEST
 START_TEST(a_mark_alone_is_no_quorum)
 {
     struct member_view view = formed_view(WITNESS);
-    view.guard.alive = view.guard.running = view.list.fresh = false;
+    view.guard.alive = view.guard.running = view.list.current = false;
     view.me = (struct member_self){ .answers = false };
     lose(&view, STANDBY);
-    view.peers[STANDBY].word.mark = true;
-    view.peers[STANDBY].word.generation = 7;
-    view.peers[FOUNDER].word.running = view.peers[FOUNDER].word.voter = false;
+    view.peers[STANDBY].status.marker = true;
+    view.peers[STANDBY].status.generation = 7;
+    view.peers[FOUNDER].status.running = view.peers[FOUNDER].status.voter = false;
     expect(&view, "restart", MEMBER_START);
-    view.peers[STANDBY].word.data = true;
+    view.peers[STANDBY].status.data = true;
     expect(&view, "superseded", MEMBER_WAIT);
 
     view = empty_view(STANDBY);
@@ -191,12 +192,12 @@ START_TEST(a_mark_alone_is_no_quorum)
     list_member(&view, FOUNDER, true, false);
     list_member(&view, WITNESS, true, false);
     list_member(&view, STANDBY, false, true);
-    struct member_word *us = &view.peers[STANDBY].word;
-    us->mark = view.marks_complete = true;
+    struct member_peer_status *us = &view.peers[STANDBY].status;
+    us->marker = view.markers_complete = true;
     us->cluster_id = CLUSTER;
     us->generation = 7;
-    expect(&view, "join", MEMBER_ENTER);
-    us->generation = member_mark(&view, MEMBER_ENTER).generation;
+    expect(&view, "join", MEMBER_WRITE_JOIN_MARKER);
+    us->generation = member_marker(&view, MEMBER_WRITE_JOIN_MARKER).generation;
     ck_assert_int_eq(us->generation, 0);
     expect(&view, "join", MEMBER_JOIN);
 }
@@ -207,20 +208,20 @@ END_TEST
 START_TEST(outlived_etcd_is_ended)
 {
     struct member_view view = formed_view(WITNESS);
-    view.list.fresh = false;
+    view.list.current = false;
     view.me.leader = 0;
     view.me.leaderless_since = view.me.silent_since = mono_add(view.now, -MEMBER_LOST_MS);
     expect(&view, "no-quorum", MEMBER_WAIT);
-    view.peers[STANDBY].word.generation = 1;
+    view.peers[STANDBY].status.generation = 1;
     expect(&view, "outlived", MEMBER_END);
     view.me.answers = false;
     expect(&view, "outlived", MEMBER_END);
     view.me.silent_since.ms++;
     expect(&view, "silent", MEMBER_WAIT);
     view.me.answers = true;
-    view.peers[STANDBY].word.voter = false;
+    view.peers[STANDBY].status.voter = false;
     expect(&view, "no-quorum", MEMBER_WAIT);
-    view.peers[STANDBY].word.voter = true;
+    view.peers[STANDBY].status.voter = true;
     view.me.leader = 0xa0 + FOUNDER;
     expect(&view, "calm", MEMBER_WAIT);
 }
@@ -231,12 +232,12 @@ START_TEST(superseded_cluster_is_forgotten)
 {
     struct member_view view = empty_view(WITNESS);
     runs(&view, STANDBY, true);
-    view.peers[STANDBY].word.generation = 1;
-    view.peers[WITNESS].word.mark = view.marks_complete = true;
-    view.peers[WITNESS].word.cluster_id = 0xdead;
+    view.peers[STANDBY].status.generation = 1;
+    view.peers[WITNESS].status.marker = view.markers_complete = true;
+    view.peers[WITNESS].status.cluster_id = 0xdead;
     list_member(&view, STANDBY, true, false);
-    expect(&view, "superseded", MEMBER_FORGET);
-    view.peers[WITNESS].word.cluster_id = CLUSTER;
+    expect(&view, "superseded", MEMBER_REMOVE_MARKER);
+    view.peers[WITNESS].status.cluster_id = CLUSTER;
     expect(&view, "ask", MEMBER_WAIT);
 }
 END_TEST

@@ -37,11 +37,11 @@ START_TEST(without_a_quorum_the_data_decides)
 {
     struct member_view view = formed_view(STANDBY);
     ck_assert(!uses_tls(view, STANDBY));
-    view.list.fresh = false;
+    view.list.current = false;
     ck_assert(uses_tls(view, STANDBY));
     view.tls.data_plain = true;
     ck_assert(!uses_tls(view, STANDBY));
-    view.tls.settled = view.list.fresh = true;
+    view.tls.established = view.list.current = true;
     ck_assert(uses_tls(view, STANDBY));
 }
 END_TEST
@@ -57,10 +57,10 @@ static struct member_view switching_view(size_t self, const int progress[N])
                                                                    : MEMBER_LISTENS_BOTH };
     for (size_t at = 0; at < N; at++) {
         member_url_set_scheme(view.list.members[at].peer_url, progress[at] > 0);
-        view.peers[at].word.plaintext = progress[at] < 2;
+        view.peers[at].status.plaintext = progress[at] < 2;
     }
     member_tls_set_schemes(&view);
-    ck_assert(member_tls_is_open(&view) == (progress[self] < 2));
+    ck_assert(member_tls_accepts_plaintext(&view) == (progress[self] < 2));
     return view;
 }
 
@@ -78,9 +78,9 @@ START_TEST(from_every_state_exactly_one_member_moves)
                 continue;
             moving++;
             ck_assert_int_eq(action, progress[self] == 0 ? MEMBER_SECURE : MEMBER_END);
-            view.peers[(self + 1) % N].word.voter = false;
+            view.peers[(self + 1) % N].status.voter = false;
             ck_assert_int_eq(member_decide(&view).action, MEMBER_WAIT);
-            view.peers[(self + 1) % N].word.voter = true;
+            view.peers[(self + 1) % N].status.voter = true;
             view.peers[(self + 2) % N].answered = false;
             ck_assert_int_eq(member_decide(&view).action, MEMBER_WAIT);
         }
@@ -101,7 +101,7 @@ START_TEST(the_raft_leader_hands_over_first_and_is_not_moved_back)
         view.me.leader = view.me.id;
         view.we_lead_postgres = true;
         expect(&view, "calm", MEMBER_WAIT);
-        view.peers[WITNESS].word.plaintext = false;
+        view.peers[WITNESS].status.plaintext = false;
         expect(&view, "move", MEMBER_MOVE);
     }
 }
@@ -118,7 +118,7 @@ START_TEST(nothing_moves_unasked_or_unprepared)
     view.tls.listens = MEMBER_LISTENS_PLAIN;
     expect(&view, "calm", MEMBER_WAIT);
     view = ready;
-    view.list.fresh = false;
+    view.list.current = false;
     expect(&view, "calm", MEMBER_WAIT);
 }
 END_TEST

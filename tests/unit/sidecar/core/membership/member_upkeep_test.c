@@ -17,14 +17,14 @@ static struct member_view leading_view(void)
     struct member_view view = { .now = { 100000 },
                                 .n = N,
                                 .disk_known = true,
-                                .marks_complete = true,
+                                .markers_complete = true,
                                 .max_learners = 1,
                                 .may_move = true,
                                 .may_defrag = true,
                                 .quota_bytes = 256 << 20 };
     view.guard = (struct member_guard){ .connected = true, .alive = true, .running = true };
     view.me = (struct member_self){ .answers = true, .id = 1, .cluster_id = 9, .leader = 1 };
-    view.list = (struct member_list){ .fresh = true, .cluster_id = 9, .n = N };
+    view.list = (struct member_list){ .current = true, .cluster_id = 9, .n = N };
     for (size_t at = 0; at < N; at++) {
         struct member_peer *peer = &view.peers[at];
         struct member_listed *listed = &view.list.members[at];
@@ -36,13 +36,13 @@ static struct member_view leading_view(void)
         (void)text_copy(listed->name, LIMIT_NAME, names[at]);
         (void)snprintf(peer->peer_url, LIMIT_URL, "http://%s:2380", names[at]);
         (void)text_copy(listed->peer_url, LIMIT_URL, peer->peer_url);
-        peer->word = (struct member_word){ .data = true,
-                                           .mark = true,
-                                           .cluster_id = 9,
-                                           .member_id = 1 + at,
-                                           .running = true,
-                                           .voter = true,
-                                           .witness = at == WITNESS };
+        peer->status = (struct member_peer_status){ .data = true,
+                                                    .marker = true,
+                                                    .cluster_id = 9,
+                                                    .member_id = 1 + at,
+                                                    .running = true,
+                                                    .voter = true,
+                                                    .witness = at == WITNESS };
     }
     return view;
 }
@@ -64,9 +64,9 @@ START_TEST(raft_leader_leaves_the_primary)
     expect(&view, "calm", MEMBER_WAIT, 0); /* we do not lead Postgres */
     view.we_lead_postgres = true;
     expect(&view, "move", MEMBER_MOVE, 3);
-    view.peers[WITNESS].word.voter = false; /* it is about to have its vote */
+    view.peers[WITNESS].status.voter = false; /* it is about to have its vote */
     expect(&view, "calm", MEMBER_WAIT, 0);
-    view.peers[WITNESS].word.running = false;
+    view.peers[WITNESS].status.running = false;
     expect(&view, "move", MEMBER_MOVE, 2);
     view.peers[STANDBY].answered = false;
     expect(&view, "calm", MEMBER_WAIT, 0);
@@ -86,7 +86,7 @@ START_TEST(learners_do_not_inherit)
     struct member_view view = leading_view();
     view.we_lead_postgres = true;
     view.list.members[WITNESS].learner = true;
-    view.peers[WITNESS].word.running = false;
+    view.peers[WITNESS].status.running = false;
     expect(&view, "move", MEMBER_MOVE, 2);
 }
 END_TEST
@@ -95,19 +95,19 @@ END_TEST
 START_TEST(what_a_vote_is_to_the_quorum)
 {
     struct member_view view = leading_view();
-    ck_assert_int_eq(member_vote(&view), MEMBER_VOTE_SPARE);
-    view.peers[STANDBY].word.voter = false;
-    ck_assert_int_eq(member_vote(&view), MEMBER_VOTE_NEEDED);
+    ck_assert_int_eq(member_vote_need(&view), MEMBER_VOTE_SPARE);
+    view.peers[STANDBY].status.voter = false;
+    ck_assert_int_eq(member_vote_need(&view), MEMBER_VOTE_NEEDED);
     view.list.members[STANDBY].learner = true; /* two voters, and the second one is well */
-    ck_assert_int_eq(member_vote(&view), MEMBER_VOTE_NEEDED);
+    ck_assert_int_eq(member_vote_need(&view), MEMBER_VOTE_NEEDED);
     view.list.members[STANDBY].learner = false;
     view.peers[WITNESS].answered = false; /* everybody leaves: an uninstall */
-    ck_assert_int_eq(member_vote(&view), MEMBER_VOTE_IDLE);
+    ck_assert_int_eq(member_vote_need(&view), MEMBER_VOTE_IDLE);
     view.peers[WITNESS].answered = true;
-    view.peers[US].word.voter = false;
-    ck_assert_int_eq(member_vote(&view), MEMBER_VOTE_IDLE);
-    view.list.fresh = false;
-    ck_assert_int_eq(member_vote(&view), MEMBER_VOTE_IDLE);
+    view.peers[US].status.voter = false;
+    ck_assert_int_eq(member_vote_need(&view), MEMBER_VOTE_IDLE);
+    view.list.current = false;
+    ck_assert_int_eq(member_vote_need(&view), MEMBER_VOTE_IDLE);
 }
 END_TEST
 
@@ -166,7 +166,7 @@ START_TEST(no_space)
     expect(&view, "shrink", MEMBER_MOVE, 3);
     view.may_move = false;
     expect(&view, "no-space", MEMBER_WAIT, 0); /* until the new raft leader goes on */
-    ck_assert(member_decide(&view).trouble);
+    ck_assert(member_decide(&view).is_warning);
     view.list.members[US].db_bytes = 1 << 20;
     expect(&view, "disarm", MEMBER_DISARM, 0);
     view.me.leader = 3;
@@ -192,14 +192,14 @@ START_TEST(no_space_by_etcds_word)
     for (size_t at = 0; at < N; at++) {
         struct member_listed *listed = &view.list.members[at];
         listed->db_bytes = listed->db_used_bytes = 256 << 20;
-        listed->may_shrink = true;
+        listed->may_defrag = true;
     }
     expect(&view, "shrink", MEMBER_DEFRAG, 2);
-    view.list.members[STANDBY].may_shrink = false;
+    view.list.members[STANDBY].may_defrag = false;
     expect(&view, "shrink", MEMBER_DEFRAG, 3);
-    view.list.members[WITNESS].may_shrink = false;
+    view.list.members[WITNESS].may_defrag = false;
     expect(&view, "shrink", MEMBER_MOVE, 3);
-    view.list.members[US].may_shrink = false;
+    view.list.members[US].may_defrag = false;
     expect(&view, "no-space", MEMBER_WAIT, 0);
 }
 END_TEST

@@ -38,10 +38,10 @@ END_TEST
 START_TEST(a_clone_of_another_member_has_not_moved)
 {
     struct addresses now = original;
-    ck_assert(!relocation_takes_identity(&original, &now));
-    ck_assert(!relocation_takes_identity(&original, &restored));
+    ck_assert(!relocation_is_clone_of_member(&original, &now));
+    ck_assert(!relocation_is_clone_of_member(&original, &restored));
     (void)text_copy(now.peer, LIMIT_URL, now.etcd[1]);
-    ck_assert(relocation_takes_identity(&original, &now));
+    ck_assert(relocation_is_clone_of_member(&original, &now));
 }
 END_TEST
 

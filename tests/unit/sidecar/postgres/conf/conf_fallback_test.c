@@ -30,7 +30,7 @@ static bool alarmed(enum alarm_code code)
 static void await(pg_until_fn *until)
 {
     bool met = pg_node_wait(&node, until, NULL, 20000);
-    ck_assert_msg(met, "%s", postgres_facts(node.postgres)->trouble);
+    ck_assert_msg(met, "%s", postgres_facts(node.postgres)->last_error);
 }
 
 static void step(enum step_kind kind)
@@ -173,8 +173,8 @@ START_TEST(without_saved_copy)
     }
     if (_i < 2)
         stop();
-    ck_assert_int_eq(unlink(path_join(path, node.postgres->place.data, CONF_SAVED_FILE)), 0);
-    path_join(path, node.postgres->place.state_dir, CONF_SAVED_FILE);
+    ck_assert_int_eq(unlink(path_join(path, node.postgres->paths.data, CONF_SAVED_FILE)), 0);
+    path_join(path, node.postgres->paths.state_dir, CONF_SAVED_FILE);
     ck_assert_int_eq(file_replace(path, "{", 1, 0600, NULL), ERR_OK);
     reopen(PARAMETERS(TYPO));
     if (_i == 2)
@@ -193,7 +193,7 @@ START_TEST(opens_the_fallback_of_an_earlier_release)
         "{\"parameters\":{},\"started\":true,\"fallback\":{\"scope\":3,\"rejected\":{" TYPO
         ",\"work_mem\":\"7MB\"},\"reason\":\"FATAL: could not access file "
         "\\\"pg_stat_statement\\\"\"}}";
-    path_join(path, node.postgres->place.state_dir, CONF_SAVED_FILE);
+    path_join(path, node.postgres->paths.state_dir, CONF_SAVED_FILE);
     pg_node_leave(&node);
     ck_assert_int_eq(file_replace(path, saved, strlen(saved), 0600, NULL), ERR_OK);
     pg_node_open(&node, loop, PARAMETERS("\"work_mem\":\"7MB\"," TYPO));
@@ -269,7 +269,7 @@ START_TEST(role_and_database_settings)
     reopen("{}");
     step(STEP_CREATE_ROLES);
     step(STEP_CHECKPOINT);
-    step(STEP_PROBE_FREE);
+    step(STEP_VERIFY_COMMIT_COMPLETES);
 }
 END_TEST
 

@@ -42,7 +42,7 @@ static void fails_with(const char *reason, const char *expected)
     const char *name;
     json_t *value;
     input.reason = reason;
-    bool more = revert_more(&input, values);
+    bool more = revert_add_implicated(&input, values);
     ck_assert(more != json_equal(before, values));
     json_object_foreach (values, name, value) {
         text_addf(&names, "%s ", name);

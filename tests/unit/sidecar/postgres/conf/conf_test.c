@@ -14,7 +14,7 @@
 
 static struct config *config;
 static struct settings *settings;
-static struct place place;
+static struct pg_paths place;
 
 static void setup(void)
 {
@@ -37,10 +37,10 @@ static void setup(void)
     enum err_code code = config_load(path, false, false, &config, &warnings, &err);
     unlink(path);
     ck_assert_msg(code == ERR_OK, "%s", err.text);
-    json_t *store = json_loads("{\"ttl\":10,\"postgresql\":{\"use_slots\":true}}", 0, NULL);
-    ck_assert_int_eq(settings_new(store, config, &settings, NULL, &err), ERR_OK);
-    json_decref(store);
-    ck_assert_int_eq(place_init(config, &place, &err), ERR_OK);
+    json_t *dcs = json_loads("{\"ttl\":10,\"postgresql\":{\"use_slots\":true}}", 0, NULL);
+    ck_assert_int_eq(settings_new(dcs, config, &settings, NULL, &err), ERR_OK);
+    json_decref(dcs);
+    ck_assert_int_eq(pg_paths_init(config, &place, &err), ERR_OK);
     text_done(&warnings);
 }
 
@@ -57,7 +57,7 @@ static void render_at(const struct conf_role *role, const char *hostaddr, struct
     parameters_build(settings, config, &node, &parameters, NULL);
     const struct conf_input input = { .config = config,
                                       .settings = settings,
-                                      .place = &place,
+                                      .paths = &place,
                                       .parameters = &parameters,
                                       .role = role,
                                       .hostaddr = hostaddr };
@@ -73,10 +73,12 @@ static void render(const struct conf_role *role, struct conf_files *files)
 
 static struct conf_role follower(void)
 {
-    struct conf_role role = { .standby = true, .upstream_port = 5432, .ssn = SSN_NAMES };
+    struct conf_role role = { .standby = true,
+                              .upstream_port = 5432,
+                              .sync_names = SYNC_NAMES_LIST };
     text_copy(role.upstream, sizeof(role.upstream), "node-2");
     text_copy(role.upstream_host, sizeof(role.upstream_host), "10.0.0.2");
-    names_add(&role.ssn_names, "node-3");
+    names_add(&role.sync_names_list, "node-3");
     return role;
 }
 
@@ -89,7 +91,7 @@ START_TEST(test_standby)
     render(&role, &files);
     conf_state_parse(files.conf, &state);
     ck_assert(state.ours);
-    ck_assert_int_eq(state.ssn_kind, SSN_EMPTY);
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_EMPTY);
     ck_assert_str_eq(state.upstream, "node-2");
     ck_assert_str_eq(state.upstream_host, "10.0.0.2");
     ck_assert_int_eq(state.upstream_port, 5432);
@@ -102,10 +104,10 @@ START_TEST(test_standby)
     ck_assert_ptr_null(strstr(files.conf, "synchronized_standby_slots"));
     ck_assert_ptr_null(strstr(files.conf, "max_standby_streaming_delay"));
     conf_files_done(&files);
-    role.ssn = SSN_NOBODY; /* about to be promoted in strict mode */
+    role.sync_names = SYNC_NAMES_PLACEHOLDER; /* about to be promoted in strict mode */
     render(&role, &files);
     conf_state_parse(files.conf, &state);
-    ck_assert_int_eq(state.ssn_kind, SSN_NOBODY);
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_PLACEHOLDER);
     conf_files_done(&files);
 }
 END_TEST
@@ -113,25 +115,25 @@ END_TEST
 /* The names on the disk are what the next start obeys; they are read back as they were written. */
 START_TEST(test_names_of_a_primary)
 {
-    struct conf_role role = { .ssn = SSN_NAMES };
+    struct conf_role role = { .sync_names = SYNC_NAMES_LIST };
     struct conf_files files;
     struct conf_state state;
-    names_add(&role.ssn_names, "node-2");
-    names_add(&role.ssn_names, "it's");
+    names_add(&role.sync_names_list, "node-2");
+    names_add(&role.sync_names_list, "it's");
     render(&role, &files);
     conf_state_parse(files.conf, &state);
-    ck_assert_int_eq(state.ssn_kind, SSN_NAMES);
-    ck_assert(names_equal(&state.ssn_names, &role.ssn_names));
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_LIST);
+    ck_assert(names_equal(&state.sync_names_list, &role.sync_names_list));
     ck_assert_ptr_null(strstr(files.conf, "primary_conninfo"));
     ck_assert_ptr_nonnull(strstr(files.conf, "synchronized_standby_slots = 'itu0039s,node_2'"));
     conf_files_done(&files);
-    role.ssn = SSN_NOBODY;
+    role.sync_names = SYNC_NAMES_PLACEHOLDER;
     render(&role, &files);
     conf_state_parse(files.conf, &state);
-    ck_assert_int_eq(state.ssn_kind, SSN_NOBODY);
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_PLACEHOLDER);
     ck_assert_ptr_null(strstr(files.conf, "synchronized_standby_slots"));
     conf_files_done(&files);
-    names_add(&role.ssn_former, "node-2"); /* it is still in /sync */
+    names_add(&role.sync_names_former, "node-2"); /* it is still in /sync */
     render(&role, &files);
     ck_assert_ptr_nonnull(strstr(files.conf, "synchronized_standby_slots = 'node_2'"));
     conf_files_done(&files);
@@ -143,7 +145,7 @@ START_TEST(test_end_blockers)
 {
     struct conf_role role = follower();
     struct conf_files files;
-    role.end_blockers = true;
+    role.cancel_blocking_queries = true;
     render(&role, &files);
     ck_assert_ptr_nonnull(strstr(files.conf, "max_standby_streaming_delay = '0'"));
     ck_assert_ptr_nonnull(strstr(files.conf, "max_standby_archive_delay = '0'"));
@@ -157,12 +159,12 @@ START_TEST(test_foreign_file)
     struct conf_state state;
     conf_state_parse("synchronous_standby_names = 'x'\n", &state);
     ck_assert(!state.ours);
-    ck_assert_int_eq(state.ssn_kind, SSN_EMPTY);
-    conf_state_parse(CONF_MARK "\nsynchronous_standby_names = 'FIRST 1 (x,y)'\n", &state);
-    ck_assert_int_eq(state.ssn_kind, SSN_FOREIGN);
-    conf_state_parse(CONF_MARK "\nsynchronous_standby_names = 'ANY 1 (x)'\n", &state);
-    ck_assert_int_eq(state.ssn_kind, SSN_NAMES);
-    ck_assert_int_eq(state.ssn_any, 1);
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_EMPTY);
+    conf_state_parse(CONF_FILE_HEADER "\nsynchronous_standby_names = 'FIRST 1 (x,y)'\n", &state);
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_FOREIGN);
+    conf_state_parse(CONF_FILE_HEADER "\nsynchronous_standby_names = 'ANY 1 (x)'\n", &state);
+    ck_assert_int_eq(state.sync_names_kind, SYNC_NAMES_LIST);
+    ck_assert_int_eq(state.sync_names_any, 1);
 }
 END_TEST
 
@@ -199,7 +201,7 @@ START_TEST(test_tls)
     text_clear(&conninfo);
     target.version = 160009;
     target.private = false;
-    target.copies = true;
+    target.long_transfer = true;
     conf_conninfo(&place, &target, &conninfo);
     ck_assert_ptr_null(strstr(text_str(&conninfo), "sslnegotiation"));
     ck_assert_ptr_null(strstr(text_str(&conninfo), "sslpassword"));
@@ -219,11 +221,11 @@ START_TEST(test_kept_config)
     struct conf_role role = follower();
     struct conf_files files;
     render(&role, &files);
-    ck_assert_ptr_null(files.dynamic);
+    ck_assert_ptr_null(files.dynamic_config);
     conf_files_done(&files);
     settings->config = json_pack("{s:i}", "ttl", 12);
     render(&role, &files);
-    ck_assert_str_eq(files.dynamic, "{\"ttl\":12}");
+    ck_assert_str_eq(files.dynamic_config, "{\"ttl\":12}");
     conf_files_done(&files);
 }
 END_TEST
@@ -250,7 +252,7 @@ END_TEST
 START_TEST(test_place)
 {
     ck_assert_str_eq(place.parent, "/var/lib/pg");
-    ck_assert_str_eq(place.fresh_data, "/var/lib/pg/data.new/data");
+    ck_assert_str_eq(place.staging_data, "/var/lib/pg/data.new/data");
     ck_assert_str_eq(place.state_dir, "/var/lib/pg/pgvigil");
     ck_assert_str_eq(place.local_host, "127.0.0.1");
     ck_assert_int_eq(place.port, 5433);

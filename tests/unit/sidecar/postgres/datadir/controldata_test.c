@@ -114,12 +114,12 @@ START_TEST(test_versions)
     ck_assert_int_eq(version_parse("postgres (PostgreSQL) 18beta2"), 180000);
     ck_assert_int_eq(version_parse("postgres (PostgreSQL) 9.6.24"), 0);
     ck_assert_int_eq(version_parse("psql: not found"), 0);
-    ck_assert(version_waits_from_the_start(170005));
-    ck_assert(!version_waits_from_the_start(170004));
-    ck_assert(version_waits_from_the_start(150013));
-    ck_assert(!version_waits_from_the_start(150012));
-    ck_assert(version_waits_from_the_start(180000));
-    ck_assert(!version_waits_from_the_start(120022));
+    ck_assert(version_has_sync_startup_fix(170005));
+    ck_assert(!version_has_sync_startup_fix(170004));
+    ck_assert(version_has_sync_startup_fix(150013));
+    ck_assert(!version_has_sync_startup_fix(150012));
+    ck_assert(version_has_sync_startup_fix(180000));
+    ck_assert(!version_has_sync_startup_fix(120022));
 }
 END_TEST
 

@@ -12,18 +12,18 @@
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/datadir/scan.h"
+#include "sidecar/postgres/datadir/staging.h"
 #include "tests/unit/support/suite.h"
 
 static char folder[64];
-static struct place place;
+static struct pg_paths place;
 
 static void setup(void)
 {
     snprintf(folder, sizeof(folder), "/tmp/pgvigil-datadir-%d", (int)getpid());
     ck_assert_int_eq(mkdir(folder, 0700), 0);
-    place = (struct place){ .port = 5432 };
+    place = (struct pg_paths){ .port = 5432 };
     snprintf(place.parent, sizeof(place.parent), "%s", folder);
     snprintf(place.data, sizeof(place.data), "%s/data", folder);
     snprintf(place.conf_dir, sizeof(place.conf_dir), "%s/data", folder);
@@ -32,10 +32,10 @@ static void setup(void)
     snprintf(place.rewinding, sizeof(place.rewinding), "%s/pgvigil/rewinding", folder);
     snprintf(place.post_bootstrap, sizeof(place.post_bootstrap), "%s/pgvigil/post_bootstrap",
              folder);
-    snprintf(place.fresh, sizeof(place.fresh), "%s/data.new", folder);
-    snprintf(place.fresh_data, sizeof(place.fresh_data), "%s/data.new/data", folder);
-    snprintf(place.fresh_mark, sizeof(place.fresh_mark), "%s/data.new/pgvigil", folder);
-    snprintf(place.fresh_done, sizeof(place.fresh_done), "%s/data.new/complete", folder);
+    snprintf(place.staging, sizeof(place.staging), "%s/data.new", folder);
+    snprintf(place.staging_data, sizeof(place.staging_data), "%s/data.new/data", folder);
+    snprintf(place.staging_marker, sizeof(place.staging_marker), "%s/data.new/pgvigil", folder);
+    snprintf(place.staging_done, sizeof(place.staging_done), "%s/data.new/complete", folder);
     ck_assert_int_eq(mkdir(place.state_dir, 0700), 0);
 }
 
@@ -64,8 +64,8 @@ static void make_cluster(const char *directory)
 static enum data_dir look(void)
 {
     struct datadir dir;
-    datadir_look(&place, &dir);
-    ck_assert(dir.dir != DATA_DIR_BROKEN || dir.trouble[0] != '\0');
+    datadir_inspect(&place, &dir);
+    ck_assert(dir.dir != DATA_DIR_BROKEN || dir.error[0] != '\0');
     return dir.dir;
 }
 
@@ -122,7 +122,7 @@ START_TEST(test_links)
 {
     struct elsewhere elsewhere;
     make_linked_cluster(place.data, &elsewhere);
-    ck_assert_int_eq(fresh_remove_data(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_remove_data_dir(&place, NULL), ERR_OK);
     ck_assert(!file_exists(place.data));
     check_gone(&elsewhere);
 }
@@ -140,20 +140,20 @@ START_TEST(test_tablespaces_of_a_clone)
     put(before, "PG_17_1", "x");
     snprintf(folders, sizeof(folders), "%s/space/PG_17_\n%s/PG_17_\n", folder, before);
     path_join(before, folder, "before/PG_17_1");
-    ck_assert_int_eq(fresh_prepare(&place, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_begin(&place, true, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_expect(&place, folders, NULL), ERR_OK);
-    make_linked_cluster(place.fresh_data, &elsewhere);
-    ck_assert_int_eq(dir_remove(path_join(links, place.fresh_data, "pg_tblspc"), NULL), ERR_OK);
-    ck_assert_int_eq(fresh_begin(&place, true, NULL), ERR_OK);
-    ck_assert(!file_exists(place.fresh_data));
+    ck_assert_int_eq(staging_prepare(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_begin_attempt(&place, true, NULL), ERR_OK);
+    ck_assert_int_eq(staging_record_tablespaces(&place, folders, NULL), ERR_OK);
+    make_linked_cluster(place.staging_data, &elsewhere);
+    ck_assert_int_eq(dir_remove(path_join(links, place.staging_data, "pg_tblspc"), NULL), ERR_OK);
+    ck_assert_int_eq(staging_begin_attempt(&place, true, NULL), ERR_OK);
+    ck_assert(!file_exists(place.staging_data));
     check_gone(&elsewhere);
     ck_assert(file_exists(before));
     ck_assert_int_eq(dir_remove(elsewhere.theirs, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_expect(&place, folders, NULL), ERR_OK);
-    make_linked_cluster(place.fresh_data, &elsewhere);
-    ck_assert_int_eq(fresh_expect(&place, "", NULL), ERR_OK);
-    ck_assert_int_eq(fresh_remove(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_record_tablespaces(&place, folders, NULL), ERR_OK);
+    make_linked_cluster(place.staging_data, &elsewhere);
+    ck_assert_int_eq(staging_record_tablespaces(&place, "", NULL), ERR_OK);
+    ck_assert_int_eq(staging_remove(&place, NULL), ERR_OK);
     ck_assert(file_exists(elsewhere.ours) && file_exists(before));
 }
 END_TEST
@@ -164,14 +164,14 @@ START_TEST(test_tablespaces_are_adopted)
     struct elsewhere elsewhere;
     char folders[LIMIT_PATH];
     path_join(folders, folder, "space/PG_17_");
-    ck_assert_int_eq(fresh_prepare(&place, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_begin(&place, true, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_expect(&place, folders, NULL), ERR_OK);
-    make_linked_cluster(place.fresh_data, &elsewhere);
-    ck_assert_int_eq(fresh_complete(&place, "clone", NULL), ERR_OK);
-    ck_assert_int_eq(fresh_adopt(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_prepare(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_begin_attempt(&place, true, NULL), ERR_OK);
+    ck_assert_int_eq(staging_record_tablespaces(&place, folders, NULL), ERR_OK);
+    make_linked_cluster(place.staging_data, &elsewhere);
+    ck_assert_int_eq(staging_mark_complete(&place, "clone", NULL), ERR_OK);
+    ck_assert_int_eq(staging_install(&place, NULL), ERR_OK);
     ck_assert_int_eq(look(), DATA_DIR_VALID);
-    ck_assert(!file_exists(place.fresh) && file_exists(elsewhere.ours));
+    ck_assert(!file_exists(place.staging) && file_exists(elsewhere.ours));
 }
 END_TEST
 
@@ -181,17 +181,17 @@ START_TEST(test_links_of_a_command)
 {
     struct elsewhere elsewhere;
     char segment[LIMIT_PATH];
-    ck_assert_int_eq(fresh_prepare(&place, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_begin(&place, true, NULL), ERR_OK);
-    ck_assert_int_eq(fresh_begin(&place, false, NULL), ERR_OK);
-    make_linked_cluster(place.fresh_data, &elsewhere);
+    ck_assert_int_eq(staging_prepare(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_begin_attempt(&place, true, NULL), ERR_OK);
+    ck_assert_int_eq(staging_begin_attempt(&place, false, NULL), ERR_OK);
+    make_linked_cluster(place.staging_data, &elsewhere);
     path_join(segment, elsewhere.wal, "000000010000000000000001");
-    ck_assert_int_eq(fresh_begin(&place, false, NULL), ERR_OK);
-    ck_assert(!file_exists(place.fresh_data));
+    ck_assert_int_eq(staging_begin_attempt(&place, false, NULL), ERR_OK);
+    ck_assert(!file_exists(place.staging_data));
     ck_assert(file_exists(segment) && file_exists(elsewhere.ours));
-    make_linked_cluster(place.fresh_data, &elsewhere);
-    ck_assert_int_eq(fresh_remove(&place, NULL), ERR_OK);
-    ck_assert(!file_exists(place.fresh));
+    make_linked_cluster(place.staging_data, &elsewhere);
+    ck_assert_int_eq(staging_remove(&place, NULL), ERR_OK);
+    ck_assert(!file_exists(place.staging));
     ck_assert(file_exists(segment) && file_exists(elsewhere.ours));
 }
 END_TEST
@@ -199,14 +199,14 @@ END_TEST
 /* A base backup's pg_control is that of the primary it was taken of. */
 START_TEST(test_copy_was_no_primary)
 {
-    struct findings found = { .control_known = true, .control.state = CONTROL_IN_PRODUCTION };
+    struct scan_result found = { .control_known = true, .control.state = CONTROL_IN_PRODUCTION };
     make_cluster(place.data);
-    datadir_look(&place, &found.dir);
-    ck_assert(findings_was_primary(&found));
+    datadir_inspect(&place, &found.dir);
+    ck_assert(scan_result_was_primary(&found));
     put(place.data, "backup_label", "START WAL LOCATION: 0/2000028\n");
     put(place.data, "standby.signal", "");
-    datadir_look(&place, &found.dir);
-    ck_assert(!findings_was_primary(&found));
+    datadir_inspect(&place, &found.dir);
+    ck_assert(!scan_result_was_primary(&found));
 }
 END_TEST
 
@@ -231,11 +231,11 @@ START_TEST(test_restored_by_hand)
     for (const char *const *name = restores[_i].files; *name != NULL; name++)
         put(place.data, *name, "");
     put(place.data, "postgresql.auto.conf", restores[_i].auto_conf);
-    datadir_look(&place, &dir);
+    datadir_inspect(&place, &dir);
     ck_assert_int_eq(dir.dir, restores[_i].untouched ? DATA_DIR_BROKEN : DATA_DIR_VALID);
     ck_assert_int_eq(manual_restore_check(&place, NULL) != ERR_OK, restores[_i].untouched);
-    ck_assert_int_eq(manual_restore_disown(place.data, NULL), ERR_OK);
-    datadir_look(&place, &dir);
+    ck_assert_int_eq(manual_restore_reset_to_standby(place.data, NULL), ERR_OK);
+    datadir_inspect(&place, &dir);
     ck_assert(dir.dir == DATA_DIR_VALID && dir.standby_signal);
 }
 END_TEST
@@ -246,10 +246,10 @@ START_TEST(test_restoring)
     struct datadir dir;
     make_cluster(place.data);
     put(place.data, "recovery.signal", "");
-    datadir_look(&place, &dir);
+    datadir_inspect(&place, &dir);
     ck_assert(!dir.restoring);
     put(place.state_dir, "post_bootstrap", "");
-    datadir_look(&place, &dir);
+    datadir_inspect(&place, &dir);
     ck_assert(dir.restoring);
 }
 END_TEST
@@ -276,7 +276,7 @@ START_TEST(test_mount_point)
 {
     struct datadir dir;
     snprintf(place.data, sizeof(place.data), "/proc");
-    datadir_look(&place, &dir);
+    datadir_inspect(&place, &dir);
     ck_assert_int_eq(dir.dir, DATA_DIR_BROKEN);
 }
 END_TEST
@@ -296,18 +296,18 @@ END_TEST
 /* initdb into <data>.new, the word that it is complete, the rename. */
 START_TEST(test_fresh)
 {
-    ck_assert_int_eq(fresh_prepare(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_prepare(&place, NULL), ERR_OK);
     ck_assert_int_eq(look(), DATA_DIR_EMPTY);
-    make_cluster(place.fresh_data);
+    make_cluster(place.staging_data);
     ck_assert_int_eq(look(), DATA_DIR_EMPTY); /* killed in the middle: not complete */
-    ck_assert_int_eq(fresh_adopt(&place, NULL), ERR_NOT_FOUND);
-    ck_assert_int_eq(fresh_complete(&place, "initdb", NULL), ERR_OK);
-    ck_assert_int_eq(look(), DATA_DIR_FRESH);
+    ck_assert_int_eq(staging_install(&place, NULL), ERR_NOT_FOUND);
+    ck_assert_int_eq(staging_mark_complete(&place, "initdb", NULL), ERR_OK);
+    ck_assert_int_eq(look(), DATA_DIR_STAGED);
     ck_assert_int_eq(mkdir(place.data, 0700), 0);
-    ck_assert_int_eq(fresh_adopt(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_install(&place, NULL), ERR_OK);
     ck_assert_int_eq(look(), DATA_DIR_VALID);
-    ck_assert(!file_exists(place.fresh));
-    ck_assert_int_eq(fresh_adopt(&place, NULL), ERR_OK); /* idempotent */
+    ck_assert(!file_exists(place.staging));
+    ck_assert_int_eq(staging_install(&place, NULL), ERR_OK); /* idempotent */
 }
 END_TEST
 
@@ -315,12 +315,12 @@ END_TEST
 START_TEST(test_not_ours)
 {
     struct err err = { .code = ERR_OK };
-    ck_assert_int_eq(mkdir(place.fresh, 0700), 0);
-    put(place.fresh, "letter", "of a person");
-    ck_assert_int_eq(fresh_prepare(&place, &err), ERR_REFUSED);
-    ck_assert_int_eq(fresh_remove(&place, &err), ERR_REFUSED);
+    ck_assert_int_eq(mkdir(place.staging, 0700), 0);
+    put(place.staging, "letter", "of a person");
+    ck_assert_int_eq(staging_prepare(&place, &err), ERR_REFUSED);
+    ck_assert_int_eq(staging_remove(&place, &err), ERR_REFUSED);
     make_cluster(place.data);
-    ck_assert_int_eq(fresh_remove_data(&place, &err), ERR_REFUSED);
+    ck_assert_int_eq(staging_remove_data_dir(&place, &err), ERR_REFUSED);
     ck_assert_int_eq(look(), DATA_DIR_VALID);
 }
 END_TEST
@@ -328,13 +328,13 @@ END_TEST
 /* A clone is never renamed over data. */
 START_TEST(test_adopt_over_data)
 {
-    ck_assert_int_eq(fresh_prepare(&place, NULL), ERR_OK);
-    make_cluster(place.fresh_data);
-    ck_assert_int_eq(fresh_complete(&place, "clone", NULL), ERR_OK);
+    ck_assert_int_eq(staging_prepare(&place, NULL), ERR_OK);
+    make_cluster(place.staging_data);
+    ck_assert_int_eq(staging_mark_complete(&place, "clone", NULL), ERR_OK);
     ck_assert_int_eq(look(), DATA_DIR_EMPTY); /* only an initdb waits to be chosen */
     make_cluster(place.data);
-    ck_assert_int_eq(fresh_adopt(&place, NULL), ERR_REFUSED);
-    ck_assert(file_exists(place.fresh_data));
+    ck_assert_int_eq(staging_install(&place, NULL), ERR_REFUSED);
+    ck_assert(file_exists(place.staging_data));
 }
 END_TEST
 
@@ -343,16 +343,16 @@ START_TEST(test_remove_data)
 {
     char removed[LIMIT_PATH];
     make_cluster(place.data);
-    ck_assert_int_eq(fresh_prepare(&place, NULL), ERR_OK);
-    ck_assert_int_eq(dir_rename(place.data, path_join(removed, place.fresh, "removed"), NULL),
+    ck_assert_int_eq(staging_prepare(&place, NULL), ERR_OK);
+    ck_assert_int_eq(dir_rename(place.data, path_join(removed, place.staging, "removed"), NULL),
                      ERR_OK);
     ck_assert_int_eq(look(), DATA_DIR_EMPTY); /* the crash */
-    ck_assert_int_eq(fresh_remove_data(&place, NULL), ERR_OK);
-    ck_assert(!file_exists(place.fresh));
+    ck_assert_int_eq(staging_remove_data_dir(&place, NULL), ERR_OK);
+    ck_assert(!file_exists(place.staging));
     make_cluster(place.data);
-    ck_assert_int_eq(fresh_remove_data(&place, NULL), ERR_OK);
+    ck_assert_int_eq(staging_remove_data_dir(&place, NULL), ERR_OK);
     ck_assert(!file_exists(place.data));
-    ck_assert(!file_exists(place.fresh));
+    ck_assert(!file_exists(place.staging));
 }
 END_TEST
 
@@ -374,7 +374,7 @@ START_TEST(test_history)
 }
 END_TEST
 
-static bool conf_differs(const struct place *where, const struct conf_files *files)
+static bool conf_differs(const struct pg_paths *where, const struct conf_files *files)
 {
     struct conf_survey *survey = conf_survey_new(where, files, CONF_RUNNING);
     bool differs = survey->differs || conf_others_differ(where, files);
@@ -385,10 +385,10 @@ static bool conf_differs(const struct place *where, const struct conf_files *fil
 /* The original is kept and included; what would win over us is taken out; 0700 before a start. */
 START_TEST(test_conf_write)
 {
-    char conf[] = CONF_MARK "\n";
+    char conf[] = CONF_FILE_HEADER "\n";
     const struct conf_files files = { .conf = conf };
     struct conf_write write = {
-        .place = &place, .files = &files, .signal = CONF_SIGNAL_STANDBY, .starting = true
+        .paths = &place, .files = &files, .signal = CONF_SIGNAL_STANDBY, .starting = true
     };
     struct text text = text_new(LIMIT_FILE);
     char path[LIMIT_PATH];
@@ -434,10 +434,10 @@ END_TEST
  * names another PGDATA is another server's. */
 START_TEST(test_leftovers)
 {
-    char conf[] = CONF_MARK "\n";
+    char conf[] = CONF_FILE_HEADER "\n";
     const struct conf_files files = { .conf = conf };
     struct conf_write write = {
-        .place = &place, .files = &files, .signal = CONF_SIGNAL_NONE, .starting = true
+        .paths = &place, .files = &files, .signal = CONF_SIGNAL_NONE, .starting = true
     };
     char words[3 * LIMIT_PATH];
     char pid[LIMIT_PATH];
@@ -450,7 +450,7 @@ START_TEST(test_leftovers)
     put(folder, ".s.PGSQL.5432.lock", words);
     ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
     ck_assert(file_exists(pid) && file_exists(lock)); /* somebody may run */
-    write.alone = true;
+    write.exclusive = true;
     ck_assert_int_eq(conf_write(&write, NULL), ERR_OK);
     ck_assert(!file_exists(pid) && !file_exists(lock));
     put(place.data, "postmaster.pid", words);
@@ -476,8 +476,8 @@ START_TEST(test_files)
     ck_assert_int_eq(file_remove(path, &err), ERR_OK);
     ck_assert_int_eq(file_remove(path, &err), ERR_OK);
     ck_assert_int_eq(file_replace("/nowhere/at/all", "x", 1, 0600, &err), ERR_SYSTEM);
-    ck_assert_int_eq(dir_sync_system(folder, &err), ERR_OK);
-    ck_assert_int_eq(dir_sync_system("/nowhere/at/all", &err), ERR_SYSTEM);
+    ck_assert_int_eq(dir_sync_filesystem(folder, &err), ERR_OK);
+    ck_assert_int_eq(dir_sync_filesystem("/nowhere/at/all", &err), ERR_SYSTEM);
     text_done(&text);
 }
 END_TEST

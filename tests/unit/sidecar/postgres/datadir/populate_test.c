@@ -22,11 +22,11 @@
 enum { PLAIN, FIXED, KINDS };
 
 static char root[64];
-static struct place place;
+static struct pg_paths place;
 
 static void put(const char *path, const char *content)
 {
-    ck_assert_int_eq(file_replace_soon(path, content, strlen(content), 0600, NULL), ERR_OK);
+    ck_assert_int_eq(file_replace_unsynced(path, content, strlen(content), 0600, NULL), ERR_OK);
 }
 
 static void make(const char *path)
@@ -49,7 +49,7 @@ static void open_place(int kind)
         make("volume/lost+found");
         ck_assert_int_eq(symlink("volume", "data"), 0);
     }
-    ck_assert_int_eq(place_init(&config, &place, NULL), ERR_OK);
+    ck_assert_int_eq(pg_paths_init(&config, &place, NULL), ERR_OK);
     ck_assert(place.fixed == (kind == FIXED));
 }
 
@@ -78,14 +78,14 @@ static void link_tablespace(const char *directory, const char *link)
 static enum data_dir look(void)
 {
     struct datadir dir;
-    datadir_look(&place, &dir);
+    datadir_inspect(&place, &dir);
     return dir.dir;
 }
 
 static void expect_clean(enum data_dir dir)
 {
     ck_assert_int_eq(look(), dir);
-    ck_assert(!file_exists(place.fresh) && marker_read(&place) == MARKER_NONE);
+    ck_assert(!file_exists(place.staging) && marker_read(&place) == MARKER_NONE);
     ck_assert(!place.fixed || (path_is_link("data") && file_exists("volume/lost+found")));
 }
 
@@ -105,13 +105,13 @@ START_TEST(a_tool_fills_the_staging_directory)
 {
     char path[LIMIT_PATH];
     open_place(_i);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_TOOL, NULL), ERR_OK);
-    make_cluster(place.fresh_data);
-    make(path_join(path, place.fresh_data, "lost+found"));
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_TOOL, NULL), ERR_OK);
+    make_cluster(place.staging_data);
+    make(path_join(path, place.staging_data, "lost+found"));
     ck_assert_int_eq(look(), DATA_DIR_EMPTY);
-    ck_assert_int_eq(fill_finish_clone(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_finish_clone(&place, NULL), ERR_OK);
     expect_clean(DATA_DIR_VALID);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_DELTA, NULL), ERR_REFUSED);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_DELTA, NULL), ERR_REFUSED);
     expect_clean(DATA_DIR_VALID);
 }
 END_TEST
@@ -119,17 +119,17 @@ END_TEST
 START_TEST(a_command_that_was_interrupted_left_no_data)
 {
     open_place(_i);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_COMMAND, NULL), ERR_OK);
-    ck_assert(!file_exists("data/lost+found") && fill_result(&place) == NULL);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
+    ck_assert(!file_exists("data/lost+found") && populate_result_path(&place) == NULL);
     make_cluster(place.data);
     ck_assert_int_eq(look(), DATA_DIR_EMPTY);
-    ck_assert_int_eq(fill_adopt(&place, NULL), ERR_NOT_FOUND);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_DELTA, NULL), ERR_OK);
+    ck_assert_int_eq(populate_install_bootstrap(&place, NULL), ERR_NOT_FOUND);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_DELTA, NULL), ERR_OK);
     ck_assert(file_exists("data/PG_VERSION"));
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_COMMAND, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
     ck_assert(!file_exists("data/PG_VERSION"));
     make_cluster(place.data);
-    ck_assert_int_eq(fill_finish_clone(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_finish_clone(&place, NULL), ERR_OK);
     expect_clean(DATA_DIR_VALID);
 }
 END_TEST
@@ -138,12 +138,13 @@ START_TEST(a_bootstrap_waits_to_be_chosen)
 {
     bool by_tool = _i >= KINDS;
     open_place(_i % KINDS);
-    ck_assert_int_eq(fill_begin(&place, by_tool ? FILL_BY_TOOL : FILL_BY_COMMAND, NULL), ERR_OK);
-    make_cluster(by_tool ? place.fresh_data : place.data);
-    ck_assert_int_eq(fill_finish_bootstrap(&place, NULL), ERR_OK);
-    ck_assert_int_eq(look(), DATA_DIR_FRESH);
-    ck_assert_int_eq(fill_adopt(&place, NULL), ERR_OK);
-    ck_assert_int_eq(fill_adopt(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, by_tool ? POPULATE_BY_TOOL : POPULATE_BY_COMMAND, NULL),
+                     ERR_OK);
+    make_cluster(by_tool ? place.staging_data : place.data);
+    ck_assert_int_eq(populate_finish_bootstrap(&place, NULL), ERR_OK);
+    ck_assert_int_eq(look(), DATA_DIR_STAGED);
+    ck_assert_int_eq(populate_install_bootstrap(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_install_bootstrap(&place, NULL), ERR_OK);
     expect_clean(DATA_DIR_VALID);
 }
 END_TEST
@@ -158,12 +159,12 @@ START_TEST(kept_files_go_when_a_method_needs_an_empty_directory)
     link_tablespace("space", "1");
     put("data/postmaster.pid", "1\n");
     put("data/postmaster.opts", "");
-    ck_assert_int_eq(fill_discard(&place, true, &kept, NULL), ERR_OK);
+    ck_assert_int_eq(populate_discard_data(&place, true, &kept, NULL), ERR_OK);
     ck_assert(kept && look() == DATA_DIR_EMPTY);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_DELTA, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_DELTA, NULL), ERR_OK);
     ck_assert(file_exists("data/global/pg_control") && !file_exists("data/postmaster.pid"));
     ck_assert_int_eq(unlink("data/pg_tblspc/1"), 0);
-    ck_assert_int_eq(fill_abandon(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_remove_leftovers(&place, NULL), ERR_OK);
     ck_assert(!file_exists("space/PG_17_1") && file_exists("space/PG_16_1"));
     expect_clean(DATA_DIR_EMPTY);
 }
@@ -174,14 +175,14 @@ START_TEST(a_failed_command_takes_no_backup_with_it)
     struct statx info;
     open_place(_i);
     make("backup/PG_17_1");
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_COMMAND, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
     await_tick();
     make_cluster(place.data);
     make("restored/PG_17_1");
     link_tablespace("backup", "1");
     link_tablespace("restored", "2");
     ck_assert_int_eq(statx(AT_FDCWD, "restored", 0, STATX_BTIME, &info), 0);
-    ck_assert_int_eq(fill_abandon(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_remove_leftovers(&place, NULL), ERR_OK);
     ck_assert(file_exists("backup/PG_17_1"));
     ck_assert(file_exists("restored/PG_17_1") == ((info.stx_mask & STATX_BTIME) == 0));
 }
@@ -191,7 +192,7 @@ START_TEST(data_that_somebody_has_started_outweigh_the_marker)
 {
     char path[LIMIT_PATH];
     open_place(_i);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_COMMAND, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
     await_tick();
     make_cluster(place.data);
     put("data/postmaster.opts", "");
@@ -208,7 +209,7 @@ START_TEST(data_that_were_moved_back_outweigh_the_marker)
     make_cluster("data.old");
     put("data.old/postmaster.opts", "");
     await_tick();
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_COMMAND, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
     ck_assert_int_eq(rename("data.old", "data"), 0);
     ck_assert_int_eq(statx(AT_FDCWD, "data", 0, STATX_BTIME, &info), 0);
     ck_assert_int_eq(look(), (info.stx_mask & STATX_BTIME) != 0 ? DATA_DIR_BROKEN : DATA_DIR_EMPTY);
@@ -221,9 +222,9 @@ START_TEST(discarding_keeps_the_directory_and_recovered_files)
     open_place(FIXED);
     make_cluster(place.data);
     put("data/lost+found/#12", "recovered");
-    ck_assert_int_eq(fill_discard(&place, false, &kept, NULL), ERR_OK);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_COMMAND, NULL), ERR_OK);
-    ck_assert_int_eq(fill_abandon(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_discard_data(&place, false, &kept, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_COMMAND, NULL), ERR_OK);
+    ck_assert_int_eq(populate_remove_leftovers(&place, NULL), ERR_OK);
     ck_assert(!kept && file_exists("data/lost+found/#12") && !file_exists("data/global"));
     expect_clean(DATA_DIR_EMPTY);
 }
@@ -232,7 +233,7 @@ END_TEST
 START_TEST(a_half_moved_clone_is_not_started_without_its_marker)
 {
     open_place(FIXED);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_TOOL, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_TOOL, NULL), ERR_OK);
     make_cluster(place.data);
     ck_assert_int_eq(look(), DATA_DIR_BROKEN);
 }
@@ -244,10 +245,10 @@ START_TEST(a_command_may_still_fill_the_staging_directory)
     open_place(PLAIN);
     make_cluster(place.data);
     put("data/old", "");
-    ck_assert_int_eq(fill_discard(&place, true, &kept, NULL), ERR_OK);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_DELTA, NULL), ERR_OK);
+    ck_assert_int_eq(populate_discard_data(&place, true, &kept, NULL), ERR_OK);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_DELTA, NULL), ERR_OK);
     make_cluster("data.new/data");
-    ck_assert_int_eq(fill_finish_clone(&place, NULL), ERR_OK);
+    ck_assert_int_eq(populate_finish_clone(&place, NULL), ERR_OK);
     ck_assert(!file_exists("data/old"));
     expect_clean(DATA_DIR_VALID);
 }
@@ -299,8 +300,8 @@ START_TEST(an_unreadable_state_directory_does_not_empty_the_data)
     ck_assert_int_eq(rmdir("it's state"), 0);
     ck_assert_int_eq(symlink("it's state", "it's state"), 0);
     ck_assert_int_eq(look(), DATA_DIR_BROKEN);
-    ck_assert_int_eq(fill_begin(&place, FILL_BY_TOOL, NULL), ERR_REFUSED);
-    (void)fill_abandon(&place, NULL);
+    ck_assert_int_eq(populate_begin(&place, POPULATE_BY_TOOL, NULL), ERR_REFUSED);
+    (void)populate_remove_leftovers(&place, NULL);
     ck_assert(file_exists("data/global/pg_control"));
 }
 END_TEST

@@ -42,8 +42,8 @@ static const struct {
     const char *file, *state, *sql;
     bool bootstrap;
 } changes[] = {
-    { TASK_LEDGER, ALWAYS, "{present: true, trusted: true, complete: true}", "" },
-    { TASK_LEDGER, ALWAYS, "{present: true, trusted: false, complete: true}", NULL },
+    { TASK_RECORD_TABLES, ALWAYS, "{present: true, trusted: true, complete: true}", "" },
+    { TASK_RECORD_TABLES, ALWAYS, "{present: true, trusted: false, complete: true}", NULL },
     { TASK_ROLE, "roles: [{name: 'A\"; %I', createdb: true, connection_limit: 0}]", "{}",
       "CREATE ROLE \"A\"\"; %I\" NOLOGIN NOSUPERUSER CREATEDB NOCREATEROLE NOREPLICATION"
       " NOBYPASSRLS INHERIT CONNECTION LIMIT 0" },
@@ -190,9 +190,9 @@ END_TEST
 
 START_TEST(tasks_follow_what_they_depend_on)
 {
-    static const enum task_kind kinds[] = { TASK_LEDGER,  TASK_ROLE,     TASK_PASSWORD,
-                                            TASK_ROLE,    TASK_REVOKE,   TASK_REVOKE,
-                                            TASK_GRANT,   TASK_DATABASE, TASK_EXTENSION,
+    static const enum task_kind kinds[] = { TASK_RECORD_TABLES, TASK_ROLE,     TASK_PASSWORD,
+                                            TASK_ROLE,          TASK_REVOKE,   TASK_REVOKE,
+                                            TASK_GRANT,         TASK_DATABASE, TASK_EXTENSION,
                                             TASK_DATABASE };
     struct declared_spec *spec =
         spec_of("{databases: [{name: d, extensions: [e]}, {name: f}],"

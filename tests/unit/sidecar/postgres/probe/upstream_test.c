@@ -6,12 +6,12 @@
 START_TEST(test_wal_that_may_come)
 {
     struct upstream upstream = { .next = 1 << 24 };
-    ck_assert(!upstream_must_ask_again(&upstream, false));
-    upstream.gone = upstream.next;
-    ck_assert(upstream_must_ask_again(&upstream, false));
-    ck_assert(!upstream_must_ask_again(&upstream, true));
+    ck_assert(!upstream_must_recheck(&upstream, false));
+    upstream.removed_lsn = upstream.next;
+    ck_assert(upstream_must_recheck(&upstream, false));
+    ck_assert(!upstream_must_recheck(&upstream, true));
     upstream.wal_missing = true;
-    ck_assert(!upstream_must_ask_again(&upstream, false));
+    ck_assert(!upstream_must_recheck(&upstream, false));
 }
 END_TEST
 

@@ -38,12 +38,12 @@ static bool has_member(void *arg)
 static void wait_until_read(void)
 {
     static struct view probe;
-    probe = (struct view){ .now = view.now, .store.n_peers = 1, .store.peers[0].has_key = true };
-    text_copy(probe.store.peers[0].member.name, LIMIT_NAME, "probe");
-    slots_see_members(slots, &probe, 1800);
+    probe = (struct view){ .now = view.now, .dcs.n_peers = 1, .dcs.peers[0].has_key = true };
+    text_copy(probe.dcs.peers[0].member.name, LIMIT_NAME, "probe");
+    slots_update_members(slots, &probe, 1800);
     ck_assert(until(loop, has_member, NULL, WAIT_MS));
-    probe.store.peers[0].member.tags.nostream = true;
-    slots_see_members(slots, &probe, 1800);
+    probe.dcs.peers[0].member.tags.nostream = true;
+    slots_update_members(slots, &probe, 1800);
 }
 
 static bool file_is(void *expected)
@@ -73,7 +73,7 @@ static void teardown(void)
 
 static void add_peer(const char *name, bool has_key)
 {
-    struct peer *peer = &view.store.peers[view.store.n_peers++];
+    struct peer *peer = &view.dcs.peers[view.dcs.n_peers++];
     peer->has_key = has_key;
     text_copy(peer->member.name, sizeof(peer->member.name), name);
 }
@@ -106,7 +106,7 @@ static bool is_written(void *arg)
 static void make(const struct slot_plan *plan)
 {
     written = ERR_MAX;
-    slots_remember(slots, plan, on_written, NULL);
+    slots_save_plan(slots, plan, on_written, NULL);
     ck_assert(until(loop, is_written, NULL, WAIT_MS));
     ck_assert_int_eq(written, ERR_OK);
     for (size_t i = 0; i < plan->n_create; i++)
@@ -117,7 +117,7 @@ static void make(const struct slot_plan *plan)
 static struct slot_plan look(int64_t ttl_s)
 {
     struct slot_plan plan;
-    slots_see_members(slots, &view, ttl_s);
+    slots_update_members(slots, &view, ttl_s);
     slots_plan(slots, view.now, &facts, ttl_s, &plan);
     return plan;
 }
@@ -159,8 +159,8 @@ END_TEST
 START_TEST(test_create_for_the_lost)
 {
     add_peer("node-1", true);
-    slots_see_members(slots, &view, 1800);
-    view.store.n_peers = 0;
+    slots_update_members(slots, &view, 1800);
+    view.dcs.n_peers = 0;
     view.now = mono_add(view.now, 1800 * 1000);
     struct slot_plan plan = look(1800);
     expect_create(&plan, "node_1");
@@ -174,15 +174,15 @@ END_TEST
 START_TEST(test_create_for_who_led)
 {
     text_copy(view.self, LIMIT_NAME, "node-2");
-    view.store.sync.exists = true;
-    text_copy(view.store.sync.leader, LIMIT_NAME, "node-1");
+    view.dcs.sync.exists = true;
+    text_copy(view.dcs.sync.leader, LIMIT_NAME, "node-1");
     struct slot_plan plan = look(1800);
     expect_create(&plan, "node_1");
-    text_copy(view.store.sync.leader, LIMIT_NAME, "node-2");
+    text_copy(view.dcs.sync.leader, LIMIT_NAME, "node-2");
     view.now = mono_add(view.now, 1800 * 1000 + 1);
     plan = look(1800);
     expect_nothing(&plan);
-    text_copy(view.store.sync.leader, LIMIT_NAME, "/unreadable");
+    text_copy(view.dcs.sync.leader, LIMIT_NAME, "/unreadable");
     plan = look(1800);
     expect_nothing(&plan);
 }
@@ -195,7 +195,7 @@ START_TEST(test_drop)
     add_slot("archive", false);
     struct slot_plan plan = look(1800);
     make(&plan);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     plan = look(1800);
     expect_nothing(&plan);
     view.now = mono_add(view.now, 1800 * 1000 + 1);
@@ -216,9 +216,9 @@ START_TEST(test_adopted)
     add_slot("node_3", false);
     add_slot("archive", true);
     struct slot_plan plan = look(1800);
-    slots_adopt(slots, &facts);
+    slots_manage_streamed(slots, &facts);
     slot_named("node_2")->active = slot_named("archive")->active = false;
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     view.now = mono_add(view.now, 1800 * 1000 + 1);
     plan = look(1800);
     expect_drop(&plan, "node_2");
@@ -231,7 +231,7 @@ START_TEST(test_pinned)
     add_peer("node-2", true);
     struct slot_plan plan = look(0);
     make(&plan);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     view.now = mono_add(view.now, 1);
     plan = look(0);
     expect_drop(&plan, "node_2");
@@ -247,7 +247,7 @@ START_TEST(test_nostream)
     struct slot_plan plan = look(1800);
     make(&plan);
     add_peer("node-3", true);
-    view.store.peers[0].member.tags.nostream = view.store.peers[1].member.tags.nostream = true;
+    view.dcs.peers[0].member.tags.nostream = view.dcs.peers[1].member.tags.nostream = true;
     plan = look(1800);
     expect_drop(&plan, "node_2");
 }
@@ -267,11 +267,11 @@ START_TEST(test_lost_slot)
     plan = look(1800);
     expect_nothing(&plan);
     slot_named("node_2")->active = false;
-    view.store.peers[0].has_key = false;
+    view.dcs.peers[0].has_key = false;
     view.now = mono_add(view.now, 1);
     plan = look(1800);
     expect_nothing(&plan);
-    view.store.peers[0].has_key = true;
+    view.dcs.peers[0].has_key = true;
     plan = look(1800);
     expect_drop(&plan, "node_2");
     slots_forget(slots, "node_2");
@@ -289,14 +289,14 @@ START_TEST(test_drop_soon)
     add_slot("archive", false);
     struct slot_plan plan = look(1800);
     make(&plan);
-    ck_assert(!slots_drop_soon(slots, "archive"));
-    ck_assert(slots_drop_soon(slots, "node_2"));
+    ck_assert(!slots_expire_now(slots, "archive"));
+    ck_assert(slots_expire_now(slots, "node_2"));
     plan = look(1800);
     expect_nothing(&plan);
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     plan = look(1800);
     expect_nothing(&plan);
-    ck_assert(slots_drop_soon(slots, "node_2"));
+    ck_assert(slots_expire_now(slots, "node_2"));
     plan = look(1800);
     expect_drop(&plan, "node_2");
     slots_forget(slots, "node_2");
@@ -319,17 +319,17 @@ START_TEST(test_remembered)
     expect_nothing(&plan); /* the file was not read yet */
     add_slot("node_2", false);
     wait_until_read();
-    ck_assert(slots_is_members(slots, "node_2"));
+    ck_assert(slots_is_managed(slots, "node_2"));
     facts.n_slots = 0;
     slots_forget_absent(slots, &facts);
-    slots_mark(slots, "other");
+    slots_mark_managed(slots, "other");
     slots_save(slots);
     char saved[] = "other\n";
     ck_assert(until(loop, file_is, saved, WAIT_MS));
     slots_free(slots);
     slots = slots_new(loop, path);
     wait_until_read();
-    ck_assert(!slots_is_members(slots, "node_2") && slots_is_members(slots, "other"));
+    ck_assert(!slots_is_managed(slots, "node_2") && slots_is_managed(slots, "other"));
 }
 END_TEST
 
@@ -342,7 +342,7 @@ START_TEST(test_only_remembered)
     slots_free(slots);
     slots = slots_new(loop, path);
     wait_until_read();
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     view.now = clock_mono();
     plan = look(1800);
     expect_nothing(&plan);

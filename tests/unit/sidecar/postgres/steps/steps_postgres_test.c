@@ -85,7 +85,7 @@ static bool knows_its_files(struct pg_node *node, void *arg)
 {
     (void)arg;
     look(node);
-    return node->view.pg.ssn_disk == SSN_NAMES;
+    return node->view.pg.sync_names_disk == SYNC_NAMES_LIST;
 }
 
 static bool has_no_slots(struct pg_node *node, void *arg)
@@ -106,7 +106,7 @@ static bool has_received(struct pg_node *node, void *arg)
 static void await(struct pg_node *node, pg_until_fn *condition, void *arg, const char *what)
 {
     bool met = pg_node_wait(node, condition, arg, PATIENCE_MS);
-    ck_assert_msg(met, "%s: %s: %s", node->name, what, postgres_facts(node->postgres)->trouble);
+    ck_assert_msg(met, "%s: %s: %s", node->name, what, postgres_facts(node->postgres)->last_error);
 }
 
 /* ---- the story ---- */
@@ -119,9 +119,9 @@ static void bootstrap(void)
     ck_assert_int_eq(a.view.pg.dir, DATA_DIR_EMPTY);
     do_step(&a, STEP_INITDB);
     await(&a, pg_node_is_down, NULL, "looked at");
-    ck_assert_int_eq(a.view.pg.dir, DATA_DIR_FRESH);
+    ck_assert_int_eq(a.view.pg.dir, DATA_DIR_STAGED);
     ck_assert_uint_ne(a.view.pg.system_id, 0);
-    do_step(&a, STEP_ADOPT_NEW);
+    do_step(&a, STEP_INSTALL_NEW_CLUSTER);
     await(&a, pg_node_is_down, NULL, "looked at");
     ck_assert_int_eq(a.view.pg.dir, DATA_DIR_VALID);
     pg_node_grant(&a);
@@ -172,7 +172,7 @@ static void ask_again(void)
         char told[8] = "";
         const struct session_query query = {
             .sql = turns[i][0],
-            .again = true,
+            .prepare = true,
             .shape = SESSION_ROW,
             .columns = 1,
             .deadline = mono_add(clock_mono(), PATIENCE_MS),
@@ -202,20 +202,21 @@ static void clone(void)
 /* S2: the whole growth, step by step. */
 static void grow(void)
 {
-    struct step names = { .kind = STEP_SET_SSN, .ssn = SSN_NAMES };
+    struct step names = { .kind = STEP_SET_SYNC_NAMES, .sync_names = SYNC_NAMES_LIST };
     struct step sync = { .kind = STEP_AWAIT_SYNC };
     char value[128];
     names_add(&names.names, "b");
     names_add(&sync.names, "b");
-    do_step(&a, STEP_PROBE_FREE);
-    run_step(&a, (struct step){ .kind = STEP_SET_SSN, .ssn = SSN_NOBODY });
-    do_step(&a, STEP_PROBE_WAITS);
+    do_step(&a, STEP_VERIFY_COMMIT_COMPLETES);
+    run_step(&a,
+             (struct step){ .kind = STEP_SET_SYNC_NAMES, .sync_names = SYNC_NAMES_PLACEHOLDER });
+    do_step(&a, STEP_VERIFY_COMMIT_WAITS);
     do_step(&a, STEP_READ_FLUSH);
     ck_assert_uint_ne(a.memory.flush, LSN_NONE);
     run_step(&a, names);
     await(&a, awaits, &sync, "sync");
     ck_assert_str_eq(pg_node_sql(&a, "SHOW synchronous_standby_names", value, sizeof(value)), "b");
-    ck_assert_int_eq(a.view.pg.ssn_disk, SSN_NAMES);
+    ck_assert_int_eq(a.view.pg.sync_names_disk, SYNC_NAMES_LIST);
     ck_assert_str_eq(
         pg_node_sql(&a, "CREATE TABLE t AS SELECT 1 AS i; SELECT i FROM t", value, sizeof(value)),
         "1");
@@ -225,7 +226,7 @@ static void grow(void)
 static PGconn *block_replay(void)
 {
     char value[128];
-    struct step remote = { .kind = STEP_SET_SSN, .ssn = SSN_EMPTY };
+    struct step remote = { .kind = STEP_SET_SYNC_NAMES, .sync_names = SYNC_NAMES_EMPTY };
     PGconn *reader = pg_node_connect(&b);
     PQclear(PQexec(reader, "BEGIN ISOLATION LEVEL REPEATABLE READ"));
     PQclear(PQexec(reader, "SELECT * FROM t"));
@@ -258,7 +259,7 @@ static void switch_over(void)
     ck_assert(a.view.pg.clean_stop);
     ck_assert(a.view.pg.was_primary);
     await(&b, has_received, NULL, "shutdown record");
-    do_step(&b, STEP_END_BLOCKERS);
+    do_step(&b, STEP_END_REPLAY_BLOCKERS);
     do_step(&b, STEP_PROMOTE);
     struct mono began = clock_mono();
     await(&b, pg_node_is_primary, NULL, "promoted");
@@ -280,7 +281,7 @@ static void cannot_reach(struct pg_node *node, const char *name, uint64_t cluste
     struct step step = { .kind = STEP_REACH_LEADER };
     text_copy(step.name, sizeof(step.name), name);
     look(node);
-    node->view.store.initialize = cluster;
+    node->view.dcs.initialize = cluster;
     ck_assert_int_eq(pg_node_step(node, &step), code);
     ck_assert_msg(strstr(node->err.text, words) != NULL, "%s", node->err.text);
 }
@@ -301,7 +302,8 @@ static void old_primary_returns(void)
     do_named(&a, STEP_START_STANDBY, "b");
     await(&a, pg_node_is_streaming, NULL, "old primary streams");
     cannot_reach(&b, "a", 0, ERR_UNREACHABLE, "hot standby mode");
-    ck_assert_int_eq(a.view.pg.ssn_disk, SSN_EMPTY); /* S2: a standby's SSN is empty */
+    ck_assert_int_eq(a.view.pg.sync_names_disk,
+                     SYNC_NAMES_EMPTY); /* S2: a standby's SSN is empty */
     await(&a, is_on_timeline_2, NULL, "on the new timeline");
     await(&a, has_no_slots, NULL, "slots of the former primary are gone");
 }
@@ -312,7 +314,7 @@ static void begin_anew(void)
     a.postgres->upstream.wal_missing = true;
     look(&a);
     ck_assert(a.view.pg.wal_missing);
-    a.postgres->lives.child--;
+    a.postgres->starts.child--;
     postgres_guard_changed(a.postgres);
     look(&a);
     ck_assert(!a.view.pg.wal_missing);
@@ -367,7 +369,7 @@ static void follow_settings(void)
 /* L5: a new sidecar takes over what runs, and reads from the disk what the former one has done. */
 static void take_over(const char *settings)
 {
-    struct step names = { .kind = STEP_SET_SSN, .ssn = SSN_NAMES };
+    struct step names = { .kind = STEP_SET_SYNC_NAMES, .sync_names = SYNC_NAMES_LIST };
     int pid_a = guard_client_status(a.guard)->pid;
     int pid_b = guard_client_status(b.guard)->pid;
     names_add(&names.names, "a");
@@ -380,12 +382,12 @@ static void take_over(const char *settings)
     await(&b, pg_node_is_primary, NULL, "primary taken over");
     await(&b, knows_its_files, NULL, "its names read from the disk");
     ck_assert_str_eq(a.view.pg.upstream, "b");
-    ck_assert(names_has(&b.view.pg.ssn_disk_names, "a"));
+    ck_assert(names_has(&b.view.pg.sync_names_disk_list, "a"));
     ck_assert(b.view.pg.pending_reload); /* perhaps the former one had no time for it */
     do_step(&b, STEP_WRITE_CONF);
     do_step(&b, STEP_RELOAD);
     look(&b);
-    ck_assert_int_eq(b.view.pg.ssn_disk, SSN_NAMES);
+    ck_assert_int_eq(b.view.pg.sync_names_disk, SYNC_NAMES_LIST);
     ck_assert(!b.view.pg.pending_reload);
     ck_assert_int_eq(guard_client_status(a.guard)->pid, pid_a);
     ck_assert_int_eq(guard_client_status(b.guard)->pid, pid_b);
@@ -395,11 +397,11 @@ static lsn_t whole_to(struct pg_node *node, lsn_t confirmed)
 {
     const struct step step = { .kind = STEP_READ_WAL };
     look(node);
-    node->view.store.confirmed_lsn = confirmed;
+    node->view.dcs.confirmed_lsn = confirmed;
     ck_assert_msg(pg_node_step(node, &step) == ERR_OK, "read WAL: %s", node->err.text);
     look(node);
     ck_assert_int_eq(step_await(&node->view, &step, &node->memory), AWAIT_YES);
-    return node->view.pg.wal_whole;
+    return node->view.pg.wal_verified_to;
 }
 
 /* A directory that is looked at again while it is down: decisions need all that is known of it at once. */
@@ -417,7 +419,7 @@ static void add_blank_segments(const struct pg_node *node)
 {
     for (int i = 0; i < 200; i++) {
         char path[2 * LIMIT_PATH];
-        (void)snprintf(path, sizeof(path), "%s/pg_wal/%08X00000001%08X", node->postgres->place.data,
+        (void)snprintf(path, sizeof(path), "%s/pg_wal/%08X00000001%08X", node->postgres->paths.data,
                        node->view.pg.timeline.tli, i);
         ck_assert_int_eq(file_replace(path, "", 0, 0600, NULL), ERR_OK);
         ck_assert_int_eq(truncate(path, 16 << 20), 0);
@@ -438,9 +440,9 @@ static void crash_and_read(void)
     ck_assert_uint_lt(b.view.pg.position, end);
     ck_assert(!pg_node_wait(&b, is_half_known, NULL, 6000)); /* it is looked at every 5 s */
     ck_assert(!b.view.pg.wal_read);
-    b.view.store.confirmed_exists = true;
-    b.view.store.confirmed = b.view.pg.timeline;
-    b.view.store.confirmed_lsn = end;
+    b.view.dcs.confirmed_exists = true;
+    b.view.dcs.confirmed = b.view.pg.timeline;
+    b.view.dcs.confirmed_lsn = end;
     ck_assert(view_may_have_confirmed(&b.view));
     add_blank_segments(&b);
     ck_assert_uint_eq(whole_to(&b, end), end);
@@ -523,11 +525,17 @@ static int lock_as_another(const struct pg_node *node)
  * the lock, says who, and has changed nothing. */
 START_TEST(test_nothing_without_the_lock)
 {
-    static const enum step_kind kinds[] = {
-        STEP_START_STANDBY, STEP_START_PRIMARY, STEP_INITDB,      STEP_ADOPT_NEW,
-        STEP_BASE_BACKUP,   STEP_REMOVE_DATA,   STEP_REWIND,      STEP_FOLLOW,
-        STEP_SET_SSN,       STEP_WRITE_CONF,    STEP_END_BLOCKERS
-    };
+    static const enum step_kind kinds[] = { STEP_START_STANDBY,
+                                            STEP_START_PRIMARY,
+                                            STEP_INITDB,
+                                            STEP_INSTALL_NEW_CLUSTER,
+                                            STEP_BASE_BACKUP,
+                                            STEP_REMOVE_DATA,
+                                            STEP_REWIND,
+                                            STEP_FOLLOW,
+                                            STEP_SET_SYNC_NAMES,
+                                            STEP_WRITE_CONF,
+                                            STEP_END_REPLAY_BLOCKERS };
     char data[LIMIT_PATH], version[LIMIT_PATH], fresh[LIMIT_PATH], begun[LIMIT_PATH];
     struct pg_node c;
     pg_node_init(&c, "c", loopback_free_port(), folder, NULL);

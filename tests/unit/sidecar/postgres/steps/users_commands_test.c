@@ -60,7 +60,7 @@ static bool has_failed_twice(struct pg_node *node, void *arg)
 static void await(struct pg_node *node, pg_until_fn *until, const char *what)
 {
     bool met = pg_node_wait(node, until, NULL, PATIENCE_MS);
-    ck_assert_msg(met, "%s: %s: %s", node->name, what, postgres_facts(node->postgres)->trouble);
+    ck_assert_msg(met, "%s: %s: %s", node->name, what, postgres_facts(node->postgres)->last_error);
 }
 
 /* "command + --scope= --datadir= + every other key of the section as --key=value" */
@@ -69,7 +69,7 @@ static void bootstrap(void)
     char value[64];
     await(&c, pg_node_is_down, "looked at");
     do_step(&c, STEP_INITDB, "");
-    do_step(&c, STEP_ADOPT_NEW, "");
+    do_step(&c, STEP_INSTALL_NEW_CLUSTER, "");
     await(&c, pg_node_is_down, "looked at");
     pg_node_grant(&c);
     do_step(&c, STEP_START_PRIMARY, "");
@@ -107,7 +107,7 @@ static void restore(void)
     char value[64];
     await(&e, pg_node_is_down, "looked at");
     do_step(&e, STEP_INITDB, "");
-    do_step(&e, STEP_ADOPT_NEW, "");
+    do_step(&e, STEP_INSTALL_NEW_CLUSTER, "");
     await(&e, pg_node_is_down, "looked at");
     ck_assert(e.view.pg.restoring && !e.view.pg.was_primary);
     pg_node_grant(&e);
@@ -140,7 +140,7 @@ static void fail_to_start(void)
     do_step(&d, STEP_START_STANDBY, "c");
     await(&d, has_failed_twice, "failed again");
     ck_assert_int_eq(postgres_facts(d.postgres)->state, MEMBER_START_FAILED);
-    ck_assert_ptr_nonnull(strstr(postgres_facts(d.postgres)->trouble, "2 times in a row"));
+    ck_assert_ptr_nonnull(strstr(postgres_facts(d.postgres)->last_error, "2 times in a row"));
     close(taken);
     do_step(&d, STEP_START_STANDBY, "c");
     await(&d, pg_node_is_up, "up at last");

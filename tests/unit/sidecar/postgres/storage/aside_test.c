@@ -14,7 +14,7 @@
 #include "sidecar/postgres/storage/tree.h"
 #include "tests/unit/support/suite.h"
 
-static struct place place;
+static struct pg_paths place;
 
 /* Below the test's directory. Two results are valid at a time. */
 static const char *at(const char *name)
@@ -31,7 +31,7 @@ static void make(const char *name)
 
 static void put(const char *name, const char *content)
 {
-    ck_assert_int_eq(file_replace_soon(at(name), content, strlen(content), 0600, NULL), ERR_OK);
+    ck_assert_int_eq(file_replace_unsynced(at(name), content, strlen(content), 0600, NULL), ERR_OK);
 }
 
 /* Exactly one file matches the pattern, and it has this content. */
@@ -71,7 +71,7 @@ START_TEST(linked_directories_move_with_the_data_directory)
     put("space/PG_16_1", "another version");
     ck_assert_int_eq(symlink(at("wal"), at("data/pg_wal")), 0);
     ck_assert_int_eq(symlink(at("space"), at("data/pg_tblspc/1")), 0);
-    ck_assert_int_eq(aside_check_room(&place, UINT64_C(1) << 56, NULL), ERR_LIMIT);
+    ck_assert_int_eq(aside_check_space(&place, UINT64_C(1) << 56, NULL), ERR_LIMIT);
     ck_assert_uint_eq(aside_count(&place), 0);
     ck_assert_int_eq(aside_move(&place, NULL), ERR_OK);
     ck_assert_uint_eq(aside_count(&place), 1);
@@ -100,7 +100,7 @@ START_TEST(a_mount_point_has_no_room_beside_it)
 {
     (void)text_copy(place.data, sizeof(place.data), "/proc");
     place.fixed = true;
-    ck_assert_int_eq(aside_check_room(&place, 1, NULL), ERR_LIMIT);
+    ck_assert_int_eq(aside_check_space(&place, 1, NULL), ERR_LIMIT);
 }
 END_TEST
 
@@ -142,12 +142,12 @@ START_TEST(links_are_copies_while_pg_rewind_runs)
     ck_assert_int_eq(symlink(at("key"), at("data/tls/key")), 0);
     ck_assert_int_eq(symlink(at("wal"), at("data/pg_wal")), 0);
     ck_assert_int_eq(symlink(at("wal"), at("data/pg_log")), 0);
-    ck_assert_int_eq(obstacles_remove(&place, NULL), ERR_OK);
+    ck_assert_int_eq(rewind_obstacles_remove(&place, NULL), ERR_OK);
     ck_assert(path_is_link(at("data/pg_wal")));
     ck_assert(!path_is_link(at("data/tls/key")) && !file_exists(at("data/pg_log")));
     holds("data/tls/key", "original");
     put("data/tls/key", "from the source");
-    ck_assert_int_eq(obstacles_restore(&place, NULL), ERR_OK);
+    ck_assert_int_eq(rewind_obstacles_restore(&place, NULL), ERR_OK);
     ck_assert(path_is_link(at("data/tls/key")) && path_is_link(at("data/pg_log")));
     holds("data/tls/key", "original");
     ck_assert(!file_exists(at("data.rewind-kept")));

@@ -9,7 +9,7 @@
 #include "tests/unit/support/suite.h"
 
 static const char history[] = "00000002.history";
-static struct place place;
+static struct pg_paths place;
 static char wal[LIMIT_PATH];
 
 static void setup(void)
@@ -32,7 +32,7 @@ static void teardown(void)
 static struct spool_scan scan(void)
 {
     struct spool_scan result;
-    spool_scan(&place, &(struct spool_question){ .tli = 0 }, &result);
+    spool_scan(&place, &(struct spool_query){ .tli = 0 }, &result);
     return result;
 }
 
@@ -73,7 +73,7 @@ START_TEST(received_segments_are_marked_done_unless_ready)
                                          "000000010000000000000003" };
     char path[LIMIT_PATH], newest[WAL_NAME_MAX];
     for (size_t i = 0; i < 3; i++)
-        ck_assert_int_eq(file_replace_soon(path_join(path, wal, names[i]), "x", 1, 0600, NULL),
+        ck_assert_int_eq(file_replace_unsynced(path_join(path, wal, names[i]), "x", 1, 0600, NULL),
                          ERR_OK);
     ck_assert_int_eq(wal_mark_ready(wal, names[0], NULL), ERR_OK);
     wal_mark_received(wal, 16 << 20, 3);
@@ -89,7 +89,7 @@ END_TEST
 
 START_TEST(the_spool_name_needs_no_shell_quoting)
 {
-    static const struct place odd = { .data = "/srv/my data;$1" };
+    static const struct pg_paths odd = { .data = "/srv/my data;$1" };
     char name[LIMIT_PATH];
     ck_assert_str_eq(spool_name(&odd, name), "my+20data+3b+241.unarchived");
 }

@@ -13,7 +13,7 @@
 #include "tests/unit/support/suite.h"
 
 static const uint64_t size = 1 << 20;
-static struct place place;
+static struct pg_paths place;
 static char wal[LIMIT_PATH];
 
 static const char *segment_path(uint32_t tli, uint64_t number, char ret_path[LIMIT_PATH])
@@ -29,8 +29,8 @@ static void put_segment(uint32_t tli, uint64_t number)
     const lsn_t position = number * size;
     memset(bytes, 'w', sizeof(bytes));
     memcpy(bytes + 8, &position, sizeof(position));
-    ck_assert_int_eq(file_replace_soon(segment_path(tli, number, path), bytes, size, 0600, NULL),
-                     ERR_OK);
+    ck_assert_int_eq(
+        file_replace_unsynced(segment_path(tli, number, path), bytes, size, 0600, NULL), ERR_OK);
 }
 
 static bool has(uint32_t tli, uint64_t number)

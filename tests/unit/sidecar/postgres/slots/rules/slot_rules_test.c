@@ -17,7 +17,7 @@ static struct pg_slot_fact existing[2 * LIMIT_PERMANENT_SLOTS];
 static struct slot_tasks tasks;
 static struct slot_specs specs;
 static struct status status, seen;
-static struct slot_scene scene;
+static struct slot_input scene;
 static json_t *ignored;
 
 static void stop(void *arg)
@@ -28,7 +28,7 @@ static void stop(void *arg)
 
 static struct member *add_peer(const char *name)
 {
-    struct peer *peer = &view.store.peers[view.store.n_peers++];
+    struct peer *peer = &view.dcs.peers[view.dcs.n_peers++];
     *peer = (struct peer){ .has_key = true,
                            .member = { .state = MEMBER_RUNNING,
                                        .role = MEMBER_ROLE_REPLICA,
@@ -48,7 +48,7 @@ static void setup(void)
     view = (struct view){ .now = loop_now(loop),
                           .self = "a",
                           .pg = { .state = PG_UP, .in_recovery = true, .position = 1000 },
-                          .store = { .leader_exists = true, .leader = "b" } };
+                          .dcs = { .leader_exists = true, .leader = "b" } };
     facts = (struct pg_facts){ .server_version = 170005,
                                .in_recovery = true,
                                .streaming = true,
@@ -56,7 +56,7 @@ static void setup(void)
                                .slots = existing };
     status = seen = (struct status){ .slot_sync = true };
     ignored = json_array();
-    scene = (struct slot_scene){ .view = &view,
+    scene = (struct slot_input){ .view = &view,
                                  .facts = &facts,
                                  .specs = &specs,
                                  .ignored = ignored,
@@ -70,7 +70,7 @@ static void setup(void)
                                  .wal_logical = true,
                                  .config_known = true };
     add_peer("b")->role = MEMBER_ROLE_PRIMARY;
-    slots_see_members(members, &view, 1800);
+    slots_update_members(members, &view, 1800);
     struct source *timer = loop_timer(loop, stop, NULL);
     while (!slots_member_at(members, 0, view.now, 1800, &member)) {
         source_arm_in(timer, 5);
@@ -92,16 +92,16 @@ static void teardown(void)
 
 static void lead(void)
 {
-    text_copy(view.store.leader, LIMIT_NAME, "a");
+    text_copy(view.dcs.leader, LIMIT_NAME, "a");
     view.lease.owns_key = true;
     view.pg.in_recovery = facts.in_recovery = false;
-    view.store.peers[0].member.role = MEMBER_ROLE_REPLICA;
+    view.dcs.peers[0].member.role = MEMBER_ROLE_REPLICA;
     facts.location = 1000;
 }
 
 static struct slot_spec *declare(const char *name, bool logical)
 {
-    struct slot_spec *spec = named_add(specs.item, specs.n, specs.room, name);
+    struct slot_spec *spec = named_add(specs.item, specs.n, specs.capacity, name);
     *spec = logical ? (struct slot_spec){ .logical = true, .database = "d", .plugin = "p" }
                     : (struct slot_spec){ .logical = false };
     text_copy(spec->name, LIMIT_NAME, name);
@@ -125,12 +125,12 @@ static const char *plan(void)
                                         "wake",   "copy", "unload",  "complain" };
     static char words[256];
     auto_text struct text text = text_new(sizeof(words) - 1);
-    slots_see_members(members, &view, scene.ttl_s);
+    slots_update_members(members, &view, scene.ttl_s);
     slot_rules_plan(&scene, &tasks);
     for (size_t i = 0; i < tasks.n; i++) {
-        text_addf(&text, "%s%s %s", i > 0 ? ", " : "", acts[tasks.item[i].act],
+        text_addf(&text, "%s%s %s", i > 0 ? ", " : "", acts[tasks.item[i].action],
                   tasks.item[i].slot.name);
-        if (tasks.item[i].act == SLOT_ADVANCE)
+        if (tasks.item[i].action == SLOT_ADVANCE)
             text_addf(&text, " %d", (int)tasks.item[i].lsn);
     }
     text_copy(words, sizeof(words), text_str(&text));
@@ -169,7 +169,7 @@ START_TEST(retained_member_is_learnt_from_status)
     status_add_slot(&status, "a", 300);
     status_add_slot(&status, "c", 300);
     status_add_slot(&status, "x'y", 300);
-    slots_see_retained(members, &view, &status);
+    slots_add_retained(members, &view, &status);
     PLANS("create c");
 }
 END_TEST
@@ -183,7 +183,7 @@ START_TEST(downstream_has_a_slot_in_any_case)
     PLANS("create c");
     add_slot("c", false)->has_xmin = true;
     PLANS("");
-    slots_adopt_all(members, &facts);
+    slots_manage_by_member_name(members, &facts);
     member->tags.nostream = true;
     PLANS("drop c");
 }
@@ -195,8 +195,8 @@ START_TEST(leader_advances_for_a_cascading_member)
     text_copy(add_peer("c")->tags.replicatefrom, LIMIT_NAME, "b");
     add_slot("b", false);
     add_slot("c", false);
-    slots_mark(members, "b");
-    slots_mark(members, "c");
+    slots_mark_managed(members, "b");
+    slots_mark_managed(members, "c");
     PLANS("advance c 500");
 
     auto_status struct status acknowledged = { .optime = LSN_NONE };
@@ -212,7 +212,7 @@ START_TEST(only_managed_slots_are_dropped)
     add_slot("by_hand", true);
     struct pg_slot_fact *slot = add_slot("cdc", true);
     PLANS("");
-    slots_mark(managed, "cdc");
+    slots_mark_managed(managed, "cdc");
     PLANS("drop cdc");
     bool *const bars[] = { &slot->active, &view.policy.pause, &specs.incomplete,
                            &scene.config_known, &scene.use_slots };
@@ -232,7 +232,7 @@ START_TEST(other_slot_of_a_declared_name)
     declare("cdc", false);
     add_slot("cdc", true);
     PLANS("complain cdc");
-    slots_mark(managed, "cdc");
+    slots_mark_managed(managed, "cdc");
     PLANS("drop cdc");
 }
 END_TEST
@@ -245,7 +245,7 @@ START_TEST(primary_creates_and_adopts)
     declare("elsewhere", false)->cluster = SLOT_STANDBY_CLUSTER;
     PLANS("create cdc");
     scene.await_clones = true;
-    view.store.peers[0].member.state = MEMBER_CREATING_REPLICA;
+    view.dcs.peers[0].member.state = MEMBER_CREATING_REPLICA;
     PLANS("");
     struct pg_slot_fact *slot = add_slot("cdc", true);
     PLANS("adopt cdc");
@@ -283,7 +283,7 @@ START_TEST(standby_synchronizes)
     slot->stale = false;
     slot->synced = true;
     PLANS("wake cdc");
-    slots_mark(managed, "cdc");
+    slots_mark_managed(managed, "cdc");
     specs.n = 0;
     PLANS("");
     ck_assert(slot_rules_parameters(&scene).sync);

@@ -23,7 +23,7 @@ static struct slots members, managed;
 static struct slot_specs specs;
 static struct status status, seen, acknowledged, published;
 static struct slot_tasks tasks;
-static struct slot_scene scene;
+static struct slot_input scene;
 static json_t *ignored, *entries;
 
 /* What the test itself remembers. */
@@ -58,17 +58,17 @@ static struct tags any_tags(void)
 
 static void draw_peers(void)
 {
-    view.store.n_peers = 0;
+    view.dcs.n_peers = 0;
     for (size_t i = 1; i < MEMBERS; i++) {
         if (chance(25))
             continue;
-        struct peer *peer = &view.store.peers[view.store.n_peers++];
+        struct peer *peer = &view.dcs.peers[view.dcs.n_peers++];
         peer->has_key = chance(80);
         text_copy(peer->member.name, LIMIT_NAME, names[i]);
         peer->member.tags = any_tags();
         peer->member.state = chance(85) ? MEMBER_RUNNING : MEMBER_CREATING_REPLICA;
         peer->member.role = chance(85) ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_UNINITIALIZED;
-        if (strcmp(view.store.leader, names[i]) == 0 && chance(85))
+        if (strcmp(view.dcs.leader, names[i]) == 0 && chance(85))
             peer->member.role = MEMBER_ROLE_PRIMARY;
         peer->member.streaming = chance(80);
         peer->member.xlog_location = any_lsn();
@@ -84,11 +84,11 @@ static void draw_view(void)
     view.tags = any_tags();
     view.policy.pause = chance(10);
     view.lease.owns_key = leads;
-    view.store.loaded = chance(90);
-    view.store.leader_exists = true;
-    text_copy(view.store.leader, LIMIT_NAME, leads ? "a" : "b");
-    view.store.sync.exists = chance(20);
-    text_copy(view.store.sync.leader, LIMIT_NAME, chance(30) ? "a" : chance(50) ? "d" : "/");
+    view.dcs.loaded = chance(90);
+    view.dcs.leader_exists = true;
+    text_copy(view.dcs.leader, LIMIT_NAME, leads ? "a" : "b");
+    view.dcs.sync.exists = chance(20);
+    text_copy(view.dcs.sync.leader, LIMIT_NAME, chance(30) ? "a" : chance(50) ? "d" : "/");
     view.pg.state = chance(95) ? PG_UP : PG_DOWN;
     view.pg.in_recovery = facts.in_recovery = chance(leads ? 20 : 95);
     view.pg.streaming = facts.streaming = chance(80);
@@ -123,7 +123,7 @@ static void draw_declaration(size_t i)
         json_object_set_new(entries, names[i], json_null());
     if (!chance(i < MEMBERS ? 20 : 70))
         return;
-    struct slot_spec *spec = named_add(specs.item, specs.n, specs.room, names[i]);
+    struct slot_spec *spec = named_add(specs.item, specs.n, specs.capacity, names[i]);
     spec->logical = chance(i < MEMBERS ? 20 : 70);
     text_copy(spec->database, LIMIT_NAME, spec->logical ? "db" : "");
     text_copy(spec->plugin, LIMIT_NAME, spec->logical ? "pgoutput" : "");
@@ -180,11 +180,11 @@ static void check_drop(const struct pg_slot_fact *slot)
 static void check_task(const struct slot_task *task)
 {
     const struct pg_slot_fact *slot = slots_find(&facts, task->slot.name);
-    if (task->act == SLOT_DROP || task->act == SLOT_UNLOAD)
+    if (task->action == SLOT_DROP || task->action == SLOT_REMOVE_FILES)
         check_drop(slot);
-    if (task->act == SLOT_CREATE && slot != NULL)
+    if (task->action == SLOT_CREATE && slot != NULL)
         ck_abort_msg("%s is created although it exists", slot->name);
-    if (task->act == SLOT_ADVANCE && (slot->active || task->lsn > view.pg.position))
+    if (task->action == SLOT_ADVANCE && (slot->active || task->lsn > view.pg.position))
         ck_abort_msg("%s is advanced while in use, or past the end of WAL", slot->name);
 }
 
@@ -207,8 +207,8 @@ static void run_cycle(void)
     draw_view();
     draw_slots();
     draw_settings();
-    slots_see_members(&members, &view, scene.ttl_s);
-    slots_adopt(&members, &facts);
+    slots_update_members(&members, &view, scene.ttl_s);
+    slots_manage_streamed(&members, &facts);
     slot_tracking_update(&(struct slot_records){ &members, &managed, &seen }, &scene);
     slot_rules_plan(&scene, &tasks);
     for (size_t i = 0; i < tasks.n; i++)
@@ -229,7 +229,7 @@ static void setup(void)
     members = managed = (struct slots){ .read = true };
     ignored = json_array();
     entries = json_object();
-    scene = (struct slot_scene){ .view = &view,
+    scene = (struct slot_input){ .view = &view,
                                  .facts = &facts,
                                  .specs = &specs,
                                  .entries = entries,
@@ -275,24 +275,24 @@ START_TEST(a_full_member_list_expires_no_slot)
     struct slot_plan plan;
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "b", .physical = true };
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "c", .physical = true };
-    slots_mark(&members, "b");
-    slots_mark(&members, "c");
-    ck_assert(slots_drop_soon(&members, "c"));
+    slots_mark_managed(&members, "b");
+    slots_mark_managed(&members, "c");
+    ck_assert(slots_expire_now(&members, "c"));
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
-        snprintf(view.store.peers[i].member.name, LIMIT_NAME, "m%02zu", i);
-        view.store.peers[view.store.n_peers++].has_key = true;
+        snprintf(view.dcs.peers[i].member.name, LIMIT_NAME, "m%02zu", i);
+        view.dcs.peers[view.dcs.n_peers++].has_key = true;
     }
     for (int cycle = 0; cycle < 2; cycle++) {
         view.now = mono_add(view.now, 2 * TTL_S * 1000);
-        slots_see_members(&members, &view, TTL_S);
+        slots_update_members(&members, &view, TTL_S);
     }
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert_uint_eq(plan.n_drop, 1);
     ck_assert_str_eq(plan.drop[0], "c");
 
-    view.store.peers[LIMIT_MEMBERS - 1].has_key = false;
+    view.dcs.peers[LIMIT_MEMBERS - 1].has_key = false;
     view.now = mono_add(view.now, 2 * TTL_S * 1000);
-    slots_see_members(&members, &view, TTL_S);
+    slots_update_members(&members, &view, TTL_S);
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert_uint_eq(plan.n_drop, 2);
 }
@@ -302,14 +302,14 @@ START_TEST(what_does_not_fit_is_left_for_the_next_plan)
 {
     static struct pg_slot_fact many[LIMIT_MEMBERS + 1];
     struct slot_plan plan;
-    view.store.n_peers = 1;
-    view.store.peers[0].has_key = true;
+    view.dcs.n_peers = 1;
+    view.dcs.peers[0].has_key = true;
     for (size_t i = 0; i <= LIMIT_MEMBERS; i++) {
         many[i].physical = true;
         snprintf(many[i].name, LIMIT_NAME, "m%02zu", i);
-        text_copy(view.store.peers[0].member.name, LIMIT_NAME, many[i].name);
-        slots_see_members(&members, &view, TTL_S);
-        slots_mark(&members, many[i].name);
+        text_copy(view.dcs.peers[0].member.name, LIMIT_NAME, many[i].name);
+        slots_update_members(&members, &view, TTL_S);
+        slots_mark_managed(&members, many[i].name);
     }
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert_uint_eq(plan.n_create, LIMIT_MEMBERS);
@@ -323,13 +323,13 @@ START_TEST(nothing_is_decided_from_an_unread_file_or_an_invalid_name)
 {
     struct slot_member member;
     struct slot_plan plan;
-    slots_mark(&members, "x'y");
+    slots_mark_managed(&members, "x'y");
     slots_pin(&members, "x'y");
     slots_forget(&members, "x'y");
-    ck_assert(!slots_drop_soon(&members, "x'y"));
+    ck_assert(!slots_expire_now(&members, "x'y"));
     ck_assert(!slots_member_at(&members, 0, view.now, TTL_S, &member));
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "b", .physical = true };
-    slots_mark(&members, "b");
+    slots_mark_managed(&members, "b");
     members.read = false;
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert_uint_eq(plan.n_drop, 0);
@@ -342,21 +342,21 @@ START_TEST(a_slot_from_the_file_is_kept_and_a_members_own_is_not_published_twice
 {
     struct slot_plan plan;
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "a", .physical = true };
-    slots_see_members(&members, &view, TTL_S);
-    slots_mark(&members, "a");
-    slots_adopt_all(&members, &facts);
+    slots_update_members(&members, &view, TTL_S);
+    slots_mark_managed(&members, "a");
+    slots_manage_by_member_name(&members, &facts);
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
-    ck_assert(slots_is_members(&members, "a") && plan.n_drop == 0);
+    ck_assert(slots_is_managed(&members, "a") && plan.n_drop == 0);
     scene.use_slots = true;
     view.pg.position = 300;
     slot_rules_status(&scene, &published);
     ck_assert_uint_eq(published.n_slots, 1);
     ck_assert_uint_eq(status_slot_position(&published, "a"), 300);
 
-    view.store.n_peers = 1;
-    view.store.peers[0] = (struct peer){ .has_key = true, .member = { .name = "b" } };
-    slots_see_members(&members, &view, TTL_S);
-    ck_assert(!slots_drop_soon(&members, "b"));
+    view.dcs.n_peers = 1;
+    view.dcs.peers[0] = (struct peer){ .has_key = true, .member = { .name = "b" } };
+    slots_update_members(&members, &view, TTL_S);
+    ck_assert(!slots_expire_now(&members, "b"));
 }
 END_TEST
 
