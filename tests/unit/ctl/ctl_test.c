@@ -25,7 +25,7 @@ static struct ctl_table sample(void)
     return table;
 }
 
-/* patroni-compat 1.10: the title stands in the first rule; without the cluster's column. */
+/* Patroni compatibility: the title stands in the first rule; without the cluster's column. */
 START_TEST(pretty_table)
 {
     struct ctl_table table = sample();
@@ -229,7 +229,7 @@ START_TEST(machine_tables)
 }
 END_TEST
 
-/* patroni-compat 1.9: a row has no time and leader where nobody noted them. */
+/* Patroni compatibility: a row has no time and leader where nobody noted them. */
 START_TEST(history)
 {
     auto_json json_t *rows =

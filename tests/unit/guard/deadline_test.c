@@ -1,4 +1,4 @@
-/* The guard's deadline (design part 3: L3, L4, L7, L8), as guard and simulation run it. */
+/* The guard's deadline (L3, L4, L7, L8), as guard and simulation run it. */
 #include "guard/deadline.h"
 #include "tests/unit/support/suite.h"
 

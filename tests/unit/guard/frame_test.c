@@ -1,4 +1,4 @@
-/* The frames between guard and sidecar: every byte that comes is checked (design part 3, Guard). */
+/* The frames between guard and sidecar: every byte that comes is checked. */
 #include "guard/frame.h"
 #include "tests/unit/support/suite.h"
 

@@ -59,7 +59,7 @@ START_TEST(sync_standby_while_in_force)
 }
 END_TEST
 
-/* Design part 8: the witness shows here and nowhere else, so it does whatever its key says. */
+/* The witness shows here and nowhere else, so it does whatever its key says. */
 START_TEST(witness_has_a_name_at_least)
 {
     auto_json json_t *text = json_string("x");
@@ -83,7 +83,7 @@ static const struct {
       "{\"scheduled_switchover\":{\"at\":\"" AT "\",\"to\":\"b\"}}" },
 };
 
-/* patroni-compat 2.4: a switchover for now is not scheduled; from and to only if given. */
+/* Patroni compatibility: a switchover for now is not scheduled; from and to only if given. */
 START_TEST(schedule)
 {
     auto_json json_t *cluster = json_object();

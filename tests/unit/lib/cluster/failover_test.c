@@ -132,7 +132,7 @@ START_TEST(iso_refused)
 }
 END_TEST
 
-/* 2.5: "Timezone information is mandatory". */
+/* Patroni compatibility: "Timezone information is mandatory". */
 START_TEST(iso_without_zone)
 {
     struct wall wall;
@@ -175,7 +175,8 @@ static const struct {
     { ":", "{}" },
 };
 
-/* 3.2: JSON, the old `leader:candidate`; `{}` is none and is what is written for none (trap 4). */
+/* Patroni compatibility: JSON, the old `leader:candidate`; `{}` is none and is what is written for
+ * none. */
 START_TEST(failover_forms)
 {
     struct failover failover;

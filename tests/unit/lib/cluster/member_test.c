@@ -30,7 +30,7 @@ START_TEST(role_names)
 }
 END_TEST
 
-/* patroni-compat 1.9 and trap 13. */
+/* Patroni compatibility. */
 static const struct {
     const char *member, *slot;
 } slots[] = {

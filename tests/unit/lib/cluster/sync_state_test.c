@@ -36,7 +36,7 @@ START_TEST(order_does_not_matter)
 }
 END_TEST
 
-/* Names are compared without regard to case (patroni-compat 3.2). */
+/* Names are compared without regard to case. */
 START_TEST(case_does_not_matter)
 {
     struct names names = of("Pg-0", "pG-0", NULL);
@@ -131,7 +131,8 @@ START_TEST(in_force)
 }
 END_TEST
 
-/* patroni-compat 1.6: bare identifiers, everything else quoted, comma without blank, the count. */
+/* Patroni compatibility: bare identifiers, everything else quoted, comma without blank, the
+ * count. */
 static const struct {
     const char *a, *b, *c;
     const char *sync_names;

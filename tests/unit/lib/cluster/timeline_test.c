@@ -158,7 +158,7 @@ END_TEST
 
 /* ---- content -------------------------------------------------------------------------- */
 
-/* "two crashed promotions can give two different timelines 2" (part 6). */
+/* "two crashed promotions can give two different timelines 2". */
 START_TEST(same_number_is_not_the_same)
 {
     struct timeline a = member_of(T2_AT_100), b = member_of(T2_AT_150);

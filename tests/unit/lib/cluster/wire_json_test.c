@@ -33,7 +33,7 @@ static struct tags tags_of(const char *json)
     return tags;
 }
 
-/* patroni-compat 1.8 and trap 8: order and types are kept, false built-ins are left out. */
+/* Patroni compatibility: order and types are kept, false built-ins are left out. */
 static const struct {
     const char *said, *published;
 } published[] = {
@@ -152,7 +152,7 @@ START_TEST(tags_none)
 }
 END_TEST
 
-/* patroni-compat 2.2: `?tag_<k>=<v>`: "own tag must exist and match as text". */
+/* Patroni compatibility: `?tag_<k>=<v>`: "own tag must exist and match as text". */
 START_TEST(tags_filter)
 {
     struct tags tags = tags_of("{\"zone\":\"a\",\"n\":3,\"clonefrom\":true}");
@@ -206,7 +206,7 @@ static const char *const member_texts[] = {
     "{\"state\":\"stopped\",\"role\":\"uninitialized\"}",
 };
 
-/* 3.4: keys in Patroni's order; what is read is written again as it was. */
+/* Patroni compatibility: keys in Patroni's order; what is read is written again as it was. */
 START_TEST(member_there_and_back)
 {
     struct member member;
@@ -227,7 +227,7 @@ START_TEST(member_fields)
     ck_assert_int_eq(read_member(member_texts[1], &member), ERR_OK);
     ck_assert(member.streaming && member.has_receive_lsn);
     ck_assert_uint_eq(member.replay_lsn, 83886000);
-    ck_assert(!member.checkpoint_pending); /* trap 5: absence means done */
+    ck_assert(!member.checkpoint_pending); /* Patroni compatibility: absence means done */
     ck_assert_int_eq(read_member("{}", &member), ERR_OK);
     ck_assert_int_eq(member.state, MEMBER_STATE_UNKNOWN);
     ck_assert_uint_eq(member.timeline, 0);
@@ -326,7 +326,7 @@ static void check_sync(const struct sync_state *sync, const char *expected)
     ck_assert_str_eq(text_str(&text), expected);
 }
 
-/* 3.2: names sorted, comma without blank, null for nobody. */
+/* Patroni compatibility: names sorted, comma without blank, null for nobody. */
 static const struct {
     const char *read, *written;
 } syncs[] = {

@@ -189,7 +189,7 @@ START_TEST(said_explicitly)
     setenv("PATRONI_RESTAPI_CERTFILE", "/cert", 1);
     setenv("PATRONI_RESTAPI_VERIFY_CLIENT", "optional", 1);
     config = load_text(minimal, "", false);
-    ck_assert_str_eq(config->ctl.username, "u"); /* patroni-compat 2.1 */
+    ck_assert_str_eq(config->ctl.username, "u"); /* Patroni compatibility. */
     ck_assert_str_eq(config->ctl.password, "p");
     ck_assert_str_eq(config->ctl.cacert, "/ca");
     ck_assert_int_eq(config->restapi.verify_client, CONFIG_VERIFY_OPTIONAL);
@@ -197,7 +197,7 @@ START_TEST(said_explicitly)
 }
 END_TEST
 
-/* Design part 8: pgvigil.etcd; endpoints and TLS are then the members'. */
+/* pgvigil.etcd; endpoints and TLS are then the members'. */
 START_TEST(managed_etcd)
 {
     struct config *config = load_text(managed, postgresql, false);
@@ -282,7 +282,7 @@ START_TEST(environment)
 }
 END_TEST
 
-/* patroni-compat 2.1: those of https count only with TLS, and then they win. */
+/* Patroni compatibility: those of https count only with TLS, and then they win. */
 START_TEST(extra_headers)
 {
     static const char http[] = "{A: 1, B: x}", https[] = "{B: y, C: z}";
@@ -304,7 +304,7 @@ START_TEST(extra_headers)
 }
 END_TEST
 
-/* Without a file the environment holds the YAML (patroni-compat 1.1). */
+/* Without a file the environment holds the YAML. */
 START_TEST(configuration_in_a_variable)
 {
     struct config *config;

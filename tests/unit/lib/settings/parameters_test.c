@@ -1,4 +1,4 @@
-/* What PostgreSQL gets on one node (patroni-compat 1.3, design part 5). */
+/* What PostgreSQL gets on one node. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -173,7 +173,8 @@ START_TEST(own_sync_names)
 }
 END_TEST
 
-/* 1.3: "on a node that is not primary the value … is the larger of config and pg_controldata". */
+/* Patroni compatibility: "on a node that is not primary the value … is the larger of config and
+ * pg_controldata". */
 START_TEST(standby_floor)
 {
     struct parameter_node node = { .floors = { .max_connections = 300,

@@ -143,7 +143,7 @@ START_TEST(parameters_of_the_dcs)
 }
 END_TEST
 
-/* Numbers below their floor are raised and warned of; ttl's floor is 3 (design part 3). */
+/* Numbers below their floor are raised and warned of; ttl's floor is 3. */
 START_TEST(floors)
 {
     struct settings *settings = built("{\"ttl\":1,\"loop_wait\":0,\"retry_timeout\":-5,"
@@ -215,7 +215,7 @@ END_TEST
 
 /* ---- PATCH ------------------------------------------------------------------------------ */
 
-/* patroni-compat 2.5 and trap 12: null deletes, objects are merged, the rest is compared as text;
+/* Patroni compatibility: null deletes, objects are merged, the rest is compared as text;
  * the order of keys stays (check_patroni hashes it). */
 static const struct {
     const char *base, *patch, *result;

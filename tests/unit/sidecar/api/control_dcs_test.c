@@ -1,5 +1,5 @@
-/* Orders that are writes of the store, against a real etcd and through the real server; and Debian's
- * patronictl as a client of both (patroni-compat 2.5, 3.5). */
+/* Orders that are writes of the store, against a real etcd and through the real server; and
+ * Debian's patronictl as a client of both. */
 #include "sidecar/api/control_dcs.h"
 
 #include <check.h>
@@ -175,8 +175,8 @@ static void key_is(struct world *world, const char *name, const char *value)
 
 /* ---- tests ------------------------------------------------------------------------------------ */
 
-/* 2.5: PATCH merges, null deletes, the unchanged case answers 200; what cannot be understood is
- * refused; PUT replaces. */
+/* Patroni compatibility: PATCH merges, null deletes, the unchanged case answers 200; what cannot be
+ * understood is refused; PUT replaces. */
 START_TEST(settings)
 {
     struct world *world = world_new();
@@ -220,7 +220,8 @@ static bool failover_is_asked(struct dcs_node *node)
     return value != NULL && strcmp(value, "{}") != 0;
 }
 
-/* 2.5: the key is written as Patroni writes it; the answer comes when the leader has changed. */
+/* Patroni compatibility: the key is written as Patroni writes it; the answer comes when the leader
+ * has changed. */
 START_TEST(switchover)
 {
     struct world *world = world_new();
@@ -241,7 +242,8 @@ START_TEST(switchover)
 }
 END_TEST
 
-/* 2.5: the key vanished without a change of leader; another one than asked for took over. */
+/* Patroni compatibility: the key vanished without a change of leader; another one than asked for
+ * took over. */
 START_TEST(switchover_that_fails)
 {
     struct world *world = world_new();
@@ -263,7 +265,7 @@ START_TEST(switchover_that_fails)
 }
 END_TEST
 
-/* 2.5: a candidate that may not lead, or does not answer, is no good one. */
+/* Patroni compatibility: a candidate that may not lead, or does not answer, is no good one. */
 START_TEST(no_good_candidate)
 {
     struct world *world = world_new();
@@ -272,7 +274,7 @@ START_TEST(no_good_candidate)
     tags->all[0] = (struct tag){ "nofailover", "true" };
     rest_expect(&world->rest, "POST /switchover", "{\"leader\":\"a\"}", 412,
                 "switchover is not possible: no good candidates have been found");
-    /* The priority counts for nothing where the word itself is given (patroni-compat 1.8); but who does not run
+    /* The priority counts for nothing where the word itself is given; but who does not run
      * takes over nothing. */
     tags->n = 2;
     tags->all[0] = (struct tag){ "nofailover", "false" };
@@ -285,7 +287,7 @@ START_TEST(no_good_candidate)
 }
 END_TEST
 
-/* 2.5: scheduled, and withdrawn. */
+/* Patroni compatibility: scheduled, and withdrawn. */
 START_TEST(schedule)
 {
     struct world *world = world_new();
@@ -322,7 +324,7 @@ static void put_living_member(struct world *world, const char *name)
     etcd_call_free(call);
 }
 
-/* Design part 9: who is gone for good is removed, nobody else. */
+/* Who is gone for good is removed, nobody else. */
 START_TEST(member_removed)
 {
     struct world *world = world_new();
@@ -392,7 +394,7 @@ static void run_patronictl(struct world *world, const char *const *arguments, co
 #define PATRONICTL(world, says, ...)                                                               \
     run_patronictl(world, (const char *const[]){ __VA_ARGS__, NULL }, says)
 
-/* 3.5: Debian's patronictl works against our keys and our REST. */
+/* Debian's patronictl works against our keys and our REST. */
 START_TEST(patronictl_works)
 {
     struct world *world = world_new();

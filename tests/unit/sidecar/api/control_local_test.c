@@ -1,4 +1,4 @@
-/* Orders that this node carries out itself (patroni-compat 2.5, 1.9), with the cycle played by the
+/* Orders that this node carries out itself, with the cycle played by the
  * test and the real server between. */
 #include "sidecar/api/control_local.h"
 
@@ -195,8 +195,8 @@ START_TEST(scheduled)
 }
 END_TEST
 
-/* 1.9: Postgres was restarted since: dropped at once, so that another one can be scheduled. While nobody knows
- * when it was started, nothing is. */
+/* Patroni compatibility: Postgres was restarted since: dropped at once, so that another one can be
+ * scheduled. While nobody knows when it was started, nothing is. */
 START_TEST(scheduled_for_another)
 {
     struct world *world = world_new();

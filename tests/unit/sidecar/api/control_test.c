@@ -1,4 +1,4 @@
-/* State-changing requests (patroni-compat 2.5): codes, texts and the order of the checks; and who may
+/* State-changing requests: codes, texts and the order of the checks; and who may
  * send them (2.1). */
 #include <check.h>
 #include <stdlib.h>
@@ -100,7 +100,7 @@ static const struct {
       "Failover can't be scheduled" },
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"b\"}", 0, "failover" },
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"b\",\"leader\":\"a\"}", 0, "switchover" },
-    /* Design part 4: outside /sync only after the leader was lost. */
+    /* Outside /sync only after the leader was lost. */
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"c\"}", 412,
       "candidate name does not match with sync_standby" },
     { LEADER, PLAIN, "POST /failover", "{\"candidate\":\"x\"}", 412, "candidate does not exists" },
@@ -231,7 +231,7 @@ START_TEST(orders)
 }
 END_TEST
 
-/* 2.1: addresses are compared as numbers. */
+/* Patroni compatibility: addresses are compared as numbers. */
 START_TEST(addresses)
 {
     ck_assert(access_matches("10.0.0.1", "10.0.0.1"));
@@ -261,7 +261,7 @@ static int access_status(const struct api_settings *settings, struct origin orig
     return status;
 }
 
-/* 2.1: members' addresses count where the allow-list includes them, but not for /failsafe. */
+/* Members' addresses count where the allow-list includes them, but not for /failsafe. */
 START_TEST(members_are_allowed)
 {
     const char *const list[] = { "192.168.0.0/16" };
@@ -309,7 +309,8 @@ START_TEST(names_are_allowed)
 }
 END_TEST
 
-/* 2.1: the order is allow-list, certificate, login; broken headers are refused. */
+/* Patroni compatibility: the order is allow-list, certificate, login; broken headers are
+ * refused. */
 START_TEST(logins)
 {
     struct api_settings settings = { .username = "u", .password = "p" };

@@ -1,4 +1,4 @@
-/* Health checks (patroni-compat 2.2): by the substring that comes first in the table. */
+/* Health checks: by the substring that comes first in the table. */
 #include <check.h>
 #include <stdlib.h>
 
@@ -86,7 +86,7 @@ START_TEST(lock_by_the_clock)
 }
 END_TEST
 
-/* 2.2: in pause without a view of the store the role decides. */
+/* Patroni compatibility: in pause without a view of the store the role decides. */
 START_TEST(lock_in_pause)
 {
     api_stub_leader(&stub);
@@ -98,7 +98,7 @@ START_TEST(lock_in_pause)
 }
 END_TEST
 
-/* 2.2, R: what makes a replica unfit. */
+/* Patroni compatibility: what makes a replica unfit. */
 START_TEST(unfit_replicas)
 {
     api_stub_standby(&stub);
@@ -133,7 +133,7 @@ START_TEST(arguments)
 }
 END_TEST
 
-/* 2.2: tag_* filters; rows without tags ignore them. */
+/* Patroni compatibility: tag_* filters; rows without tags ignore them. */
 START_TEST(tag_filters)
 {
     api_stub_standby(&stub);
@@ -152,7 +152,8 @@ START_TEST(tag_filters)
 }
 END_TEST
 
-/* 2.2: rows 7 to 11 need a view of the store that is not older than ttl; the others do not. */
+/* Patroni compatibility: some checks need a view of the store that is not older than ttl; the
+ * others do not. */
 START_TEST(stale_dcs)
 {
     api_stub_standby(&stub);
@@ -166,7 +167,7 @@ START_TEST(stale_dcs)
 }
 END_TEST
 
-/* 2.2, 4.1's readiness; design part 8: and a voter where there is one. */
+/* Readiness as in Patroni, and a voter where there is one. */
 START_TEST(readiness)
 {
     api_stub_standby(&stub);

@@ -22,7 +22,7 @@
 
 static const struct api_settings plain = { .host = "127.0.0.1" };
 
-/* patroni-compat 2.2, design part 8: HTTP/1.1, the connection is kept, health answers carry the JSON
+/* HTTP/1.1, the connection is kept, health answers carry the JSON
  * of /patroni. */
 START_TEST(keeps_connections)
 {
@@ -53,7 +53,7 @@ START_TEST(both_families)
 }
 END_TEST
 
-/* patroni-compat part 7, trap 2: `Connection: close` is honoured. */
+/* Patroni compatibility: `Connection: close` is honoured. */
 START_TEST(closes_when_asked)
 {
     struct api_process child = api_process_start(&plain, "leader");
@@ -71,7 +71,7 @@ START_TEST(closes_when_asked)
 }
 END_TEST
 
-/* patroni-compat 2.1: HEAD and OPTIONS are health checks without a body; "//leader" works. */
+/* Patroni compatibility: HEAD and OPTIONS are health checks without a body; "//leader" works. */
 START_TEST(head_options_and_slashes)
 {
     struct api_process child = api_process_start(&plain, "leader");
@@ -110,8 +110,8 @@ START_TEST(queries_are_decoded)
 }
 END_TEST
 
-/* patroni-compat 2.1: no length 411, bad JSON 400, no handler 501 with the sentence that patronictl
- * looks for; the server goes on. */
+/* Patroni compatibility: no length 411, bad JSON 400, no handler 501 with the sentence that
+ * patronictl looks for; the server goes on. */
 START_TEST(body_rules)
 {
     struct api_process child = api_process_start(&plain, "leader");
@@ -190,7 +190,7 @@ START_TEST(orders_answer_later)
 }
 END_TEST
 
-/* patroni-compat 2.1: unsafe verbs need the login, health checks do not. */
+/* Patroni compatibility: unsafe verbs need the login, health checks do not. */
 START_TEST(basic_authentication)
 {
     struct api_settings settings = plain;
@@ -216,7 +216,8 @@ START_TEST(basic_authentication)
 }
 END_TEST
 
-/* patroni-compat 2.1: with every answer that has headers; and how much the server tells of itself. */
+/* Patroni compatibility: with every answer that has headers; and how much the server tells of
+ * itself. */
 START_TEST(extra_headers)
 {
     const char *const headers[] = { "X-One: 1", "Strict-Transport-Security: max-age=60" };
@@ -235,7 +236,7 @@ START_TEST(extra_headers)
 }
 END_TEST
 
-/* patroni-compat 2.1: the allow-list. */
+/* Patroni compatibility: the allow-list. */
 START_TEST(allow_list)
 {
     const char *const list[] = { "10.0.0.0/8" };
@@ -289,7 +290,7 @@ static struct api_settings tls_settings(const struct pki *pki, enum api_verify v
     return settings;
 }
 
-/* patroni-compat 2.1: `optional` protects the unsafe verbs only, `required` every handshake. */
+/* Patroni compatibility: `optional` protects the unsafe verbs only, `required` every handshake. */
 START_TEST(client_certificates)
 {
     struct pki pki;
@@ -473,7 +474,7 @@ static int by_size(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-/* Design part 8: answers come from memory in microseconds. The bound is generous: a loaded machine
+/* Answers come from memory in microseconds. The bound is generous: a loaded machine
  * must not fail it; the number is printed. */
 START_TEST(answers_at_once)
 {

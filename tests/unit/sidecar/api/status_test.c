@@ -1,4 +1,4 @@
-/* Golden bodies of the GET endpoints (patroni-compat 2.3, 2.4, 2.6): keys, their order, types and
+/* Golden bodies of the GET endpoints: keys, their order, types and
  * separators are what clients of Patroni rely on. */
 #include <check.h>
 #include <fcntl.h>
@@ -20,7 +20,7 @@ static void expect(const char *line, int status, const char *body)
     reply_done(&reply);
 }
 
-/* 2.3: the leader. */
+/* Patroni compatibility: the leader. */
 START_TEST(patroni_of_a_leader)
 {
     api_stub_leader(&stub);
@@ -39,7 +39,8 @@ START_TEST(patroni_of_a_leader)
 }
 END_TEST
 
-/* 2.3: a synchronous standby with everything that is left out when it is not so. */
+/* Patroni compatibility: a synchronous standby with everything that is left out when it is not
+ * so. */
 START_TEST(patroni_of_a_standby)
 {
     api_stub_standby(&stub);
@@ -102,7 +103,7 @@ START_TEST(patroni_without_postgres)
 }
 END_TEST
 
-/* 2.4: sorted by name; LSNs as text, lag as a number or "unknown"; ours at the end. */
+/* Sorted by name; LSNs as text, lag as a number or "unknown"; ours at the end. */
 START_TEST(cluster)
 {
     api_stub_leader(&stub);
@@ -133,7 +134,8 @@ START_TEST(cluster)
 }
 END_TEST
 
-/* 2.4: of a member that does not lead its replication_state; what is scheduled as its key has it. */
+/* Patroni compatibility: of a member that does not lead its replication_state; what is scheduled as
+ * its key has it. */
 START_TEST(cluster_copies_from_the_members)
 {
     api_stub_leader(&stub);
@@ -149,7 +151,8 @@ START_TEST(cluster_copies_from_the_members)
 }
 END_TEST
 
-/* 2.4: keys of the store as they are, order and numbers kept; 502 when absent, history []. */
+/* Patroni compatibility: keys of the store as they are, order and numbers kept; 502 when absent,
+ * history []. */
 START_TEST(keys_of_the_dcs)
 {
     api_stub_leader(&stub);
@@ -174,7 +177,7 @@ static void has_line(const char *body, const char *line)
     ck_assert_msg(at != NULL && (at == body || at[-1] == '\n'), "no line %s in\n%s", line, body);
 }
 
-/* 2.6: names, types, labels in their order, values. */
+/* Patroni compatibility: names, types, labels in their order, values. */
 START_TEST(metrics)
 {
     api_stub_standby(&stub);
@@ -248,7 +251,7 @@ START_TEST(metrics_of_the_silent)
 }
 END_TEST
 
-/* 2.3: lines that nobody read are told; the only case in which the marker is there. */
+/* Lines that nobody read are told; the only case in which the marker is there. */
 START_TEST(lost_log_lines_are_told)
 {
     api_stub_leader(&stub);
@@ -277,7 +280,7 @@ START_TEST(one_copy_is_said)
 }
 END_TEST
 
-/* Design part 8: the witness answers sensibly without Postgres; E1's page. */
+/* The witness answers sensibly without Postgres; E1's page. */
 START_TEST(witness)
 {
     api_stub_witness(&stub);

@@ -307,7 +307,7 @@ START_TEST(woken)
 }
 END_TEST
 
-/* ---- part 6: the standby has the shutdown record ------------------------------------------ */
+/* ---- the standby has the shutdown record ------------------------------------------ */
 
 static enum await received(const struct view *view, const char *name, const char *a, const char *b)
 {

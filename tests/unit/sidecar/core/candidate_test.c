@@ -1,4 +1,4 @@
-/* Who may become leader (design part 4). */
+/* Who may become leader. */
 #include "sidecar/core/candidate.h"
 
 #include <check.h>
@@ -12,7 +12,7 @@
 
 static const struct timeline timeline_1 = { .tli = 1 };
 static const struct timeline timeline_2 = { .tli = 2, .n = 1, .entries = { { 1, 100 } } };
-/* Another timeline 2: a crashed promotion (part 6). */
+/* Another timeline 2: a crashed promotion. */
 static const struct timeline other_2 = { .tli = 2, .n = 1, .entries = { { 1, 90 } } };
 
 /* From the worst to the best; each differs from the one before in what counts next. */

@@ -1,4 +1,4 @@
-/* Our WAL against the leader's: by content, never by guess (design part 6). */
+/* Our WAL against the leader's: by content, never by guess. */
 #include "sidecar/core/history.h"
 
 #include <check.h>

@@ -140,7 +140,7 @@ START_TEST(bootstrap)
 }
 END_TEST
 
-/* patroni-compat 1.2: existing data are the cluster's by their system id alone. */
+/* Patroni compatibility: existing data are the cluster's by their system id alone. */
 START_TEST(claim)
 {
     struct view view;
@@ -256,7 +256,8 @@ static void may_serve(struct peer *peer, lsn_t received)
     peer->member.receive_lsn = received;
 }
 
-/* patroni-compat 1.2: from a member with `clonefrom` that streams; the upstream is the leader all the same. */
+/* Patroni compatibility: from a member with `clonefrom` that streams; the upstream is the leader
+ * all the same. */
 START_TEST(clone_from_a_tagged_member)
 {
     struct view view;
@@ -392,7 +393,7 @@ START_TEST(sync_grow)
 }
 END_TEST
 
-/* patroni-compat 1.6: /sync is deleted first, then the names are emptied. */
+/* Patroni compatibility: /sync is deleted first, then the names are emptied. */
 START_TEST(sync_off)
 {
     struct view view;

@@ -23,7 +23,7 @@ START_TEST(releases_at_once)
 }
 END_TEST
 
-/* patroni-compat 1.4: without /sync the crashed primary alone has all that was acknowledged. */
+/* Patroni compatibility: without /sync the crashed primary alone has all that was acknowledged. */
 START_TEST(asynchronous_restarts_first)
 {
     struct view view;

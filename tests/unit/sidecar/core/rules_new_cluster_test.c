@@ -70,8 +70,8 @@ static void data_without_cluster(struct view *view)
                                  .position = VIEW_LSN };
 }
 
-/* patroni-compat 1.2: data that ended as a primary's are the cluster's where the store knows none; afterwards
- * the race is as any other. */
+/* Patroni compatibility: data that ended as a primary's are the cluster's where the store knows
+ * none; afterwards the race is as any other. */
 START_TEST(claims)
 {
     struct view view;

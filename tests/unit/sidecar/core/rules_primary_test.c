@@ -42,7 +42,7 @@ START_TEST(finishes_bootstrap)
 }
 END_TEST
 
-/* A request that was served, or is not for us, is cleared: honoured once (part 4). */
+/* A request that was served, or is not for us, is cleared: honoured once. */
 START_TEST(clears_old_requests)
 {
     struct view view;
@@ -171,7 +171,7 @@ START_TEST(switches_over_without_sync)
 }
 END_TEST
 
-/* patroni-compat 1.6: synchronous_mode off ends what is left of it. */
+/* Patroni compatibility: synchronous_mode off ends what is left of it. */
 START_TEST(ends_sync)
 {
     struct view view;

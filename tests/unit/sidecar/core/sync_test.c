@@ -1,4 +1,4 @@
-/* The synchronous set: who stays, who joins (design part 5). */
+/* The synchronous set: who stays, who joins. */
 #include "sidecar/core/sync.h"
 
 #include <check.h>

@@ -211,7 +211,7 @@ START_TEST(forgets_a_former_leader)
 }
 END_TEST
 
-/* patroni-compat 1.9: only what is scheduled waits for the end of a pause. */
+/* Patroni compatibility: only what is scheduled waits for the end of a pause. */
 START_TEST(failover_is_due)
 {
     struct view view;

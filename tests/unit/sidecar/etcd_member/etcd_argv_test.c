@@ -1,4 +1,4 @@
-/* The command line and environment of etcd (design part 7). */
+/* The command line and environment of etcd. */
 #include "sidecar/etcd_member/etcd_argv.h"
 
 #include <check.h>

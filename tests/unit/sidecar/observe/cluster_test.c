@@ -141,8 +141,8 @@ static bool takes_key(struct dcs_node *node)
     return dcs_node_step(node, STEP_ACQUIRE_KEY, "") == ERR_OK;
 }
 
-/* Bounds of part 3: the etcd member that we watch vanishes without a word, and the leader with it:
- * its key's end is seen within ttl + 1 s, through another member. */
+/* Failover time bounds: the etcd member that we watch vanishes without a word, and the leader with
+ * it: its key's end is seen within ttl + 1 s, through another member. */
 START_TEST(a_silent_endpoint_is_left)
 {
     dcs_node_start(&b, &servers, "b", DCS_NODES_TTL_MS);

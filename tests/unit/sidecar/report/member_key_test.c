@@ -1,4 +1,4 @@
-/* What the member key shows of a Postgres that cannot be asked (patroni-compat 3.4). */
+/* What the member key shows of a Postgres that cannot be asked. */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,7 +60,7 @@ static void expect_extras(const struct pg_facts *facts, const char *scheduled, c
     ck_assert_str_eq(text_str(&text), want);
 }
 
-/* 3.4: what /cluster, patronictl list and check_patroni read of a restart that is to come. */
+/* What /cluster, patronictl list and check_patroni read of a restart that is to come. */
 START_TEST(scheduled_restart_in_the_key)
 {
     struct pg_facts facts = { .state = MEMBER_RUNNING, .queryable = true };
@@ -85,7 +85,7 @@ START_TEST(pending_restart_in_the_key)
 }
 END_TEST
 
-/* 3.4: what finds the way to a pooler. */
+/* What finds the way to a pooler. */
 START_TEST(proxy_in_the_key)
 {
     struct pg_facts facts = { .state = MEMBER_STOPPED };
@@ -96,7 +96,7 @@ START_TEST(proxy_in_the_key)
 }
 END_TEST
 
-/* 2.4: the state that /cluster shows of a standby that reads the archive. */
+/* Patroni compatibility: the state that /cluster shows of a standby that reads the archive. */
 START_TEST(archive_recovery_in_the_key)
 {
     struct pg_facts facts = {

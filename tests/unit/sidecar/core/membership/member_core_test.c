@@ -1,4 +1,4 @@
-/* The decision about the pod's etcd member (design part 7, E1 to E3). */
+/* The decision about the pod's etcd member (E1 to E3). */
 #include "sidecar/core/membership/member_core.h"
 
 #include <check.h>

@@ -1,4 +1,4 @@
-/* The decision about the pod's etcd member where no quorum is left (design part 7, E4). */
+/* The decision about the pod's etcd member where no quorum is left (E4). */
 #include "sidecar/core/membership/member_core.h"
 
 #include <check.h>

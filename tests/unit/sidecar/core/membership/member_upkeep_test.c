@@ -1,4 +1,4 @@
-/* Leader placement (part 3) and upkeep (E5) of the managed etcd. */
+/* Leader placement and upkeep (E5) of the managed etcd. */
 #include <check.h>
 #include <stdio.h>
 #include <stdlib.h>

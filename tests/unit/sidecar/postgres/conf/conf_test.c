@@ -140,7 +140,7 @@ START_TEST(test_names_of_a_primary)
 }
 END_TEST
 
-/* Design part 6: sessions that block replay are ended first. */
+/* Sessions that block replay are ended first. */
 START_TEST(test_end_blockers)
 {
     struct conf_role role = follower();
@@ -215,7 +215,8 @@ START_TEST(test_tls)
 }
 END_TEST
 
-/* patroni-compat 1.1: the data directory keeps the store's `config`, and nothing that is of no store. */
+/* Patroni compatibility: the data directory keeps the store's `config`, and nothing that is of no
+ * store. */
 START_TEST(test_kept_config)
 {
     struct conf_role role = follower();

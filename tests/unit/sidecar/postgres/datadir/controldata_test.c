@@ -1,4 +1,4 @@
-/* Reading pg_controldata (patroni-compat 1.7). */
+/* Reading pg_controldata. */
 #include "sidecar/postgres/datadir/controldata.h"
 
 #include <check.h>
@@ -107,7 +107,7 @@ START_TEST(test_nonsense)
 }
 END_TEST
 
-/* Design part 5: releases with the SSN start-up race are known. */
+/* Releases with the SSN start-up race are known. */
 START_TEST(test_versions)
 {
     ck_assert_int_eq(version_parse("postgres (PostgreSQL) 17.12 (Debian 17.12-0+deb13u1)"), 170012);

@@ -159,7 +159,7 @@ static void on_accept(void *arg, int events)
         loop_fd(world.loop, world.accepted, LOOP_READ, world.secure ? on_request : on_packet, NULL);
 }
 
-/* Design part 2: "too many connections" and "starting up" are answers of a living server, told apart
+/* "too many connections" and "starting up" are answers of a living server, told apart
  * by their code, which libpq hides in its text. */
 START_TEST(test_living_server)
 {

@@ -1,4 +1,4 @@
-/* Member slots (patroni-compat 1.9): made for members, dropped only when they are ours. */
+/* Member slots: made for members, dropped only when they are ours. */
 #include "sidecar/postgres/slots/slots.h"
 
 #include <check.h>

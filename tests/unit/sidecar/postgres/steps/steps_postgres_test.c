@@ -246,7 +246,7 @@ static bool is_blocked(struct pg_node *node, void *arg)
     return text_starts_with(value, "RecoveryConflict");
 }
 
-/* "checkpoint; fast stop; the standby has the shutdown record; promote" (part 6). */
+/* "checkpoint; fast stop; the standby has the shutdown record; promote". */
 static void switch_over(void)
 {
     char value[128];

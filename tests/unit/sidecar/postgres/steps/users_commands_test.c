@@ -1,4 +1,4 @@
-/* Bootstrap and clone by a user's own commands (patroni-compat 1.2), and starts that fail. */
+/* Bootstrap and clone by a user's own commands, and starts that fail. */
 #include <check.h>
 #include <netinet/in.h>
 #include <stdio.h>
