@@ -64,6 +64,8 @@ class Workload:
             wait_for("the clients", lambda: self.succeeded >= self.errors.keys(), 60, 0.5)
         failing = {name: error for name, error in list(self.errors.items()) if name not in self.succeeded}
         assert not failing, f"these clients never succeeded: {failing}"
+        # The writers also succeed by finding a standby.
+        assert self.acks and self.local_acks, f"a writer never committed: {self.errors}"
 
     def stop(self) -> None:
         self.ending.set()
