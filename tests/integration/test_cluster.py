@@ -23,9 +23,9 @@ MAIN_ETCD = MAIN + ("both-data-lost", "external-etcd-tls-password")
 SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-lost", "sidecar-restarted",
              "settings-reload-and-restart")
 # What `make check` runs. The longest cases start early, so that the lanes end together.
-CHECK = ("upgrade-from-0.2.0", "partition-primary-from-all", "upgrade-from-release", "pooler-switchover",
-         "doctor-degraded", "diverged-old-primary", "container-stop", "all-killed", "node-crashed", "node-killed-ttl3",
-         "sidecar-restarted-ttl3", "postmaster-killed", "standby-killed", "switchover")
+CHECK = ("partition-primary-from-all", "pooler-switchover", "doctor-degraded", "diverged-old-primary",
+         "container-stop", "all-killed", "node-crashed", "node-killed-ttl3", "sidecar-restarted-ttl3",
+         "postmaster-killed", "standby-killed", "switchover")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",
                       "sidecar-restarted-ttl3", "all-killed", "demo-processes", "pooler-switchover")
