@@ -9,12 +9,13 @@ from lab import stall
 from lab.cluster import Node
 from lab.docker import CommandFailed, docker
 from lab.pooler import AGENT, PGBOUNCER
+from lab.proc import SIDECAR
 
 from .deployment import SOCKETS, Site
 from .kinds import ANY_MEMBER, CLUSTER, insist, kind
 from .session import USER
 
-SIDECAR, SUPERVISOR, ETCD = r"^\S*pgvigil-sidecar ", r"^\S*pgvigil-guard --supervise", r"^\S*etcd "
+SUPERVISOR, ETCD = r"^\S*pgvigil-guard --supervise", r"^\S*etcd "
 GUARD = r"^\S*pgvigil-guard --socket (?!.*--no-deadline)"
 POSTMASTER = r"^\S*/?postgres .*(-D|data)"
 CHILDREN = {name: f"^postgres: demo: {title}" for name, title in {

@@ -3,6 +3,9 @@ import os
 from pathlib import Path
 from typing import NamedTuple
 
+# Matches the sidecar's command line, but not that of its supervisor, which has the same words after "--".
+SIDECAR = r"^\S*pgvigil-sidecar "
+
 
 class Process(NamedTuple):
     pid: int

@@ -3,6 +3,7 @@ import json
 import signal
 
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
 
 from . import case, now, within
 
@@ -61,10 +62,10 @@ def stops_at_failure(context):
     primary.ctl("edit-config", "--force", "-p", "shared_preload_libraries=null")
     wait_for("recovery", lambda: not standby.alarms() and standby.rest("/replica")[0] == 200, 60)
     assert exit_status(primary, f"restart {standby} --force") == 0
-    assert standby.signal(r"^\S*pgvigil-sidecar ", signal.SIGSTOP) == 1
+    assert standby.signal(SIDECAR, signal.SIGSTOP) == 1
     began = now()
     primary.ctl("list")
     took = now() - began
-    standby.signal(r"^\S*pgvigil-sidecar ", signal.SIGCONT)
+    standby.signal(SIDECAR, signal.SIGCONT)
     context.settle()
     return within("list with a frozen member", took, 3)

@@ -5,6 +5,7 @@ import signal
 
 from lab.cluster import wait_for
 from lab.docker import run
+from lab.proc import SIDECAR
 
 from . import case, now, within
 from .archive import archiving, backlog, roles
@@ -15,7 +16,6 @@ from .trust import rest_over_tls
 CHECKS = ["members", "quorum", "leader", "sync-standby", "lag", "disk", "archive", "backup", "slots",
           "certificates", "pending-restart", "pause", "alarms"]
 EXIT = {"ok": 0, "critical": 1, "warning": 3, "unknown": 4}
-SIDECAR = r"^\S*pgvigil-sidecar "
 
 
 class Report:

@@ -10,6 +10,7 @@ import yaml
 
 from lab.cluster import Cluster, Node, wait_for
 from lab.docker import CommandFailed, docker, run
+from lab.proc import SIDECAR
 
 from . import case, now, unharmed
 
@@ -117,7 +118,7 @@ def check_upgrade_and_removal(writer, primary):
     assert primary.state() == ["enabled", "active"]
     enabled = primary.shell("systemctl list-unit-files --no-legend --state=enabled 'pgvigil*'")
     assert len(enabled.splitlines()) == 1, enabled
-    assert primary.signal(r"^\S*pgvigil-sidecar ", signal.SIGKILL) == 1
+    assert primary.signal(SIDECAR, signal.SIGKILL) == 1
     wait_for("a new sidecar", lambda: primary.rest("/primary")[0] == 200, 20)
     writer.wait_writes()
     unharmed(writer, primary, postmaster, began)

@@ -9,6 +9,7 @@ import pytest
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.pooler import AGENT, APP, PASSWORD, PGBOUNCER, Clients, Pgbench, accept_poolers, create_app, start_pooler
+from lab.proc import SIDECAR
 
 from . import case, now, within
 
@@ -204,7 +205,7 @@ def pooler_killed_in_pause(context):
             transaction.cursor().execute("commit")
             resumed(old)
         with paused(cluster, pooler) as (old, transaction):
-            assert old.signal(r"^\S*pgvigil-sidecar ", signal.SIGKILL) == 1
+            assert old.signal(SIDECAR, signal.SIGKILL) == 1
             transaction.cursor().execute("commit")
             resumed(old)
         with paused(cluster, pooler) as (old, _):

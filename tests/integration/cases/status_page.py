@@ -5,6 +5,7 @@ import pathlib
 import signal
 
 from lab.cluster import PASSWORDS, wait_for
+from lab.proc import SIDECAR
 
 from . import case
 from .archive import roles
@@ -71,10 +72,10 @@ def failover(context):
     wait_page(browser, "the rejoin", lambda p: p["level"] == "ok" and p["roles"][old.name] == "Sync standby")
     shot(context, browser, "healthy")
 
-    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGSTOP)
+    cluster.witness.signal(SIDECAR, signal.SIGSTOP)
     wait_page(browser, "the notice that it is stale", lambda page: page["stale"])
     shot(context, browser, "stale")
-    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGCONT)
+    cluster.witness.signal(SIDECAR, signal.SIGCONT)
     wait_page(browser, "updates again", lambda page: not page["stale"] and page["level"] == "ok")
     assert browser.evaluate("window.loadedOnce")
     fetched = browser.evaluate("performance.getEntriesByType('resource').map(entry => entry.name)")
@@ -129,12 +130,12 @@ def data(context):
         assert [status for status, _ in replies] == [200] * 3
         for secret in (*PASSWORDS.values(), "demo-rest", "archive-secret"):
             assert secret not in json.dumps(replies)
-    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGSTOP)
+    cluster.witness.signal(SIDECAR, signal.SIGSTOP)
     wait_for("the silent witness",
              lambda: "error" in primary.rest("/pgvigil/overview", timeout=5)[1]["members"][-1], 10)
     with concurrent.futures.ThreadPoolExecutor(40) as pool:
         replies = list(pool.map(lambda _: primary.rest("/pgvigil/overview", timeout=5), range(120)))
-    cluster.witness.signal(r"^\S*pgvigil-sidecar ", signal.SIGCONT)
+    cluster.witness.signal(SIDECAR, signal.SIGCONT)
     for status, body in replies:
         assert status == 200
         assert {m["name"]: "status" in m for m in body["members"]} == {"n1": True, "n2": True, "w": False}

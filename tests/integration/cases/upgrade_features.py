@@ -11,6 +11,7 @@ from lab import backup, released
 from lab.cluster import BIN, DATA, IMAGE, wait_for
 from lab.docker import docker
 from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, new_pooler
+from lab.proc import SIDECAR
 from lab.tls import FILES, POOLER_TLS, put_files
 
 from . import case
@@ -24,7 +25,6 @@ from .tls_online import assert_secure, use_tls_in_test, wait_ready
 RELEASE = released.V0_2_0
 # Each new primary sets the pooler's password again, with another salt.
 ROLES = "select rolname, oid, case when rolname <> 'pgvigil_pooler' then rolpassword end from pg_authid order by 1"
-SIDECAR = r"^\S*pgvigil-sidecar "
 REPOSITORY = {"repo1-path": "/shared/repository", "repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo"}
 DECLARED = {
     "roles": [
