@@ -185,9 +185,10 @@ bool view_peer_is_ready(const struct view *view, const struct peer *peer)
         return names_has(&view->dcs.sync.standbys, member->name);
     /*
      * A handover must lose no commits. Streaming is not required while the primary is starting,
-     * because it is impossible then.
+     * because it is impossible then. An unobserved primary may be far past its published position.
      */
-    if (view_is_primary(view) && view->pg.state != PG_STARTING && !member->streaming)
+    bool starting = view->pg.state == PG_STARTING && !view->pg.unobserved;
+    if (view_is_primary(view) && !starting && !member->streaming)
         return false;
     return view->dcs.optime == LSN_NONE ||
            member->receive_lsn + (lsn_t)view->policy.max_lag_on_failover >= view->dcs.optime;

@@ -121,6 +121,8 @@ struct pg_view {
     bool archive_skipped;
     int64_t restore_stalled_ms; /* standby: restore_command has blocked recovery for this long */
     bool crashed; /* PG_STARTING: this postmaster accepted connections before, and no longer does */
+    /* PG_STARTING: the probe keeps failing, but clients may have committed since its last result. */
+    bool unobserved;
     bool no_space; /* a recent check found no space for a clone beside the old data */
 
     /* Synchronous replication, primary only. */

@@ -419,6 +419,7 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
     pg->system_id = probe->system_id != 0        ? probe->system_id
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
+    pg->unobserved = probe->unobserved;
     pg->shutdown_at = postgres->shutdown_at;
     pg->replay_held = postgres_replay_held(postgres);
     pg->follow_stuck = is_replication_stuck(postgres) && !pg->streaming;

@@ -157,6 +157,7 @@ static const struct field pg_fields[] = {
     AT(struct pg_view, FIELD_BOOL, archive_skipped),
     AT(struct pg_view, FIELD_I64, restore_stalled_ms),
     AT(struct pg_view, FIELD_BOOL, crashed),
+    AT(struct pg_view, FIELD_BOOL, unobserved),
     KEYED_AT("no_room", struct pg_view, FIELD_BOOL, no_space),
     KEYED_ENUM_AT("ssn", struct pg_view, sync_names, sync_names_kinds),
     KEYED_AT("ssn_names", struct pg_view, FIELD_NAMES, sync_names_list),

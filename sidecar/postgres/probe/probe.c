@@ -247,10 +247,13 @@ static bool keeps_failing(struct probe *probe, const struct session_answer *answ
 static void fail_round(struct probe *probe, const struct session_answer *answer)
 {
     struct probe_state *state = &probe->state;
+    /* A server that had never responded was not listening yet, and so has served no client. */
+    state->unobserved &= state->answered_at.ms != MONO_NEVER.ms;
     if (answer->code == ERR_REFUSED || answer->code == ERR_PROTOCOL)
         state->answered_at = loop_now(probe->loop);
     state->facts.answered_at = state->answered_at;
     state->stale = keeps_failing(probe, answer);
+    state->unobserved |= state->stale;
     /* A slow response does not mean that the server is down; only the guard reports that. After a
      * lost session, however, the role that was last seen is no longer trusted. */
     if (is_session_lost(answer) || state->stale)
@@ -276,7 +279,7 @@ static void publish_round(struct probe *probe)
     next->queryable = true;
     next->answered = true;
     next->view.crashed = false;
-    next->stale = false;
+    next->stale = next->unobserved = false;
     probe->stale_at = MONO_NEVER;
     next->answered_at = next->viewed_at = loop_now(probe->loop);
     next->last_error[0] = '\0';

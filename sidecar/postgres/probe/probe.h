@@ -27,6 +27,7 @@ struct probe_state {
     /* The results are usable. A slow or full server keeps this set until `stale`. */
     bool queryable;
     bool stale;              /* rounds have been failing for seconds; implies !queryable */
+    bool unobserved;         /* `stale`, now or earlier since the last result; see pg_view */
     struct mono answered_at; /* time of the last response, even an error; MONO_NEVER: none */
     struct mono viewed_at;   /* when `view` was last updated; MONO_NEVER: not yet */
     uint64_t system_id;

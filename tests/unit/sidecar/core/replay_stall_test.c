@@ -336,6 +336,10 @@ START_TEST(a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot
     view.pg.state_since = mono_add(view.now, -301000);
     view_edit_peer(&view, "b")->member.streaming = false;
     DECIDES(&view, "starting", ACT_RELEASE);
+    view.pg.unobserved = true; /* only the probe fails: it may be committing without the standby */
+    DECIDES(&view, "starting", ACT_WAIT);
+    view_edit_peer(&view, "b")->member.streaming = true;
+    DECIDES(&view, "starting", ACT_RELEASE);
 }
 END_TEST
 
