@@ -215,6 +215,13 @@ static bool is_restored_and_unlisted(const struct view *view)
            !is_requested_candidate(view);
 }
 
+/* As in Patroni, a manual failover overrides maximum_lag_on_failover. A switchover does not. */
+static bool lag_accepted(const struct view *view)
+{
+    return is_requested_candidate(view) && view->dcs.failover.leader[0] == '\0' &&
+           view->dcs.failover.age_ms < view->policy.ttl_ms;
+}
+
 /* Returns an obstacle that an administrator or another member has to remove, or NULL. */
 static const char *reason_to_refuse(const struct view *view)
 {
@@ -232,8 +239,9 @@ static const char *reason_to_refuse(const struct view *view)
     if (is_restored_and_unlisted(view))
         return "this member was restored without a leader and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
-    if (too_far_behind(view))
-        return "this member lags more than maximum_lag_on_failover";
+    if (too_far_behind(view) && !lag_accepted(view))
+        return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
+               "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     return NULL;
 }
 

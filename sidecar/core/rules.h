@@ -91,6 +91,8 @@ rule_fn rule_standby_leader;
 /* A running primary that holds the key (rules_primary.c). */
 rule_fn rule_finish_bootstrap;
 rule_fn rule_switchover;
+/* The same, but with `ignores_lag` a named candidate need not be streaming or caught up. */
+bool decide_switchover(const struct view *view, bool ignores_lag, struct decision *decision);
 rule_fn rule_failover_request_done;
 rule_fn rule_sync_off;
 rule_fn rule_sync_remove;

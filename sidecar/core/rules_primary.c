@@ -98,7 +98,8 @@ static bool awaits_any_candidate(const struct view *view)
     return false;
 }
 
-static const char *switchover_obstacle(const struct view *view, const struct peer *peer)
+static const char *switchover_obstacle(const struct view *view, const struct peer *peer,
+                                       bool ignores_lag)
 {
     if (peer == NULL)
         return "is not a member";
@@ -109,7 +110,7 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
     if (sync_in_force(&view->dcs.sync) && !names_has(&view->dcs.sync.standbys, peer->member.name))
         return "is not a synchronous standby";
     bool may_lag = !sync_in_force(&view->dcs.sync) || view->dcs.sync.quorum > 0;
-    if (may_lag && is_behind(view, peer->member.name))
+    if (may_lag && !ignores_lag && is_behind(view, peer->member.name))
         return "is not streaming or lags more than maximum_lag_on_failover";
     return NULL;
 }
@@ -118,7 +119,7 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
  * A switchover runs a checkpoint and a fast shutdown, waits until the standby has the shutdown
  * record, and releases the key to the candidate.
  */
-bool rule_switchover(const struct view *view, struct decision *decision)
+bool decide_switchover(const struct view *view, bool ignores_lag, struct decision *decision)
 {
     const struct failover_request *request = &view->dcs.failover;
     if (!may_hand_over(view) || !view_failover_due(view))
@@ -130,16 +131,22 @@ bool rule_switchover(const struct view *view, struct decision *decision)
                    set_decision(decision, ACT_CLEAR_FAILOVER,
                                 "switchover is not possible: no standby is ready");
         copy_member_name(decision->peer, successor->member.name);
-    } else if (awaits_candidate(view, view_peer(view, request->candidate))) {
+    } else if (!ignores_lag && awaits_candidate(view, view_peer(view, request->candidate))) {
         return false;
     } else {
-        const char *why = switchover_obstacle(view, view_peer(view, request->candidate));
+        const char *why =
+            switchover_obstacle(view, view_peer(view, request->candidate), ignores_lag);
         if (why != NULL)
             return set_decision(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s %s",
                                 request->candidate, why);
         copy_member_name(decision->peer, request->candidate);
     }
     return set_decision(decision, ACT_HANDOVER, "switchover to %s was requested", decision->peer);
+}
+
+bool rule_switchover(const struct view *view, struct decision *decision)
+{
+    return decide_switchover(view, false, decision);
 }
 
 /*

@@ -41,9 +41,11 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
                                     struct decision *decision)
 {
     struct decision answer = *decision;
-    if (!rule_failover_request_done(view, &answer) && !rule_switchover(view, &answer))
-        return false;
     bool accepts_loss = view->dcs.failover.leader[0] == '\0' && stall.blocks;
+    bool ignores_lag = accepts_loss && !sync_in_force(&view->dcs.sync);
+    if (!rule_failover_request_done(view, &answer) &&
+        !decide_switchover(view, ignores_lag, &answer))
+        return false;
     bool possible = answer.action == ACT_HANDOVER && vote_can_elect(view);
     if (possible && (accepts_loss || kill_loses_nothing(view, stall, answer.peer))) {
         *decision = answer;

@@ -373,6 +373,22 @@ START_TEST(maximum_lag)
 }
 END_TEST
 
+START_TEST(only_a_recent_failover_request_overrides_the_maximum_lag)
+{
+    struct view view;
+    without_sync(&view);
+    view.dcs.optime = VIEW_LSN + (8 << 20);
+    view_ask_failover(&view, "b", "a");
+    expect_wait(&view, "maximum_lag_on_failover");
+    view_ask_failover(&view, "", "c");
+    expect_wait(&view, "maximum_lag_on_failover");
+    view_ask_failover(&view, "", "a");
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.failover.age_ms = view.policy.ttl_ms;
+    expect_wait(&view, "maximum_lag_on_failover");
+}
+END_TEST
+
 /* "Otherwise candidates compare WAL positions through peers' REST API; unreachable peers do not
  * block." */
 START_TEST(asks_rivals)
@@ -535,6 +551,7 @@ static TCase *race(void)
     tcase_add_loop_test(tests, hindrances, 0, 3);
     tcase_add_test(tests, failover_in_pause);
     tcase_add_test(tests, maximum_lag);
+    tcase_add_test(tests, only_a_recent_failover_request_overrides_the_maximum_lag);
     tcase_add_test(tests, asks_rivals);
     tcase_add_test(tests, no_rivals);
     tcase_add_test(tests, rivals_of_sync);

@@ -229,6 +229,19 @@ START_TEST(only_a_failover_gives_up_asynchronous_commits)
 }
 END_TEST
 
+START_TEST(a_failover_takes_an_asynchronous_standby_that_cannot_stream)
+{
+    stalled_leader(TTL);
+    asynchronous();
+    view.pg.n_walsenders = 0;
+    view_ask_failover(&view, "", "b");
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view_ask_failover(&view, "a", "b");
+    view.dcs.failover.age_ms = TTL;
+    DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
+}
+END_TEST
+
 START_TEST(a_standby_vouches_for_itself_only_after_a_fresh_test)
 {
     view_of_standby(&view);
@@ -338,6 +351,7 @@ int main(void)
     tcase_add_loop_test(tests, requests_do_not_wait_for_a_checkpoint, 0, 3);
     tcase_add_test(tests, a_slow_disk_keeps_the_clean_handover);
     tcase_add_test(tests, only_a_failover_gives_up_asynchronous_commits);
+    tcase_add_test(tests, a_failover_takes_an_asynchronous_standby_that_cannot_stream);
     tcase_add_test(tests, a_standby_vouches_for_itself_only_after_a_fresh_test);
     tcase_add_test(tests, slow_reads_beside_a_slow_test_write_are_no_stall);
     tcase_add_test(tests, an_asynchronous_switchover_needs_positions_from_during_the_stall);
