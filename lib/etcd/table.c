@@ -106,7 +106,9 @@ bool etcd_table_put(struct etcd_table *table, const struct etcd_kv *kv)
     if (create == 0)
         create = entry->value != NULL ? entry->create_revision : kv->mod_revision;
     free(entry->value);
-    entry->value = mem_strndup(kv->value, kv->value_len);
+    entry->value = mem_array(kv->value_len + 1, 1); /* a value may contain NUL bytes */
+    if (kv->value_len > 0)
+        memcpy(entry->value, kv->value, kv->value_len);
     entry->len = kv->value_len;
     entry->create_revision = create;
     entry->mod_revision = kv->mod_revision;

@@ -46,6 +46,18 @@ START_TEST(the_newest_word_stays)
 }
 END_TEST
 
+START_TEST(a_value_may_contain_nul_bytes)
+{
+    static const char bytes[] = "{\0 and more";
+    const struct etcd_kv kv = {
+        .key = "a", .value = bytes, .value_len = sizeof(bytes) - 1, .mod_revision = 1
+    };
+    ck_assert(etcd_table_put(&table, &kv));
+    ck_assert_uint_eq(etcd_table_find(&table, "a")->len, kv.value_len);
+    ck_assert_mem_eq(value("a"), bytes, sizeof(bytes));
+}
+END_TEST
+
 /* An own deletion is not taken back by what the watch brings late; one that comes after it is news.
  * */
 START_TEST(a_deleted_key_does_not_come_back)
@@ -123,6 +135,7 @@ int main(void)
     TCase *tcase = tcase_create("table");
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, the_newest_word_stays);
+    tcase_add_test(tcase, a_value_may_contain_nul_bytes);
     tcase_add_test(tcase, a_deleted_key_does_not_come_back);
     tcase_add_test(tcase, a_snapshot_deletes);
     tcase_add_test(tcase, keys_below_a_prefix_come_in_order);
