@@ -418,6 +418,8 @@ void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs
 
 void rollout_runner_set_active(struct rollout_runner *runner, bool active)
 {
+    if (!active) /* another controller may overwrite the key meanwhile */
+        runner->last_written[0] = '\0';
     runner->active = active;
 }
 
