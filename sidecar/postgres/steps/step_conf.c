@@ -229,7 +229,9 @@ static enum err_code write_files_unsynced(struct op_job *job, struct err *err)
     const struct conf_write write = { .paths = &job->paths,
                                       .files = &job->files,
                                       .ret_survey = &job->survey };
-    return conf_write_unsynced(&write, err);
+    auto_close int lock_fd = -1;
+    enum err_code code = write_lock_acquire(&job->paths, &lock_fd, err);
+    return code == ERR_OK ? conf_write_unsynced(&write, err) : code;
 }
 
 /* If all received WAL is replayed, no session blocks replay, and the failover need not wait for a

@@ -9,6 +9,7 @@
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/write_lock.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
@@ -200,8 +201,10 @@ static enum err_code write_for_recovery(struct op_job *job, struct err *err)
         return err_set(err, ERR_CONFLICT,
                        "an interrupted pg_rewind cannot be continued; clone this member again "
                        "with \"pgvigilctl reinit\"");
-    enum err_code code =
-        wal_pin_restore(&job->paths, job->control.segment_size, LSN_NONE, UINT64_MAX, err);
+    auto_close int lock_fd = -1;
+    enum err_code code = write_lock_acquire(&job->paths, &lock_fd, err);
+    if (code == ERR_OK)
+        code = wal_pin_restore(&job->paths, job->control.segment_size, LSN_NONE, UINT64_MAX, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
