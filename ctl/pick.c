@@ -79,16 +79,8 @@ static bool add_named_member(struct ctl *ctl, const struct ctl_cluster *cluster,
 
 static bool prompt_for_member(struct ctl *ctl, const struct ctl_cluster *cluster, json_t *list)
 {
-    auto_text struct text names = text_new(LIMIT_LOG_LINE);
-    size_t i;
-    json_t *member;
-    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        text_addf(&names, "%s%s", i > 0 ? ", " : "", ctl_json_string(member, "name"));
-    }
     ctl_cluster_print(ctl, cluster);
-    text_clear(&names);
-    text_add(&names, "Which member");
-    auto_free char *answer = ctl_ask(text_str(&names), "");
+    auto_free char *answer = ctl_ask("Which member", "");
     if (answer[0] == '\0') {
         ctl_fail("no member specified");
         return false;
