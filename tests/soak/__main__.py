@@ -74,6 +74,8 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
     began, failure, trial = time.monotonic(), "", Trial(seed, configuration, lane, image, logs)
     try:
         summary = trial.run(rounds)
+        if options.short and seed == short_seed():
+            assert trial.workload.acks[-1].timeline > 1, "the primary was never replaced"
     except Finding as finding:
         failure = str(finding)
     except Exception:  # noqa: BLE001 (the test could not go on, which fails this seed only)

@@ -213,6 +213,9 @@ class Site:
         """Changes when the data directory is replaced, but not when it is rewound."""
         return str(node.exec("stat", "-c", "%i %w", f"{PGDATA}/base"))
 
+    def old_directories(self, node: Node) -> list[str]:
+        return str(node.exec("find", VOLUME, "-maxdepth", "1", "-path", f"{PGDATA}.old-*")).split()
+
     def resize_disk(self, node: Node, free_kb: int | None) -> None:
         """Leaves so much free space; None restores the full size."""
         def remount() -> bool:

@@ -23,9 +23,13 @@ CHILDREN = {name: f"^postgres: demo: {title}" for name, title in {
     "startup process": "startup", "archiver": "archiver"}.items()}
 
 
+class NoSuchProcess(CommandFailed):
+    pass
+
+
 def send(node: Node, pattern: str, number: int) -> None:
     if not node.signal(pattern, number):
-        raise CommandFailed("there is no such process")
+        raise NoSuchProcess("there is no such process")
 
 
 def a_child(node: Node, dice: random.Random) -> str:

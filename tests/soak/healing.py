@@ -156,6 +156,9 @@ class Healing:
             return self._recreate_slot(node, message)
         if command := COMMAND.search(message):
             argv = shlex.split(command[1].replace("MEMBER", node.name))
+            if argv[0] == "reinit":
+                now = time.monotonic()
+                self.site.round.events += [Event("reinit for an alarm", name, now, now) for name in argv[1:]]
             return attempt(self.site, *argv, *(() if "--force" in argv else ("--force",)))
         return None
 

@@ -113,7 +113,7 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
         return "a full disk releases slots"
     if not promoted_at:
         return None
-    if not may_rewind:
+    if not may_rewind and (node != primary or len(promoted_at) > 1):
         return "pg_rewind is off"
     _, *later = sorted(event.began for event in round_.events if event.disrupts) or [0]  # the first is the cause
     disrupted = any(began > promoted_at[0] - 1 for began in later)
@@ -122,6 +122,22 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
     if round_.had(("reinit", "volume lost"), primary):
         return "the new primary may be a new clone, which lacks older WAL"
     return None
+
+
+def forbidden_replacement(node: str, round_: Round, *, reclone: str, kept: bool) -> str | None:
+    """Why the settings did not allow this member's data to be replaced. kept: it was moved aside."""
+    if round_.had(("reinit", "reinit for an alarm", "volume lost"), node) or reclone == "remove":
+        return None
+    if reclone == "none":
+        return "although no setting allows that"
+    return None if kept else "and auto_reclone did not keep the old one"
+
+
+def publishes_position(round_: Round, *, failsafe: bool) -> bool:
+    """In pause and in failsafe mode, a leader keeps writing while it cannot reach etcd."""
+    may_lose_etcd = (round_.had(("partition", "partial partition", "packet loss", "DNS lost"))
+                     or sum(event.disrupts for event in round_.events) > 1)
+    return not (round_.had(("pause", "pg_ctl in pause")) or (failsafe and may_lose_etcd))
 
 
 def may_lose_commits(round_: Round) -> bool:

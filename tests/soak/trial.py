@@ -15,6 +15,7 @@ from .actions import edit_config
 from .configuration import Configuration
 from .consumer import DECLARATION, SLOT, Consumer
 from .deployment import Site
+from .faults import NoSuchProcess
 from .healing import CONFIGURATION_ALARMS, Healing, correct_mistakes
 from .history import Event, Finding, Round
 from .kinds import CLUSTER, KINDS
@@ -33,9 +34,10 @@ class Trial:
         self.lock = threading.Lock()
         self.aborted = threading.Event()
         self.identities: dict[Node, str] = {}
+        self.old_directories: set[tuple[str, str]] = set()  # (member, path) of those that auto_reclone has kept
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
-        self.remedies = self.steps_taken = 0
+        self.remedies = self.steps_taken = self.steps_skipped = 0
 
     def run(self, rounds: list[list[Step]]) -> str:
         self._set_up()
@@ -44,6 +46,8 @@ class Trial:
             self._play(steps)
             self._follow_up_mistakes()
         self._finish()
+        scheduled = sum(map(len, rounds))
+        assert 2 * self.steps_skipped < scheduled, f"{self.steps_skipped} of {scheduled} steps were skipped"
         assert self.doctor
         all_clear = sum(sample.doctor_ok for sample in self.doctor.samples)
         return (f"{len(rounds)} rounds, {self.steps_taken} steps, timeline {self.workload.acks[-1].timeline}, "
@@ -152,8 +156,10 @@ class Trial:
             if step.duration_s:
                 site.log(f"{name} ends")
         except CommandFailed as error:
-            if applied:
+            # Another step may have stopped the node. Without one, only a process may be absent.
+            if applied or (alone and not isinstance(error, NoSuchProcess)):
                 raise
+            self.steps_skipped += 1
             site.log(f"{name} is skipped: {str(error).splitlines()[-1][-120:]}")
         else:
             site.round.events.append(Event(step.kind, node.name, began, time.monotonic(), kind.disrupts, kind.planned))
@@ -186,10 +192,9 @@ class Trial:
         absent = {ack.row for ack in acks} - ledger_of(primary) - self.given_up
         lost = [ack for ack in acks if ack.row in absent]
         may_lose = history.may_lose_commits(round_)
-        # In pause and in failsafe mode, a leader keeps writing while it cannot publish its position.
-        unbounded = self.configuration.failsafe or round_.had(("pause", "pg_ctl in pause"))
+        bounded = history.publishes_position(round_, failsafe=self.configuration.failsafe)
         if text := history.forbidden_loss(lost, acks, asynchronous_since=self.copied_until if may_lose else None,
-                                          stale_s=None if unbounded else self.configuration.ttl + 2):
+                                          stale_s=self.configuration.ttl + 2 if bounded else None):
             raise Finding(1, text)
         if lost:
             self.site.log(f"an asynchronous failover lost {len(lost)} rows")
@@ -209,6 +214,11 @@ class Trial:
                                                may_rewind=self.configuration.rewind, rewound="pg_rewind: " in output)
             if not reason:
                 raise Finding(4, f"the data directory of {node} was replaced without need")
+            kept = {(node.name, path) for path in self.site.old_directories(node)} - self.old_directories
+            self.old_directories |= kept
+            if text := history.forbidden_replacement(node.name, self.site.round, reclone=self.configuration.reclone,
+                                                     kept=bool(kept)):
+                raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
 
     def _check_slot(self, primary: Node) -> None:

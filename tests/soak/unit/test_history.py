@@ -87,6 +87,30 @@ def test_a_rewind_that_never_ran_was_not_interrupted():
     assert not history.reason_to_replace("n3", round_, [10], primary="n2", may_rewind=True, rewound=False)
 
 
+def test_the_promoted_member_needs_no_clone():
+    round_ = Round(0, {"on"}, [Event("switchover", "n1", 0, 1, True)])
+    assert not history.reason_to_replace("n2", round_, [1], primary="n2", may_rewind=False, rewound=False)
+
+
+@pytest.mark.parametrize(("kind", "reclone", "kept", "allowed"), [
+    ("node lost", "none", True, False),
+    ("node lost", "auto", False, False),
+    ("node lost", "auto", True, True),
+    ("node lost", "remove", False, True),
+    ("reinit for an alarm", "none", False, True),
+])
+def test_data_is_deleted_only_on_request_or_by_a_setting(kind, reclone, kept, allowed):
+    round_ = Round(0, {"on"}, [Event(kind, "n1", 0, 1)])
+    assert (history.forbidden_replacement("n1", round_, reclone=reclone, kept=kept) is None) == allowed
+
+
+def test_failsafe_mode_lifts_the_lag_limit_only_without_etcd():
+    crash, partition = (Round(0, {"off"}, [Event(kind, "n1", 0, 9, True)]) for kind in ("node lost", "partition"))
+    assert history.publishes_position(crash, failsafe=True)
+    assert history.publishes_position(partition, failsafe=False)
+    assert not history.publishes_position(partition, failsafe=True)
+
+
 def test_only_an_unplanned_asynchronous_round_may_lose_commits():
     switchover, setting = Event("switchover", "n1", 0, 1, True, True), Event("setting changed", "w", 0, 1, False, True)
     crash = Event("node lost", "n1", 0, 9, True, False)
