@@ -27,7 +27,7 @@ enum irreversible { IRREVERSIBLE_ACTIONS(IRREVERSIBLE_ENUM) IRREVERSIBLE_MAX };
 /* What has happened to one node. It outlasts the node's sidecar. */
 struct evidence {
     int64_t failover_rev; /* of an operator's last request for a failover to it */
-    bool reinit;          /* was requested, and no clone has been started since */
+    bool reinit;          /* was requested of this sidecar, and has not completed */
     bool loss_accepted;   /* by an operator, for its current promotion */
     bool vouched;         /* when it acquired the key, /sync or a switchover named it */
     bool reached;         /* during its current plan, the leader has responded as a primary, */

@@ -215,6 +215,7 @@ void node_die(struct sim *sim, int i)
     if (!sim->node[i].alive)
         return;
     sim->node[i].alive = false;
+    sim->evidence[i].reinit = false; /* the request is kept only in the sidecar's memory */
     runner_cancel(sim, i);
     guard_left(sim, i);
     sim_kill_proc(sim, i, PROC_SIDECAR);
