@@ -1,4 +1,5 @@
 """Results belong to one revision and one variant, and a run continues where the last one stopped."""
+import os
 import shutil
 from xml.etree import ElementTree
 
@@ -64,6 +65,14 @@ def test_another_commit_starts_again(project):
 def test_nothing_is_recorded_after_the_tree_changed(project):
     assert "4 result(s) were not recorded" in project.run(DO_d="edit").output
     (project.root / "tests/new.c").unlink()
+    assert project.run().ran == "abcd"
+
+
+def test_nothing_is_recorded_after_the_image_was_rebuilt(project):
+    docker = project.build / "docker"
+    docker.write_text(f"#!/bin/sh\ngrep -sx d {project.build}/ran\n")  # another ID once case d has run
+    docker.chmod(0o755)
+    assert "4 result(s) were not recorded" in project.run(PATH=f"{project.build}:{os.environ['PATH']}").output
     assert project.run().ran == "abcd"
 
 

@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from .journal import NOT_RUN, PASSED, UNFINISHED, Journal, Result, build_directory
-from .revision import revision
+from .revision import image_ids, revision
 
 EARLIER = "passed_earlier"  # the property that marks the report of a case that was not repeated
 
@@ -29,6 +29,7 @@ class Recorder:
         self.root = config.rootpath
         self.suite = suite
         self.revision = revision(self.root)
+        self.images = image_ids(self.root, suite)
         self.journal = Journal(build_directory(), self.revision)
         self.unrecorded = 0
         option = config.option
@@ -59,7 +60,8 @@ class Recorder:
 
     def record(self, case: str, outcome: str, seconds: float = 0, text: str = "") -> None:
         # Cases read the chart and scripts from the tree while they run.
-        if revision(self.root) == self.revision:
+        unchanged = revision(self.root) == self.revision
+        if unchanged and (outcome == UNFINISHED or image_ids(self.root, self.suite) == self.images):
             self.journal.append(self.suite, case, outcome, seconds, text)
         elif outcome != UNFINISHED:
             self.unrecorded += 1

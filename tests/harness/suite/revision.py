@@ -1,6 +1,8 @@
-"""Names the state of the source tree that a result belongs to."""
+"""Names the state of the source tree and the images that a result belongs to."""
 import hashlib
 import os
+import re
+import shutil
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path
@@ -42,6 +44,21 @@ def _from_files(root: Path) -> str:
         if top.is_dir() and not top.name.startswith((".", "build")):
             names += [str(path.relative_to(root)) for path in top.rglob("*") if "__pycache__" not in path.parts]
     return f"files-{_digest(root, names)}"
+
+
+def image_ids(root: Path, suite: str) -> str:
+    """Identifies the images with pgvigil's programs. A build in another tree can give their names to other images."""
+    if suite.startswith("kube"):
+        values = (root / "charts/pgvigil/values.yaml").read_text()
+        names = re.findall(r"image: (pgvigil/(?:sidecar|controller)\S*)", values)
+    elif suite.startswith("integration") and "processes" not in suite:
+        names = [os.environ.get("NODE_IMAGE", "pgvigil/node")]
+    else:
+        return ""
+    if not shutil.which("docker"):
+        return ""
+    return subprocess.run(["docker", "image", "inspect", "--format", "{{.Id}}", *names], capture_output=True, text=True,
+                          check=False, timeout=120).stdout
 
 
 def revision(root: Path) -> str:
