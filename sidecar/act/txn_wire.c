@@ -51,7 +51,7 @@ static void add_sync(const struct txn *txn, struct text *to)
 static void add_failover(const struct txn *txn, struct text *to)
 {
     struct failover failover = { .exists = txn->candidate[0] != '\0' };
-    text_copy(failover.leader, sizeof(failover.leader), txn->self);
+    text_copy(failover.leader, sizeof(failover.leader), txn->as_failover ? "" : txn->self);
     text_copy(failover.candidate, sizeof(failover.candidate), txn->candidate);
     failover_write(to, &failover);
 }

@@ -235,6 +235,7 @@ static enum err_code release_key(const struct build *b)
     txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
     if (b->in->step->name[0] != '\0') {
         (void)text_copy(b->txn->candidate, sizeof(b->txn->candidate), b->in->step->name);
+        b->txn->as_failover = b->in->step->as_failover;
         txn_put(b->txn, TXN_FAILOVER, 0);
     }
     keeper_end_ownership(b->keeper);

@@ -182,6 +182,15 @@ static void plan_start_primary(struct plan *plan, const struct view *view)
     plan->steps[plan->n - 1].any = any;
 }
 
+/* Without a clean handover, an asynchronous successor may lack commits. It must not mistake the
+ * release for a switchover, which would let it skip the archive (I2). A switchover that an
+ * administrator requested stays one. */
+static bool releases_as_failover(const struct view *view)
+{
+    bool switchover = view_failover_due(view) && view->dcs.failover.leader[0] != '\0';
+    return !switchover && !sync_in_force(&view->dcs.sync) && !view->policy.standby_cluster;
+}
+
 /* G1: before the release, the guard confirms that no process can commit, including any from a start
  * that was requested earlier. That is unnecessary if the guard and all its processes are known to
  * be gone. */
@@ -191,6 +200,7 @@ static void plan_release(struct plan *plan, const struct view *view,
     if (!view->guard.gone)
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
+    plan->steps[plan->n - 1].as_failover = releases_as_failover(view);
 }
 
 static void plan_abandon_lease(struct plan *plan)

@@ -125,6 +125,8 @@ struct step {
     /* STOP_FAST, KILL_TREE: the step may end as soon as no process can commit
      * (view_cannot_commit). */
     bool until_no_commits;
+    /* RELEASE_KEY: the member in `name` may lack commits, so /failover names no leader. */
+    bool as_failover;
     bool recovers; /* REWIND: pg_rewind may run crash recovery, which writes WAL */
     lsn_t lsn;     /* CHECK_WAL_PAST_FORK, TRIM_WAL */
     char name[LIMIT_NAME];

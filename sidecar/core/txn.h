@@ -62,6 +62,7 @@ struct txn {
     int quorum;
     uint64_t system_id;
     char candidate[LIMIT_NAME];
+    bool as_failover; /* TXN_FAILOVER leaves out self */
     uint64_t data_id;
 };
 

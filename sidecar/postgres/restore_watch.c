@@ -49,8 +49,9 @@ static void update_repository_use(struct postgres *postgres, struct view *view, 
     /* A backup that was restored without a leader has no other way to become consistent. */
     bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
                     view->pg.state != PG_UP && postgres->scan.result.dir.backup_label;
-    bool behind = promotion_needs_archive(view) && view->pg.position < view->dcs.optime &&
-                  !view->policy.pause;
+    bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
+    bool behind =
+        may_promote && promotion_needs_archive(view) && view->pg.position < view->dcs.optime;
     bool lacks = view->pg.wal_missing || view->tags.nostream || restored || behind;
     bool wanted = (watch->from_repository || lacks) && !healthy;
     if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)

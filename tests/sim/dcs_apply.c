@@ -116,7 +116,8 @@ static void put_failover(struct kv *kv, const struct request *request)
 {
     kv->failover.candidate = node_index(request->txn->candidate);
     kv->failover.exists = kv->failover.candidate != NODE_NONE || request->given.asks_failover;
-    kv->failover.leader = kv->failover.exists ? node_index(request->txn->self) : NODE_NONE;
+    bool names_leader = kv->failover.exists && !request->txn->as_failover;
+    kv->failover.leader = names_leader ? node_index(request->txn->self) : NODE_NONE;
     kv->failover.mod = kv->rev;
 }
 

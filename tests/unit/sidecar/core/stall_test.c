@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "sidecar/core/machine.h"
+#include "sidecar/core/plan.h"
 #include "sidecar/core/stall_tracker.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -242,6 +243,21 @@ START_TEST(a_failover_takes_an_asynchronous_standby_that_cannot_stream)
 }
 END_TEST
 
+START_TEST(an_asynchronous_release_is_a_switchover_only_on_request)
+{
+    for (int i = 0; i < 3; i++) {
+        stalled_leader(TTL);
+        if (i > 0)
+            asynchronous();
+        view_ask_failover(&view, i == 1 ? "a" : "", "b");
+        struct decision decision = DECIDES(&view, "stalled", ACT_RELEASE);
+        struct plan plan = plan_make(&view, &decision);
+        ck_assert_int_eq(plan.steps[plan.n - 1].kind, STEP_RELEASE_KEY);
+        ck_assert_int_eq(plan.steps[plan.n - 1].as_failover, i == 2);
+    }
+}
+END_TEST
+
 START_TEST(a_standby_vouches_for_itself_only_after_a_fresh_test)
 {
     view_of_standby(&view);
@@ -352,6 +368,7 @@ int main(void)
     tcase_add_test(tests, a_slow_disk_keeps_the_clean_handover);
     tcase_add_test(tests, only_a_failover_gives_up_asynchronous_commits);
     tcase_add_test(tests, a_failover_takes_an_asynchronous_standby_that_cannot_stream);
+    tcase_add_test(tests, an_asynchronous_release_is_a_switchover_only_on_request);
     tcase_add_test(tests, a_standby_vouches_for_itself_only_after_a_fresh_test);
     tcase_add_test(tests, slow_reads_beside_a_slow_test_write_are_no_stall);
     tcase_add_test(tests, an_asynchronous_switchover_needs_positions_from_during_the_stall);
