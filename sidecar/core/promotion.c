@@ -56,17 +56,20 @@ static const char *archive_obstacle(const struct view *view)
     return obstacles[view->drain.archive];
 }
 
+static bool has_more_wal(const struct view *view, const struct peer *peer)
+{
+    const struct member *member = &peer->member;
+    lsn_t end =
+        member->receive_lsn > member->xlog_location ? member->receive_lsn : member->xlog_location;
+    return peer->has_key && member->timeline == view->pg.timeline.tli && end > view->pg.position &&
+           (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS);
+}
+
 static const struct member *member_ahead(const struct view *view)
 {
-    for (size_t i = 0; i < view->dcs.n_peers; i++) {
-        const struct peer *peer = &view->dcs.peers[i];
-        const struct member *member = &peer->member;
-        lsn_t end = member->receive_lsn > member->xlog_location ? member->receive_lsn
-                                                                : member->xlog_location;
-        if (peer->has_key && member->timeline == view->pg.timeline.tli && end > view->pg.position &&
-            (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS))
-            return member;
-    }
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (has_more_wal(view, &view->dcs.peers[i]))
+            return &view->dcs.peers[i].member;
     return NULL;
 }
 
@@ -79,6 +82,12 @@ static const char *source_obstacle(const struct view *view)
 static bool promotion_is_waiting_for_wal(const struct view *view)
 {
     return view->policy.promoting && remote_self_leads(view);
+}
+
+bool promotion_waits_for_member(const struct view *view, const char *name)
+{
+    const struct peer *peer = view_peer(view, name);
+    return promotion_is_waiting_for_wal(view) && peer != NULL && has_more_wal(view, peer);
 }
 
 bool promotion_decide_wait(const struct view *view, struct decision *decision)

@@ -21,6 +21,8 @@ bool promotion_wait_is_over(const struct view *view);
 bool promotion_is_done(const struct view *view);
 /* This member is about to be promoted, so an --accept-loss request applies to it. */
 bool promotion_is_pending(const struct view *view);
+/* Is this standby leader held back from promotion because that member has more WAL? */
+bool promotion_waits_for_member(const struct view *view, const char *name);
 
 /* The standby leader has the WAL that the remote had, or the remote is down. */
 bool promotion_has_remote_wal(const struct view *view);

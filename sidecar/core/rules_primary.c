@@ -3,6 +3,7 @@
 
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/history.h"
+#include "sidecar/core/promotion.h"
 #include "sidecar/core/quorum.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
@@ -146,7 +147,9 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
 
 bool rule_switchover(const struct view *view, struct decision *decision)
 {
-    return decide_switchover(view, false, decision);
+    /* A member that is ahead of a standby leader cannot stream from it. */
+    bool ahead = promotion_waits_for_member(view, view->dcs.failover.candidate);
+    return decide_switchover(view, ahead, decision);
 }
 
 /*

@@ -93,6 +93,10 @@ START_TEST(waits_for_a_member_with_more_wal)
     ck_assert(!promotion_observe(&view));
     struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
     SAYS(decision, "b has more WAL");
+    view.pg.n_walsenders = 0;
+    view_ask_failover(&view, "a", "b"); /* as the alarm says */
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+    view.dcs.failover.exists = false;
     view.pg.position++;
     ck_assert(promotion_observe(&view));
 }
