@@ -411,6 +411,7 @@ struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec
 void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs)
 {
     runner->write = etcd_call_free(runner->write);
+    runner->last_written[0] = '\0';
     runner->dcs = dcs;
     voters_free(runner->voters);
     runner->voters = dcs != NULL ? voters_new(dcs_etcd(dcs)) : NULL;
