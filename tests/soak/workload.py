@@ -46,6 +46,7 @@ class Workload:
         self.ending = threading.Event()
         self.threads: list[threading.Thread] = []
         self.succeeded: set[str] = set()  # kinds of clients
+        self.written_to: set[str] = set()  # members and the pooler, by the writers of the ledger
         self.errors: dict[str, str] = {}  # the last one of each kind
 
     def start(self) -> None:
@@ -65,7 +66,8 @@ class Workload:
         failing = {name: error for name, error in list(self.errors.items()) if name not in self.succeeded}
         assert not failing, f"these clients never succeeded: {failing}"
         # The writers also succeed by finding a standby.
-        assert self.acks and self.local_acks, f"a writer never committed: {self.errors}"
+        assert self.local_acks and self.written_to & {node.name for node in self.site.data}, "a writer never committed"
+        assert not self.site.pooler or self.site.pooler.name in self.written_to, "no commit went through the pooler"
 
     def stop(self) -> None:
         self.ending.set()
@@ -116,6 +118,7 @@ class Workload:
         if self._is_writable(session):
             while not self.ending.wait(0.05):
                 self.acks.append(self.insert(session))
+                self.written_to.add(session.node.name)
 
     def _write_locally(self, session: Session, _: random.Random) -> None:
         if self._is_writable(session):
