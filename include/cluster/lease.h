@@ -27,9 +27,10 @@ struct lease {
     bool owns_key;           /* the key was created or adopted by this process and not released */
     int64_t create_revision; /* create_revision of the owned leader key */
     int64_t mod_revision;    /* revision of this process's last write to the key */
-    bool held_once;          /* a renewal was confirmed since the key was acquired */
-    struct mono held_until;  /* at most send time + ttl; valid if held_once */
-    int64_t held_ms;         /* the ttl used to compute held_until; 0: ttl_ms */
+    /* held_until was set: by a renewal, at acquisition, or from an adopted guard deadline */
+    bool held_once;
+    struct mono held_until; /* at most send time + ttl; valid if held_once */
+    int64_t held_ms;        /* the ttl used to compute held_until; 0: ttl_ms */
 
     /* L6: every member in /failsafe has acknowledged that it will not enter the leader race before
      * this time. 0 if there is no such acknowledgement. */

@@ -93,10 +93,11 @@ enum config_tls_mode { CONFIG_TLS_OFF, CONFIG_TLS_AUTO, CONFIG_TLS_REQUIRE };
 
 /* The TLS features that the cluster's current TLS stage allows (E6). */
 struct config_tls_use {
-    bool offer;   /* PostgreSQL has ssl on, with these files */
-    bool verify;  /* replication and rewind connect with verify-full */
-    bool enforce; /* pg_hba.conf requires TLS for replication */
-    bool http;    /* api_url is published as http although the REST API has a certificate */
+    bool offer;  /* PostgreSQL has ssl on, with these files */
+    bool verify; /* replication and rewind connect with verify-full */
+    /* pg_hba.conf requires TLS for replication, if sets_replication */
+    bool enforce;
+    bool http; /* api_url is published as http although the REST API has a certificate */
     struct tls_report report;
 };
 

@@ -10,7 +10,8 @@
 
 struct standby_cluster {
     struct text_list hosts;
-    int64_t port; /* 5432 once completed, if there is a host */
+    /* defaults to 5432 if a host is set */
+    int64_t port;
     char *primary_slot_name;
     char *restore_command, *archive_cleanup_command, *recovery_min_apply_delay;
     struct text_list create_replica_methods;

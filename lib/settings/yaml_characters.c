@@ -299,8 +299,8 @@ static size_t find_near_error(const struct characters *text, const yaml_parser_t
 }
 
 /* YAML reserves these at the start of a value, as in "listen: *:5432". */
-static bool blame_indicator(const struct characters *text, const yaml_parser_t *parser,
-                            struct err *err)
+static bool report_reserved_first_character(const struct characters *text,
+                                            const yaml_parser_t *parser, struct err *err)
 {
     size_t index = parser->context_mark.index;
     if (parser->error != YAML_SCANNER_ERROR || parser->context == NULL || index >= text->n ||
@@ -322,7 +322,7 @@ bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *p
                           struct err *err)
 {
     auto_characters struct characters text = decode(input);
-    if (blame_indicator(&text, parser, err))
+    if (report_reserved_first_character(&text, parser, err))
         return true;
     size_t found = parser->error == YAML_READER_ERROR ? find_unreadable(&text)
                                                       : find_near_error(&text, parser);

@@ -239,7 +239,7 @@ void publish_set_nosync(struct publish *publish, bool nosync)
     update_member_value(publish);
 }
 
-bool publish_has_nosync(const struct publish *publish)
+bool publish_nosync_is_forced(const struct publish *publish)
 {
     return publish->nosync_requested;
 }

@@ -173,7 +173,7 @@ static void plan_start_primary(struct plan *plan, const struct view *view)
     int any = 0;
     if (strcmp(sync->leader, view->self) == 0 && sync_rule(sync).needed > 0) {
         standbys = sync->standbys;
-        any = quorum_any_in_sync(view);
+        any = quorum_size_in_sync_key(view);
     }
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on || sync_in_force(sync))

@@ -115,7 +115,7 @@ int quorum_any_for(const struct view *view, const struct names *kept)
                    sync_rule(&view->dcs.sync).needed);
 }
 
-int quorum_any_in_sync(const struct view *view)
+int quorum_size_in_sync_key(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     return view->policy.sync_quorum || sync->quorum > 0 ? sync_rule(sync).needed : 0;

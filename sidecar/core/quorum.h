@@ -18,7 +18,7 @@ struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_R
 int quorum_any_for(const struct view *view, const struct names *kept);
 
 /* The k of "ANY k" that matches the current /sync, or 0 if a plain list of names matches it. */
-int quorum_any_in_sync(const struct view *view);
+int quorum_size_in_sync_key(const struct view *view);
 
 /*
  * Computes the rule after adding the standbys that may join now, with k raised as far as voters

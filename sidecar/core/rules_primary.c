@@ -218,7 +218,7 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
      */
     bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_joiner(view) &&
                   !sync_awaits_clone(view);
-    int any = blocks ? quorum_any_in_sync(view) : quorum_any_for(view, &keep);
+    int any = blocks ? quorum_size_in_sync_key(view) : quorum_any_for(view, &keep);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;
         decision->any = any;

@@ -52,7 +52,7 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
                         "not streaming from %s, and the configuration has changed", pg->upstream);
 }
 
-/* A standby whose recovery is paused until a restart cannot be promoted, so it restarts first. */
+/* Enters the leader race. A standby with replay_held cannot be promoted before it has restarted. */
 bool rule_race(const struct view *view, struct decision *decision)
 {
     if (!standby_up(view) || view->pg.replay_held || view->dcs.leader_exists ||

@@ -77,7 +77,8 @@ static void add_cluster_args(struct etcd_argv *argv, const struct etcd_argv_spec
         add_arg(argv, "--initial-cluster-state=existing");
         return;
     }
-    /* With existing data, etcd ignores these options but checks that its own name is listed. */
+    /* With existing data, etcd ignores the --initial-* options but checks that its own name is
+     * listed. */
     add_arg(argv, "--initial-cluster=%s=%s", self->name, self->peer_url);
     add_arg(argv, "--initial-cluster-state=%s", spec->begin == ETCD_BEGIN_NEW ? "new" : "existing");
     if (spec->begin == ETCD_BEGIN_NEW)

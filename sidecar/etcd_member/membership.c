@@ -277,7 +277,7 @@ struct membership *membership_new(const struct etcd_member_spec *spec)
         .changed = membership_request_cycle,
         .arg = membership,
     });
-    etcd_on_health_hint(spec->etcd, observe_on_problem, membership);
+    etcd_on_health_hint(spec->etcd, observe_on_health_hint, membership);
     publish_peer_status(membership);
     membership->published.peer_status = membership->peer_status;
     membership->published.with_data = "";

@@ -156,7 +156,7 @@ static inline void membership_request_cycle(void *arg)
 
 /* observe.c */
 /* The callback for etcd_on_health_hint: the etcd client has seen a sign of a problem. */
-void observe_on_problem(void *arg);
+void observe_on_health_hint(void *arg);
 void observe_init(struct membership *membership);
 void observe_done(struct membership *membership);
 /* Sends the requests that are due, given that the cycle runs every `interval_ms`. */

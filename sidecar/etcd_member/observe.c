@@ -118,7 +118,7 @@ static int64_t status_every_ms(const struct membership *membership, int64_t inte
     return membership->status.wanted && every_ms > SUSPECT_MS ? SUSPECT_MS : every_ms;
 }
 
-void observe_on_problem(void *arg)
+void observe_on_health_hint(void *arg)
 {
     struct membership *membership = arg;
     membership->status.wanted = true;

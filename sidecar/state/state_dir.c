@@ -191,8 +191,8 @@ static void claim_marker_dir(struct config *config)
     struct candidates dirs;
     find_candidates(config->managed.data_dir, &dirs);
     auto_close int lock = file_exists(dirs.own) ? -1 : lock_directory(dirs.shared);
-    /* This instance's state directory has an owner by now, so unowned state belongs to another
-     * instance. */
+    /* This instance's state directory is already marked with its owner, so a state.json in an
+     * unmarked directory belongs to another instance. */
     bool foreign = state_owner_read(dirs.shared, config) == STATE_OWNER_NONE &&
                    file_exists(path_join(path, dirs.shared, "state.json"));
     bool shared = lock >= 0 && (strcmp(dirs.shared, config->state_dir) == 0 ||

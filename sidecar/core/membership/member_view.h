@@ -73,8 +73,9 @@ struct member_guard {
     bool running;                  /* etcd itself is running */
     bool program_known;            /* etcd's path and version are known */
     char last_error[LIMIT_REASON]; /* why etcd could not be found or started, or "" */
-    int failures;                  /* unexpected exits since etcd last ran steadily */
-    int data_failures;             /* unexpected exits with the current data */
+    /* failed starts and unexpected exits since etcd last ran steadily */
+    int failures;
+    int data_failures;    /* unexpected exits with the current data */
     int clean_exits;      /* consecutive unexpected exits with status 0, with the current data */
     struct mono start_at; /* do not start etcd before this time */
 };
@@ -144,8 +145,9 @@ struct member_view {
     enum member_request request;
     int64_t new_generation; /* with MEMBER_REQUEST_REBUILD: the generation of the new quorum */
     /* Raft leader placement. */
-    bool we_lead_postgres; /* this node is the PostgreSQL leader and has just renewed its lease */
-    bool may_move;         /* no move in the last MEMBER_MOVE_MS */
+    /* this node is a running primary with over half its lease left and no plan in progress */
+    bool we_lead_postgres;
+    bool may_move; /* no move in the last MEMBER_MOVE_MS */
     /* Maintenance (E5). */
     int64_t quota_bytes;
     bool may_compact; /* no recent compaction */

@@ -164,7 +164,7 @@ static enum err_code clear_folders(const struct text *lines, int64_t since, stru
     return code;
 }
 
-enum err_code marker_clear_linked(const struct pg_paths *paths, struct err *err)
+enum err_code marker_clear_linked_directories(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text recorded = text_new(LIMIT_FILE);

@@ -27,4 +27,4 @@ enum err_code marker_remove(const struct pg_paths *paths, struct err *err);
 /* Empties the WAL directory and tablespaces that the marker records. From other directories that
  * the data directory links to, removes only files created after the marker, because older ones may
  * belong to a backup. */
-enum err_code marker_clear_linked(const struct pg_paths *paths, struct err *err);
+enum err_code marker_clear_linked_directories(const struct pg_paths *paths, struct err *err);

@@ -87,7 +87,7 @@ static enum err_code remove_incomplete_data(const struct pg_paths *paths, struct
         exists_in(paths->data, "global/pg_control"))
         code = file_remove(path_join(path, paths->data, "global/pg_control"), err);
     if (code == ERR_OK)
-        code = marker_clear_linked(paths, err);
+        code = marker_clear_linked_directories(paths, err);
     if (code == ERR_OK)
         code = remove_contents(paths, err);
     if (code != ERR_OK)

@@ -456,7 +456,8 @@ static void report_connection_failure(struct session *session)
     } else if (session->state == SESSION_CONNECTING) {
         find_sqlstate(text, answer.sqlstate);
     }
-    if (strcmp(answer.sqlstate, "42704") == 0) /* unknown parameter: the server is now older */
+    /* Unknown parameter: the server is older than the cached version, so detect it again. */
+    if (strcmp(answer.sqlstate, "42704") == 0)
         session->version = 0;
     if (session->timed_out)
         answer.code = ERR_TIMEOUT;

@@ -19,8 +19,8 @@ static const char *history_path(char path[LIMIT_PATH], const char *data, uint32_
     return path_join(path, data, name);
 }
 
-/* A foreign timeline more than LIMIT_TIMELINES ahead is ignored: this promotion does not reach
- * it. */
+/* Reserves nothing if `foreign` is more than LIMIT_TIMELINES ahead of `own`, because the new
+ * timeline ID will be far below it. */
 enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign, struct err *err)
 {
     char path[LIMIT_PATH];
