@@ -96,7 +96,9 @@ void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_p
 {
     bool primary = view_is_primary(view);
     bool safe = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
-    bool pin = primary && !safe && view->policy.use_rewind && !pins->pinned;
+    /* Until the guard and the server have responded, any data directory looks like a primary's. */
+    bool observed = view->pg.state == PG_UP || view->lease.owns_key;
+    bool pin = primary && observed && !safe && view->policy.use_rewind && !pins->pinned;
     bool healthy = view->pg.state == PG_UP && (primary ? safe : replay_streams(view));
     if (view->pg.state == PG_DOWN) /* a rewind may leave pins behind */
         pins->pinned = pins->dropped = false;

@@ -64,7 +64,8 @@ def other_major_refused(context):
     wait_for("reinit to be accepted", lambda: standby.rest("/reinitialize", "POST", {"force": True})[0] == 200, 60, 0.5)
     wait_for("reinit to be refused", lambda: f"member {primary.name} has PostgreSQL version" in standby.logs(), 60, 0.2)
     standby.stop()
-    assert files(standby) == before
+    changed = set(files(standby).splitlines()) ^ set(before.splitlines())
+    assert not changed, sorted(changed)
     start_with(standby, None)
     cluster.wait_sync(90)
     assert "version-mismatch" not in standby.alarms()
