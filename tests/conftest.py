@@ -254,6 +254,6 @@ class Results:
                 print(f"{self.counts[EARLIER]} case(s) had passed on {self.recorder.revision} and were not repeated; "
                       "RERUN=1 repeats them.")
             if self.recorder and self.recorder.unrecorded:
-                print(f"{self.recorder.unrecorded} result(s) were not recorded: the tree or images changed during the run.")
+                print(f"{self.recorder.unrecorded} result(s) were not recorded: the tree or images have changed.")
             print(f"{self.counts['ok']} passed, {self.counts['FAIL']} failed, {self.counts['skip']} skipped",
                   flush=True)

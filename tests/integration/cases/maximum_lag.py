@@ -20,7 +20,7 @@ def up_with_lagging_standby(context):
     wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
     writer = context.load(pause=0.02)
     copied = len(writer.acks)
-    wait_for("the first commits on the standby", lambda: standby.sql("select count(*) from load")[0][0] >= copied + 2, 30)
+    wait_for("the first commits are copied", lambda: standby.sql("select count(*) from load")[0][0] >= copied + 2, 30)
     standby.cut_ports([primary], [primary.pg_port])
     primary.sql("select pg_logical_emit_message(true, 'lag', repeat('x', %s))", LAG_BYTES)
     position = primary.sql("select pg_current_wal_flush_lsn() - '0/0'")[0][0]
