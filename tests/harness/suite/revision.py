@@ -49,13 +49,13 @@ def _from_files(root: Path) -> str:
 def image_ids(root: Path, suite: str) -> str:
     """Identifies the images with pgvigil's programs. A build in another tree can give their names to other images."""
     if suite.startswith("kube"):
-        values = (root / "charts/pgvigil/values.yaml").read_text()
+        values = "".join(path.read_text() for path in root.glob("charts/*/values.yaml"))
         names = re.findall(r"image: (pgvigil/(?:sidecar|controller)\S*)", values)
     elif suite.startswith("integration") and "processes" not in suite:
         names = [os.environ.get("NODE_IMAGE", "pgvigil/node")]
     else:
         return ""
-    if not shutil.which("docker"):
+    if not (names and shutil.which("docker")):
         return ""
     return subprocess.run(["docker", "image", "inspect", "--format", "{{.Id}}", *names], capture_output=True, text=True,
                           check=False, timeout=120).stdout
