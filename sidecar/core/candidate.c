@@ -43,13 +43,20 @@ static bool is_requested_candidate(const struct view *view)
     return view_failover_due(view) && strcmp(view->dcs.failover.candidate, view->self) == 0;
 }
 
+/* A request that is younger than ttl asks for a failover to this member, not for a switchover. As
+ * in Patroni, that overrides maximum_lag_on_failover. */
+static bool is_failover_candidate(const struct view *view)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    return is_requested_candidate(view) && request->leader[0] == '\0' &&
+           request->age_ms < view->policy.ttl_ms;
+}
+
 /* The one exception to S1: an administrator has accepted a loss of commits with a /failover request
  * that was written after the leader was lost and is younger than ttl. */
 static bool loss_accepted(const struct view *view)
 {
-    const struct failover_request *request = &view->dcs.failover;
-    return is_requested_candidate(view) && request->leader[0] == '\0' &&
-           request->after_leader_loss && request->age_ms < view->policy.ttl_ms;
+    return is_failover_candidate(view) && view->dcs.failover.after_leader_loss;
 }
 
 static bool outside_sync(const struct view *view)
@@ -215,13 +222,6 @@ static bool is_restored_and_unlisted(const struct view *view)
            !is_requested_candidate(view);
 }
 
-/* As in Patroni, a manual failover overrides maximum_lag_on_failover. A switchover does not. */
-static bool lag_accepted(const struct view *view)
-{
-    return is_requested_candidate(view) && view->dcs.failover.leader[0] == '\0' &&
-           view->dcs.failover.age_ms < view->policy.ttl_ms;
-}
-
 /* Returns an obstacle that an administrator or another member has to remove, or NULL. */
 static const char *reason_to_refuse(const struct view *view)
 {
@@ -239,7 +239,7 @@ static const char *reason_to_refuse(const struct view *view)
     if (is_restored_and_unlisted(view))
         return "this member was restored without a leader and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
-    if (too_far_behind(view) && !lag_accepted(view))
+    if (too_far_behind(view) && !is_failover_candidate(view))
         return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
                "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
     return NULL;
