@@ -361,7 +361,7 @@ START_TEST(the_trace_is_compared)
     ck_assert_int_eq(dcs_node_run_with(&a, &take_key, view), ERR_CONFLICT);
     ck_assert_ptr_nonnull(strstr(a.error, "renewed"));
     free(view);
-    dcs_node_put(&b, "/service/t/pgvigil/renewed", NULL); /* a person's cleaning bars nobody */
+    dcs_node_put(&b, "/service/t/pgvigil/renewed", NULL); /* a manual deletion blocks no member */
     dcs_node_wait(&a, sees_no_trace, 500);
     STEP_OK(&a, STEP_ACQUIRE_KEY, "");
 }

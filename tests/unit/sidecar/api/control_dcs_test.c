@@ -324,7 +324,7 @@ static void put_living_member(struct world *world, const char *name)
     etcd_call_free(call);
 }
 
-/* Who is gone for good is removed, nobody else. */
+/* Only a member that is permanently lost can be removed. */
 START_TEST(member_removed)
 {
     struct world *world = world_new();

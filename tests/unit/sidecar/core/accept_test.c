@@ -79,7 +79,7 @@ START_TEST(unseen_primary_refuses)
     judged((enum leading_by)(LEADING_MAX + 1), 0,
            "b is running as primary but"); /* by whatever else */
     view_of_standby(&view);
-    view.dcs.leader[0] = 'd'; /* an etcd made anew counts from 1: the same revision, by chance */
+    view.dcs.leader[0] = 'd'; /* a recreated etcd can reach the same revision by chance */
     judged(LEADING_LEASE, view.dcs.leader_create_revision, "unknown to this etcd");
 }
 END_TEST

@@ -199,7 +199,7 @@ START_TEST(only_in_the_known_dcs)
     view.dcs.same_cluster = false;
     expect_unfit(&view, "pgvigilctl accept");
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
-    view.dcs.recording = true; /* nothing for a person to do */
+    view.dcs.recording = true; /* no manual intervention is needed */
     expect_unfit(&view, "saved to the state file");
     ck_assert(!DECIDES(&view, "race", ACT_WAIT).race_blocked);
     view.dcs.recording = false;

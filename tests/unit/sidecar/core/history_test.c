@@ -309,7 +309,7 @@ START_TEST(mends_only_in_the_known_dcs)
     ck_assert(history_decide_repair(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
     SAYS(decision, "pgvigilctl accept");
-    view.dcs.recording = true; /* nothing for a person to do */
+    view.dcs.recording = true; /* no manual intervention is needed */
     ck_assert(history_decide_repair(&view, &decision, HISTORY_DIVERGED));
     ck_assert_int_eq(decision.action, ACT_WAIT);
     SAYS(decision, "saved to the state file");

@@ -244,7 +244,7 @@ START_TEST(finishes_its_own_restore)
     view.dcs.initialize = 42;
     view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .restoring = true };
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
-    view.dcs.config_exists = true; /* a person was faster */
+    view.dcs.config_exists = true; /* an administrator wrote it first */
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     /* The holding under which it began has not ended yet, or its key is still there. */
     view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };

@@ -245,7 +245,7 @@ START_TEST(wal_is_missing)
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "b no longer has the WAL");
     SAYS(decision, "pgvigilctl reinit");
-    view.requests.reload = true; /* an archive may be what a person configures then */
+    view.requests.reload = true; /* the administrator may be adding an archive */
     DECIDES(&view, "reload", ACT_RELOAD);
     view.requests.reload = false;
     view.policy.clone_on_divergence = true;

@@ -324,7 +324,7 @@ START_TEST(removed_data_are_set_aside)
     us->member_id = 0xa0;
     view.guard.clean_exits = 1;
     expect(&view, "restart", MEMBER_START);
-    view.guard.clean_exits = 2; /* etcd itself says so */
+    view.guard.clean_exits = 2; /* etcd itself exited with status 0 */
     expect(&view, "removed", MEMBER_SET_ASIDE);
 }
 END_TEST
