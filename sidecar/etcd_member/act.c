@@ -36,6 +36,10 @@ static void finish_operation(struct membership *membership, const struct etcd_ou
     const char *what = member_action_name(operation->action);
     struct mono now = loop_now(membership->spec.loop);
     forget_list(membership);
+    if (outcome->code == ERR_OK || outcome->failure != ETCD_FAIL_UNHEALTHY)
+        operation->unhealthy_refusals = 0;
+    else if (operation->unhealthy_refusals < MEMBER_REFUSALS_MAX)
+        operation->unhealthy_refusals++;
     if (outcome->code == ERR_OK) {
         log_with(LOG_LEVEL_INFO, (struct log_fields){ .action = what, .outcome = "completed" },
                  "etcd-member: %s: completed", what);

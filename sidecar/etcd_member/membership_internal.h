@@ -70,6 +70,7 @@ struct operation {
     uint64_t target;
     struct mono pause_until;
     enum member_action failed; /* the last action, if it failed; else MEMBER_WAIT */
+    int unhealthy_refusals;    /* consecutive, up to MEMBER_REFUSALS_MAX */
 };
 
 struct membership {

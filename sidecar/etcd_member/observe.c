@@ -544,6 +544,7 @@ void observe_fill(struct membership *membership, struct member_view *view)
     view->we_lead_postgres = membership->postgres_leader_here;
     view->quota_bytes = ETCD_QUOTA_BYTES;
     view->may_move = is_due(membership->moved_at, view->now, MEMBER_MOVE_MS);
+    view->unhealthy_refusals = membership->operation.unhealthy_refusals;
     view->may_compact = is_due(membership->compacted_at, view->now, 30000);
     view->may_defrag = is_due(membership->defragged_at, view->now, 600000);
 }

@@ -39,6 +39,7 @@ static const struct {
     { "learner", member_rule_learner, RUNNING },
     { "promote", member_rule_promote, RUNNING },
     { "again", member_rule_remove_failed_learner, RUNNING },
+    { "add-refused", member_rule_move_after_refusals, RUNNING },
     { "add", member_rule_add, RUNNING },
     { "replace", member_rule_replace, RUNNING },
     { "url", member_rule_url, RUNNING },

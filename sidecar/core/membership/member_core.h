@@ -16,6 +16,8 @@ enum {
         600000,             /* E5: minimum interval between defragmentations under NOSPACE */
     MEMBER_MOVE_MS = 60000, /* raft leadership is moved at most once a minute */
     MEMBER_LOST_MS = 5000,  /* time without a quorum until an administrator is warned */
+    /* E1: about 15 s of retries. etcd refuses for 5 s after every new connection to a voter. */
+    MEMBER_REFUSALS_MAX = 30,
 };
 
 #define MEMBER_ACTIONS(X)                                                                          \

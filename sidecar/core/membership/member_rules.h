@@ -69,6 +69,7 @@ member_rule_fn member_rule_nospace_defrag;
 member_rule_fn member_rule_disarm;
 member_rule_fn member_rule_no_space;
 member_rule_fn member_rule_move_raft_leader;
+member_rule_fn member_rule_move_after_refusals;
 member_rule_fn member_rule_defrag;
 
 /* Turning TLS on (member_tls.c). */

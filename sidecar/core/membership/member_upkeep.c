@@ -71,6 +71,27 @@ bool member_rule_move_raft_leader(const struct member_view *view, struct member_
                                to->name);
 }
 
+/*
+ * E1: etcd adds a member only if the raft leader counts a quorum of voters as connected. One failed
+ * dial, such as to an outdated address, marks a voter inactive until it next connects, even while
+ * raft messages flow. Each member keeps its own record, so another raft leader can add the member.
+ */
+bool member_rule_move_after_refusals(const struct member_view *view,
+                                     struct member_decision *decision)
+{
+    struct member_decision add = { .action = MEMBER_WAIT };
+    if (view->unhealthy_refusals < MEMBER_REFUSALS_MAX || !view->may_move ||
+        !member_rule_add(view, &add))
+        return false;
+    const struct member_listed *to = choose_raft_successor(view);
+    if (to == NULL)
+        return false;
+    decision->target = to->id;
+    return member_set_decision(decision, MEMBER_MOVE,
+                               "etcd keeps refusing to add %s; moving the raft leader to %s",
+                               view->peers[add.peer].name, to->name);
+}
+
 /* All configured members are listed as voters, and have responded on their own endpoints. */
 static bool all_healthy(const struct member_view *view)
 {

@@ -147,7 +147,8 @@ struct member_view {
     /* Raft leader placement. */
     /* this node is a running primary with over half its lease left and no plan in progress */
     bool we_lead_postgres;
-    bool may_move; /* no move in the last MEMBER_MOVE_MS */
+    bool may_move;          /* no move in the last MEMBER_MOVE_MS */
+    int unhealthy_refusals; /* consecutive operations that etcd refused with "unhealthy cluster" */
     /* Maintenance (E5). */
     int64_t quota_bytes;
     bool may_compact; /* no recent compaction */

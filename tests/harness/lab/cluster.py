@@ -215,6 +215,10 @@ class Node:
         self._drop([f"ip saddr {peers} {end}" for end in ends] if inbound else [],
                    [f"ip daddr {peers} {end}" for end in ends] if outbound else [])
 
+    def cut_new_connections(self, other, port):
+        """Makes this node's connection attempts to a port of the other time out."""
+        self._drop([], [f"ip daddr {other.ip} tcp dport {port} tcp flags syn"])
+
     def lose(self, percent):
         """Loses so many of a hundred packets that it sends, whichever."""
         self._drop([], [f"oifname eth0 numgen random mod 100 < {percent}"])

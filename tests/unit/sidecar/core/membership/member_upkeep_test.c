@@ -91,6 +91,30 @@ START_TEST(learners_do_not_inherit)
 }
 END_TEST
 
+/* E1: another voter takes over an addition that our etcd keeps refusing. */
+START_TEST(refused_addition_moves_the_raft_leader)
+{
+    struct member_view refused = leading_view();
+    refused.list.n = 2;
+    refused.peers[WITNESS].status = (struct member_peer_status){ .wants_to_join = true };
+    refused.unhealthy_refusals = MEMBER_REFUSALS_MAX;
+    expect(&refused, "add-refused", MEMBER_MOVE, 2);
+
+    struct member_view view = refused;
+    view.unhealthy_refusals--;
+    expect(&view, "add", MEMBER_ADD, 0);
+    view = refused;
+    view.may_move = false;
+    expect(&view, "add", MEMBER_ADD, 0);
+    view = refused;
+    view.peers[STANDBY].answered = false;
+    expect(&view, "add", MEMBER_ADD, 0);
+    view = refused;
+    view.peers[WITNESS].answered = false;
+    expect(&view, "calm", MEMBER_WAIT, 0);
+}
+END_TEST
+
 /* Two of three vote: neither may go. Who sees no quorum does not know. */
 START_TEST(what_a_vote_is_to_the_quorum)
 {
@@ -210,6 +234,7 @@ int main(void)
     TCase *tcase = tcase_create("rules");
     tcase_add_test(tcase, raft_leader_leaves_the_primary);
     tcase_add_test(tcase, learners_do_not_inherit);
+    tcase_add_test(tcase, refused_addition_moves_the_raft_leader);
     tcase_add_test(tcase, what_a_vote_is_to_the_quorum);
     tcase_add_test(tcase, defragmentation);
     tcase_add_test(tcase, full_is_not_bloated);
