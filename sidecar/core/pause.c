@@ -221,6 +221,12 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
     if (!vote_can_elect(view)) /* S9 */
         return set_decision(decision, ACT_CLEAR_FAILOVER,
                             "failover is not possible: too few voters in /sync are running");
+    if (request->leader[0] != '\0' && !sync_in_force(&view->dcs.sync) && view->pg.was_primary &&
+        !view->pg.clean_stop)
+        return set_decision(
+            decision, ACT_CLEAR_FAILOVER,
+            "switchover is not possible: PostgreSQL did not shut down cleanly, so the candidate "
+            "may lack acknowledged commits; to accept that, run \"pgvigilctl failover\"");
     copy_member_name(decision->peer, request->candidate);
     return set_decision(decision, ACT_RELEASE,
                         "PostgreSQL is down and a failover to %s was requested",

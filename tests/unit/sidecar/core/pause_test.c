@@ -164,6 +164,25 @@ START_TEST(a_failover_starts_only_its_own_members)
 }
 END_TEST
 
+START_TEST(no_asynchronous_switchover_after_a_crash)
+{
+    struct view view;
+    paused(&view, view_of_lost_postmaster);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_ask_failover(&view, "a", "b");
+    pass_check(&view);
+    struct decision decision = { .action = ACT_WAIT };
+    ck_assert(pause_answer_failover(&view, &decision));
+    ck_assert_int_eq(decision.action, ACT_CLEAR_FAILOVER);
+    SAYS(decision, "pgvigilctl failover");
+    view.pg.clean_stop = true;
+    ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
+    view.pg.clean_stop = false;
+    view_ask_failover(&view, "", "b");
+    ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
+}
+END_TEST
+
 START_TEST(failover_from_a_stopped_leader)
 {
     struct view view;
@@ -184,7 +203,10 @@ START_TEST(failover_from_a_stopped_leader)
     view_ask_failover(&view, "a", "c");
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S1 */
     view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.clean_stop = true;
     PLANS(&view, ACT_RELEASE, "kill, release key:c");
+    view.pg.clean_stop = false;
+    view_ask_failover(&view, "", "c");
     other->tags.nofailover = true;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
     other->state = MEMBER_STOPPED;
@@ -322,6 +344,7 @@ int main(void)
     tcase_add_test(tests, unmanaged_standby);
     tcase_add_test(tests, a_failover_starts_only_its_own_members);
     tcase_add_test(tests, failover_from_a_stopped_leader);
+    tcase_add_test(tests, no_asynchronous_switchover_after_a_crash);
     tcase_add_test(tests, only_the_last_leader_reclaims_the_key);
     tcase_add_test(tests, promoted_by_hand);
     tcase_add_loop_test(tests, mark_stays_in_pause_whatever_the_check_says, 0, 3);
