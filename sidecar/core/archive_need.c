@@ -3,7 +3,8 @@
 #include <string.h>
 
 /* This member is known to have every commit in three cases: as a standby leader it has waited for
- * all WAL (core/promotion.h), /sync named it (S1, S7), or it is the candidate of a switchover. */
+ * all WAL (core/promotion.h), /sync named it (S1, S7), or the leader handed over to it in a
+ * switchover. A request that the leader never carried out proves nothing. */
 static bool has_all_commits(const struct view *view)
 {
     const struct promotion_memory *memory = &view->memory.promotion;
@@ -12,8 +13,8 @@ static bool has_all_commits(const struct view *view)
         return memory->complete;
     if (sync_in_force(&view->dcs.sync))
         return !memory->outside_sync;
-    return request->exists && request->leader[0] != '\0' &&
-           strcmp(request->candidate, view->self) == 0;
+    return request->exists && !request->scheduled && !memory->no_handover &&
+           request->leader[0] != '\0' && strcmp(request->candidate, view->self) == 0;
 }
 
 bool promotion_needs_archive(const struct view *view)

@@ -152,8 +152,13 @@ bool promotion_observe(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
     view->requests.accept_loss &= promotion_is_pending(view);
-    if (!view->dcs.leader_exists && !view->lease.owns_key) /* S4 rewrites /sync later */
+    if (!view->dcs.leader_exists && !view->lease.owns_key) {
+        /* S4 rewrites /sync later, and the acquisition rewrites the holder record. */
+        const struct lease_holder *holder = &view->dcs.holder;
         memory->outside_sync = !sync_guarantees_commits(view);
+        memory->no_handover =
+            !holder->released || holder->mod_revision != view->dcs.failover.mod_revision;
+    }
     if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
         (view->policy.standby_cluster && !view->policy.promoting))
         memory->cleared_for = 0;

@@ -39,4 +39,6 @@ struct promotion_memory {
     bool complete;       /* the wait ended with proof that no archive has more WAL */
     /* At the last leader race, /sync did not guarantee that this member had all commits. */
     bool outside_sync;
+    /* At the last leader race, /failover had not been written together with a release. */
+    bool no_handover;
 };

@@ -404,6 +404,7 @@ static const struct field promotion_fields[] = {
     AT(struct promotion_memory, FIELD_I64, cleared_for),
     AT(struct promotion_memory, FIELD_BOOL, complete),
     AT(struct promotion_memory, FIELD_BOOL, outside_sync),
+    AT(struct promotion_memory, FIELD_BOOL, no_handover),
     END,
 };
 

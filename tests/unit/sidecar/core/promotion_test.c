@@ -180,6 +180,27 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
 }
 END_TEST
 
+/* The leader hands over (0), or is lost with a switchover that is due (1) or scheduled (2), or
+ * releases the key for another reason (3). */
+START_TEST(only_a_completed_handover_skips_the_archive)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_ask_failover(&view, "b", "a");
+    view.dcs.failover.scheduled = _i == 2;
+    view.dcs.failover.due = _i != 2;
+    view.dcs.holder.released = _i == 0 || _i == 3;
+    view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);
+    (void)promotion_observe(&view);
+    ck_assert(promotion_needs_archive(&view) == (_i != 0));
+
+    view.lease.owns_key = view.dcs.leader_exists = true;
+    view.dcs.holder.released = false;
+    (void)promotion_observe(&view);
+    ck_assert(promotion_needs_archive(&view) == (_i != 0));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/promotion");
@@ -192,6 +213,7 @@ int main(void)
     tcase_add_test(tests, a_primary_is_not_demoted_for_a_leftover_copy);
     tcase_add_loop_test(tests, an_asynchronous_failover_keeps_restore_command, 0, 2);
     tcase_add_loop_test(tests, sync_vouches_only_for_those_that_it_named_in_the_race, 0, 2);
+    tcase_add_loop_test(tests, only_a_completed_handover_skips_the_archive, 0, 4);
     tcase_add_test(tests, a_standby_may_become_consistent_without_the_archive);
     tcase_add_test(tests, a_demoted_primary_keeps_the_key_until_its_data_is_inspected);
     suite_add_tcase(suite, tests);
