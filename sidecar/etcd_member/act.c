@@ -310,6 +310,8 @@ void act_begin(struct membership *membership)
 {
     const struct member_decision *decision = &membership->decision;
     struct operation *operation = &membership->operation;
+    if (membership->view.me.leader != membership->view.me.id)
+        operation->unhealthy_refusals = 0;
     if (decision->action == MEMBER_WAIT || act_busy(membership))
         return;
     if (!is_remote(decision->action)) {
