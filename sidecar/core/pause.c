@@ -204,6 +204,25 @@ static bool can_take_over(const struct view *view, const struct peer *peer)
            names_has(&view->dcs.sync.standbys, peer->member.name);
 }
 
+/* Without a synchronous standby, only a clean shutdown sends the candidate every commit. */
+static bool switchover_may_lose_commits(const struct view *view)
+{
+    return view->dcs.failover.leader[0] != '\0' && !sync_in_force(&view->dcs.sync) &&
+           !view->policy.standby_cluster &&
+           !(view->pg.dir == DATA_DIR_VALID && view->pg.clean_stop);
+}
+
+static bool withhold_switchover(const struct view *view, struct decision *decision)
+{
+    if (view->guard.connected && (view->guard.tree_alive || view->pg.dir == DATA_DIR_UNKNOWN))
+        return set_decision(decision, ACT_WAIT,
+                            "checking for a clean shutdown before the switchover");
+    return set_decision(
+        decision, ACT_CLEAR_FAILOVER,
+        "switchover is not possible: PostgreSQL is not known to have shut down cleanly, so the "
+        "candidate may lack commits; to accept that, run \"pgvigilctl failover\"");
+}
+
 bool pause_answer_failover(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->dcs.failover;
@@ -221,12 +240,8 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
     if (!vote_can_elect(view)) /* S9 */
         return set_decision(decision, ACT_CLEAR_FAILOVER,
                             "failover is not possible: too few voters in /sync are running");
-    if (request->leader[0] != '\0' && !sync_in_force(&view->dcs.sync) && view->pg.was_primary &&
-        !view->pg.clean_stop)
-        return set_decision(
-            decision, ACT_CLEAR_FAILOVER,
-            "switchover is not possible: PostgreSQL did not shut down cleanly, so the candidate "
-            "may lack acknowledged commits; to accept that, run \"pgvigilctl failover\"");
+    if (switchover_may_lose_commits(view))
+        return withhold_switchover(view, decision);
     copy_member_name(decision->peer, request->candidate);
     return set_decision(decision, ACT_RELEASE,
                         "PostgreSQL is down and a failover to %s was requested",

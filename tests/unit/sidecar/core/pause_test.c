@@ -175,6 +175,13 @@ START_TEST(no_asynchronous_switchover_after_a_crash)
     ck_assert(pause_answer_failover(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_CLEAR_FAILOVER);
     SAYS(decision, "pgvigilctl failover");
+    struct view unread = view;
+    unread.pg.dir = DATA_DIR_UNKNOWN;
+    unread.pg.was_primary = false;
+    ck_assert(pause_answer_failover(&unread, &decision) && decision.action == ACT_WAIT);
+    unread.guard.connected = false;
+    unread.guard.gone = true;
+    DECIDES(&unread, "release-without-guard", ACT_CLEAR_FAILOVER);
     view.pg.clean_stop = true;
     ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
     view.pg.clean_stop = false;
