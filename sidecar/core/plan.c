@@ -240,6 +240,7 @@ static void add_handover_to_successor(struct plan *plan, const struct view *view
     if (view->dcs.sync.quorum > 0) /* S9: the successor then needs no votes */
         add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
     add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
+    plan->steps[plan->n - 1].needs_clean_stop = !sync_in_force(&view->dcs.sync);
     add_urgent_stop(plan, &successor);
 }
 

@@ -127,6 +127,9 @@ struct step {
     bool until_no_commits;
     /* RELEASE_KEY: the member in `name` may lack commits, so /failover names no leader. */
     bool as_failover;
+    /* RELEASE_KEY: only a clean shutdown gives `name` every commit. Without one, /failover is left
+     * as it is, and the race follows the rules for a lost leader. */
+    bool needs_clean_stop;
     bool recovers; /* REWIND: pg_rewind may run crash recovery, which writes WAL */
     lsn_t lsn;     /* CHECK_WAL_PAST_FORK, TRIM_WAL */
     char name[LIMIT_NAME];

@@ -233,6 +233,17 @@ START_TEST(release_ends_the_holding_before_it_is_sent)
 }
 END_TEST
 
+START_TEST(a_handover_without_a_clean_stop_names_no_successor)
+{
+    reset(view_of_leader);
+    (void)text_copy(step.name, sizeof(step.name), "b");
+    step.needs_clean_stop = true;
+    view.pg.clean_stop = _i == 1;
+    SENDS(STEP_RELEASE_KEY,
+          _i == 1 ? LEADING "-> -leader holder failover" : LEADING "-> -leader holder");
+}
+END_TEST
+
 START_TEST(revocation_marks_our_own_record)
 {
     reset(view_of_leader);
@@ -394,6 +405,7 @@ int main(void)
     tcase_add_test(tcase, adoption);
     tcase_add_test(tcase, fencing_suspension);
     tcase_add_test(tcase, release_ends_the_holding_before_it_is_sent);
+    tcase_add_loop_test(tcase, a_handover_without_a_clean_stop_names_no_successor, 0, 2);
     tcase_add_test(tcase, revocation_marks_our_own_record);
     tcase_add_test(tcase, sync_compares_the_data_of_its_members);
     tcase_add_test(tcase, other_keys);
