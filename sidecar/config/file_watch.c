@@ -6,13 +6,14 @@
 
 #include "base/mem.h"
 
-/* Identifies the current version of each file. It changes when a file is modified or replaced. */
+/* Identifies the current version of each file. It changes when a file is modified or replaced. The
+ * modification time would not do: tar and cp -p set it, and a new file can get the old inode. */
 struct fingerprint {
     struct {
         dev_t dev;
         ino_t inode;
         off_t size;
-        struct timespec modified;
+        struct timespec changed;
     } file[FILE_WATCH_MAX];
 };
 
@@ -44,7 +45,7 @@ static void stat_files(void *arg)
         scan->fingerprint.file[i].dev = status.st_dev;
         scan->fingerprint.file[i].inode = status.st_ino;
         scan->fingerprint.file[i].size = status.st_size;
-        scan->fingerprint.file[i].modified = status.st_mtim;
+        scan->fingerprint.file[i].changed = status.st_ctim;
     }
 }
 
@@ -63,8 +64,8 @@ static bool same_fingerprint(const struct fingerprint *a, const struct fingerpri
     for (size_t i = 0; i < FILE_WATCH_MAX; i++)
         if (a->file[i].dev != b->file[i].dev || a->file[i].inode != b->file[i].inode ||
             a->file[i].size != b->file[i].size ||
-            a->file[i].modified.tv_sec != b->file[i].modified.tv_sec ||
-            a->file[i].modified.tv_nsec != b->file[i].modified.tv_nsec)
+            a->file[i].changed.tv_sec != b->file[i].changed.tv_sec ||
+            a->file[i].changed.tv_nsec != b->file[i].changed.tv_nsec)
             return false;
     return true;
 }

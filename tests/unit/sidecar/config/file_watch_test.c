@@ -1,8 +1,10 @@
 #include "sidecar/config/file_watch.h"
 
 #include <check.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "tests/unit/support/suite.h"
@@ -89,6 +91,18 @@ START_TEST(changes)
 }
 END_TEST
 
+START_TEST(a_change_that_keeps_the_size_and_the_modification_time)
+{
+    struct stat before;
+    stays();
+    ck_assert_int_eq(stat(first, &before), 0);
+    put(first, "b");
+    const struct timespec times[] = { before.st_atim, before.st_mtim };
+    ck_assert_int_eq(utimensat(AT_FDCWD, first, times, 0), 0);
+    ck_assert(expect(1));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("file_watch");
@@ -96,6 +110,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, changes);
+    tcase_add_test(tcase, a_change_that_keeps_the_size_and_the_modification_time);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
