@@ -12,6 +12,8 @@
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
+enum { CUT_OFF_MS = 1000 }; /* commits have waited for the standby for this long */
+
 /* Only pg_wal is sure to be on the WAL's file system. pg_rewind removes files there that the source
  * lacks, except paths that contain ".DS_Store". */
 static const char pin_directory[] = "pg_wal/pgvigil_pins.DS_Store";
@@ -91,11 +93,26 @@ static void on_job_done(void *arg)
     free(job);
 }
 
+/* A member of /sync can be promoted however long ago it last received WAL. */
+static bool is_successor_cut_off(const struct view *view)
+{
+    const struct names *standbys = &view->dcs.sync.standbys;
+    if (view->pg.state != PG_UP)
+        return false;
+    for (size_t i = 0; i < standbys->n; i++) {
+        const struct walsender *sender = view_walsender(view, standbys->name[i]);
+        if (sender == NULL || !sender->streaming)
+            return true;
+    }
+    return view->pg.stalled_ms >= CUT_OFF_MS;
+}
+
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
-                     const struct view *view)
+                     const struct view *view, bool disk_low)
 {
     bool primary = view_is_primary(view);
-    bool safe = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2;
+    bool safe = lease_left_ms(&view->lease, view->now) > view->policy.ttl_ms / 2 &&
+                (disk_low || !is_successor_cut_off(view));
     /* Until the guard and the server have responded, any data directory looks like a primary's. */
     bool observed = view->pg.state == PG_UP || view->lease.owns_key;
     bool pin = primary && observed && !safe && view->policy.use_rewind && !pins->pinned;

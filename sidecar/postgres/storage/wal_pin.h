@@ -1,6 +1,6 @@
 #pragma once
 /* Keeps the WAL that a rewound member needs: all of it from the redo point of the last checkpoint
- * before the fork. The shutdown checkpoint of a demoted primary removes that WAL, and pg_rewind
+ * before the fork. A checkpoint that the successor does not receive removes that WAL, and pg_rewind
  * removes the part between the redo point and the checkpoint record. A pin is a hard link to a
  * segment, so it is quick to create and uses no space until the segment is removed. */
 #include "sidecar/core/view.h"
@@ -22,12 +22,13 @@ struct loop;
 
 struct wal_pins {
     struct source *work;
-    bool pinned;  /* the WAL was pinned when the lease last ran low */
+    bool pinned;  /* the WAL is pinned for the present risk */
     bool dropped; /* no pins are left, not even from an earlier sidecar process */
 };
 
-/* Call once per cycle. Pins the WAL while the primary may be about to lose its lease, and removes
- * the pins once the lease is renewed or the server streams as a standby. */
+/* Call once per cycle. Pins the WAL while the primary may be about to lose its lease, or, unless
+ * `disk_low`, while a member of /sync receives no WAL. Removes the pins once that has ended or the
+ * server streams as a standby. */
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
-                     const struct view *view);
+                     const struct view *view, bool disk_low);
 void wal_pins_end(struct wal_pins *pins);

@@ -2,10 +2,12 @@
 import os
 import signal
 
+from lab import backup
 from lab.cluster import DATA, wait_for
 
 from . import case, evidence, now
 from .archive import roles
+from .restore_histories import SOURCE, archive_all
 from .self_healing import old_directories, write_wal
 from .three import streaming
 
@@ -49,9 +51,10 @@ def wait_received(node, primary):
              lambda: node.sql("select pg_last_wal_receive_lsn() >= %s", position)[0][0], 60, 0.2)
 
 
-def long_checkpoint(context, ttl):
+def long_checkpoint(context, ttl, **settings):
     """A primary whose latest checkpoint is a timed one, with 250 MB between its redo point and its record."""
-    cluster = context.up(ttl=ttl, edit=default_wal, dcs={"postgresql": {"parameters": {"checkpoint_timeout": "30s"}}})
+    cluster = context.up(ttl=ttl, edit=default_wal,
+                         dcs={"postgresql": {"parameters": {"checkpoint_timeout": "30s"}}, **settings})
     context.load()
     old, new = roles(cluster)
     old.sql("create table lonely(n int); create table wide as select repeat('x', 900) from generate_series(1, 3000)",
@@ -99,6 +102,51 @@ def rejoin_after_demotion(context):
     cluster.wait_leader(60, other_than=old)
     old.heal()
     rejoined_by_rewind(context, old)
+
+
+@case("rejoin-after-stop-without-standby")
+def rejoin_after_stop_without_standby(context):
+    """In strict mode the standby is lost, the primary is stopped, and the standby returns first."""
+    cluster, old, new = long_checkpoint(context, ttl=10, synchronous_mode_strict=True)
+    new.kill()
+    old.sql("insert into lonely values (1)", options=LOCAL)
+    wait_for("the alarm", lambda: "sync-stalled" in old.alarms(), 30, 0.3)
+    old.stop()
+    new.start()
+    assert cluster.wait_leader(90, other_than=old) is new
+    old.start()
+    rejoined_by_rewind(context, old)
+
+
+@case("two-forks-in-one-segment")
+def two_forks_in_one_segment(context):
+    """The primary cannot stream that segment to a standby that missed both failovers. The repository has it."""
+    cluster = context.make(data=3, ttl=5, shared=True, edit=delayed("0"))
+    backup.enable(cluster, SOURCE)
+    third = cluster.node("n3")
+    cluster.start([node for node in cluster.nodes if node is not third])
+    primary = cluster.wait_healthy()
+    third.start()
+    backup.start(*cluster.data)
+    context.load(pause=0.02)
+    backup.wait_backups(primary, ["full"])
+    wait_for("n3 streams", lambda: "n3" in streaming(primary), 120, 0.3)
+    archive_all(primary)
+    third.stop()
+    for _ in range(2):
+        cluster.wait_sync()
+        os.kill(primary.postmaster(), signal.SIGKILL)
+        primary = cluster.wait_leader(60, other_than=primary)
+        context.writer.wait_writes()
+    forks = "select pg_walfile_name(m[1]::pg_lsn) from regexp_matches(pg_read_file(%s), '\\w+/\\w+', 'g') m"
+    first, second = primary.sql(forks, "pg_wal/00000003.history")
+    assert first == second, "the forks are in different segments"
+    archive_all(primary)
+    third.start()
+    wait_for("n3 streams again", lambda: "n3" in streaming(primary) and not context.writer.missing(third), 90, 1)
+    assert "fetching the missing WAL from the backup repository" in third.logs()
+    context.settle()
+    never_cloned_again(third)
 
 
 def lose_primary_with_surplus(cluster, primary, sync, third, before_crash=lambda: None):
