@@ -79,9 +79,11 @@ def restore(site: Site) -> None:
                    f"--config-path={backup.CONFIG_PATH}", timeout=3 * BOUND_S)
     else:
         spare.exec("sh", "-ec", f"mv /shared/base {RESTORED}; touch {RESTORED}/recovery.signal")
+    # hot_standby is off as in pgvigil-restore. A hot standby reads prepared transactions back from the WAL at a
+    # shutdown checkpoint, and exits if it has restored that segment under the name of the next timeline.
     spare.exec("tee", f"{RESTORED}/postgresql.conf", stdin=(
         f"listen_addresses = '*'\nmax_connections = 200\nmax_prepared_transactions = 10\nmax_wal_senders = 100\n"
-        f"wal_level = logical\nrestore_command = '{RESTORE_COMMAND}'\n"))
+        f"wal_level = logical\nhot_standby = off\nrestore_command = '{RESTORE_COMMAND}'\n"))
     spare.exec("tee", f"{RESTORED}/pg_hba.conf", stdin="host all all all scram-sha-256\n")
     spare.exec("sh", "-ec", f": >{RESTORED}/postgresql.auto.conf; pg_ctl -D {RESTORED} -l /tmp/backup.log -W start")
     wait_for("the end of recovery", lambda: query(spare, "select not pg_is_in_recovery()")[0][0], BOUND_S, 0.5)

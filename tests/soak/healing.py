@@ -15,7 +15,7 @@ from .consumer import SLOT, Consumer
 from .deployment import Site
 from .history import Ack, Event, Finding
 from .session import Session, query
-from .workload import Workload
+from .workload import Workload, read_ledger
 
 BOUND_S = 120  # from the end of the faults, or from the last remedy
 LIMIT_S = 600  # for a member that is still catching up, which takes as long as the machine needs
@@ -49,6 +49,8 @@ class Healing:
     def __init__(self, site: Site, workload: Workload, consumer: Consumer | None) -> None:
         self.site, self.workload, self.consumer = site, workload, consumer
         self.marker: Ack | None = None  # a commit from after the faults
+        self.acks: list[Ack] = []  # the commits that were acknowledged before `rows` was read
+        self.rows: set[int] = set()  # on the primary of the whole cluster
         self.alarms_since: dict[tuple[str, str], float] = {}
         self.remedies: list[str] = []
         self.replayed: set[tuple[str, str]] = set()
@@ -108,7 +110,17 @@ class Healing:
         members = json.loads(site.etcdctl("member", "list", "-w", "json"))["members"]
         require([bool(m.get("name")) and not m.get("isLearner") for m in members] == [True] * 3, f"etcd has {members}")
         site.etcdctl("endpoint", "health")
+        self._read_rows(primary, self.marker)
         return primary, self.marker
+
+    def _read_rows(self, primary: Node, marker: Ack) -> None:
+        """The commit afterwards shows that the rows are the primary's. A former one lacks its successor's."""
+        self.acks = list(self.workload.acks)
+        with Session(primary) as session:
+            self.rows = read_ledger(session)
+            ack = self.workload.insert(session, timeout=5)
+        self.workload.acks.append(ack)
+        require(ack.timeline == marker.timeline, f"{primary} was promoted again")
 
     def _require_standby(self, node: Node, marker: Ack) -> None:
         (has_marker, streams), = query(node, "select exists (select from ledger where id = %s), exists (select from "

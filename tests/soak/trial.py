@@ -12,12 +12,12 @@ from lab.docker import CommandFailed
 
 from . import contents, doctor, history
 from .actions import edit_config
-from .configuration import Configuration
+from .configuration import LONG_DELAY_S, Configuration
 from .consumer import DECLARATION, SLOT, Consumer
 from .deployment import Site
 from .faults import NoSuchProcess
 from .healing import CONFIGURATION_ALARMS, Healing, correct_mistakes
-from .history import Event, Finding, Round
+from .history import Ack, Event, Finding, Round
 from .kinds import CLUSTER, KINDS
 from .schedule import Step, long_s
 from .session import Session, query
@@ -35,6 +35,7 @@ class Trial:
         self.aborted = threading.Event()
         self.identities: dict[Node, str] = {}
         self.old_directories: set[tuple[str, str]] = set()  # (member, path) of those that auto_reclone has kept
+        self.cloned: set[str] = set()  # members that were cloned again in any round
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
         self.remedies = self.steps_taken = self.steps_skipped = 0
@@ -113,7 +114,7 @@ class Trial:
             self._check_observations()
         site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
         self.remedies += len(healing.remedies)
-        self._check_rows(primary)
+        self._check_rows(healing.acks, healing.rows)
         self._check_replacements(primary)
         self._check_slot(primary)
         self.copied_until = marker.sent
@@ -187,9 +188,9 @@ class Trial:
         if text := history.false_all_clear(list(self.doctor.samples), doctor.delay_s(self.configuration.ttl)):
             raise Finding(5, text)
 
-    def _check_rows(self, primary: Node) -> None:
-        acks, round_ = list(self.workload.acks), self.site.round
-        absent = {ack.row for ack in acks} - ledger_of(primary) - self.given_up
+    def _check_rows(self, acks: list[Ack], rows: set[int]) -> None:
+        round_ = self.site.round
+        absent = {ack.row for ack in acks} - rows - self.given_up
         lost = [ack for ack in acks if ack.row in absent]
         may_lose = history.may_lose_commits(round_)
         bounded = history.publishes_position(round_, failsafe=self.configuration.failsafe)
@@ -209,9 +210,11 @@ class Trial:
             if self.identities[node] == before:
                 continue
             self.site.round.replaced.add(node.name)
+            self.cloned.add(node.name)
             output = node.logs(since=f"{time.monotonic() - self.site.round.began:.0f}s")
             reason = history.reason_to_replace(node.name, self.site.round, self._promotions(), primary=primary.name,
                                                may_rewind=self.configuration.rewind, rewound="pg_rewind: " in output)
+            reason = reason or self._reason_for_delayed(node)
             if not reason:
                 raise Finding(4, f"the data directory of {node} was replaced without need")
             kept = {(node.name, path) for path in self.site.old_directories(node)} - self.old_directories
@@ -220,6 +223,17 @@ class Trial:
                                                      kept=bool(kept)):
                 raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
+
+    def _reason_for_delayed(self, node: Node) -> str | None:
+        """docs/replication-slots.md: without an archive, it depends on WAL that not every member can keep."""
+        if (node is not self.site.delayed or self.configuration.archive != "none"
+                or self.configuration.delay_s < LONG_DELAY_S):
+            return None
+        promoted = {ack.node for ack in list(self.workload.local_acks) if ack.timeline > 1}
+        if any(member.name in self.cloned or "pg_rewind: " in member.logs()
+               for member in self.site.data if member.name in promoted):
+            return "a member was promoted that lacks older WAL after a clone or a rewind"
+        return None
 
     def _check_slot(self, primary: Node) -> None:
         """docs/replication-slots.md: a slot survives if the promoted standby had its copy."""

@@ -168,8 +168,12 @@ def finish_prepared(session: Session) -> None:
         session.commit("commit prepared %s", name)
 
 
-def ledger_of(node: Node) -> set[int]:
+def read_ledger(session: Session) -> set[int]:
     """With the rows of prepared transactions. Those are read first, because they may commit meanwhile."""
+    prepared = {int(name.removeprefix("soak-")) for name, in session.query("select gid from pg_prepared_xacts")}
+    return prepared | {row for row, in session.query("select id from ledger", timeout=60)}
+
+
+def ledger_of(node: Node) -> set[int]:
     with Session(node) as session:
-        prepared = {int(name.removeprefix("soak-")) for name, in session.query("select gid from pg_prepared_xacts")}
-        return prepared | {row for row, in session.query("select id from ledger", timeout=60)}
+        return read_ledger(session)
