@@ -13,6 +13,7 @@
 #include "base/text.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/context.h"
+#include "sidecar/postgres/probe/wal_check.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
@@ -74,7 +75,7 @@ static void check_slot_result(struct postgres *postgres, const char *answer)
     set_check_result(postgres, fault[0] != '\0' ? UPSTREAM_REFUSES : UPSTREAM_SERVES, fault);
 }
 
-/* The output is "<t if the WAL was removed>|<the slot's active_pid>". */
+/* The output is that of wal_check_sql. */
 static void on_wal_checked(void *arg, const struct tool_result *result)
 {
     struct postgres *postgres = arg;
@@ -95,40 +96,6 @@ static void on_wal_checked(void *arg, const struct tool_result *result)
         set_wal_missing(postgres, false);
     if (upstream_must_recheck(upstream, postgres_reads_archive(postgres)))
         upstream->checked_at = (struct mono){ 0 };
-}
-
-/* The WAL at `position` was removed if the upstream is past it and pg_wal lacks the file that a WAL
- * sender would open: that of the position's timeline, or of the next one if the timeline ends in
- * this segment. No other timeline's file will do, and a promotion with archive_mode renames the
- * previous timeline's last one to .partial. On a standby pg_walfile_name fails, so there any
- * timeline counts. */
-static void build_wal_check_sql(lsn_t position, const char *slot, struct text *sql)
-{
-    char at[LSN_TEXT_MAX];
-    lsn_format(position, at);
-    text_addf(
-        sql,
-        "WITH server AS MATERIALIZED (SELECT '%s'::pg_lsn AS needed,"
-        " pg_size_bytes(current_setting('wal_segment_size')) AS size,"
-        " CASE WHEN NOT pg_catalog.pg_is_in_recovery() THEN"
-        " left(pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_flush_lsn()), 8) END AS tli),"
-        " timelines AS (SELECT upper(lpad(to_hex(line[1]::bigint), 8, '0')) AS tli,"
-        " line[2]::pg_lsn AS ends FROM server, regexp_matches(encode("
-        "pg_catalog.pg_read_binary_file('pg_wal/' || tli || '.history', 0, 16777216, true),"
-        " 'escape'), '^([0-9]+)[[:blank:]]+([0-9A-F]+/[0-9A-F]+)', 'gn') AS line"
-        " UNION ALL SELECT tli, 'FFFFFFFF/FFFFFFFF' FROM server),"
-        " file AS (SELECT CASE WHEN div(ends - '0/0'::pg_lsn, size) ="
-        " div(needed - '0/0'::pg_lsn, size) THEN lead(t.tli) OVER w ELSE t.tli END AS tli"
-        " FROM timelines t, server WHERE ends > needed"
-        " WINDOW w AS (ORDER BY t.tli COLLATE \"C\") ORDER BY t.tli COLLATE \"C\" LIMIT 1)"
-        " SELECT CASE WHEN server.tli IS NULL THEN pg_catalog.pg_last_wal_replay_lsn()"
-        " ELSE pg_catalog.pg_current_wal_flush_lsn() END > needed AND NOT EXISTS (SELECT"
-        " FROM pg_catalog.pg_ls_dir('pg_wal', true, false) AS name"
-        " WHERE name LIKE coalesce(file.tli, '________') || '%08X'"
-        " || upper(lpad(to_hex(%u / size), 8, '0'))),"
-        " (SELECT coalesce(active_pid, 0) FROM pg_catalog.pg_replication_slots"
-        " WHERE slot_name = '%s') FROM server, file",
-        at, (unsigned)(position >> 32), (unsigned)position, slot);
 }
 
 static void query_upstream(struct postgres *postgres, struct conf_target target, const char *sql,
@@ -157,14 +124,14 @@ static void check_upstream_wal(struct postgres *postgres)
 {
     const struct config_postgresql *pg = &postgres->parts.config->postgresql;
     char slot[LIMIT_NAME];
-    auto_text struct text sql = text_new(2048);
+    auto_text struct text sql = text_new(WAL_CHECK_SQL_MAX);
     const struct conf_target target = {
         .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
         .superuser = pg->rewind.username == NULL,
         .database = pg->database,
     };
     upstream_slot_name(postgres, slot);
-    build_wal_check_sql(postgres->upstream.next, slot, &sql);
+    wal_check_sql(postgres->upstream.next, slot, &sql);
     query_upstream(postgres, target, text_str(&sql), on_wal_checked);
 }
 

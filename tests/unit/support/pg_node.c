@@ -25,7 +25,7 @@
 
 static struct guard the_guard;
 
-static const char *bin_dir(void)
+const char *pg_node_bin_dir(void)
 {
     static const char *const known[] = { "/usr/lib/postgresql/17/bin",
                                          "/usr/lib/postgresql/15/bin" };
@@ -73,7 +73,7 @@ static void hand_over_counts(uid_t owner)
 
 bool pg_node_become_postgres(void)
 {
-    if (bin_dir() == NULL)
+    if (pg_node_bin_dir() == NULL)
         return false;
     if (geteuid() != 0)
         return true;
@@ -119,7 +119,7 @@ static void load_config(struct pg_node *node, const char *more_yaml)
             "    superuser: {username: postgres, password: \"super'se\\\\cret\"}\n"
             "    replication: {username: replicator, password: rep}\n"
             "    rewind: {username: rewinder, password: rew}\n%s",
-            node->name, node->port, node->port, node->folder, bin_dir(), node->folder,
+            node->name, node->port, node->port, node->folder, pg_node_bin_dir(), node->folder,
             more_yaml != NULL ? more_yaml : "");
     ck_assert_int_eq(fclose(file), 0);
     enum err_code code = config_load(path, false, false, &node->config, &warnings, &err);

@@ -35,6 +35,8 @@ struct pg_node {
     struct err err;
 };
 
+/* The directory of PostgreSQL's programs; NULL: there is none. */
+const char *pg_node_bin_dir(void);
 /* False: no PostgreSQL here, or no user to run it as. */
 bool pg_node_become_postgres(void);
 
