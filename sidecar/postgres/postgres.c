@@ -491,7 +491,9 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     restore_watch_update(postgres, view);
     stall_watch_update(postgres->stall, view);
     wal_pins_update(&postgres->pins, postgres->parts.loop, &postgres->paths, view,
-                    alarm_active(&postgres->alarms, ALARM_DISK_LOW));
+                    probe_state(postgres->probe)->viewed_at,
+                    alarm_active(&postgres->alarms, ALARM_DISK_LOW) ||
+                        alarm_active(&postgres->alarms, ALARM_SLOT_RETENTION));
     upstream_address_resolve_members(postgres, view);
     declared_update(postgres->declared, view);
     probe_set_members(postgres->probe, &view->dcs);

@@ -20,15 +20,21 @@ enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_siz
 
 struct loop;
 
+/* Why a successor may fork before the primary's next checkpoint, in ascending order. */
+enum wal_risk { WAL_RISK_NONE, WAL_RISK_STANDBY, WAL_RISK_LEASE };
+
 struct wal_pins {
     struct source *work;
-    bool pinned;  /* the WAL is pinned for the present risk */
+    enum wal_risk pinned_for;
     bool dropped; /* no pins are left, not even from an earlier sidecar process */
+    bool cut_off; /* a member of /sync does not stream, or did not reach the last mark in time */
+    lsn_t mark;   /* the primary's position at `marked_at` */
+    struct mono marked_at;
 };
 
-/* Call once per cycle. Pins the WAL while the primary may be about to lose its lease, or, unless
- * `disk_low`, while a member of /sync receives no WAL. Removes the pins once that has ended or the
- * server streams as a standby. */
+/* Call once per cycle; `probed_at` is the time of view->pg. Pins the WAL while the primary may be
+ * about to lose its lease or, unless the volume `needs_space`, while a member of /sync is cut off.
+ * Removes the pins once that has ended or the server streams as a standby. */
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
-                     const struct view *view, bool disk_low);
+                     const struct view *view, struct mono probed_at, bool needs_space);
 void wal_pins_end(struct wal_pins *pins);

@@ -106,11 +106,13 @@ def rejoin_after_demotion(context):
 
 @case("rejoin-after-stop-without-standby")
 def rejoin_after_stop_without_standby(context):
-    """In strict mode the standby is lost, the primary is stopped, and the standby returns first."""
+    """In strict mode the standby is lost silently, the primary is stopped, and the standby returns first."""
     cluster, old, new = long_checkpoint(context, ttl=10, synchronous_mode_strict=True)
-    new.kill()
+    old.cut_ports([new], [5432])
     old.sql("insert into lonely values (1)", options=LOCAL)
     wait_for("the alarm", lambda: "sync-stalled" in old.alarms(), 30, 0.3)
+    old.sql("checkpoint", timeout=60)
+    new.kill()
     old.stop()
     new.start()
     assert cluster.wait_leader(90, other_than=old) is new
