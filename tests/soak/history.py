@@ -124,6 +124,17 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
     return None
 
 
+def promoted_with_short_wal(standby: str, short_wal: Sequence[Event], acks: Sequence[Ack]) -> bool:
+    """Whether another member was promoted after its clone or rewind, and that came after the standby's previous one.
+    short_wal: the rounds in which members were cloned or rewound; the standby's last is the one to be explained."""
+    since = max([event.began for event in short_wal if event.node == standby][:-1], default=0)
+    promoted: dict[int, Ack] = {}
+    for ack in sorted(acks, key=lambda ack: ack.at):
+        promoted.setdefault(ack.timeline, ack)
+    return any(event.node == ack.node and since <= event.began < ack.at
+               for event in short_wal for timeline, ack in promoted.items() if timeline > 1)
+
+
 def forbidden_replacement(node: str, round_: Round, *, reclone: str, kept: bool) -> str | None:
     """Why the settings did not allow this member's data to be replaced. kept: it was moved aside."""
     if round_.had(("reinit", "reinit for an alarm", "volume lost"), node) or reclone == "remove":

@@ -35,7 +35,7 @@ class Trial:
         self.aborted = threading.Event()
         self.identities: dict[Node, str] = {}
         self.old_directories: set[tuple[str, str]] = set()  # (member, path) of those that auto_reclone has kept
-        self.cloned: set[str] = set()  # members that were cloned again in any round
+        self.short_wal: list[Event] = []
         self.copied_until = 0.0  # every member that can be promoted has the commits acknowledged before this
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
         self.remedies = self.steps_taken = self.steps_skipped = 0
@@ -115,6 +115,7 @@ class Trial:
         site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
         self.remedies += len(healing.remedies)
         self._check_rows(healing.acks, healing.rows)
+        self._note_short_wal()
         self._check_replacements(primary)
         self._check_slot(primary)
         self.copied_until = marker.sent
@@ -210,7 +211,6 @@ class Trial:
             if self.identities[node] == before:
                 continue
             self.site.round.replaced.add(node.name)
-            self.cloned.add(node.name)
             output = node.logs(since=f"{time.monotonic() - self.site.round.began:.0f}s")
             reason = history.reason_to_replace(node.name, self.site.round, self._promotions(), primary=primary.name,
                                                may_rewind=self.configuration.rewind, rewound="pg_rewind: " in output)
@@ -224,14 +224,21 @@ class Trial:
                 raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
 
+    def _note_short_wal(self) -> None:
+        """Records the members that were cloned or rewound in this round."""
+        began = self.site.round.began
+        for node in self.site.data:
+            identity = wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
+            if (identity != self.identities[node]
+                    or "pg_rewind: Done!" in node.logs(since=f"{time.monotonic() - began:.0f}s")):
+                self.short_wal.append(Event("cloned or rewound", node.name, began, time.monotonic()))
+
     def _reason_for_delayed(self, node: Node) -> str | None:
         """docs/replication-slots.md: without an archive, it depends on WAL that not every member can keep."""
         if (node is not self.site.delayed or self.configuration.archive != "none"
                 or self.configuration.delay_s < LONG_DELAY_S):
             return None
-        promoted = {ack.node for ack in list(self.workload.local_acks) if ack.timeline > 1}
-        if any(member.name in self.cloned or "pg_rewind: " in member.logs()
-               for member in self.site.data if member.name in promoted):
+        if history.promoted_with_short_wal(node.name, self.short_wal, list(self.workload.local_acks)):
             return "a member was promoted that lacks older WAL after a clone or a rewind"
         return None
 

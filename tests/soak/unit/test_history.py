@@ -87,6 +87,18 @@ def test_a_rewind_that_never_ran_was_not_interrupted():
     assert not history.reason_to_replace("n3", round_, [10], primary="n2", may_rewind=True, rewound=False)
 
 
+@pytest.mark.parametrize(("rounds", "needed"), [
+    ([("n2", 5), ("n3", 30)], True),
+    ([("n2", 15), ("n3", 30)], False),
+    ([("n1", 5), ("n3", 30)], False),
+    ([("n2", 5), ("n3", 20), ("n3", 30)], False),
+])
+def test_a_clone_or_rewind_counts_only_before_a_promotion(rounds, needed):
+    acks = [Ack(1, 6, 6, "n1", 1, 0), Ack(2, 10, 10, "n2", 2, 0), Ack(3, 20, 20, "n2", 2, 0)]
+    short_wal = [Event("cloned or rewound", node, at, at + 1) for node, at in rounds]
+    assert history.promoted_with_short_wal("n3", short_wal, acks) == needed
+
+
 def test_the_promoted_member_needs_no_clone():
     round_ = Round(0, {"on"}, [Event("switchover", "n1", 0, 1, True)])
     assert not history.reason_to_replace("n2", round_, [1], primary="n2", may_rewind=False, rewound=False)
