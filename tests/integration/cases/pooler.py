@@ -95,7 +95,9 @@ def maintain(context, switchovers):
     assert bench.result.clean, bench.result.output
     assert not connecting.errors, connecting.errors
     assert works(idle)
-    assert pooler.metric("pgvigil_pooler_holds_total") == switchovers + 2
+    # A stop starts again if a commit missed its standby's reply (S5), perhaps after the pooler began to hold.
+    repeated = sum(node.logs().count('interrupted at "pause poolers"') for node in cluster.data)
+    assert 0 <= pooler.metric("pgvigil_pooler_holds_total") - (switchovers + 2) <= repeated
     assert not [node for node in cluster.data if "step: pause poolers failed" in node.logs()]
     primary = context.settle()
     assert history_rows(primary) == bench.result.transactions
