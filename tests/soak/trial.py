@@ -115,7 +115,6 @@ class Trial:
         site.log(f"whole after {time.monotonic() - ended:.0f} s; {primary} is the primary, timeline {marker.timeline}")
         self.remedies += len(healing.remedies)
         self._check_rows(healing.acks, healing.rows)
-        self._note_short_wal()
         self._check_replacements(primary)
         self._check_slot(primary)
         self.copied_until = marker.sent
@@ -206,10 +205,12 @@ class Trial:
         return history.promotions(list(self.workload.local_acks), self.site.round.began)
 
     def _check_replacements(self, primary: Node) -> None:
-        for node, before in self.identities.items():
-            self.identities[node] = wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
-            if self.identities[node] == before:
-                continue
+        before = self.identities
+        self.identities = {node: wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
+                           for node in before}
+        replaced = [node for node in before if self.identities[node] != before[node]]
+        self._note_short_wal(replaced)
+        for node in replaced:
             self.site.round.replaced.add(node.name)
             output = node.logs(since=f"{time.monotonic() - self.site.round.began:.0f}s")
             reason = history.reason_to_replace(node.name, self.site.round, self._promotions(), primary=primary.name,
@@ -224,13 +225,11 @@ class Trial:
                 raise Finding(4, f"the data directory of {node} was replaced, {text}")
             self.site.log(f"{node} was cloned again: {reason}")
 
-    def _note_short_wal(self) -> None:
+    def _note_short_wal(self, replaced: list[Node]) -> None:
         """Records the members that were cloned or rewound in this round."""
         began = self.site.round.began
         for node in self.site.data:
-            identity = wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
-            if (identity != self.identities[node]
-                    or "pg_rewind: Done!" in node.logs(since=f"{time.monotonic() - began:.0f}s")):
+            if node in replaced or "pg_rewind: Done!" in node.logs(since=f"{time.monotonic() - began:.0f}s"):
                 self.short_wal.append(Event("cloned or rewound", node.name, began, time.monotonic()))
 
     def _reason_for_delayed(self, node: Node) -> str | None:
