@@ -12,8 +12,7 @@
 
 static struct loop *loop;
 static struct file_watch *watch;
-static char dir[] = "/tmp/file-watch-XXXXXX";
-static char first[64], second[64];
+static char dir[32], first[64], second[64];
 static int told;
 
 static void on_change(void *arg)
@@ -48,6 +47,7 @@ static void put(const char *path, const char *text)
 
 static void setup(void)
 {
+    (void)snprintf(dir, sizeof(dir), "/tmp/file-watch-XXXXXX");
     ck_assert_ptr_nonnull(mkdtemp(dir));
     (void)snprintf(first, sizeof(first), "%s/cert", dir);
     (void)snprintf(second, sizeof(second), "%s/key", dir);
