@@ -17,7 +17,7 @@ enum {
 
 static bool is_primary(const struct agent *agent)
 {
-    return json_is_true(agent_value(agent->instructions, "role.primary"));
+    return json_is_true(json_at_path(agent->instructions, "role.primary"));
 }
 
 static void set_number(json_t *object, const char *key, int64_t value)
@@ -37,9 +37,9 @@ static void apply_role_change(struct agent *agent)
 {
     static const char *const stale[] = { "read", "repository_error", "failure",       "interrupted",
                                          "next", "foreign_timeline", "timeline_clash" };
-    json_t *role = agent_value(agent->instructions, "role");
+    json_t *role = json_at_path(agent->instructions, "role");
     json_object_del(agent->status, "running");
-    if (json_equal(role, agent_value(agent->status, "role")))
+    if (json_equal(role, json_at_path(agent->status, "role")))
         return;
     for (size_t i = 0; i < sizeof(stale) / sizeof(stale[0]); i++)
         json_object_del(agent->status, stale[i]);
@@ -62,17 +62,17 @@ static enum err_code refresh_catalog(struct agent *agent, struct err *err)
     } else if (before[0] != '\0') {
         log_info("backup: the repository is usable");
         json_object_del(agent->status, "repository_error");
-        json_object_del(agent_value(agent->status, "failure"), "attempts"); /* retry at once */
+        json_object_del(json_at_path(agent->status, "failure"), "attempts"); /* retry at once */
     }
     return code;
 }
 
 static bool refresh_is_due(const struct agent *agent)
 {
-    bool failing = agent_value(agent->status, "repository_error") != NULL ||
-                   json_is_true(agent_value(agent->instructions, "archive_stuck"));
+    bool failing = json_at_path(agent->status, "repository_error") != NULL ||
+                   json_is_true(json_at_path(agent->instructions, "archive_stuck"));
     int64_t period_s = failing ? READ_RETRY_S : READ_PRIMARY_S;
-    return is_older(agent_number(agent->status, "read"),
+    return is_older(json_int_at_path(agent->status, "read"),
                     is_primary(agent) ? period_s : READ_STANDBY_S);
 }
 
@@ -99,15 +99,15 @@ static struct due update_next_backup(struct agent *agent)
 {
     struct due_input input = {
         .now_s = agent_now_s(),
-        .continuous = agent_value(agent->status, "catalog.recoverable_from") != NULL,
+        .continuous = json_at_path(agent->status, "catalog.recoverable_from") != NULL,
         .interrupted = backup_type_parse(agent_text(agent->status, "interrupted")),
     };
-    json_t *newest = agent_value(agent->status, "catalog.newest");
+    json_t *newest = json_at_path(agent->status, "catalog.newest");
     for (enum backup_type type = BACKUP_INCR; type < BACKUP_TYPES; type++)
-        input.started_s[type] = agent_number(agent_value(newest, backup_type_name(type)), "start");
+        input.started_s[type] = json_int_at_path(json_at_path(newest, backup_type_name(type)), "start");
     read_schedules(agent, &input);
     struct due due = due_next(&input);
-    int64_t before_s = agent_number(agent->status, "next.time");
+    int64_t before_s = json_int_at_path(agent->status, "next.time");
     if (due.at_s == input.now_s && before_s != 0 && before_s < due.at_s)
         due.at_s = before_s;
     if (due.type == BACKUP_NONE)
@@ -144,7 +144,7 @@ static enum err_code run_backup(struct agent *agent, enum backup_type type, cons
         json_object_set_new(
             agent->status, "failure",
             json_pack("{s:I,s:I,s:s}", "time", (json_int_t)agent_now_s(), "attempts",
-                      (json_int_t)agent_number(agent->status, "failure.attempts") + 1, "message",
+                      (json_int_t)json_int_at_path(agent->status, "failure.attempts") + 1, "message",
                       err->text));
     }
     json_object_del(agent->status, "running");
@@ -154,12 +154,12 @@ static enum err_code run_backup(struct agent *agent, enum backup_type type, cons
 /* The newest backup of at least this type that began at `since_s` or later; NULL: none. */
 static json_t *find_backup(const struct agent *agent, enum backup_type type, int64_t since_s)
 {
-    json_t *newest = agent_value(agent->status, "catalog.newest"), *found = NULL;
+    json_t *newest = json_at_path(agent->status, "catalog.newest"), *found = NULL;
     for (; type < BACKUP_TYPES; type++) {
-        json_t *entry = agent_value(newest, backup_type_name(type));
-        if (entry != NULL && agent_number(entry, "start") >= since_s) {
+        json_t *entry = json_at_path(newest, backup_type_name(type));
+        if (entry != NULL && json_int_at_path(entry, "start") >= since_s) {
             found = entry;
-            since_s = agent_number(entry, "start");
+            since_s = json_int_at_path(entry, "start");
         }
     }
     return found;
@@ -170,7 +170,7 @@ static json_t *find_backup(const struct agent *agent, enum backup_type type, int
 static enum err_code serve_request(struct agent *agent, json_t *request, struct err *err)
 {
     enum backup_type type = backup_type_parse(agent_text(request, "type"));
-    int64_t since_s = agent_number(request, "since");
+    int64_t since_s = json_int_at_path(request, "since");
     enum err_code code = refresh_catalog(agent, err);
     if (code == ERR_OK && find_backup(agent, type, since_s) == NULL) {
         since_s = 0;
@@ -190,17 +190,17 @@ static enum err_code serve_request(struct agent *agent, json_t *request, struct 
 
 static bool may_start(const struct agent *agent, struct due due)
 {
-    int64_t attempts = agent_number(agent->status, "failure.attempts");
-    return due.at_s <= agent_now_s() && agent_value(agent->status, "repository_error") == NULL &&
+    int64_t attempts = json_int_at_path(agent->status, "failure.attempts");
+    return due.at_s <= agent_now_s() && json_at_path(agent->status, "repository_error") == NULL &&
            (attempts == 0 ||
-            is_older(agent_number(agent->status, "failure.time"), due_retry_s(attempts)));
+            is_older(json_int_at_path(agent->status, "failure.time"), due_retry_s(attempts)));
 }
 
 static enum err_code do_due_work(struct agent *agent, struct err *err)
 {
-    json_t *request = agent_value(agent->instructions, "request");
+    json_t *request = json_at_path(agent->instructions, "request");
     if (is_primary(agent) && request != NULL &&
-        !json_equal(agent_value(request, "id"), agent_value(agent->status, "request.id")))
+        !json_equal(json_at_path(request, "id"), json_at_path(agent->status, "request.id")))
         return serve_request(agent, request, err);
     enum err_code code = refresh_is_due(agent) ? refresh_catalog(agent, err) : ERR_OK;
     if (!is_primary(agent))
@@ -215,7 +215,7 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
 {
     json_decref(agent->instructions);
     agent->instructions = agent_read(agent, BACKUP_INSTRUCTIONS_FILE);
-    if (agent_value(agent->instructions, "role") == NULL)
+    if (json_at_path(agent->instructions, "role") == NULL)
         return err_set(err, ERR_NOT_FOUND,
                        "waiting for the sidecar to write %s/" BACKUP_INSTRUCTIONS_FILE,
                        agent->config->backup.state_dir);
@@ -228,15 +228,15 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
         agent->status = on_disk != NULL ? on_disk : json_object();
     }
     apply_role_change(agent);
-    auto_json json_t *before = json_incref(agent_value(agent->status, "catalog"));
+    auto_json json_t *before = json_incref(json_at_path(agent->status, "catalog"));
     enum err_code code = do_due_work(agent, err);
     if (is_primary(agent))
         (void)update_next_backup(agent);
     agent_publish(agent);
     /* Read the verification result after each read of the repository. Do it last, so that a request
      * does not wait for it. */
-    if (code != ERR_CANCELLED && agent_value(agent->status, "repository_error") == NULL &&
-        agent_value(agent->status, "catalog") != before) {
+    if (code != ERR_CANCELLED && json_at_path(agent->status, "repository_error") == NULL &&
+        json_at_path(agent->status, "catalog") != before) {
         agent_read_verification(agent);
         agent_publish(agent);
     }

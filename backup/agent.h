@@ -24,9 +24,7 @@ void agent_done(struct agent *agent);
 
 /* agent_files.c */
 int64_t agent_now_s(void);
-/* Look up a value by its dotted path. They return NULL, 0 or "" if it is absent. */
-json_t *agent_value(json_t *object, const char *path);
-int64_t agent_number(json_t *object, const char *path);
+/* Returns the string at a dotted path, or "" if it is absent. */
 const char *agent_text(json_t *object, const char *path);
 /* Reads a JSON file in the state directory. New reference; NULL if it cannot be read. */
 json_t *agent_read(const struct agent *agent, const char *name);

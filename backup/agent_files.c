@@ -16,19 +16,9 @@ int64_t agent_now_s(void)
     return clock_wall().ms / 1000;
 }
 
-json_t *agent_value(json_t *object, const char *path)
-{
-    return option_get(object, path);
-}
-
-int64_t agent_number(json_t *object, const char *path)
-{
-    return json_integer_value(agent_value(object, path));
-}
-
 const char *agent_text(json_t *object, const char *path)
 {
-    const char *text = json_string_value(agent_value(object, path));
+    const char *text = json_string_value(json_at_path(object, path));
     return text != NULL ? text : "";
 }
 
@@ -57,7 +47,7 @@ void agent_publish(struct agent *agent)
     struct err err;
     int64_t now_s = agent_now_s();
     if (json_equal(agent->status, agent->written) &&
-        llabs(now_s - agent_number(agent->status, "updated")) < ALIVE_S)
+        llabs(now_s - json_int_at_path(agent->status, "updated")) < ALIVE_S)
         return;
     json_object_set_new(agent->status, "updated", json_integer(now_s));
     bool failed = write_status(agent, &err) != ERR_OK;

@@ -25,8 +25,8 @@ static bool may_continue(void *arg)
     auto_json json_t *instructions = agent_read(agent, BACKUP_INSTRUCTIONS_FILE);
     agent_publish(agent);
     return !agent->stopping &&
-           (instructions == NULL || json_equal(agent_value(instructions, "role"),
-                                               agent_value(agent->instructions, "role")));
+           (instructions == NULL || json_equal(json_at_path(instructions, "role"),
+                                               json_at_path(agent->instructions, "role")));
 }
 
 static enum err_code query_text(struct agent *agent, const char *const *args, struct text *result,
@@ -57,7 +57,7 @@ static void on_line(void *arg, const char *line)
     int percent = output_percent(line);
     const char *warning = strstr(line, "WARN: "), *info = strstr(line, "INFO: ");
     if (percent >= 0)
-        json_object_set_new(agent_value(agent->status, "running"), "percent",
+        json_object_set_new(json_at_path(agent->status, "running"), "percent",
                             json_integer(percent));
     else if (warning != NULL)
         log_warn("pgbackrest: %s", warning + strlen("WARN: "));
@@ -80,7 +80,7 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     (void)snprintf(path, sizeof(path), "--pg1-path=%s",
                    agent_text(agent->instructions, "data_dir"));
     (void)snprintf(port, sizeof(port), "--pg1-port=%d",
-                   (int)agent_number(agent->instructions, "port"));
+                   (int)json_int_at_path(agent->instructions, "port"));
     (void)snprintf(user, sizeof(user), "--pg1-user=%s", agent_text(agent->instructions, "user"));
     set_variable("PGHOST", agent_text(agent->instructions, "host"));
     set_variable("PGPASSFILE", agent_text(agent->instructions, "pgpass"));
@@ -109,7 +109,7 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     char option[LIMIT_NAME];
     (void)snprintf(option, sizeof(option), "--type=%s", type);
     /* The last verification's result would expire with the backup that it is attached to. */
-    json_t *verification = agent_value(agent->status, "catalog.verification");
+    json_t *verification = json_at_path(agent->status, "catalog.verification");
     auto_text struct text annotation = text_new(LIMIT_FILE);
     text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
     if (verification != NULL)
@@ -134,8 +134,8 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
         return code;
     return output_catalog(info,
                           strtoull(agent_text(agent->instructions, "role.system_id"), NULL, 10),
-                          (lsn_t)agent_number(agent->instructions, "archived_since"),
-                          agent_value(agent->instructions, "history"), ret_catalog, err);
+                          (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
+                          json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
 /* A backup that a former primary did not finish has a directory, but is not in the catalog. */
@@ -144,7 +144,7 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     char path[2 * LIMIT_NAME];
     (void)snprintf(path, sizeof(path), "backup/%s", agent->config->backup.stanza);
     const char *const args[] = { "repo-ls", "--output=json", IO_TIMEOUT, path, NULL };
-    const json_t *backups = agent_value(catalog, "backups");
+    const json_t *backups = json_at_path(catalog, "backups");
     const char *newest = agent_text(json_array_get(backups, json_array_size(backups) - 1), "label");
     enum backup_type found = BACKUP_NONE;
     auto_json json_t *listing = NULL;
@@ -172,8 +172,8 @@ void agent_read_verification(struct agent *agent)
     auto_json json_t *file = NULL;
     enum err_code code = query_json(agent, args, &file, &err);
     auto_json json_t *from_file = output_verification(file);
-    json_t *result = agent_value(agent->status, "catalog.verification");
-    if (from_file != NULL && agent_number(from_file, "time") >= agent_number(result, "time"))
+    json_t *result = json_at_path(agent->status, "catalog.verification");
+    if (from_file != NULL && json_int_at_path(from_file, "time") >= json_int_at_path(result, "time"))
         result = from_file;
     if (result != NULL)
         json_object_set(agent->status, "verification", result);
@@ -186,7 +186,7 @@ void agent_read_verification(struct agent *agent)
 static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog, struct err *err)
 {
     char directory[4 * LIMIT_NAME], file[5 * LIMIT_NAME];
-    uint32_t own = (uint32_t)agent_number(agent->instructions, "role.timeline");
+    uint32_t own = (uint32_t)json_int_at_path(agent->instructions, "role.timeline");
     (void)snprintf(directory, sizeof(directory), "archive/%s/%s", agent->config->backup.stanza,
                    agent_text(catalog, "archive_id"));
     (void)snprintf(file, sizeof(file), "%s/%08X.history", directory, own);
@@ -201,7 +201,7 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
         return code;
     uint32_t newest = output_newest_timeline(listing);
     bool clash = output_history_differs(own, text_str(&history),
-                                        agent_value(agent->instructions, "history"));
+                                        json_at_path(agent->instructions, "history"));
     json_object_set_new(agent->status, "foreign_timeline",
                         json_integer(newest > own || clash ? newest : 0));
     json_object_set_new(agent->status, "timeline_clash", json_boolean(clash));
@@ -210,13 +210,13 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
 
 static int64_t last_stop(json_t *catalog)
 {
-    const json_t *backups = agent_value(catalog, "backups");
-    return agent_number(json_array_get(backups, json_array_size(backups) - 1), "stop");
+    const json_t *backups = json_at_path(catalog, "backups");
+    return json_int_at_path(json_array_get(backups, json_array_size(backups) - 1), "stop");
 }
 
 enum err_code agent_read_repository(struct agent *agent, struct err *err)
 {
-    bool primary = json_is_true(agent_value(agent->instructions, "role.primary"));
+    bool primary = json_is_true(json_at_path(agent->instructions, "role.primary"));
     auto_json json_t *catalog = NULL;
     enum err_code code = read_catalog(agent, &catalog, err);
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
@@ -226,7 +226,7 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
         if (code == ERR_OK)
             code = read_catalog(agent, &catalog, err);
     }
-    if (code == ERR_OK && primary && agent_value(agent->status, "interrupted") == NULL)
+    if (code == ERR_OK && primary && json_at_path(agent->status, "interrupted") == NULL)
         code = find_interrupted(agent, catalog, err);
     /* A failure of this check alone does not stop backups; its previous result is kept. */
     if (code == ERR_OK && primary && find_foreign_timeline(agent, catalog, err) == ERR_CANCELLED)
@@ -235,7 +235,7 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
         return code;
     /* The configuration has returned to an earlier repository, which lacks the WAL written since
      * then. Make a new backup due. */
-    if (primary && last_stop(catalog) < last_stop(agent_value(agent->status, "catalog")) &&
+    if (primary && last_stop(catalog) < last_stop(json_at_path(agent->status, "catalog")) &&
         backup_type_parse(agent_text(agent->status, "interrupted")) == BACKUP_NONE)
         json_object_set_new(agent->status, "interrupted", json_string("incr"));
     json_object_set_new(catalog, "time", json_integer(agent_now_s()));

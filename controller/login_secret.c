@@ -25,22 +25,17 @@ json_t *login_secret_password(void)
     return json;
 }
 
-static const char *string_at(const json_t *data, const char *key)
-{
-    return json_string_value(json_object_get(data, key));
-}
-
 /* Returns the Secret's value for `key`, adding `fallback` to the updates if there is none. Steals
  * the reference to `fallback`. */
 static const char *value_or_default(json_t *updates, const json_t *data, const char *key,
                                     json_t *fallback)
 {
-    if (string_at(data, key) != NULL) {
+    if (json_string_at(data, key) != NULL) {
         json_decref(fallback);
-        return string_at(data, key);
+        return json_string_at(data, key);
     }
     json_object_set_new(updates, key, fallback);
-    return string_at(updates, key);
+    return json_string_at(updates, key);
 }
 
 /* Finds the password in "scheme://user:password@..." or "...?user=user&password=...". Returns NULL
@@ -108,7 +103,7 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     const char *given = defaults->password;
     if (given == NULL)
         given = value_or_default(updates, data, "password", login_secret_password());
-    else if (!text_equal(given, string_at(data, "password")))
+    else if (!text_equal(given, json_string_at(data, "password")))
         json_object_set_new(updates, "password", json_string(given));
     auto_free char *clean = NULL;
     if (password_clean(given, &clean, NULL) != ERR_OK)

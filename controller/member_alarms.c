@@ -30,7 +30,7 @@ static bool reports_failure(const json_t *status)
     size_t at;
     const json_t *alarm;
     json_array_foreach (json_object_get(json_object_get(status, "pgvigil"), "alarms"), at, alarm) {
-        const char *code = json_string_value(json_object_get(alarm, "code"));
+        const char *code = json_string_at(alarm, "code");
         if (text_equal(code, alarm_name(ALARM_VERSION_MISMATCH)) ||
             text_equal(code, alarm_name(ALARM_START_FAILED)) ||
             text_equal(code, alarm_name(ALARM_TLS_REFUSED)) ||

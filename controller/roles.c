@@ -51,11 +51,6 @@ struct roles {
 
 static void process_next_secret(struct roles *roles);
 
-static const char *text_at(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 static json_t *parse_roles_json(const char *text)
 {
     json_t *json = NULL;
@@ -91,7 +86,7 @@ static int64_t close_secret(struct roles *roles)
 static json_t *file_updates(void *arg, const json_t *data)
 {
     struct roles *roles = arg;
-    auto_json json_t *previous = parse_roles_json(text_at(data, FILE_KEY));
+    auto_json json_t *previous = parse_roles_json(json_string_at(data, FILE_KEY));
     auto_json json_t *file = roles_file_make(roles->declared, roles->secrets, previous);
     if (json_equal(file, previous))
         return NULL;
@@ -126,21 +121,21 @@ static json_t *reference_updates(void *arg, const json_t *data)
                                              .ns = roles->spec.ns,
                                              .port = roles->spec.options->postgres_port,
                                              .pooler = roles->spec.options->pooler,
-                                             .user = text_at(reference, "user"),
-                                             .dbname = text_at(reference, "dbname") };
+                                             .user = json_string_at(reference, "user"),
+                                             .dbname = json_string_at(reference, "dbname") };
     if (defaults.user == NULL || defaults.dbname == NULL)
         return NULL;
     auto_json json_t *updates = login_secret_updates(data, &defaults);
     if (json_object_size(updates) == 0)
         return NULL;
-    log_info("roles: writing the Secret %s", text_at(reference, "name"));
+    log_info("roles: writing the Secret %s", json_string_at(reference, "name"));
     return json_incref(updates);
 }
 
 static void on_reference(void *arg, const json_t *data, const struct err *err)
 {
     struct roles *roles = arg;
-    const char *name = text_at(json_array_get(roles->references, roles->at++), "name");
+    const char *name = json_string_at(json_array_get(roles->references, roles->at++), "name");
     json_t *found =
         err != NULL    ? json_sprintf("is unavailable (%s); check the controller's Role", err->text)
         : data != NULL ? json_deep_copy(data)
@@ -161,7 +156,8 @@ static void process_next_secret(struct roles *roles)
 {
     const json_t *reference = json_array_get(roles->references, roles->at);
     if (reference != NULL) {
-        open_secret(roles, text_at(reference, "name"), NULL, reference_updates, on_reference);
+        open_secret(roles, json_string_at(reference, "name"), NULL, reference_updates,
+                    on_reference);
         return;
     }
     if (!roles->incomplete) {
@@ -206,10 +202,10 @@ static void apply_config_map(struct roles *roles, const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
     auto_json json_t *declared =
-        parse_roles_json(text_at(json_object_get(object, "data"), FILE_KEY));
+        parse_roles_json(json_string_at(json_object_get(object, "data"), FILE_KEY));
     auto_json json_t *owner =
         json_pack("{s:s,s:s,s:s,s:s}", "apiVersion", "v1", "kind", "ConfigMap", "name",
-                  text_at(metadata, "name"), "uid", text_at(metadata, "uid"));
+                  json_string_at(metadata, "name"), "uid", json_string_at(metadata, "uid"));
     if (json_equal(declared, roles->declared) && json_equal(owner, roles->owner))
         return;
     json_decref(roles->declared);

@@ -1,40 +1,37 @@
 #include "controller/roles_file.h"
 
-static const char *text_at(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 static json_t *role_named(const json_t *file, const char *name)
 {
     size_t at;
     json_t *role;
     json_array_foreach (json_object_get(file, "roles"), at, role)
-        if (text_equal(text_at(role, "name"), name))
+        if (text_equal(json_string_at(role, "name"), name))
             return role;
     return NULL;
 }
 
 static bool is_reference(const json_t *reference)
 {
-    return text_at(reference, "name") != NULL && text_at(reference, "key") != NULL;
+    return json_string_at(reference, "name") != NULL && json_string_at(reference, "key") != NULL;
 }
 
 static const json_t *secret_of(const json_t *secrets, const json_t *reference)
 {
-    return is_reference(reference) ? json_object_get(secrets, text_at(reference, "name")) : NULL;
+    return is_reference(reference) ? json_object_get(secrets, json_string_at(reference, "name"))
+                                   : NULL;
 }
 
 static const char *password_of(const json_t *secrets, const json_t *reference)
 {
     const json_t *secret = secret_of(secrets, reference);
-    return secret != NULL ? text_at(secret, text_at(reference, "key")) : NULL;
+    return secret != NULL ? json_string_at(secret, json_string_at(reference, "key")) : NULL;
 }
 
 static void set_password(json_t *role, const json_t *reference, const json_t *secrets)
 {
     const json_t *secret = secret_of(secrets, reference);
-    const char *name = text_at(reference, "name"), *password = password_of(secrets, reference);
+    const char *name = json_string_at(reference, "name"),
+               *password = password_of(secrets, reference);
     if (password != NULL)
         json_object_set_new(role, "password", json_string(password));
     else if (json_is_string(secret))
@@ -44,7 +41,7 @@ static void set_password(json_t *role, const json_t *reference, const json_t *se
         json_object_set_new(role, "password_error",
                             json_sprintf("Secret %s has no text in the key %s; add it, or correct "
                                          "passwordSecret.key",
-                                         name, text_at(reference, "key")));
+                                         name, json_string_at(reference, "key")));
 }
 
 /* Earlier versions did not apply this Secret, so the role may have a newer password than the
@@ -52,13 +49,13 @@ static void set_password(json_t *role, const json_t *reference, const json_t *se
 static bool keeps_password(const json_t *application, const json_t *secrets, const json_t *role,
                            const json_t *previous)
 {
-    const json_t *before = role_named(previous, text_at(role, "name"));
-    if (!json_is_true(json_object_get(application, "keep_existing")) ||
+    const json_t *before = role_named(previous, json_string_at(role, "name"));
+    if (!json_true_at(application, "keep_existing") ||
         password_of(secrets, json_object_get(application, "source")) != NULL)
         return false;
-    return text_at(before, "password") == NULL ||
-           (json_is_true(json_object_get(before, "keep_existing")) &&
-            text_equal(text_at(before, "password"), text_at(role, "password")));
+    return json_string_at(before, "password") == NULL ||
+           (json_true_at(before, "keep_existing") &&
+            text_equal(json_string_at(before, "password"), json_string_at(role, "password")));
 }
 
 /* The role's name is read from the Secret, because an administrator may have created the Secret for
@@ -67,7 +64,7 @@ static void add_application(json_t *file, const json_t *application, const json_
                             const json_t *previous)
 {
     const json_t *reference = json_object_get(application, "secret");
-    const char *user = text_at(secret_of(secrets, reference), "user");
+    const char *user = json_string_at(secret_of(secrets, reference), "user");
     if (user == NULL)
         return;
     json_t *role = role_named(file, user);
@@ -76,7 +73,7 @@ static void add_application(json_t *file, const json_t *application, const json_
         if (json_array_append_new(json_object_get(file, "roles"), role) != 0)
             return;
     }
-    if (text_at(role, "password") != NULL || text_at(role, "password_error") != NULL)
+    if (json_string_at(role, "password") != NULL || json_string_at(role, "password_error") != NULL)
         return;
     set_password(role, reference, secrets);
     json_object_set_new(role, "password_policy", json_string("on-change"));
@@ -103,7 +100,7 @@ static void add_reference(json_t *references, const json_t *reference, const cha
     if (!is_reference(reference))
         return;
     json_t *copy = json_deep_copy(reference);
-    if (user != NULL && json_is_true(json_object_get(reference, "generate")))
+    if (user != NULL && json_true_at(reference, "generate"))
         json_object_set_new(copy, "user", json_string(user));
     json_array_append_new(references, copy);
 }
@@ -115,7 +112,8 @@ json_t *roles_file_references(const json_t *declared)
     size_t at;
     const json_t *role;
     json_array_foreach (json_object_get(declared, "roles"), at, role)
-        add_reference(references, json_object_get(role, "password_secret"), text_at(role, "name"));
+        add_reference(references, json_object_get(role, "password_secret"),
+                      json_string_at(role, "name"));
     add_reference(references, json_object_get(application, "secret"), NULL);
     add_reference(references, json_object_get(application, "source"), NULL);
     return references;
@@ -125,15 +123,15 @@ const char *roles_file_wait_reason(const json_t *declared, const char *revision,
                                    const json_t *member)
 {
     const json_t *report = json_object_get(member, "pgvigil_roles");
-    if (!text_equal(text_at(declared, "revision"), revision))
+    if (!text_equal(json_string_at(declared, "revision"), revision))
         return "the ConfigMap of roles and databases has not been updated yet";
     if (json_array_size(json_object_get(declared, "roles")) == 0 &&
         json_array_size(json_object_get(declared, "databases")) == 0)
         return NULL;
-    if (text_equal(text_at(member, "role"), "standby_leader"))
+    if (text_equal(json_string_at(member, "role"), "standby_leader"))
         return NULL; /* roles and databases are applied after the promotion */
-    if (!text_equal(text_at(report, "revision"), revision))
+    if (!text_equal(json_string_at(report, "revision"), revision))
         return "the primary has not applied the roles and databases yet";
-    const char *error = text_at(report, "error");
+    const char *error = json_string_at(report, "error");
     return error != NULL && error[0] != '\0' ? error : NULL;
 }

@@ -7,15 +7,9 @@
 
 enum { POLL_MS = 3000, ANSWER_MS = 5000 };
 
-static const char *text_at(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static int number_at(const json_t *object, const char *key)
 {
-    return (int)json_integer_value(json_object_get(object, key));
+    return (int)json_int_at(object, key);
 }
 
 /* Returns true if the object's status reflects its latest generation. */
@@ -29,20 +23,20 @@ static bool is_observed(const json_t *object)
 static const char *revision_annotation(const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
-    return text_at(json_object_get(metadata, "annotations"), "pgvigil/revision");
+    return json_string_or_empty(json_object_get(metadata, "annotations"), "pgvigil/revision");
 }
 
 static void apply_stateful_set(struct rollout_runner *runner, const json_t *object)
 {
     if (object != NULL && runner->spec.events != NULL)
         kube_events_set_uid(runner->spec.events,
-                            text_at(json_object_get(object, "metadata"), "uid"));
+                            json_string_or_empty(json_object_get(object, "metadata"), "uid"));
     runner->set_known = object != NULL && is_observed(object);
     if (!runner->set_known)
         return;
     runner->replicas = number_at(json_object_get(object, "spec"), "replicas");
     (void)text_copy(runner->revision, sizeof(runner->revision),
-                    text_at(json_object_get(object, "status"), "updateRevision"));
+                    json_string_or_empty(json_object_get(object, "status"), "updateRevision"));
     (void)text_copy(runner->chart_revision, sizeof(runner->chart_revision),
                     revision_annotation(object));
     /* Pods are compared with updateRevision, so nothing can be decided without it. */
@@ -68,11 +62,10 @@ static void apply_witness(struct rollout_runner *runner, const json_t *object)
 static void apply_node(struct rollout_runner *runner, const json_t *object)
 {
     struct pods *pods = runner->spec.pods;
-    const char *name = text_at(json_object_get(object, "metadata"), "name");
+    const char *name = json_string_or_empty(json_object_get(object, "metadata"), "name");
     for (size_t i = 0; i < pods->n; i++)
         if (strcmp(pods->pod[i].node, name) == 0)
-            pods->pod[i].cordoned =
-                json_is_true(json_object_get(json_object_get(object, "spec"), "unschedulable"));
+            pods->pod[i].cordoned = json_true_at(json_object_get(object, "spec"), "unschedulable");
 }
 
 static void apply_object(struct rollout_runner *runner, const json_t *object)

@@ -114,7 +114,7 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
     const struct options *options = secrets->spec.options;
     if (awaits_existing(secrets, data))
         return NULL;
-    bool keep = !secrets->can_rotate && value(data, "password") != NULL;
+    bool keep = !secrets->can_rotate && json_string_at(data, "password") != NULL;
     auto_free char *password =
         keep ? NULL : credentials_password(secrets->data[KIND_EXISTING], CREDENTIALS_APP_KEY);
     return login_secret_updates(data, &(struct login_defaults){ .release = options->release,
@@ -166,7 +166,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
         updates = secrets_ca_updates(secrets, data);
         break;
     case KIND_POOLER:
-        if (value(data, "password") == NULL)
+        if (json_string_at(data, "password") == NULL)
             updates = json_pack("{s:o}", "password", login_secret_password());
         break;
     case KIND_POOLER_TLS:
@@ -193,16 +193,16 @@ static void publish_own_credentials(const struct secrets *secrets)
     const json_t *client = secrets->data[KIND_CLIENT];
     const json_t *server = secrets->data[KIND_SERVER];
     const struct secrets_own own = {
-        .server = { .ca = value(server, "ca.crt"),
-                    .cert = value(server, "tls.crt"),
-                    .key = value(server, "tls.key") },
+        .server = { .ca = json_string_at(server, "ca.crt"),
+                    .cert = json_string_at(server, "tls.crt"),
+                    .key = json_string_at(server, "tls.key") },
         .given = secrets->read[KIND_SERVER] && secrets->read[KIND_CLIENT] &&
                  (secrets->spec.options->certificates == CERTIFICATES_GIVEN ||
                   secrets_is_foreign(secrets, server) || secrets_is_foreign(secrets, client)),
-        .ca = value(client, "ca.crt"),
-        .cert = value(client, "tls.crt"),
-        .key = value(client, "tls.key"),
-        .rest_password = value(secrets->data[KIND_CREDENTIALS], CREDENTIALS_REST_KEY),
+        .ca = json_string_at(client, "ca.crt"),
+        .cert = json_string_at(client, "tls.crt"),
+        .key = json_string_at(client, "tls.key"),
+        .rest_password = json_string_at(secrets->data[KIND_CREDENTIALS], CREDENTIALS_REST_KEY),
     };
     secrets->spec.fn(secrets->spec.arg, &own);
 }

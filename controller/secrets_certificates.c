@@ -8,6 +8,7 @@
 #include "controller/pki/pki.h"
 #include "controller/secrets_internal.h"
 #include "http/certificate.h"
+#include "json/json.h"
 
 static void generated_ca_name(const struct secrets *secrets, struct text *to)
 {
@@ -32,9 +33,9 @@ static json_t *make_ca(const struct secrets *secrets, const char *cert_key, cons
 /* The result borrows `name` and the strings in `data`. */
 static struct authority authority_of(const json_t *data, const char *name)
 {
-    return (struct authority){ .cert = value(data, "tls.crt"),
-                               .next = value(data, "next.crt"),
-                               .previous = value(data, "previous.crt"),
+    return (struct authority){ .cert = json_string_at(data, "tls.crt"),
+                               .next = json_string_at(data, "next.crt"),
+                               .previous = json_string_at(data, "previous.crt"),
                                .own_name = name };
 }
 
@@ -94,7 +95,7 @@ static json_t *ca_rotation_updates(struct secrets *secrets, const json_t *data)
 
 json_t *secrets_ca_updates(struct secrets *secrets, const json_t *data)
 {
-    if (value(data, "tls.crt") == NULL || value(data, "tls.key") == NULL)
+    if (json_string_at(data, "tls.crt") == NULL || json_string_at(data, "tls.key") == NULL)
         return make_ca(secrets, "tls.crt", "tls.key");
     return ca_rotation_updates(secrets, data);
 }
@@ -161,7 +162,8 @@ static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_le
 bool secrets_is_foreign(const struct secrets *secrets, const json_t *data)
 {
     struct pki_facts leaf, ca;
-    const char *cert = value(data, "tls.crt"), *ca_cert = value(secrets->data[KIND_CA], "tls.crt");
+    const char *cert = json_string_at(data, "tls.crt"),
+               *ca_cert = json_string_at(secrets->data[KIND_CA], "tls.crt");
     auto_text struct text name = text_new(LIMIT_PATH);
     generated_ca_name(secrets, &name);
     return secrets->spec.options->keeps_foreign && cert != NULL && ca_cert != NULL &&
@@ -175,9 +177,9 @@ static bool members_may_use_other_ca(const struct secrets *secrets, const json_t
                                      const char *ca)
 {
     const json_t *data = secrets->kind == KIND_SERVER ? current : secrets->data[KIND_SERVER];
-    const struct http_tls_pem pem = { .ca = value(data, "ca.crt"),
-                                      .cert = value(data, "tls.crt"),
-                                      .key = value(data, "tls.key") };
+    const struct http_tls_pem pem = { .ca = json_string_at(data, "ca.crt"),
+                                      .cert = json_string_at(data, "tls.crt"),
+                                      .key = json_string_at(data, "tls.key") };
     if (pem.ca == NULL || pem.cert == NULL || pem.key == NULL || strstr(pem.ca, ca) != NULL)
         return false;
     const struct options *options = secrets->spec.options;
@@ -194,8 +196,8 @@ static bool members_may_use_other_ca(const struct secrets *secrets, const json_t
  * a lost one would break every new connection. */
 static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
 {
-    const char *trusted = value(data, "ca.crt"), *release = secrets->spec.options->release;
-    if (value(data, "tls.crt") == NULL || trusted == NULL || strstr(trusted, ca) != NULL)
+    const char *trusted = json_string_at(data, "ca.crt"), *release = secrets->spec.options->release;
+    if (json_string_at(data, "tls.crt") == NULL || trusted == NULL || strstr(trusted, ca) != NULL)
         return false;
     if (!secrets->spec.options->keeps_foreign && !members_may_use_other_ca(secrets, data, ca))
         return false;
@@ -219,8 +221,8 @@ json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
 {
     bool pooler = secrets->kind == KIND_POOLER_TLS;
     bool server = secrets->kind == KIND_SERVER || pooler;
-    const char *ca = value(secrets->data[KIND_CA], "tls.crt");
-    const char *ca_key = value(secrets->data[KIND_CA], "tls.key");
+    const char *ca = json_string_at(secrets->data[KIND_CA], "tls.crt");
+    const char *ca_key = json_string_at(secrets->data[KIND_CA], "tls.key");
     if (ca == NULL || ca_key == NULL || secrets_is_foreign(secrets, data) ||
         is_orphaned(secrets, data, ca))
         return json_object();
@@ -235,14 +237,14 @@ json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
                                    .names = server ? text_str(&names) : NULL,
                                    .server = server,
                                    .server_only = pooler };
-    const char *cert = value(data, "tls.crt");
-    bool due = cert == NULL || value(data, "tls.key") == NULL ||
+    const char *cert = json_string_at(data, "tls.crt");
+    bool due = cert == NULL || json_string_at(data, "tls.key") == NULL ||
                pki_leaf_needs_renewal(cert, ca, &leaf, clock_wall());
     json_t *updates = due ? make_leaf(ca, ca_key, &leaf) : json_object();
     const struct authority authority = authority_of(secrets->data[KIND_CA], "");
     auto_text struct text bundle = text_new(LIMIT_FILE);
     authority_bundle(&authority, clock_wall(), &bundle);
-    const char *trusted = value(data, "ca.crt");
+    const char *trusted = json_string_at(data, "ca.crt");
     if (trusted == NULL || strcmp(trusted, text_str(&bundle)) != 0)
         json_object_set_new(updates, "ca.crt", json_string(text_str(&bundle)));
     return updates;
@@ -250,8 +252,8 @@ json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
 
 void secrets_check_pooler_certificate(struct secrets *secrets, const json_t *data)
 {
-    const char *cert = value(data, "tls.crt");
-    const char *members = value(secrets->data[KIND_SERVER], "tls.crt");
+    const char *cert = json_string_at(data, "tls.crt");
+    const char *members = json_string_at(secrets->data[KIND_SERVER], "tls.crt");
     struct pki_facts own, theirs;
     if (cert == NULL || !pki_read_facts(cert, &own))
         secrets_report_invalid(

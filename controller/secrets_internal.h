@@ -45,11 +45,6 @@ struct secrets {
     struct mono problem_at;
 };
 
-static inline const char *value(const json_t *data, const char *key)
-{
-    return json_string_value(json_object_get(data, key));
-}
-
 /* Defined in secrets_names.c. */
 const char *secrets_type_of(enum kind kind);
 const char *secrets_suffix_of(enum kind kind);

@@ -129,15 +129,15 @@ bool values_cause_restart(const json_t *recorded, const json_t *reason)
 static enum tls_mode tls_mode_of(const json_t *object)
 {
     const json_t *annotations = json_object_get(json_object_get(object, "metadata"), "annotations");
-    return tls_mode_from_name(json_string_value(json_object_get(annotations, "pgvigil/tls")));
+    return tls_mode_from_name(json_string_at(annotations, "pgvigil/tls"));
 }
 
 static void read_annotations(struct values *values, const json_t *object)
 {
     const json_t *metadata = json_object_get(object, "metadata");
     const json_t *annotations = json_object_get(metadata, "annotations");
-    const char *revision = json_string_value(json_object_get(annotations, "pgvigil/revision"));
-    (void)text_copy(values->revision, sizeof(values->revision), revision != NULL ? revision : "");
+    const char *revision = json_string_or_empty(annotations, "pgvigil/revision");
+    (void)text_copy(values->revision, sizeof(values->revision), revision);
     values->tls_mode = tls_mode_of(object);
 }
 
@@ -153,7 +153,7 @@ static struct wall modification_time(const json_t *object)
     const json_t *entry;
     json_array_foreach (json_object_get(json_object_get(object, "metadata"), "managedFields"), at,
                         entry) {
-        const char *text = json_string_value(json_object_get(entry, "time"));
+        const char *text = json_string_at(entry, "time");
         if (text != NULL && iso_parse(text, &time) == ISO_OK && time.ms > latest.ms)
             latest = time;
     }

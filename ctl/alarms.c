@@ -20,7 +20,7 @@ static void copy_alarms(json_t *member, const json_t *status)
 {
     const json_t *ours = json_object_get(status, "pgvigil");
     json_t *alarms = json_object_get(ours, "alarms");
-    const char *uncoded = ctl_json_string(ours, "alarm"); /* older versions report only this */
+    const char *uncoded = json_string_or_empty(ours, "alarm"); /* older versions report only this */
     if (json_array_size(alarms) > 0)
         json_object_set(member, "alarms", alarms);
     else if (uncoded[0] != '\0')
@@ -52,7 +52,7 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
         *fetch = (struct fetch){ .loop = ctl->loop,
                                  .pending = &pending,
                                  .member = json_array_get(members, i) };
-        auto_free char *url = ctl_url(ctl_json_string(fetch->member, "api_url"), REST_PATRONI);
+        auto_free char *url = ctl_url(json_string_or_empty(fetch->member, "api_url"), REST_PATRONI);
         const struct http_request request = { .method = "GET",
                                               .url = url,
                                               .timeout_ms = FETCH_MS,
@@ -69,7 +69,8 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
 static void add_alarm(struct text *to, const json_t *alarm)
 {
     size_t at = to->len;
-    text_addf(to, "%s: %s", ctl_json_string(alarm, "code"), ctl_json_string(alarm, "message"));
+    text_addf(to, "%s: %s", json_string_or_empty(alarm, "code"),
+              json_string_or_empty(alarm, "message"));
     for (; at < to->len; at++)
         if ((unsigned char)to->data[at] < ' ')
             to->data[at] = ' ';
@@ -82,11 +83,11 @@ void ctl_alarms_print(const json_t *members)
         const json_t *alarms = json_object_get(member, "alarms");
         if (json_object_get(member, "alarms_unknown") != NULL)
             printf(" Alarms of %s are unknown: its REST API did not answer\n",
-                   ctl_json_string(member, "name"));
+                   json_string_or_empty(member, "name"));
         for (size_t j = 0; j < json_array_size(alarms); j++) {
             auto_text struct text line = text_new(LIMIT_FILE);
             add_alarm(&line, json_array_get(alarms, j));
-            printf(" Alarm on %s: %s\n", ctl_json_string(member, "name"), text_str(&line));
+            printf(" Alarm on %s: %s\n", json_string_or_empty(member, "name"), text_str(&line));
         }
     }
 }
@@ -105,7 +106,7 @@ const char *ctl_alarm_message(const json_t *status, const char *code)
 {
     const json_t *alarms = json_object_get(json_object_get(status, "pgvigil"), "alarms");
     for (size_t i = 0; i < json_array_size(alarms); i++)
-        if (strcmp(ctl_json_string(json_array_get(alarms, i), "code"), code) == 0)
-            return ctl_json_string(json_array_get(alarms, i), "message");
+        if (strcmp(json_string_or_empty(json_array_get(alarms, i), "code"), code) == 0)
+            return json_string_or_empty(json_array_get(alarms, i), "message");
     return NULL;
 }

@@ -17,12 +17,6 @@
 
 enum { READ_TIMEOUT_MS = 10000, REQUEST_TIMEOUT_MS = 10000 };
 
-const char *ctl_json_string(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 /* ---- from etcd ------------------------------------------------------------------------------- */
 
 struct keys {
@@ -78,7 +72,7 @@ static void read_key(struct keys *keys, const char *name, const struct etcd_kv *
     else if (strcmp(name, KEY_FAILOVER) == 0)
         keys->failover = json_incref(value);
     else if (strcmp(name, KEY_STATUS) == 0)
-        keys->optime = (lsn_t)json_integer_value(json_object_get(value, "optime"));
+        keys->optime = (lsn_t)json_int_at(value, "optime");
     json_decref(value);
 }
 
@@ -98,7 +92,7 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
 static bool is_fencing_suspension_pending(const struct keys *keys)
 {
     const struct lease_holder *holder = &keys->holder;
-    const char *role = ctl_json_string(json_object_get(keys->members, keys->leader), "role");
+    const char *role = json_string_or_empty(json_object_get(keys->members, keys->leader), "role");
     bool foreign = keys->leader[0] != '\0' && holder->name[0] != '\0' &&
                    strcmp(keys->leader, holder->name) != 0;
     bool standby = strcmp(role, "standby_leader") == 0 ||
@@ -110,7 +104,7 @@ static bool is_fencing_suspension_pending(const struct keys *keys)
 static void build_cluster_from_keys(struct keys *keys)
 {
     struct ctl_cluster *cluster = keys->cluster;
-    const char *mode = json_string_value(json_object_get(cluster->config, "synchronous_mode"));
+    const char *mode = json_string_at(cluster->config, "synchronous_mode");
     const struct cluster_facts facts = { .leader = keys->leader,
                                          .sync = &keys->sync,
                                          .optime = keys->optime,
@@ -121,7 +115,7 @@ static void build_cluster_from_keys(struct keys *keys)
     json_t *members = json_array(), *witnesses = json_array();
     cluster->all_paused = cluster->none_paused = true;
     json_object_foreach (keys->members, name, value) {
-        bool paused = json_is_true(json_object_get(value, "pause"));
+        bool paused = json_true_at(value, "pause");
         cluster->all_paused &= paused;
         cluster->none_paused &= !paused;
         json_array_append_new(members, cluster_member_json(&facts, name, value));
@@ -190,21 +184,21 @@ static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster
     cluster->config_denied = get_json(ctl, REST_CONFIG, &cluster->config, NULL) == ERR_REFUSED;
     (void)get_json(ctl, REST_HISTORY, &cluster->history, NULL);
     if (get_json(ctl, REST_PATRONI, &status, NULL) == ERR_OK) {
-        const char *id = ctl_json_string(status, "database_system_identifier");
+        const char *id = json_string_or_empty(status, "database_system_identifier");
         cluster->initialized = id[0] != '\0';
         text_copy(cluster->initialize, sizeof(cluster->initialize), id);
     }
-    cluster->pause = json_is_true(json_object_get(cluster->cluster, "pause"));
+    cluster->pause = json_true_at(cluster->cluster, "pause");
     cluster->all_paused = cluster->pause;
     cluster->none_paused = !cluster->pause;
     if (ctl->scope == NULL)
-        ctl->scope = mem_strdup(ctl_json_string(cluster->cluster, "scope"));
+        ctl->scope = mem_strdup(json_string_or_empty(cluster->cluster, "scope"));
     return ERR_OK;
 }
 
 bool ctl_member_leads(const json_t *member)
 {
-    const char *role = ctl_json_string(member, "role");
+    const char *role = json_string_or_empty(member, "role");
     return strcmp(role, "leader") == 0 || strcmp(role, "standby_leader") == 0;
 }
 
@@ -222,7 +216,7 @@ enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster,
     json_t *member;
     json_array_foreach (json_object_get(cluster.cluster, "members"), i, member) {
         if (ctl_member_leads(member))
-            cluster.leader = ctl_json_string(member, "name");
+            cluster.leader = json_string_or_empty(member, "name");
     }
     *ret_cluster = cluster;
     return ERR_OK;
@@ -241,7 +235,7 @@ json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        if (strcmp(ctl_json_string(member, "name"), name) == 0)
+        if (strcmp(json_string_or_empty(member, "name"), name) == 0)
             return member;
     }
     return NULL;
@@ -250,7 +244,7 @@ json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
 static bool request_member(struct ctl *ctl, const json_t *member, const char *method,
                            const char *path, const char *body, struct text *reply)
 {
-    auto_free char *url = ctl_url(ctl_json_string(member, "api_url"), path);
+    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), path);
     struct ctl_answer answer = ctl_rest(ctl, method, url, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && answer.status == 200;
     text_clear(reply);

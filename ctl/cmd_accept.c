@@ -17,7 +17,7 @@ static char *member_url(struct ctl *ctl, const char *name)
     struct ctl_cluster cluster;
     char *url = NULL;
     if (ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK) {
-        const char *api_url = ctl_json_string(ctl_cluster_member(&cluster, name), "api_url");
+        const char *api_url = json_string_or_empty(ctl_cluster_member(&cluster, name), "api_url");
         if (api_url[0] != '\0')
             url = ctl_url(api_url, "");
         ctl_cluster_done(&cluster);
@@ -38,7 +38,8 @@ static void print_explanation(struct ctl *ctl, const char *base)
     auto_json json_t *body = NULL;
     if (answer.code == ERR_OK &&
         json_parse(answer.body, strlen(answer.body), "status", &body, NULL) == ERR_OK)
-        printf("Member status: %s\n", ctl_json_string(json_object_get(body, "pgvigil"), "reason"));
+        printf("Member status: %s\n",
+               json_string_or_empty(json_object_get(body, "pgvigil"), "reason"));
     ctl_answer_done(&answer);
     puts(
         "\nUse this command only if the member reports that etcd was replaced, restored or is empty.\n"

@@ -23,11 +23,6 @@ const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
     return buffer;
 }
 
-static int64_t number_at(json_t *object, const char *path)
-{
-    return json_integer_value(option_get(object, path));
-}
-
 /* Returns the HTTP status, or 0 without a usable response. Sets `why` on any failure. */
 static int call_backup_api(struct ctl *ctl, const char *api_url, const char *body,
                            json_t **ret_reply, struct err *why)
@@ -64,23 +59,26 @@ static void print_summary(json_t *report)
 {
     char from[CTL_UTC_MAX], until[CTL_UTC_MAX];
     json_t *verification = json_object_get(report, "verification");
-    if (number_at(report, "count") > BACKUP_LISTED_MAX)
+    if (json_int_at_path(report, "count") > BACKUP_LISTED_MAX)
         printf("The newest %d of %lld backups are listed.\n", BACKUP_LISTED_MAX,
-               (long long)number_at(report, "count"));
+               (long long)json_int_at_path(report, "count"));
     if (json_object_get(report, "recoverable_from") != NULL)
-        printf("Recoverable: %s to %s\n", ctl_utc(number_at(report, "recoverable_from"), from),
-               ctl_utc(number_at(report, "recoverable_until"), until));
+        printf("Recoverable: %s to %s\n",
+               ctl_utc(json_int_at_path(report, "recoverable_from"), from),
+               ctl_utc(json_int_at_path(report, "recoverable_until"), until));
     if (json_object_get(report, "running") != NULL)
-        printf("Running: %s, %d%%\n", ctl_json_string(json_object_get(report, "running"), "type"),
-               (int)number_at(report, "running.percent"));
+        printf("Running: %s, %d%%\n",
+               json_string_or_empty(json_object_get(report, "running"), "type"),
+               (int)json_int_at_path(report, "running.percent"));
     else if (json_object_get(report, "next") != NULL)
-        printf("Next: %s at %s\n", ctl_json_string(json_object_get(report, "next"), "type"),
-               ctl_utc(number_at(report, "next.time"), from));
+        printf("Next: %s at %s\n", json_string_or_empty(json_object_get(report, "next"), "type"),
+               ctl_utc(json_int_at_path(report, "next.time"), from));
     if (verification != NULL)
-        printf("Verification: %s %s at %s, in %lld s\n", ctl_json_string(verification, "backup"),
-               json_is_true(json_object_get(verification, "ok")) ? "passed" : "FAILED",
-               ctl_utc(number_at(verification, "time"), from),
-               (long long)number_at(verification, "duration_seconds"));
+        printf("Verification: %s %s at %s, in %lld s\n",
+               json_string_or_empty(verification, "backup"),
+               json_true_at(verification, "ok") ? "passed" : "FAILED",
+               ctl_utc(json_int_at_path(verification, "time"), from),
+               (long long)json_int_at_path(verification, "duration_seconds"));
 }
 
 static void print_list(json_t *report, enum ctl_format format)
@@ -95,12 +93,14 @@ static void print_list(json_t *report, enum ctl_format format)
     json_t *backup;
     json_array_foreach (json_object_get(report, "backups"), i, backup)
         json_array_append_new(
-            table.rows,
-            json_pack("[s,s,s,I,s,o,o]", ctl_json_string(backup, "label"),
-                      ctl_json_string(backup, "type"), ctl_utc(number_at(backup, "stop"), stop),
-                      (json_int_t)(number_at(backup, "stop") - number_at(backup, "start")),
-                      ctl_json_string(backup, "lsn"), size_cell(number_at(backup, "size"), format),
-                      size_cell(number_at(backup, "repository_size"), format)));
+            table.rows, json_pack("[s,s,s,I,s,o,o]", json_string_or_empty(backup, "label"),
+                                  json_string_or_empty(backup, "type"),
+                                  ctl_utc(json_int_at_path(backup, "stop"), stop),
+                                  (json_int_t)(json_int_at_path(backup, "stop") -
+                                               json_int_at_path(backup, "start")),
+                                  json_string_or_empty(backup, "lsn"),
+                                  size_cell(json_int_at_path(backup, "size"), format),
+                                  size_cell(json_int_at_path(backup, "repository_size"), format)));
     ctl_table_print(&table, format, false);
     json_decref(table.rows);
     if (format == CTL_PRETTY)
@@ -114,13 +114,14 @@ static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, st
     size_t i;
     err_set(why, ERR_NOT_FOUND, "no member is running");
     if (cluster->leader != NULL &&
-        call_backup_api(ctl,
-                        ctl_json_string(ctl_cluster_member(cluster, cluster->leader), "api_url"),
-                        NULL, &report, why) != 0)
+        call_backup_api(
+            ctl, json_string_or_empty(ctl_cluster_member(cluster, cluster->leader), "api_url"),
+            NULL, &report, why) != 0)
         return report;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member)
-        if (!text_equal(ctl_json_string(member, "name"), cluster->leader) &&
-            call_backup_api(ctl, ctl_json_string(member, "api_url"), NULL, &report, why) == 200)
+        if (!text_equal(json_string_or_empty(member, "name"), cluster->leader) &&
+            call_backup_api(ctl, json_string_or_empty(member, "api_url"), NULL, &report, why) ==
+                200)
             break;
     return report;
 }
@@ -136,16 +137,16 @@ static int list_backups(struct ctl *ctl)
     ctl_cluster_done(&cluster);
     if (report == NULL)
         return ctl_fail("%s", err.text);
-    const char *failure = ctl_json_string(json_object_get(report, "failure"), "message");
+    const char *failure = json_string_or_empty(json_object_get(report, "failure"), "message");
     if (json_object_get(report, "repository_read") == NULL)
         return ctl_fail("%s",
                         failure[0] != '\0' ? failure : "the repository has not been read yet");
     print_list(report, ctl->args.format);
     (void)fflush(stdout);
-    if (failure[0] != '\0' || !json_is_true(json_object_get(report, "primary")))
+    if (failure[0] != '\0' || !json_true_at(report, "primary"))
         fprintf(stderr, "Warning: %s. The list is as of %s.\n",
                 failure[0] != '\0' ? failure : "no primary that takes backups answered",
-                ctl_utc(number_at(report, "repository_read"), read));
+                ctl_utc(json_int_at_path(report, "repository_read"), read));
     return CTL_OK;
 }
 
@@ -178,8 +179,9 @@ static bool find_leader(struct backup_progress *progress)
     bool found = cluster.leader != NULL;
     if (found) {
         (void)text_copy(progress->member, sizeof(progress->member), cluster.leader);
-        (void)text_copy(progress->api_url, sizeof(progress->api_url),
-                        ctl_json_string(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
+        (void)text_copy(
+            progress->api_url, sizeof(progress->api_url),
+            json_string_or_empty(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
     } else {
         err_set(&progress->why, ERR_NOT_FOUND, "the cluster has no leader");
     }
@@ -206,9 +208,9 @@ static int submit_request(struct backup_progress *progress)
         return ONGOING;
     if (status != 202)
         return ctl_fail("%s: %s", progress->member, progress->why.text);
-    (void)text_copy(progress->id, sizeof(progress->id), ctl_json_string(reply, "id"));
+    (void)text_copy(progress->id, sizeof(progress->id), json_string_or_empty(reply, "id"));
     json_object_set(progress->body, "since", json_object_get(reply, "since"));
-    printf("Requested a backup of type %s from %s\n", ctl_json_string(reply, "type"),
+    printf("Requested a backup of type %s from %s\n", json_string_or_empty(reply, "type"),
            progress->member);
     (void)fflush(stdout);
     return ONGOING;
@@ -221,20 +223,20 @@ static int poll_request(struct backup_progress *progress)
     int status = call_backup_api(progress->ctl, progress->api_url, NULL, &report, &progress->why);
     json_t *request = json_object_get(report, "request");
     json_t *running = json_object_get(report, "running");
-    if (strcmp(ctl_json_string(request, "id"), progress->id) == 0) {
+    if (strcmp(json_string_or_empty(request, "id"), progress->id) == 0) {
         if (json_object_get(request, "label") == NULL)
-            return ctl_fail("%s", ctl_json_string(request, "error"));
-        printf("Success: backup %s\n", ctl_json_string(request, "label"));
+            return ctl_fail("%s", json_string_or_empty(request, "error"));
+        printf("Success: backup %s\n", json_string_or_empty(request, "label"));
         return CTL_OK;
     }
-    if (status != 200 || strcmp(ctl_json_string(report, "queued"), progress->id) != 0) {
+    if (status != 200 || strcmp(json_string_or_empty(report, "queued"), progress->id) != 0) {
         print_if_changed(progress, "The request was interrupted; repeating it on the primary");
         progress->id[0] = '\0';
         return ONGOING;
     }
     progress->answered_at = clock_mono();
-    text_addf(&line, "Running: %s, %d%%", ctl_json_string(running, "type"),
-              (int)number_at(running, "percent") / PERCENT_STEP * PERCENT_STEP);
+    text_addf(&line, "Running: %s, %d%%", json_string_or_empty(running, "type"),
+              (int)json_int_at_path(running, "percent") / PERCENT_STEP * PERCENT_STEP);
     if (running != NULL)
         print_if_changed(progress, text_str(&line));
     return ONGOING;

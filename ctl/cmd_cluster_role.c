@@ -25,27 +25,27 @@ static const json_t *leader_of(const struct ctl_cluster *cluster)
 
 static bool is_up(const json_t *member)
 {
-    const char *state = ctl_json_string(member, "state");
+    const char *state = json_string_or_empty(member, "state");
     return strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
            strcmp(state, "in archive recovery") == 0;
 }
 
 static bool has_role(const struct ctl_cluster *cluster, const struct change *change)
 {
-    return strcmp(ctl_json_string(leader_of(cluster), "role"), change->role) == 0;
+    return strcmp(json_string_or_empty(leader_of(cluster), "role"), change->role) == 0;
 }
 
 /* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
 static void report_wait(const json_t *status, struct text *message)
 {
     const json_t *ours = json_object_get(status, "pgvigil"), *alarm;
-    const char *why = ctl_json_string(ours, "reason");
+    const char *why = json_string_or_empty(ours, "reason");
     size_t at;
     if (strstr(why, "the promotion waits") == NULL)
         why = "";
     json_array_foreach (json_object_get(ours, "alarms"), at, alarm)
-        if (strcmp(ctl_json_string(alarm, "code"), "promotion-blocked") == 0)
-            why = ctl_json_string(alarm, "message");
+        if (strcmp(json_string_or_empty(alarm, "code"), "promotion-blocked") == 0)
+            why = json_string_or_empty(alarm, "message");
     if (why[0] == '\0' || strcmp(why, text_str(message)) == 0)
         return;
     text_clear(message);
@@ -59,7 +59,7 @@ static void report_wait(const json_t *status, struct text *message)
 static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
                              struct text *message)
 {
-    const char *api_url = ctl_json_string(leader_of(cluster), "api_url");
+    const char *api_url = json_string_or_empty(leader_of(cluster), "api_url");
     auto_json json_t *status = NULL;
     if (api_url[0] == '\0')
         return false;
@@ -72,7 +72,7 @@ static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
     (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
     ctl_answer_done(&answer);
     report_wait(status, message);
-    return status != NULL && strcmp(ctl_json_string(status, "role"), "primary") != 0;
+    return status != NULL && strcmp(json_string_or_empty(status, "role"), "primary") != 0;
 }
 
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)

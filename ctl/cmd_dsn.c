@@ -5,7 +5,7 @@
 
 int ctl_member_port(const json_t *member)
 {
-    json_int_t port = json_integer_value(json_object_get(member, "port"));
+    json_int_t port = json_int_at(member, "port");
     return port != 0 ? (int)port : 5432;
 }
 
@@ -20,7 +20,7 @@ int ctl_cmd_dsn(struct ctl *ctl)
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     int status = member != NULL ? CTL_OK : ctl_fail("Can not find a suitable member");
     if (member != NULL)
-        printf("host=%s port=%d\n", ctl_json_string(member, "host"), ctl_member_port(member));
+        printf("host=%s port=%d\n", json_string_or_empty(member, "host"), ctl_member_port(member));
     ctl_cluster_done(&cluster);
     return status;
 }

@@ -76,8 +76,8 @@ static bool should_show_ports(const json_t *members)
         if (port != NULL && json_integer_value(port) != 5432)
             return true;
         for (size_t j = 0; j < i; j++)
-            if (strcmp(ctl_json_string(json_array_get(members, j), "host"),
-                       ctl_json_string(member, "host")) == 0)
+            if (strcmp(json_string_or_empty(json_array_get(members, j), "host"),
+                       json_string_or_empty(member, "host")) == 0)
                 return true;
     }
     return false;
@@ -86,7 +86,7 @@ static bool should_show_ports(const json_t *members)
 static json_t *host_cell(const json_t *member, bool with_port)
 {
     const json_t *port = json_object_get(member, "port");
-    const char *host = ctl_json_string(member, "host");
+    const char *host = json_string_or_empty(member, "host");
     if (!with_port || port == NULL || host[0] == '\0')
         return json_string(host);
     return json_sprintf("%s:%d", host, (int)json_integer_value(port));
@@ -111,8 +111,8 @@ static json_t *reason_cell(const json_t *reasons, bool hide_long)
     json_t *values;
     json_object_foreach ((json_t *)(uintptr_t)reasons, name, values) {
         auto_text struct text line = text_new(LIMIT_FILE);
-        text_addf(&line, "%s: %s->%s", name, ctl_json_string(values, "old_value"),
-                  ctl_json_string(values, "new_value"));
+        text_addf(&line, "%s: %s->%s", name, json_string_or_empty(values, "old_value"),
+                  json_string_or_empty(values, "new_value"));
         if (hide_long && line.len > 50) {
             text_clear(&line);
             text_addf(&line, "%s: [hidden - too long]", name);
@@ -126,8 +126,8 @@ static json_t *reason_cell(const json_t *reasons, bool hide_long)
 
 static json_t *schedule_cell(const json_t *restart)
 {
-    const char *version = ctl_json_string(restart, "postgres_version");
-    return json_sprintf("%s%s%s", ctl_json_string(restart, "schedule"),
+    const char *version = json_string_or_empty(restart, "postgres_version");
+    return json_sprintf("%s%s%s", json_string_or_empty(restart, "schedule"),
                         version[0] != '\0' ? " if version < " : "", version);
 }
 
@@ -141,11 +141,11 @@ static json_t *build_cell(const struct row *row, const char *key)
 {
     const json_t *value = json_object_get(row->member, key);
     if (strcmp(key, "name") == 0 && json_object_get(row->member, CTL_TREE_LABEL) != NULL)
-        return json_string(ctl_json_string(row->member, CTL_TREE_LABEL));
+        return json_string(json_string_or_empty(row->member, CTL_TREE_LABEL));
     if (strcmp(key, "host") == 0)
         return host_cell(row->member, row->with_port);
     if (strcmp(key, "role") == 0)
-        return title_case(ctl_json_string(row->member, "role"));
+        return title_case(json_string_or_empty(row->member, "role"));
     if (strstr(key, "_lag") != NULL)
         return lag_cell(value);
     if (value == NULL)
@@ -188,22 +188,22 @@ static void print_service_info(const struct ctl_cluster *cluster)
     if (cluster->pause)
         puts(" Maintenance mode: on");
     if (schedule != NULL) {
-        printf(" Switchover scheduled at: %s\n", ctl_json_string(schedule, "at"));
-        if (ctl_json_string(schedule, "from")[0] != '\0')
-            printf("                    from: %s\n", ctl_json_string(schedule, "from"));
-        if (ctl_json_string(schedule, "to")[0] != '\0')
-            printf("                      to: %s\n", ctl_json_string(schedule, "to"));
+        printf(" Switchover scheduled at: %s\n", json_string_or_empty(schedule, "at"));
+        if (json_string_or_empty(schedule, "from")[0] != '\0')
+            printf("                    from: %s\n", json_string_or_empty(schedule, "from"));
+        if (json_string_or_empty(schedule, "to")[0] != '\0')
+            printf("                      to: %s\n", json_string_or_empty(schedule, "to"));
     }
     /* Present only with -d. A member that cannot reach etcd reports its last known state. */
     const json_t *asked = json_object_get(cluster->cluster, "pgvigil");
-    if (text_starts_with(ctl_json_string(asked, "rule"), "store-"))
-        printf(" Last state known to %s: %s\n", ctl_json_string(asked, "member"),
-               ctl_json_string(asked, "reason"));
+    if (text_starts_with(json_string_or_empty(asked, "rule"), "store-"))
+        printf(" Last state known to %s: %s\n", json_string_or_empty(asked, "member"),
+               json_string_or_empty(asked, "reason"));
     size_t i;
     json_t *witness;
     json_array_foreach (json_object_get(cluster->cluster, "witness"), i, witness) {
         json_t *voter = json_object_get(witness, "voter");
-        printf(" Witness: %s%s\n", ctl_json_string(witness, "name"),
+        printf(" Witness: %s%s\n", json_string_or_empty(witness, "name"),
                json_is_false(voter) ? " (non-voting)" : "");
     }
     ctl_alarms_print(json_object_get(cluster->cluster, "members"));

@@ -28,7 +28,7 @@ static bool confirm_members(struct ctl *ctl, const json_t *members, const char *
     text_addf(&question, "Are you sure you want to %s members", verb);
     for (size_t i = 0; i < json_array_size(members); i++)
         text_addf(&question, "%s %s", i > 0 ? "," : "",
-                  ctl_json_string(json_array_get(members, i), "name"));
+                  json_string_or_empty(json_array_get(members, i), "name"));
     text_add(&question, "?");
     if (ctl->args.force || ctl_confirm(text_str(&question)))
         return true;
@@ -49,7 +49,7 @@ static void print_success(const struct job *job, const char *name, const struct 
 
 static struct ctl_answer send_job(struct ctl *ctl, const json_t *member, const struct job *job)
 {
-    auto_free char *url = ctl_url(ctl_json_string(member, "api_url"), job->path);
+    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), job->path);
     return ctl_rest(ctl, job->method != NULL ? job->method : "POST", url, job->body,
                     job->timeout_ms);
 }
@@ -58,7 +58,7 @@ static struct ctl_answer send_job(struct ctl *ctl, const json_t *member, const s
 static bool print_outcome(const json_t *member, const struct job *job,
                           const struct ctl_answer *answer)
 {
-    const char *name = ctl_json_string(member, "name");
+    const char *name = json_string_or_empty(member, "name");
     bool good = answer->code == ERR_OK && (answer->status == 200 || answer->status == 202);
     if (good)
         print_success(job, name, answer);
@@ -81,7 +81,7 @@ static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job
 /* The member's GET /patroni, or NULL. New reference. */
 static json_t *fetch_status(struct ctl *ctl, const json_t *member)
 {
-    auto_free char *url = ctl_url(ctl_json_string(member, "api_url"), REST_PATRONI);
+    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, STATUS_MS);
     json_t *status = NULL;
     if (answer.code == ERR_OK)
@@ -95,8 +95,8 @@ static int skip_remaining_members(const json_t *members, size_t failed, const st
 {
     for (size_t i = failed + 1; i < json_array_size(members); i++)
         fprintf(stderr, "Skipped: %s for member %s, because it failed for %s\n", job->verb,
-                ctl_json_string(json_array_get(members, i), "name"),
-                ctl_json_string(json_array_get(members, failed), "name"));
+                json_string_or_empty(json_array_get(members, i), "name"),
+                json_string_or_empty(json_array_get(members, failed), "name"));
     return CTL_FAILED;
 }
 
@@ -157,8 +157,8 @@ static bool started_as_configured(struct ctl *ctl, const json_t *member)
         if (reason == NULL)
             return true;
         if (polls == ALARM_POLLS) {
-            fprintf(stderr, "Failed: restart for member %s: %s\n", ctl_json_string(member, "name"),
-                    reason);
+            fprintf(stderr, "Failed: restart for member %s: %s\n",
+                    json_string_or_empty(member, "name"), reason);
             return false;
         }
         ctl_sleep(ctl, ALARM_POLL_MS);
@@ -232,8 +232,8 @@ int ctl_cmd_reload(struct ctl *ctl)
 static void print_progress(const json_t *status, struct text *last)
 {
     auto_text struct text now = text_new(LIMIT_LOG_LINE);
-    text_addf(&now, "%s %s", ctl_json_string(status, "state"),
-              ctl_json_string(json_object_get(status, "pgvigil"), "progress"));
+    text_addf(&now, "%s %s", json_string_or_empty(status, "state"),
+              json_string_or_empty(json_object_get(status, "pgvigil"), "progress"));
     if (strcmp(text_str(&now), text_str(last)) != 0)
         printf("  %s\n", text_str(&now));
     text_clear(last);
@@ -243,7 +243,7 @@ static void print_progress(const json_t *status, struct text *last)
 /* Why the member is making no progress, or NULL. Its alarm may date from before the reinit. */
 static const char *reinit_blocking_reason(const json_t *status)
 {
-    const char *state = ctl_json_string(status, "state");
+    const char *state = json_string_or_empty(status, "state");
     if (status == NULL)
         return "its REST API does not answer";
     if (strcmp(state, "creating replica") == 0 || strcmp(state, "starting") == 0 ||
@@ -256,7 +256,7 @@ static const char *reinit_blocking_reason(const json_t *status)
 static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
 {
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
-    const char *name = ctl_json_string(member, "name");
+    const char *name = json_string_or_empty(member, "name");
     struct mono until = mono_add(clock_mono(), REINIT_WAIT_MS);
     printf("Waiting for reinitialize on %s\n", name);
     ctl_sleep(ctl, 2000);
@@ -264,7 +264,7 @@ static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
         auto_json json_t *status = fetch_status(ctl, member);
         if (status != NULL)
             print_progress(status, &last);
-        if (strcmp(ctl_json_string(status, "state"), "running") == 0) {
+        if (strcmp(json_string_or_empty(status, "state"), "running") == 0) {
             printf("Reinitialize is completed on: %s\n", name);
             return true;
         }
@@ -333,7 +333,7 @@ static int flush_restarts(struct ctl *ctl, const struct ctl_cluster *cluster)
     for (size_t i = 0; wanted && i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         if (json_object_get(member, "scheduled_restart") == NULL)
-            printf("No scheduled restart for member %s\n", ctl_json_string(member, "name"));
+            printf("No scheduled restart for member %s\n", json_string_or_empty(member, "name"));
         else
             good &= run_job(ctl, member, &job);
     }

@@ -41,7 +41,7 @@ static const struct config_login *configured_login(const struct ctl *ctl)
 {
     const char *user = ctl->args.username != NULL ? ctl->args.username : getenv("PGUSER");
     if (ctl->config == NULL ||
-        option_get(ctl->config->tree, "postgresql.authentication.superuser") == NULL)
+        json_at_path(ctl->config->tree, "postgresql.authentication.superuser") == NULL)
         return NULL;
     if (ctl->config->scope != NULL && !text_equal(ctl->config->scope, ctl->scope))
         return NULL;
@@ -85,7 +85,7 @@ static PGconn *connect_to(const json_t *member, const struct query *query)
     char port[16];
     (void)snprintf(port, sizeof(port), "%d", ctl_member_port(member));
     const char *const pairs[][2] = {
-        { "host", ctl_json_string(member, "host") },
+        { "host", json_string_or_empty(member, "host") },
         { "port", port },
         { "dbname", query->database },
         { "user", login->username },

@@ -118,7 +118,7 @@ static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover
     if (answer.code == ERR_OK &&
         json_parse(answer.body, strlen(answer.body), url, &body, NULL) == ERR_OK) {
         votes = recover_is_voter(body, former);
-        const char *status_message = ctl_json_string(body, "says");
+        const char *status_message = json_string_or_empty(body, "says");
         if (strcmp(status_message, text_str(last)) != 0)
             printf("  %s\n", status_message);
         text_clear(last);

@@ -24,11 +24,11 @@ static bool add_member(struct relocate *relocate, json_t *members, const char *a
     }
     json_object_set_new(facts, "api_url", json_string(api_url));
     json_array_append_new(members, facts);
-    if (relocate_flag(facts, "was_primary"))
-        (void)text_copy(relocate->former_primary, LIMIT_NAME, ctl_json_string(facts, "name"));
-    if (ctl_json_string(facts, "refused")[0] == '\0')
+    if (json_true_at(facts, "was_primary"))
+        (void)text_copy(relocate->former_primary, LIMIT_NAME, json_string_or_empty(facts, "name"));
+    if (json_string_or_empty(facts, "refused")[0] == '\0')
         return true;
-    ctl_fail("%s: %s", ctl_json_string(facts, "name"), ctl_json_string(facts, "refused"));
+    ctl_fail("%s: %s", json_string_or_empty(facts, "name"), json_string_or_empty(facts, "refused"));
     return false;
 }
 
@@ -46,7 +46,7 @@ static bool survey_members(struct relocate *relocate, json_t *members)
     if (!add_member(relocate, members, text_str(&own)))
         return false;
     const json_t *self = json_array_get(members, 0);
-    if (relocate_flag(self, "held") && !relocate_flag(self, "rebuilds"))
+    if (json_true_at(self, "held") && !json_true_at(self, "rebuilds"))
         return true;
     for (size_t i = 0; i < managed->n; i++)
         if (!text_equal(managed->members[i].name, managed->name) &&
@@ -58,7 +58,7 @@ static bool survey_members(struct relocate *relocate, json_t *members)
 static bool any_member_has_flag(const json_t *members, const char *flag)
 {
     for (size_t i = 0; i < json_array_size(members); i++)
-        if (relocate_flag(json_array_get(members, i), flag))
+        if (json_true_at(json_array_get(members, i), flag))
             return true;
     return false;
 }
@@ -68,26 +68,28 @@ static bool any_member_has_flag(const json_t *members, const char *flag)
  * itself. */
 static bool original_cluster_is_running(struct ctl *ctl, const json_t *facts)
 {
-    const char *api_url = ctl_json_string(facts, "api_url"),
-               *former = ctl_json_string(facts, "former");
+    const char *api_url = json_string_or_empty(facts, "api_url"),
+               *former = json_string_or_empty(facts, "former");
     auto_text struct text url = text_new(2 * LIMIT_URL);
     text_addf(&url, "%.*s://%s", (int)strcspn(api_url, ":"), api_url, former);
     auto_json json_t *status =
         former[0] != '\0' ? relocate_get(ctl, text_str(&url), REST_PATRONI) : NULL;
     const json_t *identity = json_object_get(status, "patroni");
-    if (!text_equal(ctl_json_string(identity, "scope"), ctl->scope) ||
-        text_equal(ctl_json_string(json_object_get(status, "pgvigil"), "rule"), "address-changed"))
+    if (!text_equal(json_string_or_empty(identity, "scope"), ctl->scope) ||
+        text_equal(json_string_or_empty(json_object_get(status, "pgvigil"), "rule"),
+                   "address-changed"))
         return false;
-    if (!text_equal(ctl_json_string(identity, "name"), ctl_json_string(facts, "name"))) {
+    if (!text_equal(json_string_or_empty(identity, "name"), json_string_or_empty(facts, "name"))) {
         ctl_fail("These volumes were last used at %s, where %s runs. To add %s to that cluster, "
                  "start it with empty volumes",
-                 former, ctl_json_string(identity, "name"), ctl_json_string(facts, "name"));
+                 former, json_string_or_empty(identity, "name"),
+                 json_string_or_empty(facts, "name"));
         return true;
     }
     ctl_fail(
         "%s still runs at %s, so it has not moved. Stop it there permanently, or run \"pgvigilctl "
         "relocate copy\"",
-        ctl_json_string(facts, "name"), former);
+        json_string_or_empty(facts, "name"), former);
     return true;
 }
 
@@ -97,12 +99,12 @@ static bool confirm(const struct relocate *relocate, const json_t *members)
     size_t i;
     json_t *facts;
     json_array_foreach (members, i, facts) {
-        if (!relocate_flag(facts, "held"))
+        if (!json_true_at(facts, "held"))
             continue;
         if (!copy && original_cluster_is_running(relocate->ctl, facts))
             return false;
-        printf("%s is now at %s.\n", ctl_json_string(facts, "name"),
-               ctl_json_string(facts, "api_url"));
+        printf("%s is now at %s.\n", json_string_or_empty(facts, "name"),
+               json_string_or_empty(facts, "api_url"));
     }
     puts(
         copy
@@ -123,9 +125,9 @@ static bool request_relocation(struct relocate *relocate, const json_t *members)
     json_t *facts;
     json_array_foreach (members, i, facts) {
         auto_text struct text why = text_new(LIMIT_LOG_LINE);
-        if (relocate_flag(facts, "held") &&
-            !relocate_post(relocate->ctl, ctl_json_string(facts, "api_url"), REST_RELOCATE, body,
-                           &why)) {
+        if (json_true_at(facts, "held") &&
+            !relocate_post(relocate->ctl, json_string_or_empty(facts, "api_url"), REST_RELOCATE,
+                           body, &why)) {
             ctl_fail("%s", text_str(&why));
             return false;
         }
@@ -140,9 +142,9 @@ static enum relocate_step await_members_step(struct relocate *relocate, void *ar
     json_array_foreach ((json_t *)arg, i, before) {
         auto_text struct text ignored = text_new(LIMIT_LOG_LINE);
         auto_json json_t *facts =
-            relocate_check(relocate, ctl_json_string(before, "api_url"), &ignored);
+            relocate_check(relocate, json_string_or_empty(before, "api_url"), &ignored);
         if (!json_is_false(json_object_get(facts, "held"))) {
-            text_addf(why, "waiting for %s to start", ctl_json_string(before, "name"));
+            text_addf(why, "waiting for %s to start", json_string_or_empty(before, "name"));
             return RELOCATE_WAITS;
         }
     }
@@ -160,10 +162,10 @@ static enum relocate_step bootstrap_etcd_step(struct relocate *relocate, void *a
     for (size_t i = 0; i < managed->n; i++) {
         auto_json json_t *peer_status =
             relocate_get(relocate->ctl, managed->members[i].api_url, REST_ETCD);
-        voters += relocate_flag(peer_status, "voter");
+        voters += json_true_at(peer_status, "voter");
         blank += json_is_false(json_object_get(peer_status, "data")) &&
-                 !relocate_flag(peer_status, "founds") && !relocate_flag(peer_status, "running");
-        if (bootstrap_member == NULL && relocate_flag(peer_status, "pgdata"))
+                 !json_true_at(peer_status, "founds") && !json_true_at(peer_status, "running");
+        if (bootstrap_member == NULL && json_true_at(peer_status, "pgdata"))
             bootstrap_member = &managed->members[i];
     }
     if (voters == managed->n)

@@ -117,13 +117,14 @@ static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
     const char *name;
     json_t *api_url;
     json_object_foreach (api_urls, name, api_url) {
-        auto_free char *url = ctl_url(ctl_json_string(api_urls, name), REST_PATRONI);
+        auto_free char *url = ctl_url(json_string_or_empty(api_urls, name), REST_PATRONI);
         struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ASK_MS);
         auto_json json_t *status = NULL;
         (void)json_parse(answer.body, strlen(answer.body), url, &status, NULL);
         ctl_answer_done(&answer);
         /* The address may belong to another cluster by now. */
-        if (text_equal(ctl_json_string(json_object_get(status, "patroni"), "scope"), ctl->scope))
+        if (text_equal(json_string_or_empty(json_object_get(status, "patroni"), "scope"),
+                       ctl->scope))
             return name;
     }
     return NULL;

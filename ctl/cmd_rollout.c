@@ -48,8 +48,8 @@ static void read_rollout(struct rollout *rollout)
 static bool is_done(const struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
-    const char *revision = ctl_json_string(rollout->value, "revision");
-    return json_is_true(json_object_get(rollout->value, "done")) &&
+    const char *revision = json_string_or_empty(rollout->value, "revision");
+    return json_true_at(rollout->value, "done") &&
            (args->n_names == 0 || strcmp(args->names[0], revision) == 0);
 }
 
@@ -62,8 +62,8 @@ static void print_progress(const struct rollout *rollout, char *last_line, size_
     else if (rollout->value == NULL)
         text_add(&line, "the controller has not reported a rollout yet");
     else
-        text_addf(&line, "revision %s: %s", ctl_json_string(rollout->value, "revision"),
-                  ctl_json_string(rollout->value, "text"));
+        text_addf(&line, "revision %s: %s", json_string_or_empty(rollout->value, "revision"),
+                  json_string_or_empty(rollout->value, "text"));
     if (strcmp(last_line, text_str(&line)) != 0)
         puts(text_str(&line));
     (void)fflush(stdout);

@@ -32,7 +32,7 @@ static void list_candidates(const struct ctl_cluster *cluster, struct text *to)
     json_t *member;
     text_add(to, "[");
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        const char *name = ctl_json_string(member, "name");
+        const char *name = json_string_or_empty(member, "name");
         if (cluster->leader != NULL && strcmp(name, cluster->leader) == 0)
             continue;
         text_addf(to, "%s'%s'", first ? "" : ", ", name);
@@ -105,7 +105,7 @@ static bool confirm(struct ctl *ctl, const struct ctl_cluster *cluster,
     const char *leader = cluster->leader;
     const json_t *member = ctl_cluster_member(cluster, request->candidate);
     if (request->failover && member != NULL && leader != NULL &&
-        strcmp(ctl_json_string(member, "role"), "replica") == 0)
+        strcmp(json_string_or_empty(member, "role"), "replica") == 0)
         text_addf(&question,
                   "Are you sure you want to failover to the asynchronous node %s? Commits that it "
                   "lacks would be lost.",
@@ -144,7 +144,7 @@ static const char *request_target_url(struct ctl *ctl, const struct ctl_cluster 
                                       const struct switchover_request *request)
 {
     const char *name = cluster->leader != NULL ? cluster->leader : request->candidate;
-    const char *url = ctl_json_string(ctl_cluster_member(cluster, name), "api_url");
+    const char *url = json_string_or_empty(ctl_cluster_member(cluster, name), "api_url");
     return url[0] == '\0' && ctl->args.rest != NULL ? ctl->args.rest : url;
 }
 

@@ -10,8 +10,8 @@ enum { VERSION_TIMEOUT_MS = 5000 };
 
 static bool print_member(struct ctl *ctl, const json_t *member)
 {
-    const char *name = ctl_json_string(member, "name");
-    auto_free char *url = ctl_url(ctl_json_string(member, "api_url"), REST_PATRONI);
+    const char *name = json_string_or_empty(member, "name");
+    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), REST_PATRONI);
     struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, VERSION_TIMEOUT_MS);
     auto_json json_t *body = NULL;
     bool good = answer.code == ERR_OK &&
@@ -21,8 +21,9 @@ static bool print_member(struct ctl *ctl, const json_t *member)
         printf("%s: failed to get version\n", name);
         return false;
     }
-    int64_t server = json_integer_value(json_object_get(body, "server_version"));
-    printf("%s: Patroni %s", name, ctl_json_string(json_object_get(body, "patroni"), "version"));
+    int64_t server = json_int_at(body, "server_version");
+    printf("%s: Patroni %s", name,
+           json_string_or_empty(json_object_get(body, "patroni"), "version"));
     if (server > 0)
         printf(" PostgreSQL %d.%d", (int)(server / 10000), (int)(server % 10000));
     puts("");

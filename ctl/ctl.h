@@ -105,7 +105,6 @@ bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char
                   const char *path, const char *body, struct text *reply);
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name); /* borrowed */
 bool ctl_member_leads(const json_t *member); /* as primary or standby leader */
-const char *ctl_json_string(const json_t *object, const char *key); /* "" when absent */
 /* Prints the table of `list`. */
 void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster);
 

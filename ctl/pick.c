@@ -39,7 +39,7 @@ bool ctl_consume_cluster_name(struct ctl *ctl, bool names)
 
 static bool role_fits(const char *role, const json_t *member)
 {
-    const char *member_role = ctl_json_string(member, "role");
+    const char *member_role = json_string_or_empty(member, "role");
     if (role == NULL || strcmp(role, "any") == 0)
         return true;
     if (strcmp(role, "leader") == 0)
@@ -122,7 +122,7 @@ bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t
 void ctl_filter_restart_members(json_t *members, bool pending, bool any)
 {
     for (size_t i = json_array_size(members); pending && i-- > 0;)
-        if (!json_is_true(json_object_get(json_array_get(members, i), "pending_restart")))
+        if (!json_true_at(json_array_get(members, i), "pending_restart"))
             json_array_remove(members, i);
     while (any && json_array_size(members) > 1)
         json_array_remove(members, json_array_size(members) - 1);
@@ -156,11 +156,11 @@ const json_t *ctl_pick_one_member(const struct ctl_args *args, const struct ctl_
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        const char *state = ctl_json_string(member, "state");
+        const char *state = json_string_or_empty(member, "state");
         bool fits = args->member != NULL
-                        ? strcmp(ctl_json_string(member, "name"), args->member) == 0
+                        ? strcmp(json_string_or_empty(member, "name"), args->member) == 0
                         : role_fits(args->role != NULL ? args->role : "leader", member);
-        if (!fits || ctl_json_string(member, "host")[0] == '\0')
+        if (!fits || json_string_or_empty(member, "host")[0] == '\0')
             continue;
         if (strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
             strcmp(state, "in archive recovery") == 0)

@@ -35,7 +35,7 @@ static int64_t highest_lsn(const json_t *xlog)
     static const char *const keys[] = { "location", "received_location", "replayed_location" };
     int64_t most = 0;
     for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-        int64_t position = json_integer_value(json_object_get(xlog, keys[i]));
+        int64_t position = json_int_at(xlog, keys[i]);
         most = position > most ? position : most;
     }
     return most;
@@ -47,15 +47,15 @@ static void ask_sidecar(struct ctl *ctl, struct recover_member *peer)
     peer->rest = peer_status != NULL;
     if (!peer->rest)
         return;
-    peer->data = json_is_true(json_object_get(peer_status, "data"));
-    peer->pgdata = json_is_true(json_object_get(peer_status, "pgdata"));
-    peer->witness = json_is_true(json_object_get(peer_status, "witness"));
+    peer->data = json_true_at(peer_status, "data");
+    peer->pgdata = json_true_at(peer_status, "pgdata");
+    peer->witness = json_true_at(peer_status, "witness");
     text_copy(peer->status_message, sizeof(peer->status_message),
-              ctl_json_string(peer_status, "says"));
+              json_string_or_empty(peer_status, "says"));
     auto_json json_t *status = get_json(ctl, peer->api_url, REST_PATRONI);
-    text_copy(peer->state, sizeof(peer->state), ctl_json_string(status, "state"));
-    text_copy(peer->role, sizeof(peer->role), ctl_json_string(status, "role"));
-    peer->timeline = json_integer_value(json_object_get(status, "timeline"));
+    text_copy(peer->state, sizeof(peer->state), json_string_or_empty(status, "state"));
+    text_copy(peer->role, sizeof(peer->role), json_string_or_empty(status, "role"));
+    peer->timeline = json_int_at(status, "timeline");
     peer->position = highest_lsn(json_object_get(status, "xlog"));
 }
 
@@ -201,8 +201,8 @@ const struct recover_member *recover_find(const struct recover_survey *survey, c
 bool recover_is_voter(const json_t *peer_status, const struct recover_member *former)
 {
     uint64_t member =
-        strtoull(ctl_json_string(peer_status, "member"), NULL, 16); /* 0: not known yet */
-    return json_is_true(json_object_get(peer_status, "voter")) &&
+        strtoull(json_string_or_empty(peer_status, "member"), NULL, 16); /* 0: not known yet */
+    return json_true_at(peer_status, "voter") &&
            (former == NULL || (member != 0 && member != former->member));
 }
 

@@ -20,7 +20,6 @@ bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const
                    struct text *why);
 /* The body of a successful GET. New reference, or NULL. */
 json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path);
-bool relocate_flag(const json_t *facts, const char *key);
 
 /* relocate_await() repeats `step` until it is done or fails, and prints what it is waiting for. It
  * returns false after printing an error. */

@@ -54,11 +54,6 @@ json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path)
     return consume_json_reply(&answer);
 }
 
-bool relocate_flag(const json_t *facts, const char *key)
-{
-    return json_is_true(json_object_get(facts, key));
-}
-
 bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg)
 {
     for (;;) {

@@ -36,11 +36,11 @@ static json_t *survey_members(const struct relocate *relocate, struct text *why)
     size_t i;
     json_t *entry;
     json_array_foreach (entries, i, entry) {
-        json_t *facts = relocate_check(relocate, ctl_json_string(entry, "api_url"), why);
+        json_t *facts = relocate_check(relocate, json_string_or_empty(entry, "api_url"), why);
         if (facts == NULL)
             return NULL;
         json_object_set(facts, "api_url", json_object_get(entry, "api_url"));
-        json_object_set_new(members, ctl_json_string(entry, "name"), facts);
+        json_object_set_new(members, json_string_or_empty(entry, "name"), facts);
     }
     return take(members);
 }
@@ -50,7 +50,7 @@ static const json_t *find_member_with_flag(json_t *members, const char *flag)
     const char *name;
     json_t *facts;
     json_object_foreach (members, name, facts)
-        if (relocate_flag(facts, flag) && !relocate_flag(facts, "empty"))
+        if (json_true_at(facts, flag) && !json_true_at(facts, "empty"))
             return facts;
     return NULL;
 }
@@ -74,8 +74,8 @@ static const char *missing_member(const struct ctl_args *args, json_t *members)
 
 static int compare_by(const json_t *a, const json_t *b, const char *key)
 {
-    json_int_t x = json_integer_value(json_object_get(a, key));
-    json_int_t y = json_integer_value(json_object_get(b, key));
+    json_int_t x = json_int_at(a, key);
+    json_int_t y = json_int_at(b, key);
     return x < y ? -1 : x > y;
 }
 
@@ -87,9 +87,9 @@ static bool is_better(const struct relocate *relocate, const json_t *a, const js
     if (order == 0)
         order = compare_by(a, b, "wal_end");
     if (order == 0)
-        order = relocate_flag(b, "nofailover") - relocate_flag(a, "nofailover");
+        order = json_true_at(b, "nofailover") - json_true_at(a, "nofailover");
     return order != 0 ? order > 0
-                      : strcmp(ctl_json_string(a, "name"), relocate->former_primary) == 0;
+                      : strcmp(json_string_or_empty(a, "name"), relocate->former_primary) == 0;
 }
 
 /* Returns the member with the most WAL, or NULL with the reason in `why` if that is not known
@@ -101,7 +101,7 @@ static const json_t *find_newest_member(const struct relocate *relocate, json_t 
     const char *name;
     json_t *facts;
     json_object_foreach (members, name, facts) {
-        if (relocate_flag(facts, "empty") || is_declared_dead(&relocate->ctl->args, name))
+        if (json_true_at(facts, "empty") || is_declared_dead(&relocate->ctl->args, name))
             continue;
         if (json_object_get(facts, "wal_end") == NULL) {
             text_addf(why, "waiting for %s to replay its WAL (--dead %s goes on without it)", name,
@@ -122,7 +122,7 @@ static bool accept_member(struct ctl *ctl, const json_t *facts, struct text *why
     for (size_t i = 0; i < ctl->args.n_dead; i++)
         json_array_append_new(dead, json_string(ctl->args.dead[i]));
     auto_json json_t *body = json_pack("{s:o}", "dead", dead);
-    return relocate_post(ctl, ctl_json_string(facts, "api_url"), REST_ACCEPT, body, why);
+    return relocate_post(ctl, json_string_or_empty(facts, "api_url"), REST_ACCEPT, body, why);
 }
 
 static enum relocate_step accept_newest(struct relocate *relocate, json_t *members,
@@ -142,8 +142,8 @@ static enum relocate_step accept_newest(struct relocate *relocate, json_t *membe
         return RELOCATE_FAILED;
     }
     const json_t *best = find_newest_member(relocate, members, why);
-    const char *name = ctl_json_string(best, "name");
-    if (relocate_flag(best, "nofailover")) {
+    const char *name = json_string_or_empty(best, "name");
+    if (json_true_at(best, "nofailover")) {
         text_addf(why,
                   "%s has the newest data but is tagged nofailover. Remove the tag and repeat the "
                   "command, or accept the loss with --dead %s",
@@ -161,7 +161,7 @@ static enum relocate_step accept_others(struct relocate *relocate, json_t *membe
     const char *name;
     json_t *facts;
     json_object_foreach (members, name, facts) {
-        if (!relocate_flag(facts, "detached"))
+        if (!json_true_at(facts, "detached"))
             continue;
         if (accept_member(relocate->ctl, facts, why))
             text_addf(why, "waiting for %s to join", name);
@@ -181,12 +181,12 @@ static enum relocate_step choose_leader_step(struct relocate *relocate, void *ar
     if (leader == NULL && chosen == NULL)
         return accept_newest(relocate, members, *registered_by, why);
     if (leader == NULL) {
-        text_addf(why, "waiting for %s to become the leader", ctl_json_string(chosen, "name"));
+        text_addf(why, "waiting for %s to become the leader", json_string_or_empty(chosen, "name"));
         return RELOCATE_WAITS;
     }
     enum relocate_step result = accept_others(relocate, members, why);
     if (result == RELOCATE_DONE)
-        printf("Success: %s is the leader.\n", ctl_json_string(leader, "name"));
+        printf("Success: %s is the leader.\n", json_string_or_empty(leader, "name"));
     return result;
 }
 

@@ -24,7 +24,7 @@ static void read_value(struct removal *removal, const char *name, json_t *value)
         removal->ttl_ms = ttl_ms_of(value) > removal->ttl_ms ? ttl_ms_of(value) : removal->ttl_ms;
     if (strcmp(name, KEY_SYNC) == 0)
         text_copy(removal->last_leader, sizeof(removal->last_leader),
-                  ctl_json_string(value, "leader"));
+                  json_string_or_empty(value, "leader"));
     if (strcmp(name, KEY_FAILSAFE) == 0) {
         removal->failsafe = json_object_size(value) > 0;
         json_object_update_missing(removal->api_urls, value);

@@ -5,12 +5,12 @@
 
 static bool is_leader(const json_t *member)
 {
-    return strstr(ctl_json_string(member, "role"), "leader") != NULL;
+    return strstr(json_string_or_empty(member, "role"), "leader") != NULL;
 }
 
 static const char *upstream_of(const json_t *member)
 {
-    return ctl_json_string(json_object_get(member, "tags"), "replicatefrom");
+    return json_string_or_empty(json_object_get(member, "tags"), "replicatefrom");
 }
 
 static bool has_upstream_standby(const json_t *members, const json_t *member)
@@ -18,7 +18,7 @@ static bool has_upstream_standby(const json_t *members, const json_t *member)
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *other = json_array_get(members, i);
         if (other != member && !is_leader(other) &&
-            strcmp(ctl_json_string(other, "name"), upstream_of(member)) == 0)
+            strcmp(json_string_or_empty(other, "name"), upstream_of(member)) == 0)
             return true;
     }
     return false;
@@ -27,7 +27,7 @@ static bool has_upstream_standby(const json_t *members, const json_t *member)
 /* Appends the member and its downstream standbys. A member with a label is already listed. */
 static void append_subtree(json_t *members, json_t *member, int depth, json_t *ordered)
 {
-    const char *name = ctl_json_string(member, "name");
+    const char *name = json_string_or_empty(member, "name");
     if (json_object_get(member, CTL_TREE_LABEL) != NULL)
         return;
     json_object_set_new(member, CTL_TREE_LABEL,

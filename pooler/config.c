@@ -82,7 +82,7 @@ static enum err_code read_options(json_t *tree, const char *path, struct pooler_
                        (int)strcspn(key, ":"), key);
     }
     for (size_t i = 0; i < table.n; i++) {
-        const json_t *value = option_get(tree, rows[i].path);
+        const json_t *value = json_at_path(tree, rows[i].path);
         if (rows[i].required && (value == NULL || json_is_null(value)))
             return err_set(err, ERR_INVALID, "%s: %s is missing (%s)", path, rows[i].path,
                            rows[i].help);
@@ -290,5 +290,5 @@ const char *pooler_config_needs_restart(const struct pooler_config *former,
 
 const char *pooler_config_setting(const struct pooler_config *config, const char *name)
 {
-    return json_string_value(json_object_get(config->settings, name));
+    return json_string_at(config->settings, name);
 }

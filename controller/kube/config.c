@@ -102,7 +102,7 @@ static enum err_code find_entry(const struct kubeconfig *kubeconfig, const char 
     size_t at;
     const json_t *entry;
     json_array_foreach (array, at, entry) {
-        const char *found = json_string_value(json_object_get(entry, "name"));
+        const char *found = json_string_at(entry, "name");
         if (found == NULL || strcmp(found, name) != 0)
             continue;
         *ret_entry = (struct json_reader){ .object = json_object_get(entry, inner),
@@ -136,10 +136,10 @@ static enum err_code read_pem(const struct kubeconfig *kubeconfig, struct json_r
     char data_key[64];
     (void)text_copy(data_key, sizeof(data_key) - 5, key);
     memcpy(data_key + strlen(data_key), "-data", sizeof("-data"));
-    const char *data = json_string_value(json_object_get(from.object, data_key));
+    const char *data = json_string_at(from.object, data_key);
     if (data != NULL)
         return decode_base64_field(from, data_key, data, ret_pem, err);
-    const char *file = json_string_value(json_object_get(from.object, key));
+    const char *file = json_string_at(from.object, key);
     if (file == NULL)
         return ERR_OK;
     auto_text struct text path = text_new(LIMIT_PATH);

@@ -16,8 +16,8 @@ enum err_code kube_version_of(const json_t *object, char ret_version[KUBE_VERSIO
 
 static bool is_expired(const json_t *status)
 {
-    const char *reason = json_string_value(json_object_get(status, "reason"));
-    return json_integer_value(json_object_get(status, "code")) == GONE ||
+    const char *reason = json_string_at(status, "reason");
+    return json_int_at(status, "code") == GONE ||
            (reason != NULL && (strcmp(reason, "Expired") == 0 || strcmp(reason, "Gone") == 0));
 }
 

@@ -192,7 +192,7 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
         source_arm_in(kube->timer, RELOAD_AFTER_401_MS);
     auto_json json_t *status = NULL;
     (void)json_parse(result->body, result->body_len, "status", &status, NULL);
-    const char *message = json_string_value(json_object_get(status, "message"));
+    const char *message = json_string_at(status, "message");
     return err_set(err, code, "kubernetes: %d: %.300s", result->status,
                    message != NULL ? message : "no message");
 }
@@ -215,7 +215,7 @@ int64_t kube_retry_ms(const struct http_result *result, int64_t usual_ms)
 int64_t kube_status_retry_ms(const json_t *status)
 {
     const json_t *details = json_object_get(status, "details");
-    int64_t seconds = json_integer_value(json_object_get(details, "retryAfterSeconds"));
+    int64_t seconds = json_int_at(details, "retryAfterSeconds");
     if (seconds > KUBE_RETRY_AFTER_MAX_MS / 1000)
         return KUBE_RETRY_AFTER_MAX_MS;
     return seconds > 0 ? seconds * 1000 : 0;

@@ -54,16 +54,13 @@ static const json_t *spec_of(const json_t *record)
 
 static const char *holder_of(const json_t *record)
 {
-    const char *holder = json_string_value(json_object_get(spec_of(record), "holderIdentity"));
-    return holder != NULL ? holder : "";
+    return json_string_or_empty(spec_of(record), "holderIdentity");
 }
 
 static bool same_version(const json_t *a, const json_t *b)
 {
-    const char *in_a =
-        json_string_value(json_object_get(json_object_get(a, "metadata"), "resourceVersion"));
-    const char *in_b =
-        json_string_value(json_object_get(json_object_get(b, "metadata"), "resourceVersion"));
+    const char *in_a = json_string_at(json_object_get(a, "metadata"), "resourceVersion");
+    const char *in_b = json_string_at(json_object_get(b, "metadata"), "resourceVersion");
     return in_a != NULL && in_b != NULL && strcmp(in_a, in_b) == 0;
 }
 
@@ -102,7 +99,7 @@ static json_t *next_record(const struct kube_lease *lease, const char *holder)
         json_object_set_new(record, "spec", spec);
     }
     bool holder_changes = strcmp(lease->holder, holder) != 0;
-    json_int_t transitions = json_integer_value(json_object_get(spec, "leaseTransitions"));
+    json_int_t transitions = json_int_at(spec, "leaseTransitions");
     json_object_set_new(spec, "holderIdentity", json_string(holder));
     json_object_set_new(spec, "leaseDurationSeconds",
                         json_integer((json_int_t)lease->times.duration_ms / 1000));

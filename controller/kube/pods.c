@@ -12,12 +12,6 @@ enum { TIMESTAMP_RESOLUTION_MS = 1000 }; /* Kubernetes timestamps have a resolut
 
 /* ---- parsing --------------------------------------------------------------------------------- */
 
-static const char *text_at(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static enum component component_of(const json_t *labels)
 {
     static const struct {
@@ -26,7 +20,7 @@ static enum component component_of(const json_t *labels)
     } components[] = { { "data", COMPONENT_DATA },
                        { "witness", COMPONENT_WITNESS },
                        { "controller", COMPONENT_CONTROLLER } };
-    const char *name = text_at(labels, "app.kubernetes.io/component");
+    const char *name = json_string_or_empty(labels, "app.kubernetes.io/component");
     for (size_t i = 0; i < sizeof(components) / sizeof(components[0]); i++)
         if (strcmp(components[i].name, name) == 0)
             return components[i].component;
@@ -38,8 +32,8 @@ static enum component component_of(const json_t *labels)
 static bool has_transitioned(const json_t *status, const json_t *condition)
 {
     struct wall start, changed;
-    return iso_parse(text_at(status, "startTime"), &start) == ISO_OK &&
-           iso_parse(text_at(condition, "lastTransitionTime"), &changed) == ISO_OK &&
+    return iso_parse(json_string_or_empty(status, "startTime"), &start) == ISO_OK &&
+           iso_parse(json_string_or_empty(condition, "lastTransitionTime"), &changed) == ISO_OK &&
            changed.ms - start.ms > TIMESTAMP_RESOLUTION_MS;
 }
 
@@ -51,16 +45,17 @@ static void read_conditions(const json_t *status, struct pod *pod)
      * unreachable node, does not. */
     bool containers = false, has_reason = false;
     json_array_foreach (json_object_get(status, "conditions"), at, condition) {
-        const char *type = text_at(condition, "type");
-        bool holds = strcmp(text_at(condition, "status"), "True") == 0;
+        const char *type = json_string_or_empty(condition, "type");
+        bool holds = strcmp(json_string_or_empty(condition, "status"), "True") == 0;
         if (strcmp(type, "Ready") == 0) {
             pod->ready = holds;
             pod->was_ready = holds || has_transitioned(status, condition);
-            has_reason = text_at(condition, "reason")[0] != '\0';
+            has_reason = json_string_or_empty(condition, "reason")[0] != '\0';
         } else if (strcmp(type, "ContainersReady") == 0) {
             containers = holds;
         } else if (strcmp(type, "PodScheduled") == 0 && !holds) {
-            (void)text_copy(pod->pending, sizeof(pod->pending), text_at(condition, "message"));
+            (void)text_copy(pod->pending, sizeof(pod->pending),
+                            json_string_or_empty(condition, "message"));
         }
     }
     pod->node_unreachable = containers && !pod->ready && !has_reason;
@@ -78,12 +73,12 @@ static bool any_container_running(const json_t *containers)
 
 static void read_addresses(const json_t *status, struct pod *pod)
 {
-    (void)text_copy(pod->address, sizeof(pod->address), text_at(status, "podIP"));
+    (void)text_copy(pod->address, sizeof(pod->address), json_string_or_empty(status, "podIP"));
     bool v6 = strchr(pod->address, ':') != NULL;
     size_t at;
     const json_t *address;
     json_array_foreach (json_object_get(status, "podIPs"), at, address) {
-        const char *ip = text_at(address, "ip");
+        const char *ip = json_string_or_empty(address, "ip");
         if ((strchr(ip, ':') != NULL) != v6)
             (void)text_copy(pod->secondary_address, sizeof(pod->secondary_address), ip);
     }
@@ -104,11 +99,13 @@ static void read_claims(const json_t *spec, struct pod *pod)
     size_t at;
     const json_t *volume;
     json_array_foreach (json_object_get(spec, "volumes"), at, volume) {
-        pod->password_files |= strcmp(text_at(volume, "name"), "pgvigil-passwords") == 0;
-        const char *name = text_at(json_object_get(volume, "persistentVolumeClaim"), "claimName");
+        pod->password_files |=
+            strcmp(json_string_or_empty(volume, "name"), "pgvigil-passwords") == 0;
+        const char *name =
+            json_string_or_empty(json_object_get(volume, "persistentVolumeClaim"), "claimName");
         /* Never truncate a name, because the result could name another claim. */
         bool fits = names.len + strlen(name) + 2 < sizeof(pod->claims);
-        if (fits && is_own_claim(name, text_at(volume, "name"), pod->name))
+        if (fits && is_own_claim(name, json_string_or_empty(volume, "name"), pod->name))
             text_addf(&names, "%s%s", names.len > 0 ? " " : "", name);
     }
     (void)text_copy(pod->claims, sizeof(pod->claims), text_str(&names));
@@ -121,7 +118,7 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     const json_t *metadata = json_object_get(object, "metadata");
     const json_t *labels = json_object_get(metadata, "labels");
     const json_t *status = json_object_get(object, "status");
-    const char *phase = text_at(status, "phase");
+    const char *phase = json_string_or_empty(status, "phase");
     struct json_reader reader = { .object = metadata, .name = "pod: metadata" };
     const char *version;
     enum err_code code = json_copy_string(reader, "name", pod.name, sizeof(pod.name), err);
@@ -133,12 +130,13 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
         return code;
     pod.version = strtoll(version, NULL, 10);
     pod.component = component_of(labels);
-    (void)text_copy(pod.namespace, sizeof(pod.namespace), text_at(metadata, "namespace"));
-    (void)text_copy(pod.label, sizeof(pod.label), text_at(labels, label_key));
+    (void)text_copy(pod.namespace, sizeof(pod.namespace),
+                    json_string_or_empty(metadata, "namespace"));
+    (void)text_copy(pod.label, sizeof(pod.label), json_string_or_empty(labels, label_key));
     (void)text_copy(pod.revision, sizeof(pod.revision),
-                    text_at(labels, "controller-revision-hash"));
+                    json_string_or_empty(labels, "controller-revision-hash"));
     const json_t *spec = json_object_get(object, "spec");
-    (void)text_copy(pod.node, sizeof(pod.node), text_at(spec, "nodeName"));
+    (void)text_copy(pod.node, sizeof(pod.node), json_string_or_empty(spec, "nodeName"));
     read_claims(spec, &pod);
     read_addresses(status, &pod);
     read_conditions(status, &pod);
@@ -147,9 +145,9 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
         any_container_running(json_object_get(status, "initContainerStatuses"));
     pod.ended = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
     struct wall created, deadline;
-    if (iso_parse(text_at(metadata, "creationTimestamp"), &created) == ISO_OK)
+    if (iso_parse(json_string_or_empty(metadata, "creationTimestamp"), &created) == ISO_OK)
         pod.created_ms = created.ms;
-    const char *deletion = text_at(metadata, "deletionTimestamp");
+    const char *deletion = json_string_or_empty(metadata, "deletionTimestamp");
     pod.deleting = deletion[0] != '\0';
     if (pod.deleting && iso_parse(deletion, &deadline) == ISO_OK)
         pod.deadline_ms = deadline.ms;

@@ -101,7 +101,7 @@ static void on_read(void *arg, const struct http_result *result)
     auto_json json_t *data = object != NULL ? decode_data(object) : NULL;
     free(secret->version);
     const json_t *metadata = json_object_get(object, "metadata");
-    secret->version = mem_strdup(json_string_value(json_object_get(metadata, "resourceVersion")));
+    secret->version = mem_strdup(json_string_at(metadata, "resourceVersion"));
     auto_json json_t *updates = secret->spec.fn(secret->spec.arg, data);
     if (updates == NULL)
         call_done(secret, data, NULL);

@@ -189,8 +189,7 @@ static enum err_code process_page(struct kube_watch *watch, const struct http_re
     const json_t *item;
     json_array_foreach (items, at, item)
         watch->spec.fn(watch->spec.arg, KUBE_CHANGE_PUT, item);
-    const char *next =
-        json_string_value(json_object_get(json_object_get(list, "metadata"), "continue"));
+    const char *next = json_string_at(json_object_get(list, "metadata"), "continue");
     free(watch->cursor);
     watch->cursor = next != NULL && next[0] != '\0' ? mem_strdup(next) : NULL;
     *ret_last = watch->cursor == NULL;

@@ -12,27 +12,15 @@ const char *const level_names[] = { [LEVEL_SKIPPED] = "skipped",
                                     [LEVEL_WARNING] = "warning",
                                     [LEVEL_CRITICAL] = "critical" };
 
-json_t *value_at(const json_t *object, const char *path)
-{
-    size_t len = strcspn(path, ".");
-    json_t *value = json_object_getn(object, path, len);
-    return path[len] == '\0' ? value : value_at(value, path + len + 1);
-}
-
 const char *text_at(const json_t *object, const char *path)
 {
-    const char *text = json_string_value(value_at(object, path));
+    const char *text = json_string_value(json_at_path(object, path));
     return text != NULL ? text : "";
 }
 
 bool true_at(const json_t *object, const char *path)
 {
-    return json_is_true(value_at(object, path));
-}
-
-int64_t number_at(const json_t *object, const char *path)
-{
-    return json_integer_value(value_at(object, path));
+    return json_is_true(json_at_path(object, path));
 }
 
 const char *name_of(const json_t *member)
@@ -101,7 +89,7 @@ void check_skip(struct check *check, const char *why)
 
 bool check_answered(struct check *check, const json_t *member)
 {
-    if (value_at(member, "status") != NULL)
+    if (json_at_path(member, "status") != NULL)
         return true;
     check_add(check,
               (struct finding){ LEVEL_UNKNOWN, "blocked", name_of(member),
@@ -122,7 +110,7 @@ bool check_running(struct check *check, const json_t *member)
 
 const json_t *check_details(struct check *check, const json_t *member)
 {
-    const json_t *details = value_at(member, "status.details");
+    const json_t *details = json_at_path(member, "status.details");
     if (check_answered(check, member) && details == NULL)
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", name_of(member),
@@ -140,7 +128,7 @@ const json_t *check_primary_details(struct check *check)
         return NULL;
     }
     const json_t *details = check_details(check, check->primary);
-    if (details == NULL || value_at(details, "settings") != NULL)
+    if (details == NULL || json_at_path(details, "settings") != NULL)
         return details;
     check_add(check, unknown, "the primary has not read the cluster's settings from etcd");
     return NULL;

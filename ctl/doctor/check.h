@@ -32,12 +32,9 @@ bool check_running(struct check *check, const json_t *member);
 const json_t *check_details(struct check *check, const json_t *member);
 const json_t *check_primary_details(struct check *check);
 
-/* A value by its dotted path, such as "status.pgvigil.reason". NULL, "", false or 0 if it is
- * absent. */
-json_t *value_at(const json_t *object, const char *path);
+/* A value by its dotted path, such as "status.pgvigil.reason". "" or false if it is absent. */
 const char *text_at(const json_t *object, const char *path);
 bool true_at(const json_t *object, const char *path);
-int64_t number_at(const json_t *object, const char *path);
 
 const char *name_of(const json_t *member);
 bool is_running(const json_t *member);

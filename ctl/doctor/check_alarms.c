@@ -70,7 +70,7 @@ void check_add_alarms(struct check *check, const char *id)
     size_t i, j;
     json_t *member, *alarm;
     json_array_foreach (check->members, i, member) {
-        json_array_foreach (value_at(member, "status.pgvigil.alarms"), j, alarm) {
+        json_array_foreach (json_at_path(member, "status.pgvigil.alarms"), j, alarm) {
             const char *code = text_at(alarm, "code");
             const struct known_alarm *kind = find_alarm(code);
             if (strcmp(kind->check, id) != 0)
@@ -91,7 +91,7 @@ void check_other_alarms(struct check *check)
     json_array_foreach (check->members, i, member) {
         const char *uncoded = text_at(member, "status.pgvigil.alarm"); /* from an older version */
         if (check_answered(check, member) && uncoded[0] != '\0' &&
-            value_at(member, "status.pgvigil.alarms") == NULL)
+            json_at_path(member, "status.pgvigil.alarms") == NULL)
             check_add(check,
                       (struct finding){ LEVEL_WARNING, "alarm", name_of(member),
                                         "Read the member's sidecar log." },

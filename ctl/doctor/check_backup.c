@@ -9,34 +9,34 @@ static void summarize(struct check *check, const json_t *backup)
 {
     char last[CTL_UTC_MAX], from[CTL_UTC_MAX], until[CTL_UTC_MAX];
     text_addf(&check->summary, "last backup %s; recoverable from %s to %s",
-              ctl_utc(number_at(backup, "last.stop"), last),
-              ctl_utc(number_at(backup, "recoverable_from"), from),
-              ctl_utc(number_at(backup, "recoverable_until"), until));
+              ctl_utc(json_int_at_path(backup, "last.stop"), last),
+              ctl_utc(json_int_at_path(backup, "recoverable_from"), from),
+              ctl_utc(json_int_at_path(backup, "recoverable_until"), until));
     if (true_at(backup, "verification.ok"))
         text_addf(&check->summary, "; verified %s in %" PRId64 " s",
-                  ctl_utc(number_at(backup, "verification.time"), last),
-                  number_at(backup, "verification.duration_seconds"));
+                  ctl_utc(json_int_at_path(backup, "verification.time"), last),
+                  json_int_at_path(backup, "verification.duration_seconds"));
 }
 
 void check_backup(struct check *check)
 {
     char due[CTL_UTC_MAX];
     const json_t *details = check_primary_details(check);
-    const json_t *backup = value_at(details, "backup");
-    int64_t next_s = number_at(backup, "next.time");
+    const json_t *backup = json_at_path(details, "backup");
+    int64_t next_s = json_int_at_path(backup, "next.time");
     if (details == NULL)
         return;
     if (backup == NULL)
         check_skip(check, "backups are not enabled");
     else if (is_standby_leader(check->primary))
         check_skip(check, "a standby cluster takes no backups");
-    else if (value_at(backup, "recoverable_from") == NULL)
+    else if (json_at_path(backup, "recoverable_from") == NULL)
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "no-backup", NULL,
                                     "Run \"pgvigilctl backup\", which waits for one or shows why "
                                     "it fails." },
                   "no backup is known from which the cluster can be recovered");
-    else if (next_s != 0 && number_at(backup, "time") - next_s > OVERDUE_S)
+    else if (next_s != 0 && json_int_at_path(backup, "time") - next_s > OVERDUE_S)
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "backup-overdue", NULL,
                                     "See \"pgvigilctl backup list\" and the log of "

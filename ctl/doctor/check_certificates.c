@@ -11,7 +11,8 @@ enum { DAY_S = 86400, NOTICE_S = 30 * DAY_S };
 static int64_t notice_period(const json_t *certificate)
 {
     int64_t sixth =
-        (number_at(certificate, "not_after") - number_at(certificate, "not_before")) / 6;
+        (json_int_at_path(certificate, "not_after") - json_int_at_path(certificate, "not_before")) /
+        6;
     return sixth < NOTICE_S ? sixth : NOTICE_S;
 }
 
@@ -28,14 +29,15 @@ static void check_certificate(struct check *check, const json_t *certificate)
     static const char renew[] =
         "Renew it, then run \"pgvigilctl reload\" or send SIGHUP to the sidecar.";
     char date[CLOCK_ISO_MAX];
-    const char *member = json_string_value(value_at(certificate, "member"));
-    int64_t now = number_at(check->survey, "now"), from = number_at(certificate, "not_before"),
-            until = number_at(certificate, "not_after");
+    const char *member = json_string_value(json_at_path(certificate, "member"));
+    int64_t now = json_int_at_path(check->survey, "now"),
+            from = json_int_at_path(certificate, "not_before"),
+            until = json_int_at_path(certificate, "not_after");
     auto_text struct text what = text_new(LIMIT_LOG_LINE);
     text_addf(&what, "the %s certificate %s%s%s(%s)", text_at(certificate, "kind"),
               member != NULL ? "of " : "", member != NULL ? member : "", member != NULL ? " " : "",
               text_at(certificate, "where"));
-    if (value_at(certificate, "error") != NULL)
+    if (json_at_path(certificate, "error") != NULL)
         check_add(
             check,
             (struct finding){ LEVEL_UNKNOWN, "not-checked", member,
@@ -66,17 +68,18 @@ void check_certificates(struct check *check)
         external_tls |= true_at(item, "status.details.etcd.external") &&
                         true_at(item, "status.details.etcd.tls");
     }
-    if (external_tls && value_at(check->survey, "etcd") == NULL)
+    if (external_tls && json_at_path(check->survey, "etcd") == NULL)
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
                                     "Run doctor with -c or -e so that it can ask etcd." },
                   "-d does not reach the certificates of an external etcd");
-    json_array_foreach (value_at(check->survey, "certificates"), i, item) {
+    json_array_foreach (json_at_path(check->survey, "certificates"), i, item) {
         if (true_at(item, "plaintext"))
             continue;
         check_certificate(check, item);
         n++;
-        first = number_at(item, "not_after") < first ? number_at(item, "not_after") : first;
+        first = json_int_at_path(item, "not_after") < first ? json_int_at_path(item, "not_after")
+                                                            : first;
     }
     if (n == 0)
         check_skip(check, "TLS is not in use");

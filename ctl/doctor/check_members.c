@@ -9,7 +9,7 @@ static void check_data_member(struct check *check, const json_t *member)
 {
     const char *name = name_of(member);
     const char *collations = text_at(member, "status.pgvigil.other_collations");
-    if (json_is_false(value_at(member, "status.details.guard_connected")))
+    if (json_is_false(json_at_path(member, "status.details.guard_connected")))
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "guard-disconnected", name,
                                     "Check that the guard (on Kubernetes, the postgres container) "
@@ -35,7 +35,7 @@ static size_t count_answers(const json_t *members)
 {
     size_t n = 0;
     for (size_t i = 0; i < json_array_size(members); i++)
-        n += value_at(json_array_get(members, i), "status") != NULL;
+        n += json_at_path(json_array_get(members, i), "status") != NULL;
     return n;
 }
 
@@ -50,7 +50,7 @@ void check_members(struct check *check)
                                     "-d http://HOST:8008." },
                   "no member of the cluster was found");
     json_array_foreach (check->members, i, member) {
-        if (value_at(member, "status") == NULL)
+        if (json_at_path(member, "status") == NULL)
             check_add(check,
                       (struct finding){ answered > 0 ? LEVEL_WARNING : LEVEL_CRITICAL,
                                         "unreachable", name_of(member),
@@ -70,8 +70,8 @@ void check_members(struct check *check)
  * read. */
 static const char *leader_key_holder(const struct check *check)
 {
-    const json_t *etcd = value_at(check->survey, "etcd");
-    if (etcd != NULL && value_at(etcd, "error") == NULL)
+    const json_t *etcd = json_at_path(check->survey, "etcd");
+    if (etcd != NULL && json_at_path(etcd, "error") == NULL)
         return text_at(etcd, "leader");
     size_t i;
     json_t *member;
@@ -85,7 +85,7 @@ static void report_no_primary(struct check *check)
 {
     const char *leader = leader_key_holder(check);
     const json_t *holder = leader != NULL ? roster_find(check->members, leader) : NULL;
-    if (holder != NULL && value_at(holder, "status") == NULL) {
+    if (holder != NULL && json_at_path(holder, "status") == NULL) {
         check_add(
             check,
             (struct finding){ LEVEL_CRITICAL, "leader-unreachable", leader,
@@ -98,7 +98,7 @@ static void report_no_primary(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        if (value_at(member, "status") != NULL && !true_at(member, "witness"))
+        if (json_at_path(member, "status") != NULL && !true_at(member, "witness"))
             text_addf(&reasons, "; %s reports: %s", name_of(member),
                       text_at(member, "status.pgvigil.reason"));
     check_add(
@@ -112,7 +112,7 @@ static void report_no_primary(struct check *check)
 
 static bool may_fail_over_to(const json_t *member)
 {
-    const json_t *priority = value_at(member, "status.tags.failover_priority");
+    const json_t *priority = json_at_path(member, "status.tags.failover_priority");
     return !true_at(member, "witness") && !true_at(member, "status.tags.nofailover") &&
            !true_at(member, "status.watchdog_failed") &&
            !(json_is_integer(priority) && json_integer_value(priority) <= 0);
@@ -125,7 +125,7 @@ static void check_primary(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member)
         candidates += member != check->primary && may_fail_over_to(member);
-    if (number_at(check->primary, "status.pgvigil.lease_left_ms") <= 0)
+    if (json_int_at_path(check->primary, "status.pgvigil.lease_left_ms") <= 0)
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "no-lease", name,
                                     "Restore its connection to etcd. It stays primary only in "
@@ -171,13 +171,13 @@ void check_leader(struct check *check)
 
 void check_pause(struct check *check)
 {
-    const json_t *stored = value_at(check->survey, "etcd.pause");
+    const json_t *stored = json_at_path(check->survey, "etcd.pause");
     bool known = stored != NULL, paused = json_is_true(stored);
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
         paused |= true_at(member, "status.pause");
-        known |= value_at(member, "status.details.settings") != NULL;
+        known |= json_at_path(member, "status.details.settings") != NULL;
     }
     if (paused)
         check_add(check,
@@ -198,7 +198,7 @@ static void report_restart(struct check *check, const json_t *member)
     auto_text struct text remedy = text_new(LIMIT_FILE);
     const char *parameter;
     json_t *change;
-    json_object_foreach (value_at(member, "status.pending_restart_reason"), parameter, change)
+    json_object_foreach (json_at_path(member, "status.pending_restart_reason"), parameter, change)
         text_addf(&names, "%s%s", names.len > 0 ? ", " : "", parameter);
     text_addf(&remedy, "Run \"pgvigilctl restart %s\"%s.", name_of(member),
               is_primary(member) ? " after the standbys; it interrupts writes" : "");

@@ -21,10 +21,10 @@ static struct tally tally_members(const json_t *members)
     size_t i;
     json_t *member;
     json_array_foreach (members, i, member) {
-        const json_t *reachable = value_at(member, "status.details.etcd.reachable");
+        const json_t *reachable = json_at_path(member, "status.details.etcd.reachable");
         tally.n_reachable += json_is_true(reachable);
         tally.n_unreachable += json_is_false(reachable);
-        tally.voters += value_at(member, "etcd_url") != NULL;
+        tally.voters += json_at_path(member, "etcd_url") != NULL;
         tally.external |= true_at(member, "status.details.etcd.external");
     }
     return tally;
@@ -48,7 +48,7 @@ static void check_endpoint(struct check *check, const json_t *endpoint, bool quo
     const struct finding down = { LEVEL_WARNING, "etcd-member-down", owner,
                                   "Start it or repair its network. Do not stop another etcd member "
                                   "until it is back." };
-    if (value_at(endpoint, "error") != NULL)
+    if (json_at_path(endpoint, "error") != NULL)
         check_add(check, down, "etcd%s%s does not answer: %s", owner != NULL ? " on " : "",
                   owner != NULL ? owner : "", text_at(endpoint, "error"));
     else if (quorum && !true_at(endpoint, "has_leader"))
@@ -73,7 +73,7 @@ static void check_one_cluster(struct check *check, const json_t *endpoints)
     size_t i;
     json_t *endpoint;
     json_array_foreach (endpoints, i, endpoint) {
-        if (value_at(endpoint, "cluster") == NULL)
+        if (json_at_path(endpoint, "cluster") == NULL)
             continue;
         first = first != NULL ? first : endpoint;
         if (strcmp(text_at(first, "cluster"), text_at(endpoint, "cluster")) != 0)
@@ -90,12 +90,12 @@ static void check_one_cluster(struct check *check, const json_t *endpoints)
 /* True if there is a quorum. */
 static bool check_directly(struct check *check, const json_t *etcd, struct tally tally)
 {
-    const json_t *endpoints = value_at(etcd, "endpoints");
-    bool read = value_at(etcd, "error") == NULL;
+    const json_t *endpoints = json_at_path(etcd, "endpoints");
+    bool read = json_at_path(etcd, "error") == NULL;
     size_t i, answered = 0;
     json_t *endpoint;
     json_array_foreach (endpoints, i, endpoint)
-        answered += value_at(endpoint, "error") == NULL;
+        answered += json_at_path(endpoint, "error") == NULL;
     if (!read && (true_at(etcd, "denied") || (answered == 0 && tally.n_reachable > 0))) {
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
@@ -130,7 +130,7 @@ static bool check_through_members(struct check *check, struct tally tally)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        if (value_at(member, "etcd_url") != NULL)
+        if (json_at_path(member, "etcd_url") != NULL)
             (void)check_answered(check, member);
     text_addf(&check->summary, "etcd has a quorum with %zu voters", tally.voters);
     return tally.n_reachable > 0;
@@ -144,13 +144,13 @@ static void check_member(struct check *check, const json_t *member, bool quorum)
                   (struct finding){ LEVEL_CRITICAL, "etcd-trouble", name,
                                     "Follow the message, and see the member's sidecar log." },
                   "%s reports: %s", name, etcd_error);
-    else if (quorum && json_is_false(value_at(member, "status.pgvigil.etcd_voter")))
+    else if (quorum && json_is_false(json_at_path(member, "status.pgvigil.etcd_voter")))
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "etcd-not-voting", name,
                                     "It joins by itself within a minute; otherwise see its sidecar "
                                     "log. Do not stop another member until then." },
                   "the etcd member of %s is not voting", name);
-    else if (quorum && json_is_false(value_at(member, "status.details.etcd.reachable")))
+    else if (quorum && json_is_false(json_at_path(member, "status.details.etcd.reachable")))
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "etcd-unreachable", name,
                                     "Check the member's network and its etcd settings." },
@@ -159,7 +159,7 @@ static void check_member(struct check *check, const json_t *member, bool quorum)
 
 void check_quorum(struct check *check)
 {
-    const json_t *etcd = value_at(check->survey, "etcd");
+    const json_t *etcd = json_at_path(check->survey, "etcd");
     struct tally tally = tally_members(check->members);
     bool quorum =
         etcd != NULL ? check_directly(check, etcd, tally) : check_through_members(check, tally);

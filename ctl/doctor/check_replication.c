@@ -26,10 +26,10 @@ void check_sync_standby(struct check *check)
         check_skip(check, "synchronous_mode is off; a failover can lose commits");
         return;
     }
-    int64_t n = 0, wanted = number_at(details, "settings.synchronous_node_count");
+    int64_t n = 0, wanted = json_int_at_path(details, "settings.synchronous_node_count");
     size_t i;
     json_t *link;
-    json_array_foreach (value_at(details, "replication"), i, link)
+    json_array_foreach (json_at_path(details, "replication"), i, link)
         if (true_at(link, "sync"))
             text_addf(&check->summary, "%s%s", n++ > 0 ? ", " : "", name_of(link));
     if (true_at(details, "settings.quorum_commit"))
@@ -53,7 +53,7 @@ void check_sync_standby(struct check *check)
 static void report_not_streaming(struct check *check, const json_t *standby)
 {
     auto_text struct text remedy = text_new(LIMIT_FILE);
-    if (value_at(standby, "status") == NULL)
+    if (json_at_path(standby, "status") == NULL)
         text_add(&remedy, "Start the member or repair its network.");
     else
         text_addf(&remedy,
@@ -70,9 +70,10 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
 {
     char size[SIZE_TEXT_MAX];
     const char *name = name_of(standby);
-    const json_t *link = roster_find(value_at(details, "replication"), name);
-    int64_t replay = number_at(link, "replay_lag"), flush = number_at(link, "flush_lag");
-    int64_t failover_limit = number_at(details, "settings.maximum_lag_on_failover");
+    const json_t *link = roster_find(json_at_path(details, "replication"), name);
+    int64_t replay = json_int_at_path(link, "replay_lag"),
+            flush = json_int_at_path(link, "flush_lag");
+    int64_t failover_limit = json_int_at_path(details, "settings.maximum_lag_on_failover");
     const struct finding lagging = { LEVEL_WARNING, "lagging", name,
                                      "If the lag does not shrink, check the standby's disk and "
                                      "network, and queries that block replay." };
@@ -81,9 +82,9 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
                   (struct finding){ LEVEL_WARNING, "replay-paused", name,
                                     "Run SELECT pg_wal_replay_resume() on it." },
                   "WAL replay is paused on %s", name);
-    else if (value_at(link, "replay_lag") == NULL && !true_at(link, "streaming"))
+    else if (json_at_path(link, "replay_lag") == NULL && !true_at(link, "streaming"))
         report_not_streaming(check, standby);
-    else if (value_at(link, "replay_lag") == NULL)
+    else if (json_at_path(link, "replay_lag") == NULL)
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", name, "Run doctor again." },
                   "%s has not reported its position yet", name);
@@ -109,7 +110,7 @@ void check_lag(struct check *check)
     size_t i;
     json_t *member;
     if (is_standby_leader(check->primary) &&
-        value_at(check->primary, "status.replication_state") == NULL)
+        json_at_path(check->primary, "status.replication_state") == NULL)
         check_add(
             check,
             (struct finding){ LEVEL_WARNING, "remote-not-streaming", name_of(check->primary),

@@ -9,7 +9,8 @@ enum { LOW_PERCENT = 10, SLOT_BYTES = 1 << 30 };
 
 static int64_t percent_free(const json_t *volume)
 {
-    return (int64_t)(100.0 * (double)number_at(volume, "free") / (double)number_at(volume, "size"));
+    return (int64_t)(100.0 * (double)json_int_at_path(volume, "free") /
+                     (double)json_int_at_path(volume, "size"));
 }
 
 /* Returns the lowest percentage of free space. */
@@ -21,11 +22,11 @@ static int64_t check_volumes(struct check *check, const json_t *member, const js
         bool expected;
     } volumes[] = { { "data", !true_at(member, "witness") },
                     { "wal", false },
-                    { "etcd", value_at(member, "etcd_url") != NULL } };
+                    { "etcd", json_at_path(member, "etcd_url") != NULL } };
     int64_t lowest = 100;
     for (size_t i = 0; i < sizeof(volumes) / sizeof(volumes[0]); i++) {
-        const json_t *volume = value_at(value_at(details, "volumes"), volumes[i].name);
-        bool measured = number_at(volume, "size") > 0;
+        const json_t *volume = json_at_path(json_at_path(details, "volumes"), volumes[i].name);
+        bool measured = json_int_at_path(volume, "size") > 0;
         int64_t percent = measured ? percent_free(volume) : 100;
         lowest = percent < lowest ? percent : lowest;
         if (!measured && volumes[i].expected)
@@ -52,7 +53,7 @@ void check_disk(struct check *check)
         const json_t *details = check_details(check, member);
         int64_t percent = details != NULL ? check_volumes(check, member, details) : 100;
         lowest = percent < lowest ? percent : lowest;
-        if (number_at(details, "old_data_directories") > 0)
+        if (json_int_at_path(details, "old_data_directories") > 0)
             check_add(check,
                       (struct finding){ LEVEL_WARNING, "old-data", name_of(member),
                                         "Delete them, beside PGDATA, once you no longer need their "
@@ -74,11 +75,11 @@ void check_archive(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member)
         if (details != NULL && !true_at(member, "witness"))
-            pending += number_at(check_details(check, member), "archive_pending");
+            pending += json_int_at_path(check_details(check, member), "archive_pending");
     text_addf(&check->summary, "no archiving alarm; files waiting: %" PRId64, pending);
-    if (number_at(details, "archive_lag_seconds") > 0)
+    if (json_int_at_path(details, "archive_lag_seconds") > 0)
         text_addf(&check->summary, ", for up to %" PRId64 " s",
-                  number_at(details, "archive_lag_seconds"));
+                  json_int_at_path(details, "archive_lag_seconds"));
 }
 
 /* Returns the most WAL that one slot retains. */
@@ -88,8 +89,8 @@ static int64_t check_member_slots(struct check *check, const json_t *member, con
     int64_t most = 0;
     size_t i;
     json_t *slot;
-    json_array_foreach (value_at(details, "slots"), i, slot) {
-        int64_t retained = number_at(slot, "retained");
+    json_array_foreach (json_at_path(details, "slots"), i, slot) {
+        int64_t retained = json_int_at_path(slot, "retained");
         most = retained > most ? retained : most;
         if (retained > SLOT_BYTES)
             check_add(check,

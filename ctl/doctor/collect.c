@@ -134,7 +134,7 @@ static void on_cluster(void *arg, const struct http_result *result)
     json_array_foreach (json_object_get(cluster, "members"), i, entry)
         roster_merge(request->target, entry);
     json_array_foreach (json_object_get(cluster, "witness"), i, entry)
-        roster_merge_key(request->target, ctl_json_string(entry, "name"), entry, true);
+        roster_merge_key(request->target, json_string_or_empty(entry, "name"), entry, true);
     request_done(request);
 }
 
@@ -156,9 +156,9 @@ static void merge_rest_member(struct collector *collector, json_t *named, const 
     for (size_t i = 0; identity != NULL && i < json_array_size(listed); i++)
         roster_merge(collector->members, json_array_get(listed, i));
     if (identity != NULL && ctl->scope == NULL)
-        ctl->scope = mem_strdup(ctl_json_string(identity, "scope"));
+        ctl->scope = mem_strdup(json_string_or_empty(identity, "scope"));
     auto_free char *url = ctl_url(ctl->args.rest, "");
-    const char *name = identity != NULL ? ctl_json_string(identity, "name") : url;
+    const char *name = identity != NULL ? json_string_or_empty(identity, "name") : url;
     json_object_set_new(named, "name", json_string(name));
     json_object_set_new(named, "api_url", json_string(url));
     json_t *member = roster_find(collector->members, name);
@@ -252,9 +252,9 @@ static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
 {
     for (size_t i = 0; i < json_array_size(endpoints); i++) {
         const json_t *endpoint = json_array_get(endpoints, i);
-        if (json_is_true(json_object_get(endpoint, "has_leader")) &&
-            !json_is_true(json_object_get(endpoint, "learner")))
-            etcd_endpoint_prefer(etcd, etcd_endpoint_find(etcd, ctl_json_string(endpoint, "url")));
+        if (json_true_at(endpoint, "has_leader") && !json_true_at(endpoint, "learner"))
+            etcd_endpoint_prefer(etcd,
+                                 etcd_endpoint_find(etcd, json_string_or_empty(endpoint, "url")));
     }
 }
 

@@ -26,7 +26,7 @@ struct probes {
 static json_t *add_entry(json_t *list, const char *kind, const char *member, const char *where)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
-        if (strcmp(ctl_json_string(json_array_get(list, i), "where"), where) == 0)
+        if (strcmp(json_string_or_empty(json_array_get(list, i), "where"), where) == 0)
             return NULL;
     json_t *entry = json_pack("{s:s,s:s*,s:s}", "kind", kind, "member", member, "where", where);
     json_array_append_new(list, entry);
@@ -83,14 +83,14 @@ static void probe_url(struct probes *probes, const char *kind, const char *membe
 
 static void probe_member(struct probes *probes, const json_t *member)
 {
-    const char *name = ctl_json_string(member, "name"), *host = ctl_json_string(member, "host");
-    probe_url(probes, "REST", name, ctl_json_string(member, "api_url"));
-    probe_url(probes, "etcd", name, ctl_json_string(member, "etcd_url"));
-    if (json_object_get(member, "status") == NULL ||
-        json_is_true(json_object_get(member, "witness")))
+    const char *name = json_string_or_empty(member, "name"),
+               *host = json_string_or_empty(member, "host");
+    probe_url(probes, "REST", name, json_string_or_empty(member, "api_url"));
+    probe_url(probes, "etcd", name, json_string_or_empty(member, "etcd_url"));
+    if (json_object_get(member, "status") == NULL || json_true_at(member, "witness"))
         return;
     char port[24];
-    json_int_t number = json_integer_value(json_object_get(member, "port"));
+    json_int_t number = json_int_at(member, "port");
     snprintf(port, sizeof(port), "%" JSON_INTEGER_FORMAT, number != 0 ? number : 5432);
     if (host[0] != '\0')
         probe_server(probes, "PostgreSQL", name, host, port);
@@ -128,7 +128,7 @@ void doctor_collect_certificates(json_t *survey, const struct config *config, in
     json_array_foreach (json_object_get(survey, "members"), i, item)
         probe_member(&probes, item);
     json_array_foreach (json_object_get(json_object_get(survey, "etcd"), "endpoints"), i, item)
-        probe_url(&probes, "etcd", NULL, ctl_json_string(item, "url"));
+        probe_url(&probes, "etcd", NULL, json_string_or_empty(item, "url"));
     for (i = 0; i < probes.n; i++) {
         struct tls_result result = tls_probe_finish(probes.running[i].probe);
         set_result(probes.running[i].entry, &result);

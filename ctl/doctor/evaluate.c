@@ -51,7 +51,7 @@ static json_t *summary_of(const struct check *check)
 
 json_t *doctor_evaluate(const json_t *survey)
 {
-    const json_t *members = value_at(survey, "members");
+    const json_t *members = json_at_path(survey, "members");
     json_t *results = json_array();
     enum level worst = LEVEL_OK;
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {

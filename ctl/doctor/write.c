@@ -17,7 +17,7 @@ static void write_check(struct text *to, const json_t *check)
     const char *label = text_at(check, "status"), *id = text_at(check, "id");
     for (size_t i = 0; i < sizeof(labels) / sizeof(labels[0]); i++)
         label = has_status(check, labels[i][0]) ? labels[i][1] : label;
-    const json_t *findings = value_at(check, "findings");
+    const json_t *findings = json_at_path(check, "findings");
     if (json_array_size(findings) == 0)
         text_addf(to, "%-9s %-16s %s\n", label, id, text_at(check, "summary"));
     for (size_t i = 0; i < json_array_size(findings); i++) {
@@ -35,7 +35,7 @@ static void write_pretty(struct text *to, const json_t *report)
 {
     size_t i, critical = 0, warning = 0, unknown = 0;
     json_t *check;
-    json_array_foreach (value_at(report, "checks"), i, check) {
+    json_array_foreach (json_at_path(report, "checks"), i, check) {
         write_check(to, check);
         critical += has_status(check, "critical");
         warning += has_status(check, "warning");
@@ -54,11 +54,11 @@ static void write_tsv(struct text *to, const json_t *report)
     size_t i, j;
     json_t *check, *finding;
     text_add(to, "Check\tStatus\tCode\tMember\tMessage\tRemedy\n");
-    json_array_foreach (value_at(report, "checks"), i, check) {
-        if (json_array_size(value_at(check, "findings")) == 0)
+    json_array_foreach (json_at_path(report, "checks"), i, check) {
+        if (json_array_size(json_at_path(check, "findings")) == 0)
             text_addf(to, "%s\t%s\t\t\t%s\t\n", text_at(check, "id"), text_at(check, "status"),
                       text_at(check, "summary"));
-        json_array_foreach (value_at(check, "findings"), j, finding)
+        json_array_foreach (json_at_path(check, "findings"), j, finding)
             text_addf(to, "%s\t%s\t%s\t%s\t%s\t%s\n", text_at(check, "id"),
                       text_at(finding, "status"), text_at(finding, "code"),
                       text_at(finding, "member"), text_at(finding, "message"),

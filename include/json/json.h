@@ -24,6 +24,16 @@ void json_setup(void);
 enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t **ret_json,
                          struct err *err);
 
+/* Lookups that cannot fail. They return NULL, "", 0 or false if `object` is not an object, lacks the
+ * key, or has a value of another type there. Strings are borrowed from the object. */
+const char *json_string_at(const json_t *object, const char *key);
+const char *json_string_or_empty(const json_t *object, const char *key);
+json_int_t json_int_at(const json_t *object, const char *key);
+bool json_true_at(const json_t *object, const char *key);
+/* The same for a dotted path through nested objects, such as "restapi.listen". Borrowed. */
+json_t *json_at_path(const json_t *object, const char *path);
+int64_t json_int_at_path(const json_t *object, const char *path);
+
 struct json_reader {
     const json_t *object; /* borrowed; every getter fails if it is not an object */
     const char *name;     /* borrowed; for error messages, such as "members/a" */

@@ -92,9 +92,6 @@ enum err_code option_set(const struct option *option, void *base, const json_t *
 /* Frees what the fields own. */
 void option_done(struct option_table table, void *base);
 
-/* The value at a dotted path in a tree; NULL when it is absent. Borrowed. */
-json_t *option_get(json_t *tree, const char *path);
-
 /* Adds the warning "<name>: <path>: unknown, ignored" for each key of `tree` that is not in the
  * table. Also warns about options that may not be set in the source `where`. */
 void option_check_unknown(struct option_table table, const json_t *tree, unsigned where,

@@ -5,12 +5,7 @@
 
 #include "base/mem.h"
 #include "base/url.h"
-
-static const char *get_string(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
+#include "json/json.h"
 
 /* Adds the host and port of a URL such as "postgres://host:port/db" or
  * "postgres://[::1]:port/db". */
@@ -28,8 +23,9 @@ static const char *published_role(const struct cluster_facts *facts, const char 
                                   const json_t *member)
 {
     if (strcmp(facts->leader, name) == 0)
-        return strcmp(get_string(member, "role"), "standby_leader") == 0 ? "standby_leader"
-                                                                         : "leader";
+        return strcmp(json_string_or_empty(member, "role"), "standby_leader") == 0
+                   ? "standby_leader"
+                   : "leader";
     bool sync = facts->sync != NULL && sync_in_force(facts->sync) &&
                 names_has(&facts->sync->standbys, name);
     if (!sync)
@@ -61,14 +57,15 @@ json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
     json_t *entry = json_object();
     const char *role = published_role(facts, name, member);
     bool leader = strcmp(role, "leader") == 0;
-    const char *state = leader ? "" : get_string(member, "replication_state");
+    const char *state = leader ? "" : json_string_or_empty(member, "replication_state");
     json_object_set_new(entry, "name", json_string(name));
     json_object_set_new(entry, "role", json_string(role));
-    json_object_set_new(entry, "state",
-                        json_string(state[0] != '\0' ? state : get_string(member, "state")));
+    json_object_set_new(
+        entry, "state",
+        json_string(state[0] != '\0' ? state : json_string_or_empty(member, "state")));
     if (json_object_get(member, "api_url") != NULL)
         json_object_set(entry, "api_url", json_object_get(member, "api_url"));
-    add_address(entry, get_string(member, "conn_url"));
+    add_address(entry, json_string_or_empty(member, "conn_url"));
     for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++)
         if (json_object_get(member, copied[i]) != NULL)
             json_object_set(entry, copied[i], json_object_get(member, copied[i]));
@@ -93,20 +90,21 @@ json_t *cluster_witness_json(const char *name, const json_t *witness)
 
 void cluster_add_schedule(json_t *cluster, const json_t *failover)
 {
-    if (get_string(failover, "scheduled_at")[0] == '\0')
+    if (json_string_or_empty(failover, "scheduled_at")[0] == '\0')
         return;
     json_t *entry = json_object();
     json_object_set(entry, "at", json_object_get(failover, "scheduled_at"));
-    if (get_string(failover, "leader")[0] != '\0')
+    if (json_string_or_empty(failover, "leader")[0] != '\0')
         json_object_set(entry, "from", json_object_get(failover, "leader"));
-    if (get_string(failover, "member")[0] != '\0')
+    if (json_string_or_empty(failover, "member")[0] != '\0')
         json_object_set(entry, "to", json_object_get(failover, "member"));
     json_object_set_new(cluster, "scheduled_switchover", entry);
 }
 
 static int compare_member_names(const void *a, const void *b)
 {
-    return strcmp(get_string(*(json_t *const *)a, "name"), get_string(*(json_t *const *)b, "name"));
+    return strcmp(json_string_or_empty(*(json_t *const *)a, "name"),
+                  json_string_or_empty(*(json_t *const *)b, "name"));
 }
 
 void cluster_sort_members(json_t *members)

@@ -77,12 +77,12 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
                                       struct err *err)
 {
     struct pooler_answer answer = {
-        .login_ready = json_is_true(json_object_get(json, "login_ready")),
-        .verified_tls = json_is_true(json_object_get(json, "verified_tls")),
+        .login_ready = json_true_at(json, "login_ready"),
+        .verified_tls = json_true_at(json, "verified_tls"),
         .report = {
-            .server = server_from_name(json_string_value(json_object_get(json, "server"))),
-            .pause = json_integer_value(json_object_get(json, "pause")),
-            .leader_revision = json_integer_value(json_object_get(json, "leader_revision")),
+            .server = server_from_name(json_string_at(json, "server")),
+            .pause = json_int_at(json, "pause"),
+            .leader_revision = json_int_at(json, "leader_revision"),
         },
     };
     const struct text_field fields[] = {

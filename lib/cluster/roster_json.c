@@ -8,15 +8,9 @@
 
 enum { ROSTER_MAX = 2 * LIMIT_MEMBERS };
 
-static const char *get_string(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static bool is_registered(const json_t *entry)
 {
-    return json_is_true(json_object_get(entry, "registered"));
+    return json_true_at(entry, "registered");
 }
 
 /* The length of a URL without its path. */
@@ -30,18 +24,18 @@ static size_t origin_length(const char *url)
 json_t *roster_find(const json_t *roster, const char *name)
 {
     for (size_t i = 0; i < json_array_size(roster); i++)
-        if (strcmp(get_string(json_array_get(roster, i), "name"), name) == 0)
+        if (strcmp(json_string_or_empty(json_array_get(roster, i), "name"), name) == 0)
             return json_array_get(roster, i);
     return NULL;
 }
 
 static json_t *find_alias(const json_t *roster, const json_t *entry)
 {
-    const char *url = get_string(entry, "api_url");
+    const char *url = json_string_or_empty(entry, "api_url");
     size_t len = origin_length(url);
     for (size_t i = 0; len > 0 && i < json_array_size(roster); i++) {
         json_t *other = json_array_get(roster, i);
-        const char *other_url = get_string(other, "api_url");
+        const char *other_url = json_string_or_empty(other, "api_url");
         if (origin_length(other_url) == len && strncmp(url, other_url, len) == 0 &&
             !(is_registered(entry) && is_registered(other)))
             return other;
@@ -53,9 +47,9 @@ void roster_merge(json_t *roster, const json_t *entry)
 {
     static const char *const keys[] = { "name",    "api_url",    "host",    "port",
                                         "witness", "registered", "etcd_url" };
-    if (get_string(entry, "name")[0] == '\0')
+    if (json_string_or_empty(entry, "name")[0] == '\0')
         return;
-    json_t *known = roster_find(roster, get_string(entry, "name"));
+    json_t *known = roster_find(roster, json_string_or_empty(entry, "name"));
     if (known == NULL)
         known = find_alias(roster, entry);
     if (known == NULL && json_array_size(roster) >= ROSTER_MAX)
@@ -91,7 +85,7 @@ void roster_set_error(json_t *entry, const char *error)
 
 json_t *roster_url(json_t *entry)
 {
-    const char *url = get_string(entry, "api_url");
+    const char *url = json_string_or_empty(entry, "api_url");
     if (url[0] != '\0')
         return json_sprintf("%.*s" ROSTER_PATH, (int)origin_length(url), url);
     roster_set_error(entry, "it is not registered in etcd, so its address is unknown");
@@ -103,13 +97,13 @@ static enum err_code check_identity(const json_t *entry, const char *scope, cons
                                     struct err *err)
 {
     const json_t *identity = json_object_get(status, "patroni");
-    const char *name = get_string(identity, "name");
+    const char *name = json_string_or_empty(identity, "name");
     if (name[0] == '\0')
         return err_set(err, ERR_PROTOCOL, "the reply is not a member's status");
-    if (scope != NULL && strcmp(get_string(identity, "scope"), scope) != 0)
+    if (scope != NULL && strcmp(json_string_or_empty(identity, "scope"), scope) != 0)
         return err_set(err, ERR_CONFLICT, "its address is used by cluster %s",
-                       get_string(identity, "scope"));
-    if (is_registered(entry) && strcmp(name, get_string(entry, "name")) != 0)
+                       json_string_or_empty(identity, "scope"));
+    if (is_registered(entry) && strcmp(name, json_string_or_empty(entry, "name")) != 0)
         return err_set(err, ERR_CONFLICT, "its address is used by member %s", name);
     return ERR_OK;
 }
@@ -126,7 +120,7 @@ void roster_record_reply(json_t *entry, const char *scope, int http_status, cons
         return;
     }
     json_object_set(entry, "status", status);
-    if (json_is_true(json_object_get(json_object_get(status, "pgvigil"), "witness")))
+    if (json_true_at(json_object_get(status, "pgvigil"), "witness"))
         json_object_set_new(entry, "witness", json_true());
 }
 
@@ -135,7 +129,7 @@ void roster_merge_aliases(json_t *roster)
     for (size_t i = json_array_size(roster); i-- > 0;) {
         json_t *entry = json_array_get(roster, i);
         const json_t *identity = json_object_get(json_object_get(entry, "status"), "patroni");
-        json_t *member = roster_find(roster, get_string(identity, "name"));
+        json_t *member = roster_find(roster, json_string_or_empty(identity, "name"));
         if (member == NULL || member == entry)
             continue;
         json_object_update_missing(member, entry);

@@ -44,7 +44,7 @@ static enum err_code read_object(const json_t *object, struct status *status, st
     if (code != ERR_OK)
         return code;
     status->optime = (lsn_t)optime;
-    status->slot_sync = json_is_true(json_object_get(object, SLOT_SYNC));
+    status->slot_sync = json_true_at(object, SLOT_SYNC);
     status_slots_from_json(slots, status);
     read_retain_slots(retain, status);
     return ERR_OK;

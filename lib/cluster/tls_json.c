@@ -18,23 +18,18 @@ void tls_report_to_json(const struct tls_report *report, json_t *key)
                                       report->ca, "rest", report->rest));
 }
 
-static const char *get_string(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 struct tls_report tls_report_from_json(const char *value)
 {
     json_t *key = NULL;
     (void)json_parse(value, strlen(value), "member", &key, NULL);
     const json_t *tls = json_object_get(key, "tls");
     struct tls_report report = { .rest = json_equal(json_object_get(tls, "rest"), json_true()) != 0,
-                                 .https = text_starts_with(get_string(key, "api_url"), "https:") };
+                                 .https = text_starts_with(json_string_or_empty(key, "api_url"),
+                                                           "https:") };
     for (enum tls_stage stage = TLS_STAGE_NONE; stage <= TLS_STAGE_ON; stage++)
-        if (strcmp(get_string(tls, "stage"), stage_names[stage]) == 0)
+        if (strcmp(json_string_or_empty(tls, "stage"), stage_names[stage]) == 0)
             report.stage = stage;
-    (void)text_copy(report.ca, sizeof(report.ca), get_string(tls, "ca"));
+    (void)text_copy(report.ca, sizeof(report.ca), json_string_or_empty(tls, "ca"));
     json_decref(key);
     return report;
 }

@@ -60,7 +60,7 @@ static void on_login(struct etcd_call *login, const struct etcd_outcome *outcome
     struct etcd *etcd = login->etcd;
     struct etcd_call *call;
     etcd->login = NULL;
-    const char *token = json_string_value(json_object_get(reply, "token"));
+    const char *token = json_string_at(reply, "token");
     if (outcome->code == ERR_OK && token != NULL)
         etcd->token = mem_strdup(token);
     else if (outcome->code != ERR_OK && strstr(outcome->error, "authentication is not enabled"))

@@ -142,7 +142,7 @@ enum err_code codec_int(struct json_reader reader, const char *key, int64_t *ret
 enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *ret_value,
                          struct err *err)
 {
-    const char *string = json_string_value(json_object_get(reader.object, key));
+    const char *string = json_string_at(reader.object, key);
     if (string == NULL) {
         int64_t number = 0;
         enum err_code code = codec_int(reader, key, &number, err);

@@ -32,12 +32,12 @@ static void read_error(const json_t *json, const struct http_result *result,
 {
     while (json_is_object(json_object_get(json, "error")))
         json = json_object_get(json, "error");
-    const char *message = json_string_value(json_object_get(json, "message"));
+    const char *message = json_string_at(json, "message");
     const json_t *code = json_object_get(json, "code");
     if (code == NULL)
         code = json_object_get(json, "grpc_code");
     if (message == NULL && code != NULL)
-        message = json_string_value(json_object_get(json, "error"));
+        message = json_string_at(json, "error");
     if (message == NULL) {
         char body[EXCERPT_MAX + 1];
         copy_excerpt(result, body);

@@ -138,7 +138,7 @@ static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
 {
     int64_t compacted = 0;
     (void)codec_int((struct json_reader){ reply, "watch" }, "compact_revision", &compacted, NULL);
-    const char *reason = json_string_value(json_object_get(reply, "cancel_reason"));
+    const char *reason = json_string_at(reply, "cancel_reason");
     if (compacted == 0) {
         reason = reason == NULL ? "cancelled by etcd" : reason;
         fail_watch(watch, codec_classify_failure(0, reason), reason);
@@ -153,11 +153,11 @@ static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
 static void on_reply(struct etcd_watch *watch, const json_t *reply,
                      const struct etcd_header *header)
 {
-    if (json_is_true(json_object_get(reply, "canceled"))) {
+    if (json_true_at(reply, "canceled")) {
         on_cancelled(watch, reply, header);
         return;
     }
-    if (json_is_true(json_object_get(reply, "created"))) {
+    if (json_true_at(reply, "created")) {
         watch->created = true;
         source_disarm(watch->timer);
         notify_owner(watch, &(struct etcd_notification){

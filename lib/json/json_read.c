@@ -22,6 +22,39 @@ enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t
     return ERR_OK;
 }
 
+const char *json_string_at(const json_t *object, const char *key)
+{
+    return json_string_value(json_object_get(object, key));
+}
+
+const char *json_string_or_empty(const json_t *object, const char *key)
+{
+    const char *string = json_string_at(object, key);
+    return string != NULL ? string : "";
+}
+
+json_int_t json_int_at(const json_t *object, const char *key)
+{
+    return json_integer_value(json_object_get(object, key));
+}
+
+bool json_true_at(const json_t *object, const char *key)
+{
+    return json_is_true(json_object_get(object, key));
+}
+
+json_t *json_at_path(const json_t *object, const char *path)
+{
+    size_t len = strcspn(path, ".");
+    json_t *value = json_object_getn(object, path, len);
+    return path[len] == '\0' || value == NULL ? value : json_at_path(value, path + len + 1);
+}
+
+int64_t json_int_at_path(const json_t *object, const char *path)
+{
+    return json_integer_value(json_at_path(object, path));
+}
+
 static enum err_code key_error(struct json_reader reader, const char *key, const char *problem,
                                struct err *err)
 {

@@ -36,7 +36,7 @@ static enum err_code set_fields(struct config *config, const char *name, struct 
     struct option_table table = config_options();
     for (size_t i = 0; i < table.n; i++) {
         const struct option *option = &table.rows[i];
-        const json_t *value = option_get(config->tree, option->path);
+        const json_t *value = json_at_path(config->tree, option->path);
         enum err_code code = option_set(option, config, value, err);
         if (code != ERR_OK)
             return err_wrap(err, "%s: %s", name, option->path);
@@ -154,8 +154,8 @@ struct config *config_free(struct config *config)
 /* A section that is missing from both is equal; json_equal() would report it as different. */
 static bool same_section(const struct config *former, const struct config *config, const char *path)
 {
-    const json_t *one = option_get(former->tree, path);
-    const json_t *other = option_get(config->tree, path);
+    const json_t *one = json_at_path(former->tree, path);
+    const json_t *other = json_at_path(config->tree, path);
     return one == NULL || other == NULL ? one == other : json_equal(one, other) != 0;
 }
 

@@ -6,13 +6,14 @@
 #include "base/url.h"
 #include "config_etcd.h"
 #include "config_tls.h"
+#include "json/json.h"
 
 /* ---- managed members ---------------------------------------------------------------- */
 
 static enum err_code read_url(const json_t *member, size_t i, const char *key, char **ret_url,
                               struct err *err)
 {
-    const char *url = json_string_value(json_object_get(member, key));
+    const char *url = json_string_at(member, key);
     if (url == NULL || url[0] == '\0')
         return err_set(err, ERR_INVALID, "pgvigil.etcd.members: member %zu has no %s", i + 1, key);
     if (strcmp(key, "name") != 0 && !text_starts_with(url, "http://") &&

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "settings/methods.h"
+#include "json/json.h"
 
 bool method_flag(const json_t *section, const char *key)
 {
@@ -19,7 +20,7 @@ static struct method read_method(const json_t *parent, const char *name)
     return (struct method){
         .name = name,
         .section = section,
-        .command = json_string_value(json_object_get(section, "command")),
+        .command = json_string_at(section, "command"),
         .no_params = method_flag(section, "no_params"),
     };
 }

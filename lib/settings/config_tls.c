@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "json/json.h"
 
 static void replace_string(char **field, const char *value)
 {
@@ -56,7 +57,7 @@ enum err_code config_complete_tls(struct config *config, struct err *err)
     struct config_tls *tls = &config->tls;
     const struct config_postgresql *pg = &config->postgresql;
     if (tls->mode == CONFIG_TLS_OFF) {
-        bool forgotten = option_get(config->tree, "pgvigil.tls.mode") == NULL &&
+        bool forgotten = json_at_path(config->tree, "pgvigil.tls.mode") == NULL &&
                          (tls->cert != NULL || tls->key != NULL || tls->ca != NULL);
         return forgotten ? err_set(err, ERR_INVALID,
                                    "pgvigil.tls.mode: missing; set it to require, auto or off")

@@ -24,18 +24,6 @@ void option_set_defaults(struct option_table table, void *base)
     }
 }
 
-json_t *option_get(json_t *tree, const char *path)
-{
-    while (tree != NULL) {
-        size_t len = strcspn(path, ".");
-        tree = json_object_getn(tree, path, len);
-        if (path[len] == '\0')
-            return tree;
-        path += len + 1;
-    }
-    return NULL;
-}
-
 /* Is there a row below this path? */
 static bool is_section(struct option_table table, const char *path)
 {

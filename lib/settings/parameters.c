@@ -89,7 +89,7 @@ static bool lower_name(const char *name, char ret_name[LIMIT_NAME])
 
 static const char *last_valid(const struct builder *builder, const char *name)
 {
-    return json_string_value(json_object_get(builder->node->last_valid, name));
+    return json_string_at(builder->node->last_valid, name);
 }
 
 /* In synchronous mode, only pgvigil may set synchronous_standby_names (S2). */

@@ -50,7 +50,7 @@ static void apply_local_overrides(json_t *tree, json_t *file)
     }
     for (size_t i = 0; i < table.n; i++) {
         const struct option *option = &table.rows[i];
-        json_t *local_value = option->where & OPTION_FILE ? option_get(file, option->path) : NULL;
+        json_t *local_value = option->where & OPTION_FILE ? json_at_path(file, option->path) : NULL;
         if (local_value == NULL || json_is_null(local_value))
             continue;
         const char *key = strchr(option->path, '.') + 1;
@@ -92,7 +92,7 @@ static enum err_code set_fields(struct settings *settings, json_t *tree, const c
     struct option_table table = settings_options();
     for (size_t i = 0; i < table.n; i++) {
         const struct option *option = &table.rows[i];
-        const json_t *value = option_get(tree, option->path);
+        const json_t *value = json_at_path(tree, option->path);
         enum err_code code = !option->unsupported && is_number(option)
                                  ? set_number(option, settings, value, warnings, err)
                                  : option_set(option, settings, value, err);
@@ -185,7 +185,7 @@ static enum err_code build_settings(struct settings *settings, const json_t *dcs
     if (!json_is_object(tree))
         return err_set(err, ERR_INVALID, "config: expected a mapping of settings");
     rename_aliases(tree);
-    if (json_is_true(json_object_get(tree, "isolated")))
+    if (json_true_at(tree, "isolated"))
         (void)json_object_del(tree, "standby_cluster");
     option_check_unknown(option_table(), tree, OPTION_DCS, "config", warnings);
     settings->dcs_parameters = object_at(tree, "postgresql", "parameters");

@@ -53,11 +53,6 @@ enum err_code settings_parse(const char *text, size_t len, json_t **ret_config, 
 
 /* ---- one entry ---- */
 
-static json_t *value_at(const json_t *tree, const char *path)
-{
-    return tree != NULL ? option_get((json_t *)(uintptr_t)tree, path) : NULL;
-}
-
 /* A path has at most one dot. NULL removes the entry. */
 static void set_at(json_t *tree, const char *path, const json_t *value)
 {
@@ -143,7 +138,7 @@ bool settings_standby_is_valid(const json_t *config)
 {
     struct err err;
     for (const char *const *path = role_paths; *path != NULL; path++)
-        if (check_entry(*path, value_at(config, *path), &err) != ERR_OK)
+        if (check_entry(*path, json_at_path(config, *path), &err) != ERR_OK)
             return false;
     return true;
 }
@@ -166,8 +161,9 @@ static bool has_last_valid_value(const json_t *last, const char *path)
     struct err err;
     text_copy(section, sizeof(section), path);
     section[strcspn(section, ".")] = '\0';
-    return json_is_object(last) && check_entry(section, value_at(last, section), &err) == ERR_OK &&
-           check_entry(path, value_at(last, path), &err) == ERR_OK;
+    return json_is_object(last) &&
+           check_entry(section, json_at_path(last, section), &err) == ERR_OK &&
+           check_entry(path, json_at_path(last, path), &err) == ERR_OK;
 }
 
 static void add_problem(struct settings_repair *repair, const char *path, const json_t *value,
@@ -206,13 +202,13 @@ static const char *apply_safe_value(struct settings_repair *repair, const char *
 static void repair_entry(struct settings_repair *repair, const char *path, const json_t *last)
 {
     struct err err;
-    auto_json json_t *value = json_incref(value_at(repair->usable, path));
+    auto_json json_t *value = json_incref(json_at_path(repair->usable, path));
     if (check_entry(path, value, &err) == ERR_OK)
         return;
     const char *outcome = kept;
     if (has_last_valid_value(last, path)) {
-        set_at(repair->usable, path, value_at(last, path));
-        set_at(repair->known, path, value_at(last, path));
+        set_at(repair->usable, path, json_at_path(last, path));
+        set_at(repair->known, path, json_at_path(last, path));
     } else {
         outcome = apply_safe_value(repair, path);
     }
@@ -239,7 +235,7 @@ static enum err_code check_parameter(const char *source, const char *name, const
 
 static void repair_parameters(struct settings_repair *repair, const json_t *last)
 {
-    json_t *usable = value_at(repair->usable, PARAMETERS);
+    json_t *usable = json_at_path(repair->usable, PARAMETERS);
     auto_json json_t *stored = json_copy(usable);
     const char *name;
     json_t *value;
@@ -247,7 +243,7 @@ static void repair_parameters(struct settings_repair *repair, const json_t *last
         struct err err, ignored;
         if (check_parameter("config", name, value, &err) == ERR_OK)
             continue;
-        json_t *former = json_object_get(value_at(last, PARAMETERS), name);
+        json_t *former = json_object_get(json_at_path(last, PARAMETERS), name);
         bool known = former != NULL && check_parameter("", name, former, &ignored) == ERR_OK;
         auto_text struct text path = text_new(LIMIT_FILE);
         text_addf(&path, PARAMETERS ".%s", name);
@@ -255,7 +251,7 @@ static void repair_parameters(struct settings_repair *repair, const json_t *last
         repair->guessed |= last == NULL;
         if (known) {
             json_object_set(usable, name, former);
-            json_object_set(value_at(repair->known, PARAMETERS), name, former);
+            json_object_set(json_at_path(repair->known, PARAMETERS), name, former);
         } else {
             json_object_del(usable, name);
         }
@@ -271,7 +267,7 @@ static void repair_use_slots(struct settings_repair *repair)
     struct err err;
     if (try_settings(repair->usable, &no_file, NULL, &err) == ERR_OK)
         return;
-    add_problem(repair, path, value_at(repair->usable, path), err.text, "using slots");
+    add_problem(repair, path, json_at_path(repair->usable, path), err.text, "using slots");
     set_at(repair->usable, path, json_true());
 }
 
@@ -315,20 +311,15 @@ void settings_repair_done(struct settings_repair *repair)
     *repair = (struct settings_repair){ 0 };
 }
 
-static const char *problem_field(const json_t *problem, const char *key)
-{
-    return json_string_value(json_object_get(problem, key));
-}
-
 void settings_repair_describe(const struct settings_repair *repair, struct text *to)
 {
     const char *path;
     json_t *problem;
     json_object_foreach (repair->problems, path, problem) {
-        const char *error = problem_field(problem, "error");
+        const char *error = json_string_at(problem, "error");
         const char *value = strstr(error, ", not ");
         text_addf(to, "%.*s (%s)\n", (int)(value != NULL ? (size_t)(value - error) : strlen(error)),
-                  error, problem_field(problem, "outcome"));
+                  error, json_string_at(problem, "outcome"));
     }
 }
 
@@ -350,7 +341,7 @@ static enum err_code find_new_problem(const struct settings_repair *before,
     json_object_foreach (after->problems, path, problem) {
         const json_t *former = json_object_get(before->problems, path);
         if (!json_equal(json_object_get(former, "value"), json_object_get(problem, "value")))
-            return err_set(err, ERR_INVALID, "%s", problem_field(problem, "error"));
+            return err_set(err, ERR_INVALID, "%s", json_string_at(problem, "error"));
     }
     return ERR_OK;
 }
@@ -384,7 +375,7 @@ enum err_code settings_check_change(const json_t *before, const json_t *after,
 enum err_code settings_check_local(const json_t *config, const struct config *local,
                                    struct err *err)
 {
-    json_t *parameters = value_at(local->tree, PARAMETERS);
+    json_t *parameters = json_at_path(local->tree, PARAMETERS);
     const char *name;
     json_t *value;
     if (json_object_size(parameters) > LIMIT_PARAMETERS)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/list.h"
+#include "json/json.h"
 
 static const char *const spellings[] = { "slots", "permanent_slots",
                                          "permanent_replication_slots" };
@@ -24,7 +25,7 @@ static bool is_blank(const json_t *value)
 
 static bool read_name(const json_t *entry, const char *key, char ret_name[LIMIT_NAME])
 {
-    const char *name = json_string_value(json_object_get(entry, key));
+    const char *name = json_string_at(entry, key);
     return name != NULL && name[0] != '\0' && text_copy(ret_name, LIMIT_NAME, name);
 }
 

@@ -19,13 +19,6 @@ const char *api_control_name(enum api_control_kind kind)
     return request_names[kind];
 }
 
-/* Returns the string value of a key, or "" if it is absent or not a string. */
-static const char *string_field(const json_t *body, const char *key)
-{
-    const char *text = json_string_value(json_object_get(body, key));
-    return text != NULL ? text : "";
-}
-
 /* Python's truth test, as in Patroni: the value is not absent, null, "", zero or false. */
 static bool is_given(const json_t *body, const char *key)
 {
@@ -90,7 +83,7 @@ static bool check_schedule(const struct request *request, const char *key, const
                            struct reply *ret_reply)
 {
     struct wall at;
-    const char *text = string_field(request->json, key);
+    const char *text = json_string_or_empty(request->json, key);
     switch (iso_parse(text, &at)) {
     case ISO_NO_ZONE:
         *ret_reply =
@@ -151,20 +144,20 @@ static bool check_restart_key(const struct request *request, const char *key, co
     if (strcmp(key, "schedule") == 0) {
         if (!check_schedule(request, key, "restart", ret_reply))
             return false;
-        (void)iso_normalize(string_field(request->json, key), control->schedule);
+        (void)iso_normalize(json_string_or_empty(request->json, key), control->schedule);
         return true;
     }
-    if (strcmp(key, "role") == 0 && !is_restart_role(string_field(request->json, key))) {
+    if (strcmp(key, "role") == 0 && !is_restart_role(json_string_or_empty(request->json, key))) {
         *ret_reply =
             reply_text(400, "PostgreSQL role should be either primary, standby_leader, or replica");
         return false;
     }
     if (strcmp(key, "postgres_version") == 0 &&
-        version_number(string_field(request->json, key)) == 0) {
+        version_number(json_string_or_empty(request->json, key)) == 0) {
         *ret_reply = reply_textf(400,
                                  "Invalid PostgreSQL version '%s'. Please specify a version like "
                                  "17.4",
-                                 string_field(request->json, key));
+                                 json_string_or_empty(request->json, key));
         return false;
     }
     if (strcmp(key, "timeout") == 0 && !read_timeout(value, &control->timeout_ms)) {
@@ -181,10 +174,10 @@ static bool check_restart_key(const struct request *request, const char *key, co
 
 const char *api_restart_mismatch(const struct api_state *state, const json_t *body)
 {
-    const char *role = string_field(body, "role");
+    const char *role = json_string_or_empty(body, "role");
     if (role[0] != '\0' && strcmp(role, member_role_name(state->postgres.role)) != 0)
         return "the role does not match";
-    const char *version = string_field(body, "postgres_version");
+    const char *version = json_string_or_empty(body, "postgres_version");
     if (version[0] != '\0' && version_number(version) <= state->postgres.server_version)
         return "PostgreSQL is already at the requested version";
     if (json_object_get(body, "restart_pending") != NULL && !state->pending_restart)
@@ -358,8 +351,9 @@ static struct reply validate_switchover(const struct api_state *state,
     const json_t *body = request->json;
     struct switchover_request switchover = {
         .action = action,
-        .leader = string_field(body, "leader"),
-        .candidate = string_field(body, is_given(body, "candidate") ? "candidate" : "member"),
+        .leader = json_string_or_empty(body, "leader"),
+        .candidate =
+            json_string_or_empty(body, is_given(body, "candidate") ? "candidate" : "member"),
         .scheduled = is_given(body, "scheduled_at")
     };
     static const char *const known[] = { "leader",       "candidate", "member",
@@ -385,7 +379,7 @@ static struct reply validate_switchover(const struct api_state *state,
     struct api_control_request *control = &reply.control;
     control->failover = strcmp(switchover.action, "failover") == 0;
     if (switchover.scheduled)
-        (void)iso_normalize(string_field(body, "scheduled_at"), control->schedule);
+        (void)iso_normalize(json_string_or_empty(body, "scheduled_at"), control->schedule);
     if (!text_copy(control->leader, sizeof(control->leader), switchover.leader) ||
         !text_copy(control->member, sizeof(control->member), switchover.candidate))
         return reply_text(400, "leader or candidate name is too long");

@@ -1,18 +1,14 @@
 /* The metrics of backups. */
 #include "settings/option.h"
 #include "sidecar/api/backup.h"
-
-static int64_t integer_at_path(json_t *report, const char *path)
-{
-    return json_integer_value(option_get(report, path));
-}
+#include "json/json.h"
 
 size_t backup_gauges(const struct api_state *state, struct backup_gauge ret[BACKUP_GAUGES_MAX])
 {
     json_t *report = state->backup;
     bool verified = json_object_get(report, "verification") != NULL;
     bool read = json_object_get(report, "repository_read") != NULL;
-    int64_t next_s = integer_at_path(report, "next.time");
+    int64_t next_s = json_int_at_path(report, "next.time");
     const struct {
         const char *name, *help;
         bool known;
@@ -21,32 +17,32 @@ size_t backup_gauges(const struct api_state *state, struct backup_gauge ret[BACK
         { "pgvigil_backup_running", "Value is 1 while a backup is being taken, 0 otherwise.", true,
           json_object_get(report, "running") != NULL },
         { "pgvigil_backup_overdue_seconds", "For how long a backup has been due, 0 if none is.",
-          true, next_s != 0 ? integer_at_path(report, "time") - next_s : 0 },
+          true, next_s != 0 ? json_int_at_path(report, "time") - next_s : 0 },
         { "pgvigil_backup_retained", "Backups in the repository.", read,
-          integer_at_path(report, "count") },
+          json_int_at_path(report, "count") },
         { "pgvigil_backup_last_timestamp_seconds",
           "When the last backup ended, 0 if there is none.", read,
-          integer_at_path(report, "last.stop") },
+          json_int_at_path(report, "last.stop") },
         { "pgvigil_backup_last_full_timestamp_seconds",
           "When the last full backup ended, 0 if there is none.", read,
-          integer_at_path(report, "last_full.stop") },
+          json_int_at_path(report, "last_full.stop") },
         { "pgvigil_backup_last_duration_seconds", "How long the last backup took.", read,
-          integer_at_path(report, "last.stop") - integer_at_path(report, "last.start") },
+          json_int_at_path(report, "last.stop") - json_int_at_path(report, "last.start") },
         { "pgvigil_backup_last_size_bytes", "What the last backup added to the repository.", read,
-          integer_at_path(report, "last.repository_size") },
+          json_int_at_path(report, "last.repository_size") },
         { "pgvigil_backup_recoverable_from_timestamp_seconds",
           "Start of the recoverable window, 0 if there is none.", read,
-          integer_at_path(report, "recoverable_from") },
+          json_int_at_path(report, "recoverable_from") },
         { "pgvigil_backup_recoverable_until_timestamp_seconds",
           "End of the recoverable window, 0 if there is none.", read,
-          integer_at_path(report, "recoverable_until") },
+          json_int_at_path(report, "recoverable_until") },
         { "pgvigil_backup_verify_success",
           "Value is 1 if the last verification succeeded, 0 otherwise.", verified,
-          json_is_true(option_get(report, "verification.ok")) },
+          json_is_true(json_at_path(report, "verification.ok")) },
         { "pgvigil_backup_verify_timestamp_seconds", "When the last verification ended.", verified,
-          integer_at_path(report, "verification.time") },
+          json_int_at_path(report, "verification.time") },
         { "pgvigil_backup_verify_duration_seconds", "How long the last verification took.",
-          verified, integer_at_path(report, "verification.duration_seconds") },
+          verified, json_int_at_path(report, "verification.duration_seconds") },
     };
     _Static_assert(sizeof(rows) / sizeof(rows[0]) <= BACKUP_GAUGES_MAX, "too many gauges");
     size_t n = 0;

@@ -39,14 +39,9 @@ static int64_t now_s(void)
     return clock_wall().ms / 1000;
 }
 
-static int64_t number_at(json_t *object, const char *path)
-{
-    return json_integer_value(option_get(object, path));
-}
-
 static const char *text_at(json_t *object, const char *path)
 {
-    return json_string_value(option_get(object, path));
+    return json_string_value(json_at_path(object, path));
 }
 
 static bool is_primary(const struct backups *backups)
@@ -59,7 +54,7 @@ static bool is_primary(const struct backups *backups)
 /* Returns why this primary cannot take a backup, or NULL if it can. */
 static const char *backup_blocker(const struct backups *backups)
 {
-    int64_t updated_s = number_at(mailbox_status(backups->mailbox), "updated");
+    int64_t updated_s = json_int_at_path(mailbox_status(backups->mailbox), "updated");
     if (backups->misconfigured != NULL || !is_primary(backups))
         return backups->misconfigured;
     if (mailbox_error(backups->mailbox) != NULL)
@@ -82,7 +77,7 @@ static const char *failure_message(const struct backups *backups, json_t *curren
 
 static void copy_field(json_t *to, const char *key, json_t *from, const char *path)
 {
-    json_t *value = option_get(from, path);
+    json_t *value = json_at_path(from, path);
     if (value != NULL)
         json_object_set(to, key, value);
 }
@@ -91,7 +86,7 @@ static void add_recovery_window(const struct backups *backups, json_t *report)
 {
     json_t *list = json_object_get(report, "backups");
     json_t *last = json_array_get(list, json_array_size(list) - 1);
-    int64_t until_s = number_at(last, "stop");
+    int64_t until_s = json_int_at_path(last, "stop");
     if (last != NULL)
         json_object_set(report, "last", last);
     if (is_primary(backups) && backups->clock.archived_until_s > until_s)
@@ -148,8 +143,8 @@ static void add_isolation_alarm(const struct backups *backups, struct alarms *al
 
 static void add_timeline_alarm(const struct backups *backups, struct alarms *alarms)
 {
-    int64_t foreign = number_at(backups->report, "foreign_timeline");
-    int64_t own = number_at(backups->role, "timeline");
+    int64_t foreign = json_int_at_path(backups->report, "foreign_timeline");
+    int64_t own = json_int_at_path(backups->role, "timeline");
     if (json_is_true(json_object_get(backups->report, "timeline_clash")))
         alarm_raise(alarms, ALARM_FOREIGN_TIMELINE,
                     "another server has archived a timeline %" PRId64 " of its own, so this "
@@ -185,13 +180,14 @@ static void publish_completion(struct backups *backups)
 {
     json_t *last = json_object_get(backups->report, "last");
     const char *label = text_at(last, "label");
-    if (label == NULL || !is_primary(backups) || number_at(last, "stop") < backups->role_since_s ||
+    if (label == NULL || !is_primary(backups) ||
+        json_int_at_path(last, "stop") < backups->role_since_s ||
         strcmp(label, backups->announced) == 0)
         return;
     auto_text struct text text = text_new(LIMIT_LOG_LINE);
     (void)text_copy(backups->announced, sizeof(backups->announced), label);
     text_addf(&text, "backup %s completed in %" PRId64 " s", backups->announced,
-              number_at(last, "stop") - number_at(last, "start"));
+              json_int_at_path(last, "stop") - json_int_at_path(last, "start"));
     log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "backup-completed" }, "%s",
              text_str(&text));
     publish_event(backups->publish, "backup-completed", text_str(&text));
@@ -236,7 +232,7 @@ static void send_instructions(struct backups *backups)
 static void on_polled(void *arg)
 {
     struct backups *backups = arg;
-    json_t *answered = option_get(mailbox_status(backups->mailbox), "request.id");
+    json_t *answered = json_at_path(mailbox_status(backups->mailbox), "request.id");
     if (json_equal(answered, json_object_get(backups->request, "id")) || !is_primary(backups) ||
         backup_blocker(backups) != NULL)
         json_decref(take(backups->request));
@@ -356,7 +352,7 @@ void backups_update(struct backups *backups)
 static void accept_request(struct backups *backups, json_t *body, struct api_pending *pending)
 {
     enum backup_type type = backup_type_parse(text_at(body, "type"));
-    int64_t since_s = number_at(body, "since");
+    int64_t since_s = json_int_at_path(body, "since");
     backups->request = json_pack("{s:o,s:s,s:I}", "id", json_sprintf("%" PRId64, clock_wall().ms),
                                  "type", backup_type_name(type != BACKUP_NONE ? type : BACKUP_INCR),
                                  "since", (json_int_t)(since_s > 0 ? since_s : now_s() + 1));

@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "sidecar/etcd_member/membership.h"
+#include "json/json.h"
 
 struct etcd_member {
     struct membership *membership;
@@ -57,10 +58,10 @@ static void on_recover(void *arg, const struct api_control_request *request,
     struct etcd_member *member = arg;
     auto_text struct text body = text_new(LIMIT_LOG_LINE * 4);
     const struct membership_recover recover = {
-        .member = json_string_value(json_object_get(request->body, "member")),
-        .join = json_is_true(json_object_get(request->body, "join")),
-        .only_check = json_is_true(json_object_get(request->body, "check")),
-        .force = json_is_true(json_object_get(request->body, "force")),
+        .member = json_string_at(request->body, "member"),
+        .join = json_true_at(request->body, "join"),
+        .only_check = json_true_at(request->body, "check"),
+        .force = json_true_at(request->body, "force"),
     };
     int status = membership_recover(member->membership, recover, &body);
     api_pending_reply(pending, status, text_str(&body));

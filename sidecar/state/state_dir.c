@@ -20,6 +20,7 @@
 #include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/state/state_dir_fallback.h"
 #include "sidecar/state/state_owner.h"
+#include "json/json.h"
 
 enum { LOCK_TRIES = 500, LOCK_RETRY_MS = 10 };
 
@@ -41,7 +42,7 @@ static void find_candidates(const char *data_dir, struct candidates *ret)
 
 static bool is_configured(const struct config *config, const char *key)
 {
-    return json_string_length(option_get(config->tree, key)) > 0;
+    return json_string_length(json_at_path(config->tree, key)) > 0;
 }
 
 static void set_path(char **field, const char *path)

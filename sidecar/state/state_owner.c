@@ -29,11 +29,6 @@ static json_t *read_json(const char *dir, const char *name)
     return json;
 }
 
-static const char *string_field(const json_t *object, const char *key)
-{
-    return json_string_value(json_object_get(object, key));
-}
-
 static bool same_path(const char *one, const char *other)
 {
     char a[LIMIT_PATH] = "", b[LIMIT_PATH] = "";
@@ -47,13 +42,13 @@ static bool same_path(const char *one, const char *other)
 enum state_owner state_owner_read(const char *dir, const struct config *config)
 {
     auto_json json_t *owner = read_json(dir, "owner.json");
-    const char *data_dir = string_field(owner, "data_dir");
+    const char *data_dir = json_string_at(owner, "data_dir");
     if (data_dir == NULL)
         return STATE_OWNER_NONE;
     if (same_path(data_dir, state_owner_data_dir(config)))
         return STATE_OWNER_THIS;
-    if (!text_equal(string_field(owner, "prefix"), config->prefix) ||
-        !text_equal(string_field(owner, "name"), config->name))
+    if (!text_equal(json_string_at(owner, "prefix"), config->prefix) ||
+        !text_equal(json_string_at(owner, "name"), config->name))
         return STATE_OWNER_OTHER;
     return file_exists(data_dir) ? STATE_OWNER_COPIED : STATE_OWNER_MOVED;
 }
@@ -113,7 +108,7 @@ static bool sibling_has_stronger_evidence(const char *dir, enum evidence own)
 static bool lists_as_peer(const char *dir, const struct config *config)
 {
     auto_json json_t *state = read_json(dir, "state.json");
-    return string_field(json_object_get(state, "members"), config->name) != NULL;
+    return json_string_at(json_object_get(state, "members"), config->name) != NULL;
 }
 
 bool state_owner_is_neighbour(const char *dir, const struct config *config)

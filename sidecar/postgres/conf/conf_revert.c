@@ -189,11 +189,6 @@ static bool concerns_extension(const char *reason, const char *name, const char 
 
 /* ---- reverting ---- */
 
-static const char *value_of(const json_t *parameters, const char *name)
-{
-    return json_string_value(json_object_get(parameters, name));
-}
-
 static bool revert_implicated(const struct revert_input *input, json_t *values, bool extensions)
 {
     auto_json json_t *used = revert_apply(input->wanted, values);
@@ -203,11 +198,11 @@ static bool revert_implicated(const struct revert_input *input, json_t *values, 
     bool more = false;
     json_object_update_missing(names, input->good);
     json_object_foreach (names, name, unused) {
-        const char *good = value_of(input->good, name), *value = value_of(used, name);
+        const char *good = json_string_at(input->good, name), *value = json_string_at(used, name);
         if (text_equal(good, value) || json_object_get(values, name) != NULL ||
             !may_revert(input, name))
             continue;
-        if (extensions ? !concerns_extension(reason, name, value_of(used, LIBRARIES), good)
+        if (extensions ? !concerns_extension(reason, name, json_string_at(used, LIBRARIES), good)
                        : !mentions_parameter(reason, name) &&
                              !mentions_value(reason, name, value) && !can_cause_error(reason, name))
             continue;
@@ -222,13 +217,13 @@ static bool omit_implicated(const struct revert_input *input, json_t *values)
 {
     auto_json json_t *used = revert_apply(input->wanted, values);
     auto_text struct text others = text_new(LIMIT_FILE);
-    bool more = mentions_list_item(input->reason, value_of(used, LIBRARIES), &others);
+    bool more = mentions_list_item(input->reason, json_string_at(used, LIBRARIES), &others);
     if (more)
         json_object_set_new(values, LIBRARIES, json_string(text_str(&others)));
     if (strstr(input->reason, "could not map anonymous shared memory") == NULL)
         return more;
     for (const char *const *name = LIST("shared_buffers", "huge_pages"); *name != NULL; name++)
-        if (value_of(used, *name) != NULL)
+        if (json_string_at(used, *name) != NULL)
             more |= json_object_set_new(values, *name, json_null()) == 0;
     return more;
 }

@@ -7,12 +7,14 @@
 #include "base/text.h"
 #include "settings/data_dir.h"
 #include "sidecar/postgres/datadir/files.h"
+#include "json/json.h"
 
 /* Finds the socket directory: the first entry of unix_socket_directories in the local configuration
  * file. */
 static bool find_socket_directory(const struct config *config, char *ret_host, size_t size)
 {
-    const json_t *value = option_get(config->postgresql.tree, "parameters.unix_socket_directories");
+    const json_t *value =
+        json_at_path(config->postgresql.tree, "parameters.unix_socket_directories");
     const char *directories = json_string_value(value);
     if (!config->postgresql.use_unix_socket)
         return false;

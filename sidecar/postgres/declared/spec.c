@@ -136,11 +136,6 @@ static enum err_code check_keys(json_t *entry, const struct key *keys, struct er
     return ERR_OK;
 }
 
-static const char *text_of(const json_t *entry, const char *key)
-{
-    return json_string_value(json_object_get(entry, key));
-}
-
 static enum err_code check_entry(const json_t *list, size_t at, const struct key *keys,
                                  struct err *err)
 {
@@ -148,10 +143,11 @@ static enum err_code check_entry(const json_t *list, size_t at, const struct key
     enum err_code code = check_keys(entry, keys, err);
     if (code != ERR_OK)
         return code;
-    if (text_of(entry, "name") == NULL)
+    if (json_string_at(entry, "name") == NULL)
         return err_set(err, ERR_INVALID, "entry %zu has no name", at + 1);
     for (size_t i = 0; i < at; i++)
-        if (text_equal(text_of(json_array_get(list, i), "name"), text_of(entry, "name")))
+        if (text_equal(json_string_at(json_array_get(list, i), "name"),
+                       json_string_at(entry, "name")))
             return err_set(err, ERR_INVALID, "it is declared twice; remove one entry");
     return ERR_OK;
 }
@@ -159,11 +155,11 @@ static enum err_code check_entry(const json_t *list, size_t at, const struct key
 static enum err_code check_role(const json_t *entry, const char *const *reserved, struct err *err)
 {
     static const char *const keywords[] = { "public", "none", NULL };
-    const char *name = text_of(entry, "name");
+    const char *name = json_string_at(entry, "name");
     if (is_one_of(name, reserved) || is_one_of(name, keywords) || text_starts_with(name, "pg_") ||
         text_starts_with(name, "pgvigil_"))
         return err_set(err, ERR_INVALID, "the name is reserved; choose another");
-    if (text_of(entry, "password") != NULL && text_of(entry, "password_file") != NULL)
+    if (json_string_at(entry, "password") != NULL && json_string_at(entry, "password_file") != NULL)
         return err_set(err, ERR_INVALID, "set either password or password_file");
     size_t at;
     const json_t *group;
@@ -180,9 +176,9 @@ static enum err_code check_role(const json_t *entry, const char *const *reserved
 static enum err_code check_database(const json_t *entry, struct err *err)
 {
     static const char *const reserved[] = { "postgres", "template0", "template1", NULL };
-    if (is_one_of(text_of(entry, "name"), reserved))
+    if (is_one_of(json_string_at(entry, "name"), reserved))
         return err_set(err, ERR_INVALID, "the name is reserved; choose another");
-    if (text_of(entry, "locale_provider") != NULL && text_of(entry, "locale") == NULL)
+    if (json_string_at(entry, "locale_provider") != NULL && json_string_at(entry, "locale") == NULL)
         return err_set(err, ERR_INVALID, "locale_provider requires a locale");
     return ERR_OK;
 }
@@ -223,14 +219,14 @@ static void add_roles(struct declared_spec *spec, const json_t *roles, const cha
     if (json_array_size(roles) > 0)
         add_task(spec, TASK_RECORD_TABLES, NULL, NULL);
     json_array_foreach (roles, at, entry) {
-        const char *name = text_of(entry, "name");
+        const char *name = json_string_at(entry, "name");
         struct task *role = add_task(spec, TASK_ROLE, name, entry);
         if (check_entry(roles, at, role_keys, &err) != ERR_OK ||
             check_role(entry, reserved, &err) != ERR_OK)
             role->problem = mem_strdup(err.text);
         else if (task_has_password(role))
             add_task(spec, TASK_PASSWORD, name, entry)->problem =
-                mem_strdup(text_of(entry, "password_error"));
+                mem_strdup(json_string_at(entry, "password_error"));
     }
     size_t n = spec->n;
     for (size_t i = 0; i < n; i++)
@@ -249,7 +245,7 @@ static void add_extensions(struct declared_spec *spec, const char *database, jso
             json_array_set_new(extensions, at, entry);
         }
         struct task *task = add_task(spec, TASK_EXTENSION, database, entry);
-        task->item = text_of(entry, "name") != NULL ? text_of(entry, "name") : "";
+        task->item = json_string_or_empty(entry, "name");
         if (check_entry(extensions, at, extension_keys, &err) != ERR_OK)
             task->problem = mem_strdup(err.text);
     }
@@ -262,7 +258,7 @@ static void add_databases(struct declared_spec *spec, const json_t *databases)
     const json_t *entry;
     struct err err;
     json_array_foreach (databases, at, entry) {
-        struct task *task = add_task(spec, TASK_DATABASE, text_of(entry, "name"), entry);
+        struct task *task = add_task(spec, TASK_DATABASE, json_string_at(entry, "name"), entry);
         if (check_entry(databases, at, database_keys, &err) != ERR_OK ||
             check_database(entry, &err) != ERR_OK)
             task->problem = mem_strdup(err.text);
@@ -279,7 +275,7 @@ enum err_code declared_spec_new(json_t *tree, const char *const *reserved,
         return code;
     struct declared_spec *spec = mem_struct(struct declared_spec);
     spec->tree = json_incref(tree);
-    spec->revision = text_of(tree, "revision") != NULL ? text_of(tree, "revision") : "";
+    spec->revision = json_string_or_empty(tree, "revision");
     add_roles(spec, json_object_get(tree, "roles"), reserved);
     add_databases(spec, json_object_get(tree, "databases"));
     *ret_spec = spec;
@@ -302,7 +298,7 @@ struct declared_spec *declared_spec_free(struct declared_spec *spec)
 
 const char *task_text(const struct task *task, const char *key)
 {
-    return text_of(task->entry, key);
+    return json_string_at(task->entry, key);
 }
 
 bool task_flag(const struct task *task, const char *key, bool fallback)

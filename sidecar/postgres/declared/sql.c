@@ -26,16 +26,6 @@ static void add_sql(struct text *sql, const char *pattern, ...)
     va_end(args);
 }
 
-static bool state_flag(const json_t *state, const char *key)
-{
-    return json_is_true(json_object_get(state, key));
-}
-
-static const char *state_text(const json_t *state, const char *key)
-{
-    return json_string_value(json_object_get(state, key));
-}
-
 /* ---- state ---- */
 
 static void add_extension_query(const struct task *task, struct text *sql)
@@ -116,15 +106,15 @@ void declared_sql_query_state(const struct task *task, struct text *sql)
 /* The owner of the schema could attach triggers, which would run as superuser. */
 static enum err_code create_record_tables(const json_t *state, struct text *sql, struct err *err)
 {
-    if (state_flag(state, "present") && !state_flag(state, "trusted"))
+    if (json_true_at(state, "present") && !json_true_at(state, "trusted"))
         return err_set(err, ERR_INVALID,
                        "its owner is not a superuser, so passwords and memberships are not "
                        "applied; rename the schema");
-    if (!state_flag(state, "present"))
+    if (!json_true_at(state, "present"))
         add_sql(sql,
                 "CREATE SCHEMA pgvigil; REVOKE ALL ON SCHEMA pgvigil FROM PUBLIC;"
                 " COMMENT ON SCHEMA pgvigil IS 'Passwords and memberships that pgvigil has set';");
-    if (!state_flag(state, "complete"))
+    if (!json_true_at(state, "complete"))
         add_sql(sql, "CREATE TABLE IF NOT EXISTS pgvigil.passwords"
                      " (role name PRIMARY KEY, fingerprint text NOT NULL, verifier text);"
                      " CREATE TABLE IF NOT EXISTS pgvigil.memberships"
@@ -146,14 +136,14 @@ static void change_role(const struct task *task, const struct task_facts *facts,
         { "bypassrls", "rolbypassrls", "BYPASSRLS", false },
         { "inherit", "rolinherit", "INHERIT", true },
     };
-    bool present = state_flag(facts->state, "present");
+    bool present = json_true_at(facts->state, "present");
     bool keep_existing = task_flag(task, "keep_existing", false) && !facts->bootstrap;
     if (task_flag(task, "password_only", false) && (present || keep_existing))
         return;
     auto_text struct text options = text_new(LIMIT_REASON);
     for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
         bool wanted = task_flag(task, attributes[i].key, attributes[i].fallback);
-        if (!present || wanted != state_flag(facts->state, attributes[i].column))
+        if (!present || wanted != json_true_at(facts->state, attributes[i].column))
             text_addf(&options, " %s%s", wanted ? "" : "NO", attributes[i].keyword);
     }
     const json_t *declared = json_object_get(task->entry, "connection_limit");
@@ -175,14 +165,14 @@ static enum err_code change_password(const struct task *task, const struct task_
     /* A role that this file created has no password yet, whatever was recorded under its name. */
     bool on_change =
         text_equal(task_text(task, "password_policy"), "on-change") &&
-        (state_text(state, "rolpassword") != NULL || task_flag(task, "password_only", false));
-    bool same = text_equal(state_text(state, "fingerprint"), task->fingerprint);
-    if (!state_flag(state, "present") || (same && (on_change || state_flag(state, "intact"))))
+        (json_string_at(state, "rolpassword") != NULL || task_flag(task, "password_only", false));
+    bool same = text_equal(json_string_at(state, "fingerprint"), task->fingerprint);
+    if (!json_true_at(state, "present") || (same && (on_change || json_true_at(state, "intact"))))
         return ERR_OK;
     bool keep_existing = on_change && task_flag(task, "keep_existing", false) &&
-                         !facts->bootstrap && !state_flag(state, "recorded");
+                         !facts->bootstrap && !json_true_at(state, "recorded");
     if (!keep_existing && password_matches(task->name, task->password,
-                                           state_text(state, "rolpassword")) != PASSWORD_SAME) {
+                                           json_string_at(state, "rolpassword")) != PASSWORD_SAME) {
         if (facts->verifier == NULL)
             return err_set(err, ERR_INVALID, "libpq could not compute the SCRAM verifier");
         add_sql(sql, "ALTER ROLE %I PASSWORD %L;", task->name, facts->verifier);
@@ -213,12 +203,12 @@ static void revoke_memberships(const struct task *task, const json_t *state, str
     size_t at;
     const json_t *granted;
     json_array_foreach (json_object_get(state, "granted"), at, granted) {
-        const char *group = state_text(granted, "role");
+        const char *group = json_string_at(granted, "role");
         if (group == NULL || is_declared_member(task, group))
             continue;
         if (sql->len > 0 && sql->max - sql->len < ONE_MAX)
             return;
-        if (state_flag(granted, "present"))
+        if (json_true_at(granted, "present"))
             add_sql(sql, "REVOKE %I FROM %I; ", group, task->name);
         add_sql(sql, "DELETE FROM pgvigil.memberships WHERE member = %L AND role = %L;", task->name,
                 group);
@@ -230,15 +220,15 @@ static void change_grant(const struct task *task, const json_t *state, struct te
 {
     const json_t *membership = json_object_get(state, "membership");
     bool inherit = task_flag(task, "inherit", true);
-    if (!state_flag(state, "options")) {
+    if (!json_true_at(state, "options")) {
         if (!json_is_object(membership))
             add_sql(sql, "GRANT %I TO %I;", task->item, task->name);
-    } else if (!state_flag(membership, "set_option") ||
-               state_flag(membership, "inherit_option") != inherit) {
+    } else if (!json_true_at(membership, "set_option") ||
+               json_true_at(membership, "inherit_option") != inherit) {
         add_sql(sql, "GRANT %I TO %I WITH SET TRUE, INHERIT ", task->item, task->name);
         text_add(sql, inherit ? "TRUE;" : "FALSE;");
     }
-    if (!state_flag(state, "recorded"))
+    if (!json_true_at(state, "recorded"))
         add_sql(sql, "INSERT INTO pgvigil.memberships VALUES (%L, %L);", task->name, task->item);
 }
 
@@ -258,8 +248,8 @@ static void change_database(const struct task *task, const json_t *state, struct
 {
     const char *owner = task_text(task, "owner"), *template = task_text(task, "template");
     const char *encoding = task_text(task, "encoding"), *locale = task_text(task, "locale");
-    if (state_flag(state, "present")) {
-        if (owner != NULL && !text_equal(owner, state_text(state, "owner")))
+    if (json_true_at(state, "present")) {
+        if (owner != NULL && !text_equal(owner, json_string_at(state, "owner")))
             add_sql(sql, "ALTER DATABASE %I OWNER TO %I", task->name, owner);
         return;
     }
@@ -281,15 +271,15 @@ static void change_database(const struct task *task, const json_t *state, struct
 static enum err_code change_extension(const struct task *task, const json_t *state,
                                       struct text *sql, struct err *err)
 {
-    const char *version = task_text(task, "version"), *target = state_text(state, "target");
-    bool present = state_flag(state, "present");
-    if (target == NULL || (!present && !state_flag(state, "available")))
+    const char *version = task_text(task, "version"), *target = json_string_at(state, "target");
+    bool present = json_true_at(state, "present");
+    if (target == NULL || (!present && !json_true_at(state, "available")))
         return err_set(err, ERR_INVALID,
                        "PostgreSQL does not have its files; correct the name, or install them on "
                        "every member (Helm: postgres.image)");
     bool moves = present && task_text(task, "schema") != NULL &&
-                 !text_equal(target, state_text(state, "schema"));
-    if ((!present || moves) && !state_flag(state, "target_exists"))
+                 !text_equal(target, json_string_at(state, "schema"));
+    if ((!present || moves) && !json_true_at(state, "target_exists"))
         add_sql(sql, "CREATE SCHEMA %I; GRANT USAGE ON SCHEMA %I TO PUBLIC;", target, target);
     if (!present) {
         add_sql(sql, "CREATE EXTENSION %I SCHEMA %I CASCADE", task->item, target);
@@ -297,7 +287,7 @@ static enum err_code change_extension(const struct task *task, const json_t *sta
             add_sql(sql, " VERSION %L", version);
         return ERR_OK;
     }
-    if (version != NULL && !text_equal(version, state_text(state, "version")))
+    if (version != NULL && !text_equal(version, json_string_at(state, "version")))
         add_sql(sql, "ALTER EXTENSION %I UPDATE TO %L;", task->item, version);
     if (moves)
         add_sql(sql, "ALTER EXTENSION %I SET SCHEMA %I;", task->item, target);

@@ -122,7 +122,7 @@ START_TEST(whom_a_restart_is_for)
         auto_text struct text left = text_new(10);
         ctl_filter_restart_members(members, rows[i].pending, rows[i].any);
         for (size_t j = 0; j < json_array_size(members); j++)
-            text_add(&left, ctl_json_string(json_array_get(members, j), "name"));
+            text_add(&left, json_string_or_empty(json_array_get(members, j), "name"));
         ck_assert_str_eq(text_str(&left), rows[i].left);
     }
 }

@@ -202,13 +202,13 @@ START_TEST(findings)
     auto_text struct text seen = text_new(LIMIT_FILE);
     size_t i, j;
     json_t *check, *finding;
-    json_array_foreach (value_at(report, "checks"), i, check) {
+    json_array_foreach (json_at_path(report, "checks"), i, check) {
         ck_assert_str_ne(text_at(check, "summary"), "");
         if (strcmp(text_at(check, "status"), "ok") == 0)
             continue;
         text_addf(&seen, "%s%s=%s(", seen.len > 0 ? " " : "", text_at(check, "id"),
                   text_at(check, "status"));
-        json_array_foreach (value_at(check, "findings"), j, finding) {
+        json_array_foreach (json_at_path(check, "findings"), j, finding) {
             ck_assert_str_ne(text_at(finding, "remedy"), "");
             text_addf(&seen, "%s%s", j > 0 ? "," : "", text_at(finding, "code"));
         }
@@ -229,7 +229,7 @@ START_TEST(nothing_is_ok_without_answers)
     auto_json json_t *report = report_after(blind[_i]);
     size_t i;
     json_t *check;
-    json_array_foreach (value_at(report, "checks"), i, check)
+    json_array_foreach (json_at_path(report, "checks"), i, check)
         ck_assert_str_eq(text_at(check, "status"), i == 0 ? "critical" : "unknown");
     ck_assert_uint_eq(i, 13);
 }

@@ -26,7 +26,7 @@ START_TEST(the_tree_shows_every_member_once)
     auto_text struct text labels = text_new(LIMIT_FILE);
     ctl_order_as_tree(members);
     for (size_t i = 0; i < json_array_size(members); i++)
-        text_addf(&labels, "%s|", ctl_json_string(json_array_get(members, i), CTL_TREE_LABEL));
+        text_addf(&labels, "%s|", json_string_or_empty(json_array_get(members, i), CTL_TREE_LABEL));
     ck_assert_str_eq(text_str(&labels), "l|+ b|+ c|  + a|    + d|+ s|+ x|  + y|");
 }
 END_TEST
@@ -45,7 +45,7 @@ START_TEST(a_running_member_is_preferred)
         member("b", "sync_standby", "streaming", NULL), member("c", "leader", "running", NULL));
     const struct ctl_args args = { .role = picks[_i].role, .member = picks[_i].member };
     const json_t *picked = ctl_pick_one_member(&args, &(struct ctl_cluster){ .cluster = json });
-    ck_assert_str_eq(ctl_json_string(picked, "name"), picks[_i].picked);
+    ck_assert_str_eq(json_string_or_empty(picked, "name"), picks[_i].picked);
 }
 END_TEST
 

@@ -62,7 +62,7 @@ START_TEST(leader_last)
     ctl_move_leader_last(members);
     ck_assert_uint_eq(json_array_size(members), 3);
     for (size_t i = 0; i < 3; i++)
-        order[i] = ctl_json_string(json_array_get(members, i), "name")[0];
+        order[i] = json_string_or_empty(json_array_get(members, i), "name")[0];
     ck_assert_str_eq(order, expected[_i]);
     json_decref(members);
 }

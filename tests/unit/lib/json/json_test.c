@@ -121,6 +121,33 @@ START_TEST(writes_as_python)
 }
 END_TEST
 
+START_TEST(finds_paths)
+{
+    json_t *tree = json_loads("{\"a\":{\"b\":{\"c\":1}},\"d\":2}", 0, NULL);
+    ck_assert_int_eq(json_int_at_path(tree, "a.b.c"), 1);
+    ck_assert_int_eq(json_integer_value(json_at_path(tree, "d")), 2);
+    ck_assert_ptr_null(json_at_path(tree, "a.x.c"));
+    ck_assert_ptr_null(json_at_path(tree, "d.e"));
+    ck_assert_ptr_null(json_at_path(tree, "b"));
+    ck_assert_ptr_null(json_at_path(NULL, "b"));
+    json_decref(tree);
+}
+END_TEST
+
+START_TEST(lookups_tolerate_absence_and_other_types)
+{
+    auto_json json_t *object = json_loads("{\"tls.crt\":\"x\",\"n\":2,\"b\":true}", 0, NULL);
+    ck_assert_str_eq(json_string_at(object, "tls.crt"), "x");
+    ck_assert_str_eq(json_string_or_empty(object, "tls.crt"), "x");
+    ck_assert_int_eq(json_int_at(object, "n"), 2);
+    ck_assert(json_true_at(object, "b"));
+    ck_assert_ptr_null(json_string_at(object, "n"));
+    ck_assert_str_eq(json_string_or_empty(NULL, "n"), "");
+    ck_assert_int_eq(json_int_at(object, "b"), 0);
+    ck_assert(!json_true_at(object, "n"));
+}
+END_TEST
+
 int main(void)
 {
     json_setup();
@@ -128,6 +155,8 @@ int main(void)
     TCase *tcase = tcase_create("json");
     tcase_add_test(tcase, messages_name_the_path);
     tcase_add_test(tcase, values);
+    tcase_add_test(tcase, finds_paths);
+    tcase_add_test(tcase, lookups_tolerate_absence_and_other_types);
     tcase_add_test(tcase, parse_error_says_where);
     tcase_add_loop_test(tcase, writes_as_python, 0, sizeof(python) / sizeof(python[0]));
     suite_add_tcase(suite, tcase);

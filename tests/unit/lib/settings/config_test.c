@@ -10,6 +10,7 @@
 #include "settings/config.h"
 #include "settings/settings.h"
 #include "tests/unit/support/suite.h"
+#include "json/json.h"
 
 static char folder[] = "/tmp/pgvigil-config-XXXXXX";
 static struct err err;
@@ -155,8 +156,8 @@ START_TEST(long_file)
     ck_assert_str_eq(config->postgresql.superuser.password, "5");
     ck_assert_str_eq(config->postgresql.rewind.sslmode, "require");
     ck_assert_str_eq(config->postgresql.create_replica_methods.item[0], "mine");
-    ck_assert_ptr_nonnull(option_get(config->postgresql.tree, "mine.command"));
-    ck_assert_ptr_nonnull(option_get(config->bootstrap.tree, "restore.command"));
+    ck_assert_ptr_nonnull(json_at_path(config->postgresql.tree, "mine.command"));
+    ck_assert_ptr_nonnull(json_at_path(config->bootstrap.tree, "restore.command"));
     ck_assert_str_eq(config->bootstrap.post_bootstrap, "/bin/post");
     ck_assert_int_eq(json_integer_value(json_object_get(config->bootstrap.dcs, "ttl")), 5);
     ck_assert_str_eq(config->prefix, "/a/b/demo/");

@@ -7,6 +7,7 @@
 
 #include "base/mem.h"
 #include "tests/unit/support/suite.h"
+#include "json/json.h"
 
 static const struct {
     const char *tree;
@@ -28,7 +29,7 @@ START_TEST(modes)
     json_t *tree = json_loads(rows[_i].tree, 0, NULL);
     config_normalize_watchdog_mode(tree);
     enum err_code code = option_set(option_find(config_options(), "watchdog.mode"), &config,
-                                    option_get(tree, "watchdog.mode"), NULL);
+                                    json_at_path(tree, "watchdog.mode"), NULL);
     ck_assert_int_eq(code == ERR_OK ? config.watchdog.mode : -1, rows[_i].mode);
     json_decref(tree);
 }

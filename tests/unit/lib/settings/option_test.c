@@ -279,19 +279,6 @@ END_TEST
 
 /* ---- paths ------------------------------------------------------------------------------ */
 
-START_TEST(finds_paths)
-{
-    json_t *tree = json_loads("{\"a\":{\"b\":{\"c\":1}},\"d\":2}", 0, NULL);
-    ck_assert_int_eq(json_integer_value(option_get(tree, "a.b.c")), 1);
-    ck_assert_int_eq(json_integer_value(option_get(tree, "d")), 2);
-    ck_assert_ptr_null(option_get(tree, "a.x.c"));
-    ck_assert_ptr_null(option_get(tree, "d.e"));
-    ck_assert_ptr_null(option_get(tree, "b"));
-    ck_assert_ptr_null(option_get(NULL, "b"));
-    json_decref(tree);
-}
-END_TEST
-
 /* Unknown keys are named with file and path; what only the store may say, too. */
 START_TEST(names_unknown_keys)
 {
@@ -330,7 +317,6 @@ int main(void)
     tcase_add_test(tc, table_is_well_formed);
     tcase_add_test(tc, defaults);
     tcase_add_loop_test(tc, takes_or_refuses, 0, COUNT(values));
-    tcase_add_test(tc, finds_paths);
     tcase_add_test(tc, names_unknown_keys);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
