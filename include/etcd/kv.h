@@ -73,9 +73,6 @@ void etcd_txn_compare(struct etcd_txn *txn, const char *key, enum etcd_target ta
                       enum etcd_relation relation, int64_t number);
 /* Requires that no key under `prefix` was created or modified after `revision`. */
 void etcd_txn_compare_unchanged(struct etcd_txn *txn, const char *prefix, int64_t revision);
-/* This comparison fails if the key does not exist. */
-void etcd_txn_compare_value(struct etcd_txn *txn, const char *key, enum etcd_relation relation,
-                            const void *value, size_t value_len);
 /* etcd refuses two writes of one key in one branch. */
 void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_put *put);
 void etcd_txn_delete(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_delete *del);

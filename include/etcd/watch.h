@@ -53,4 +53,3 @@ struct etcd_watch *etcd_watch_free(struct etcd_watch *watch);
 
 /* Returns when the last message arrived, or when the watch was started if none has. */
 struct mono etcd_watch_last_message_at(const struct etcd_watch *watch);
-int etcd_watch_endpoint(const struct etcd_watch *watch);

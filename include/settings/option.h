@@ -82,8 +82,6 @@ struct option_table settings_options(void);
 /* NULL when the table has no such path. */
 const struct option *option_find(struct option_table table, const char *path);
 
-/* Gives every field of `base` its default. */
-void option_set_defaults(struct option_table table, void *base);
 /* Parses one value into its field and frees the former content. JSON null selects the default. On
  * ERR_INVALID the field is unchanged, and the message gives the expected and the actual value but
  * not the key. */

@@ -70,15 +70,6 @@ void etcd_txn_compare_unchanged(struct etcd_txn *txn, const char *prefix, int64_
     text_addf(&txn->compares, ",\"mod_revision\":\"%lld\"}", (long long)revision + 1);
 }
 
-void etcd_txn_compare_value(struct etcd_txn *txn, const char *key, enum etcd_relation relation,
-                            const void *value, size_t value_len)
-{
-    begin_compare(txn, key, false, "VALUE", relation);
-    text_add(&txn->compares, ",\"value\":\"");
-    codec_add_base64(&txn->compares, value, value_len);
-    text_add(&txn->compares, "\"}");
-}
-
 static struct text *begin_operation(struct etcd_txn *txn, enum etcd_branch branch, const char *name)
 {
     struct text *to = &txn->branches[branch];

@@ -301,8 +301,3 @@ struct mono etcd_watch_last_message_at(const struct etcd_watch *watch)
 {
     return watch->last_message_at;
 }
-
-int etcd_watch_endpoint(const struct etcd_watch *watch)
-{
-    return watch->endpoint;
-}

@@ -1,6 +1,5 @@
 #include "settings/option.h"
 
-#include <assert.h>
 #include <string.h>
 
 #include "base/clean.h"
@@ -13,15 +12,6 @@ const struct option *option_find(struct option_table table, const char *path)
         if (strcmp(table.rows[i].path, path) == 0)
             return &table.rows[i];
     return NULL;
-}
-
-void option_set_defaults(struct option_table table, void *base)
-{
-    for (size_t i = 0; i < table.n; i++) {
-        enum err_code code = option_set(&table.rows[i], base, NULL, NULL);
-        assert(code == ERR_OK); /* the table's defaults are valid */
-        (void)code;
-    }
 }
 
 /* Is there a row below this path? */

@@ -239,11 +239,6 @@ void publish_set_nosync(struct publish *publish, bool nosync)
     update_member_value(publish);
 }
 
-bool publish_nosync_is_forced(const struct publish *publish)
-{
-    return publish->nosync_requested;
-}
-
 static void on_written(void *arg)
 {
     struct publish *publish = arg;

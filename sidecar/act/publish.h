@@ -55,7 +55,6 @@ void publish_event(struct publish *publish, const char *kind, const char *text);
 
 /* S5: while `nosync` is true, the member key carries that tag whatever the configured tags are. */
 void publish_set_nosync(struct publish *publish, bool nosync);
-bool publish_nosync_is_forced(const struct publish *publish);
 /* Calls `done` from the loop once etcd has the desired member key (STEP_REQUEST_SYNC_REMOVAL). Only
  * one callback can be registered, and NULL cancels it. */
 void publish_when_written(struct publish *publish, loop_fn *done, void *arg);

@@ -71,8 +71,6 @@ void api_pending_reply(struct api_pending *pending, int status, const char *body
 /* Like api_pending_reply, with an extra header such as `lsn` for POST /failsafe. */
 void api_pending_reply_header(struct api_pending *pending, int status, const char *body,
                               const char *header, const char *value);
-void api_pending_replyf(struct api_pending *pending, int status, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
 
 typedef void api_op_fn(void *arg, const struct api_control_request *request,
                        struct api_pending *pending);

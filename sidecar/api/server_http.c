@@ -474,17 +474,6 @@ void api_pending_reply(struct api_pending *pending, int status, const char *body
     api_pending_reply_header(pending, status, body, NULL, NULL);
 }
 
-void api_pending_replyf(struct api_pending *pending, int status, const char *format, ...)
-{
-    struct text text = text_new(LIMIT_HTTP_BODY);
-    va_list args;
-    va_start(args, format);
-    text_vaddf(&text, format, args);
-    va_end(args);
-    api_pending_reply(pending, status, text_str(&text));
-    text_done(&text);
-}
-
 /* ---- the callback ---------------------------------------------------------------------------- */
 
 int server_http_callback(struct lws *wsi, enum lws_callback_reasons reason, void *user, void *in,

@@ -61,8 +61,3 @@ bool api_lacks_sync_standby(const struct api_state *state, struct mono now)
     return state->postgres.role == MEMBER_ROLE_PRIMARY && state->view->dcs.sync.standbys.n == 0 &&
            state->view->pg.sync_names == SYNC_NAMES_EMPTY;
 }
-
-const char *api_running_action(const struct api_state *state)
-{
-    return state->running;
-}

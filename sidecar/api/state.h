@@ -118,4 +118,3 @@ bool api_is_quorum_standby(const struct api_state *state); /* excludes api_is_sy
 /* True if commits are acknowledged without a synchronous standby although synchronous mode is on
  * (S5). */
 bool api_lacks_sync_standby(const struct api_state *state, struct mono now);
-const char *api_running_action(const struct api_state *state); /* NULL: none */

@@ -72,11 +72,6 @@ struct member_decision member_decide(const struct member_view *view)
     return decision;
 }
 
-const char *member_rule_name(size_t index)
-{
-    return index < N_RULES ? rules[index].name : NULL;
-}
-
 const char *member_action_name(enum member_action action)
 {
 #define MEMBER_ACTION_TEXT(name, text) [MEMBER_##name] = (text),

@@ -58,8 +58,6 @@ struct member_decision {
 
 struct member_decision member_decide(const struct member_view *view);
 const char *member_action_name(enum member_action action);
-/* Returns NULL if the index is past the last rule. */
-const char *member_rule_name(size_t index);
 
 /*
  * E4: the generation of this member's quorum as its voters report it, or of the quorum that this

@@ -31,13 +31,6 @@ void conf_files_done(struct conf_files *files)
     *files = (struct conf_files){ 0 };
 }
 
-bool conf_files_equal(const struct conf_files *a, const struct conf_files *b)
-{
-    return text_equal(a->conf, b->conf) && text_equal(a->hba, b->hba) &&
-           text_equal(a->ident, b->ident) && text_equal(a->pgpass, b->pgpass) &&
-           text_equal(a->dynamic_config, b->dynamic_config);
-}
-
 /* ---- quoting ---- */
 
 static void add_quoted(struct text *text, const char *value)

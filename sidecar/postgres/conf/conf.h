@@ -48,7 +48,6 @@ struct conf_files {
 void conf_add_setting(struct text *conf, const char *name, const char *value);
 
 void conf_files_done(struct conf_files *files);
-bool conf_files_equal(const struct conf_files *a, const struct conf_files *b);
 
 struct conf_input {
     const struct config *config;

@@ -221,7 +221,7 @@ START_TEST(compares)
     ck_assert(!holds("/t/c", ETCD_LEASE, ETCD_EQUAL, 7));
     ck_assert(holds("/t/absent", ETCD_MOD_REVISION, ETCD_EQUAL, 0));
     struct etcd_txn *txn = etcd_txn_new();
-    etcd_txn_compare_value(txn, "/t/c", ETCD_EQUAL, "v2", 2);
+    etcd_txn_compare(txn, "/t/c", ETCD_MOD_REVISION, ETCD_GREATER, created);
     etcd_txn_compare(txn, "/t/c", ETCD_VERSION, ETCD_EQUAL, 2);
     etcd_txn_delete(txn, ETCD_THEN, &(struct etcd_delete){ .key = "/t/c" });
     etcd_txn_put(txn, ETCD_THEN, &(struct etcd_put){ .key = "/t/d", .value = "x", .value_len = 1 });

@@ -82,12 +82,18 @@ START_TEST(table_is_well_formed)
 }
 END_TEST
 
+static void set_defaults(struct option_table table, void *base)
+{
+    for (size_t i = 0; i < table.n; i++)
+        ck_assert_int_eq(option_set(&table.rows[i], base, NULL, NULL), ERR_OK);
+}
+
 START_TEST(defaults)
 {
     struct config config = { .name = NULL };
     struct settings settings = { .ttl_s = 0 };
-    option_set_defaults(config_options(), &config);
-    option_set_defaults(settings_options(), &settings);
+    set_defaults(config_options(), &config);
+    set_defaults(settings_options(), &settings);
     ck_assert_str_eq(config.postgresql.database, "postgres");
     ck_assert_str_eq(config.postgresql.create_replica_methods.item[0], "basebackup");
     ck_assert_ptr_null(config.name);
