@@ -123,10 +123,11 @@ static inline size_t frame_end(struct frame_out *out)
     return out->len;
 }
 
-/* Returns the older of the two protocol versions, or 0 if they differ by more than one. */
+/* Returns the older of the two protocol versions, or 0 if it is no longer supported or they differ
+ * by more than one. */
 static inline uint16_t proto_negotiate_version(uint16_t own, uint16_t other)
 {
     uint16_t older = own < other ? own : other;
     uint16_t newer = own < other ? other : own;
-    return newer - older <= 1 ? older : 0;
+    return older >= PROTO_VERSION_MIN && newer - older <= 1 ? older : 0;
 }

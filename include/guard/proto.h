@@ -4,16 +4,17 @@
  * NUL-terminated strings. frame.h reads and writes frames.
  *
  * Every frame carries the protocol version. Each side supports its own version and the previous
- * one. The sidecar sends its own in the handshake, the guard answers with the negotiated version,
- * and all further frames carry that. Within a version, fields may only be appended to a struct;
- * readers ignore trailing bytes. */
+ * released one. The sidecar sends its own in the handshake, the guard answers with the negotiated
+ * version, and all further frames carry that. Within a version, fields may only be appended to a
+ * struct; readers ignore trailing bytes. */
 #include <stdint.h>
 
 #include "base/limits.h"
 
 enum {
     PROTO_MAGIC = 0x70766764,
-    PROTO_VERSION = 2,             /* version 2 added PROTO_LOCK */
+    PROTO_VERSION = 2,
+    PROTO_VERSION_MIN = 2,         /* the first version that was released */
     PROTO_FRAME_MAX = LIMIT_FRAME, /* bytes of a frame */
     PROTO_ARGV_MAX = LIMIT_ARGV,
     PROTO_ENV_MAX = 256,
@@ -44,7 +45,7 @@ enum proto_type {
     PROTO_OUTPUT,      /* guard: bytes that the tool printed */
     PROTO_EXIT,        /* guard: proto_exit */
     PROTO_FENCED,      /* guard: another sidecar has taken over; the last frame (L7) */
-    PROTO_LOCK,        /* sidecar: lock the data directory (G3); since version 2 */
+    PROTO_LOCK,        /* sidecar: lock the data directory (G3) */
     PROTO_FAILURE,     /* guard: proto_failure, after the status; older sidecars ignore it */
     /* Sidecar: proto_watchdog, repeated to ping the device (G4). The reply is PROTO_SYSTEM if the
      * device does not work, and PROTO_INVALID from older guards. */

@@ -110,7 +110,7 @@ void guard_start(struct guard_client *client, const struct guard_start *start, g
 /* Makes the guard acquire the lock beside PGDATA and hold it until it exits, as guard_start and
  * guard_run also do (G3). Call before changing anything in PGDATA; the status then shows
  * `lock_held`. ERR_REFUSED means that the lock is held elsewhere, and the message names the holder.
- * A version 1 guard has no lock request, so it is asked to run /bin/true instead. */
+ */
 void guard_hold_lock(struct guard_client *client, guard_done_fn *done, void *arg);
 /* Signals only the child, not its descendants. */
 void guard_signal(struct guard_client *client, int signum, guard_done_fn *done, void *arg);

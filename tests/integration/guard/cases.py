@@ -327,7 +327,7 @@ def wrong_frames_end_the_connection(world):
     guard = world.guard()
     check(guard.sidecar(version=9).closed, 'version 9')
     check(guard.sidecar(version=3).version == 2, 'one newer steps back')
-    check(guard.sidecar(version=1).version == 1, 'the version before')
+    check(guard.sidecar(version=1).closed, 'version 1 was never released')
     sidecar = guard.sidecar()
     check(sidecar.ask(99)[0] == wire.INVALID, 'unknown type')
     for body in (b'', b'\0' * 31, wire.struct.pack('<qqIIII', 0, 0, 0, 2, 0, 0) + b'/bin/true\0/',

@@ -125,14 +125,15 @@ END_TEST
 /* "A sidecar speaks its own and the one before": the older of two neighbours, else none. */
 START_TEST(versions)
 {
-    ck_assert_uint_eq(proto_negotiate_version(1, 1), 1);
-    ck_assert_uint_eq(proto_negotiate_version(2, 1), 1);
-    ck_assert_uint_eq(proto_negotiate_version(1, 2), 1);
+    ck_assert_uint_eq(proto_negotiate_version(2, 2), 2);
+    ck_assert_uint_eq(proto_negotiate_version(3, 2), 2);
+    ck_assert_uint_eq(proto_negotiate_version(2, 3), 2);
+    ck_assert_uint_eq(proto_negotiate_version(2, 1), 0);
     ck_assert_uint_eq(proto_negotiate_version(5, 4), 4);
-    ck_assert_uint_eq(proto_negotiate_version(3, 1), 0);
-    ck_assert_uint_eq(proto_negotiate_version(1, 3), 0);
-    ck_assert_uint_eq(proto_negotiate_version(1, 0), 0);
-    ck_assert_uint_eq(proto_negotiate_version(1, UINT16_MAX), 0);
+    ck_assert_uint_eq(proto_negotiate_version(4, 2), 0);
+    ck_assert_uint_eq(proto_negotiate_version(2, 4), 0);
+    ck_assert_uint_eq(proto_negotiate_version(2, 0), 0);
+    ck_assert_uint_eq(proto_negotiate_version(2, UINT16_MAX), 0);
 }
 END_TEST
 
