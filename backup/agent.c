@@ -104,7 +104,8 @@ static struct due update_next_backup(struct agent *agent)
     };
     json_t *newest = json_at_path(agent->status, "catalog.newest");
     for (enum backup_type type = BACKUP_INCR; type < BACKUP_TYPES; type++)
-        input.started_s[type] = json_int_at_path(json_at_path(newest, backup_type_name(type)), "start");
+        input.started_s[type] =
+            json_int_at_path(json_at_path(newest, backup_type_name(type)), "start");
     read_schedules(agent, &input);
     struct due due = due_next(&input);
     int64_t before_s = json_int_at_path(agent->status, "next.time");
@@ -144,8 +145,8 @@ static enum err_code run_backup(struct agent *agent, enum backup_type type, cons
         json_object_set_new(
             agent->status, "failure",
             json_pack("{s:I,s:I,s:s}", "time", (json_int_t)agent_now_s(), "attempts",
-                      (json_int_t)json_int_at_path(agent->status, "failure.attempts") + 1, "message",
-                      err->text));
+                      (json_int_t)json_int_at_path(agent->status, "failure.attempts") + 1,
+                      "message", err->text));
     }
     json_object_del(agent->status, "running");
     return code;

@@ -173,7 +173,8 @@ void agent_read_verification(struct agent *agent)
     enum err_code code = query_json(agent, args, &file, &err);
     auto_json json_t *from_file = output_verification(file);
     json_t *result = json_at_path(agent->status, "catalog.verification");
-    if (from_file != NULL && json_int_at_path(from_file, "time") >= json_int_at_path(result, "time"))
+    if (from_file != NULL &&
+        json_int_at_path(from_file, "time") >= json_int_at_path(result, "time"))
         result = from_file;
     if (result != NULL)
         json_object_set(agent->status, "verification", result);

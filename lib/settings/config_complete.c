@@ -9,13 +9,9 @@
 #include "base/mem.h"
 #include "cluster/sync_state.h"
 #include "cluster/tags_json.h"
-#include "config_etcd.h"
-#include "config_log.h"
-#include "config_methods.h"
-#include "config_passwords.h"
-#include "config_scripts.h"
-#include "config_watchdog.h"
+#include "config_sections.h"
 #include "settings/backup.h"
+#include "settings/command.h"
 #include "json/json.h"
 
 /* ---- names -------------------------------------------------------------------------- */
@@ -69,6 +65,34 @@ static enum err_code complete_prefix(struct config *config, struct err *err)
     return ERR_OK;
 }
 
+/* Patroni reads 0640 as octal and 416 as the same in decimal. 640 can only be meant as octal. */
+static bool parse_mode(const char *text, int *ret_mode)
+{
+    const char *digits = text + (text_starts_with(text, "0o") ? 2 : 0);
+    char *end;
+    long mode = strtol(digits, &end, text[0] == '0' ? 8 : 10);
+    if (text[0] != '0' && mode > 0777)
+        mode = strtol(digits, &end, 8);
+    if (end == digits || *end != '\0' || mode < 0 || mode > 0777)
+        return false;
+    *ret_mode = (int)mode;
+    return true;
+}
+
+/* Checks log.dir and log.mode, and fills in log_file. */
+static enum err_code complete_log_file(struct config *config, struct err *err)
+{
+    struct log_file_spec *file = &config->log_file;
+    file->dir = config->log_dir != NULL && config->log_dir[0] != '\0' ? config->log_dir : NULL;
+    file->mode = -1;
+    if (file->dir != NULL && strlen(file->dir) >= LIMIT_PATH)
+        return err_set(err, ERR_INVALID, "log.dir: longer than %d bytes", LIMIT_PATH - 1);
+    if (config->log_mode != NULL && !parse_mode(config->log_mode, &file->mode))
+        return err_set(err, ERR_INVALID, "log.mode: expected permissions such as 0640, not %s",
+                       config->log_mode);
+    return ERR_OK;
+}
+
 /* Also accepts Python's level names, which Patroni's configuration files use. */
 static enum err_code complete_log(struct config *config, struct err *err)
 {
@@ -82,7 +106,7 @@ static enum err_code complete_log(struct config *config, struct err *err)
         if (strcasecmp(levels[i].name, config->log_level) == 0) {
             free(config->log_level);
             config->log_level = mem_strdup(levels[i].level);
-            return config_complete_log_file(config, err);
+            return complete_log_file(config, err);
         }
     return err_set(err, ERR_INVALID, "log.level: expected debug, info, warn or error, not %s",
                    config->log_level);
@@ -370,6 +394,41 @@ static enum err_code read_tags(const struct config *config, struct tags *ret_tag
     return tags_check(config->tags, err);
 }
 
+static enum err_code complete_script(const char *key, char **command, struct err *err)
+{
+    struct text_list words = { .n = 0 };
+    if (*command == NULL)
+        return ERR_OK;
+    enum err_code code = command_split(*command, &words, err);
+    if (code == ERR_OK && words.n == 0) {
+        free(*command);
+        *command = NULL;
+    }
+    text_list_done(&words);
+    return code == ERR_OK ? ERR_OK : err_wrap(err, "postgresql.%s", key);
+}
+
+/* Checks the callbacks, pre_promote and before_stop. A blank command becomes NULL. */
+static enum err_code complete_scripts(struct config_scripts *scripts, struct err *err)
+{
+    const struct {
+        const char *key;
+        char **command;
+    } rows[] = {
+        { "callbacks.on_start", &scripts->on_start },
+        { "callbacks.on_stop", &scripts->on_stop },
+        { "callbacks.on_restart", &scripts->on_restart },
+        { "callbacks.on_reload", &scripts->on_reload },
+        { "callbacks.on_role_change", &scripts->on_role_change },
+        { "pre_promote", &scripts->pre_promote },
+        { "before_stop", &scripts->before_stop },
+    };
+    enum err_code code = ERR_OK;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && code == ERR_OK; i++)
+        code = complete_script(rows[i].key, rows[i].command, err);
+    return code;
+}
+
 enum err_code config_complete(struct config *config, bool witness, struct text *warnings,
                               struct err *err)
 {
@@ -410,7 +469,7 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
         warn_non_ascii_name(config->name, warnings);
     }
     code = complete_prefix(config, err);
-    return code == ERR_OK ? config_complete_scripts(&config->scripts, err) : code;
+    return code == ERR_OK ? complete_scripts(&config->scripts, err) : code;
 }
 
 enum err_code config_complete_ctl(struct config *config, struct err *err)

@@ -4,8 +4,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/url.h"
-#include "config_etcd.h"
-#include "config_tls.h"
+#include "config_sections.h"
 #include "json/json.h"
 
 /* ---- managed members ---------------------------------------------------------------- */

@@ -1,4 +1,4 @@
-#include "config_methods.h"
+#include "config_sections.h"
 
 #include <string.h>
 

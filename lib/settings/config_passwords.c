@@ -1,5 +1,5 @@
 /* The password_file keys of the local configuration. */
-#include "config_passwords.h"
+#include "config_sections.h"
 
 #include <stdlib.h>
 

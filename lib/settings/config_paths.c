@@ -1,4 +1,4 @@
-#include "config_paths.h"
+#include "config_sections.h"
 
 #include <errno.h>
 #include <stdlib.h>

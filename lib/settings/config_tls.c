@@ -1,5 +1,5 @@
 /* The section pgvigil.tls: one certificate for managed etcd and PostgreSQL. */
-#include "config_tls.h"
+#include "config_sections.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -16,7 +16,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/etcd_member/etcd_argv.h"
-#include "sidecar/etcd_member/stored_scheme.h"
+#include "sidecar/etcd_member/stored_members.h"
 #include "json/json.h"
 
 enum { MARKER_BYTES = 512, MARKER_DIRS = 2, DIR_PATH_MAX = LIMIT_PATH - 64, KEPT_ASIDE = 2 };
@@ -199,7 +199,7 @@ static void scan(const struct paths *paths, struct member_disk_facts *facts)
     facts->data = has_wal(paths, facts);
     struct err err;
     if (facts->data && paths->peer_url[0] != '\0' &&
-        stored_scheme_is_plain(paths->etcd_data, paths->peer_url, &facts->plain, &err) != ERR_OK)
+        stored_members_are_plain(paths->etcd_data, paths->peer_url, &facts->plain, &err) != ERR_OK)
         (void)text_copy(facts->last_error, sizeof(facts->last_error), err.text);
     facts->pgdata = has_pgdata(paths);
     scan_markers(paths, facts);

@@ -8,6 +8,7 @@
 #include "base/clean.h"
 #include "base/limits.h"
 #include "base/mem.h"
+#include "base/text.h"
 
 enum { CHUNK = 1 << 16, OVERLAP = LIMIT_URL + LIMIT_NAME + 64 };
 
@@ -57,4 +58,28 @@ enum err_code stored_members_each(const char *data_dir, stored_member_fn *each, 
             report(at, each, arg);
         }
     }
+}
+
+struct schemes {
+    const char *secure_url;
+    bool has_plain, has_secure;
+};
+
+/* Earlier versions of an entry do no harm: a URL only ever changes from http to https. */
+static void note_scheme(void *arg, const char *name, const char *peer_url)
+{
+    struct schemes *schemes = arg;
+    (void)name;
+    schemes->has_plain |= text_starts_with(peer_url, "http://");
+    schemes->has_secure |= strcmp(peer_url, schemes->secure_url) == 0;
+}
+
+enum err_code stored_members_are_plain(const char *data_dir, const char *secure_url,
+                                       bool *ret_plain, struct err *err)
+{
+    struct schemes schemes = { .secure_url = secure_url };
+    enum err_code code = stored_members_each(data_dir, note_scheme, &schemes, err);
+    if (code == ERR_OK)
+        *ret_plain = schemes.has_plain && !schemes.has_secure;
+    return code;
 }

@@ -1,5 +1,5 @@
 /* The section `watchdog`. Reading it opens no device. */
-#include "lib/settings/config_watchdog.h"
+#include "lib/settings/config_sections.h"
 
 #include <check.h>
 #include <stdlib.h>

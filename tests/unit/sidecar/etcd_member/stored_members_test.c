@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "base/limits.h"
-#include "sidecar/etcd_member/stored_scheme.h"
+#include "sidecar/etcd_member/stored_members.h"
 #include "tests/unit/support/etcd_server.h"
 #include "tests/unit/support/suite.h"
 
@@ -22,7 +22,7 @@ START_TEST(follows_the_peer_url_of_a_real_etcd)
     (void)snprintf(secure, sizeof(secure), "https%.60s", cluster.servers[0].peer_url + 4);
     for (int i = 0; i < 100 && !plain; i++) { /* etcd commits its database in batches */
         run_for(loop, 50);
-        ck_assert_int_eq(stored_scheme_is_plain(data, secure, &plain, &err), ERR_OK);
+        ck_assert_int_eq(stored_members_are_plain(data, secure, &plain, &err), ERR_OK);
     }
     ck_assert(plain);
 
@@ -34,7 +34,7 @@ START_TEST(follows_the_peer_url_of_a_real_etcd)
     tool_run(&cluster, (const char *const[]){ "/bin/sh", "-c", script, NULL });
     for (int i = 0; i < 100 && plain; i++) {
         run_for(loop, 50);
-        ck_assert_int_eq(stored_scheme_is_plain(data, secure, &plain, &err), ERR_OK);
+        ck_assert_int_eq(stored_members_are_plain(data, secure, &plain, &err), ERR_OK);
     }
     ck_assert(!plain);
     etcd_free(etcd);
@@ -43,7 +43,7 @@ START_TEST(follows_the_peer_url_of_a_real_etcd)
     loop_free(loop);
 
     plain = true;
-    ck_assert_int_eq(stored_scheme_is_plain(data, secure, &plain, &err), ERR_OK);
+    ck_assert_int_eq(stored_members_are_plain(data, secure, &plain, &err), ERR_OK);
     ck_assert(!plain);
 }
 END_TEST
@@ -51,8 +51,8 @@ END_TEST
 int main(void)
 {
     http_setup();
-    Suite *suite = suite_create("stored_scheme");
-    TCase *tcase = tcase_create("stored_scheme");
+    Suite *suite = suite_create("stored_members");
+    TCase *tcase = tcase_create("stored_members");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, follows_the_peer_url_of_a_real_etcd);
     suite_add_tcase(suite, tcase);
