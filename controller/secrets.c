@@ -10,9 +10,9 @@
 #include "controller/kube/kube.h"
 #include "controller/kube/refresh.h"
 #include "controller/kube/secret.h"
-#include "controller/kube/secret_watch.h"
+#include "controller/kube/watch.h"
 #include "controller/login_secret.h"
-#include "controller/secrets_internal.h"
+#include "controller/tls_secrets.h"
 
 enum {
     REPEAT_MS = 1800000, /* Events are kept for an hour */
@@ -20,7 +20,85 @@ enum {
     RETRY_MS = 1000,     /* interval when one is missing or has changed */
 };
 
+/* Secrets are processed in this order, because the release's passwords are copied from the user's
+ * Secret and certificates need the CA. */
+enum kind {
+    KIND_EXISTING,
+    KIND_CREDENTIALS,
+    KIND_APP,
+    KIND_CA,
+    KIND_SERVER,
+    KIND_CLIENT,
+    KIND_POOLER,
+    KIND_POOLER_TLS,
+    KIND_MAX
+};
+
+static const struct {
+    const char *suffix;
+    const char *type;
+} kinds[KIND_MAX] = {
+    [KIND_EXISTING] = { "", "Opaque" },
+    [KIND_CREDENTIALS] = { "credentials", "Opaque" },
+    [KIND_APP] = { "app", "Opaque" },
+    [KIND_CA] = { "ca", "kubernetes.io/tls" },
+    [KIND_SERVER] = { "server", "kubernetes.io/tls" },
+    [KIND_CLIENT] = { "client", "kubernetes.io/tls" },
+    [KIND_POOLER] = { "pooler", "Opaque" },
+    [KIND_POOLER_TLS] = { "pooler-tls", "kubernetes.io/tls" },
+};
+
+struct secrets {
+    struct secrets_spec spec;
+    bool active;
+    struct source *timer;
+    struct kube_secret *current;
+    enum kind kind;         /* the Secret that is being processed */
+    bool missing;           /* a Secret was missing or unreadable in this round */
+    json_t *data[KIND_MAX]; /* as last read */
+    bool read[KIND_MAX];
+    char last_error[ERR_TEXT_MAX];
+    bool throttled; /* the timer is waiting out a Retry-After */
+    struct tls_secrets tls;
+    struct kube_watch *watches[KIND_APP + 1];
+    struct kube_refresh *refresh;
+    bool changed;    /* a watched Secret has changed since this round began */
+    bool wrote;      /* the current Secret is being written */
+    bool can_rotate; /* every member picks up changes of <release>-credentials */
+    /* A pod without password files was seen, and the data pods have not all been ready since. */
+    bool upgrading;
+    char problem[ERR_TEXT_MAX]; /* the last problem reported for the user's Secret */
+    struct mono problem_at;
+};
+
 static void process_next_secret(struct secrets *secrets);
+
+static void name_of(const struct secrets *secrets, enum kind kind, struct text *to)
+{
+    if (kind == KIND_EXISTING)
+        text_add(to, secrets->spec.options->existing_secret);
+    else
+        text_addf(to, "%s-%s", secrets->spec.options->release, kinds[kind].suffix);
+}
+
+static void report_invalid(struct secrets *secrets, enum kind kind, const char *problem)
+{
+    auto_text struct text line = text_new(LIMIT_LOG_LINE);
+    text_add(&line, kind == KIND_EXISTING ? "existingSecret " : "Secret ");
+    name_of(secrets, kind, &line);
+    text_addf(&line, ": %s", problem);
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "SecretInvalid" }, "secrets: %s",
+             text_str(&line));
+    secrets->spec.write_event(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
+}
+
+static void report_authority(void *arg, bool warning, const char *text)
+{
+    struct secrets *secrets = arg;
+    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
+             text);
+    secrets->spec.write_event(secrets->spec.arg, "CertificateAuthority", warning, text);
+}
 
 /* ---- passwords ------------------------------------------------------------------------------- */
 
@@ -34,7 +112,7 @@ static const char *existing_name(const struct secrets *secrets)
 static bool existing_is_own(const struct secrets *secrets)
 {
     auto_text struct text own = text_new(LIMIT_PATH);
-    secrets_name_of(secrets, KIND_CREDENTIALS, &own);
+    name_of(secrets, KIND_CREDENTIALS, &own);
     return text_equal(text_str(&own), existing_name(secrets));
 }
 
@@ -86,7 +164,7 @@ static void check_existing(struct secrets *secrets)
     (void)text_copy(secrets->problem, sizeof(secrets->problem), text_str(&problem));
     secrets->problem_at = now;
     if (problem.len > 0)
-        secrets_report_invalid(secrets, KIND_EXISTING, text_str(&problem));
+        report_invalid(secrets, KIND_EXISTING, text_str(&problem));
 }
 
 static json_t *credentials_secret_updates(struct secrets *secrets, const json_t *data)
@@ -104,7 +182,7 @@ static json_t *credentials_secret_updates(struct secrets *secrets, const json_t 
         text_add(
             &problem,
             ". The previous or a generated password was put there; set a valid one, or remove the key to get a new one");
-        secrets_report_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
+        report_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
     }
     return updates;
 }
@@ -149,6 +227,23 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
 
 /* ---- processing each Secret in turn ---------------------------------------------------------- */
 
+static json_t *leaf_updates(struct secrets *secrets, const json_t *data)
+{
+    enum kind kind = secrets->kind;
+    auto_text struct text name = text_new(LIMIT_PATH);
+    name_of(secrets, kind, &name);
+    const struct tls_leaf leaf = {
+        .use = kind == KIND_SERVER   ? TLS_LEAF_SERVER
+               : kind == KIND_CLIENT ? TLS_LEAF_CLIENT
+                                     : TLS_LEAF_POOLER,
+        .name = text_str(&name),
+        .data = data,
+        .ca = secrets->data[KIND_CA],
+        .server = kind == KIND_SERVER ? data : secrets->data[KIND_SERVER],
+    };
+    return tls_secrets_leaf_updates(&secrets->tls, &leaf);
+}
+
 static json_t *compute_updates(void *arg, const json_t *data)
 {
     struct secrets *secrets = arg;
@@ -163,7 +258,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
         updates = app_secret_updates(secrets, data);
         break;
     case KIND_CA:
-        updates = secrets_ca_updates(secrets, data);
+        updates = tls_secrets_ca_updates(&secrets->tls, data);
         break;
     case KIND_POOLER:
         if (json_string_at(data, "password") == NULL)
@@ -173,7 +268,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
     case KIND_SERVER:
     case KIND_CLIENT:
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
-            updates = secrets_leaf_updates(secrets, data);
+            updates = leaf_updates(secrets, data);
         break;
     case KIND_EXISTING: /* never written */
     case KIND_MAX:
@@ -182,7 +277,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
     if (json_object_size(updates) == 0)
         return NULL;
     log_info("secrets: writing %s-%s because it %s", secrets->spec.options->release,
-             secrets_suffix_of(secrets->kind),
+             kinds[secrets->kind].suffix,
              data == NULL ? "does not exist" : "is incomplete, out of date or due for renewal");
     secrets->wrote = true;
     return json_incref(updates);
@@ -190,6 +285,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
 
 static void publish_own_credentials(const struct secrets *secrets)
 {
+    const json_t *ca = secrets->data[KIND_CA];
     const json_t *client = secrets->data[KIND_CLIENT];
     const json_t *server = secrets->data[KIND_SERVER];
     const struct secrets_own own = {
@@ -198,7 +294,8 @@ static void publish_own_credentials(const struct secrets *secrets)
                     .key = json_string_at(server, "tls.key") },
         .given = secrets->read[KIND_SERVER] && secrets->read[KIND_CLIENT] &&
                  (secrets->spec.options->certificates == CERTIFICATES_GIVEN ||
-                  secrets_is_foreign(secrets, server) || secrets_is_foreign(secrets, client)),
+                  tls_secrets_is_foreign(&secrets->tls, ca, server) ||
+                  tls_secrets_is_foreign(&secrets->tls, ca, client)),
         .ca = json_string_at(client, "ca.crt"),
         .cert = json_string_at(client, "tls.crt"),
         .key = json_string_at(client, "tls.key"),
@@ -227,8 +324,11 @@ static void record_secret(struct secrets *secrets, enum kind kind, const json_t 
     if (kind == KIND_EXISTING)
         check_existing(secrets);
     if (kind == KIND_POOLER_TLS && (differs || first) &&
-        (data != NULL || options->certificates == CERTIFICATES_GIVEN))
-        secrets_check_pooler_certificate(secrets, data);
+        (data != NULL || options->certificates == CERTIFICATES_GIVEN)) {
+        const char *problem = tls_secrets_pooler_problem(data, secrets->data[KIND_SERVER]);
+        if (problem != NULL)
+            report_invalid(secrets, kind, problem);
+    }
     if (kind != KIND_CREDENTIALS || data == NULL || !differs)
         return;
     if (before != NULL)
@@ -245,7 +345,7 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
         auto_text struct text name = text_new(LIMIT_PATH);
-        secrets_name_of(secrets, kind, &name);
+        name_of(secrets, kind, &name);
         if (strcmp(secrets->last_error, err->text) != 0)
             log_warn("secrets: %s: %s; will retry", text_str(&name), err->text);
         (void)text_copy(secrets->last_error, sizeof(secrets->last_error), err->text);
@@ -302,11 +402,11 @@ static void process_next_secret(struct secrets *secrets)
         return;
     }
     auto_text struct text name = text_new(LIMIT_PATH);
-    secrets_name_of(secrets, secrets->kind, &name);
+    name_of(secrets, secrets->kind, &name);
     const struct kube_secret_spec spec = { .kube = secrets->spec.kube,
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
-                                           .type = secrets_type_of(secrets->kind),
+                                           .type = kinds[secrets->kind].type,
                                            .fn = compute_updates,
                                            .done = on_done,
                                            .arg = secrets };
@@ -333,19 +433,40 @@ static void on_changed(void *arg)
         source_arm_in(secrets->timer, 0);
 }
 
+static void on_watch_event(void *arg, enum kube_change change, const json_t *object)
+{
+    (void)object;
+    if (change != KUBE_CHANGE_LIST_BEGIN)
+        on_changed(arg);
+}
+
+static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)
+{
+    auto_text struct text name = text_new(LIMIT_PATH);
+    auto_text struct text path = text_new(LIMIT_PATH);
+    auto_text struct text query = text_new(LIMIT_PATH);
+    name_of(secrets, kind, &name);
+    text_addf(&path, "/api/v1/namespaces/%s/secrets", secrets->spec.ns);
+    text_add(&query, "fieldSelector=metadata.name%3D"); /* required by RBAC resourceNames */
+    kube_add_query(&query, text_str(&name));
+    return kube_watch_new(&(struct kube_watch_spec){ .loop = secrets->spec.loop,
+                                                     .kube = secrets->spec.kube,
+                                                     .what = "secrets",
+                                                     .path = text_str(&path),
+                                                     .query = text_str(&query),
+                                                     .fn = on_watch_event,
+                                                     .arg = secrets });
+}
+
 static void watch_passwords(struct secrets *secrets)
 {
     const struct secrets_spec *spec = &secrets->spec;
     const bool wanted[] = { [KIND_EXISTING] = existing_name(secrets)[0] != '\0',
                             [KIND_CREDENTIALS] = true,
                             [KIND_APP] = spec->options->app_database[0] != '\0' };
-    for (enum kind kind = KIND_EXISTING; kind <= KIND_APP; kind++) {
-        auto_text struct text name = text_new(LIMIT_PATH);
-        secrets_name_of(secrets, kind, &name);
+    for (enum kind kind = KIND_EXISTING; kind <= KIND_APP; kind++)
         if (wanted[kind])
-            secrets->watches[kind] = kube_secret_watch_new(spec->loop, spec->kube, spec->ns,
-                                                           text_str(&name), on_changed, secrets);
-    }
+            secrets->watches[kind] = watch_secret(secrets, kind);
 }
 
 void secrets_observe_pods(struct secrets *secrets)
@@ -360,7 +481,7 @@ void secrets_observe_pods(struct secrets *secrets)
 
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall made)
 {
-    secrets->oldest_pod = made;
+    secrets->tls.oldest_pod = made;
 }
 
 void secrets_set_active(struct secrets *secrets, bool active)
@@ -377,6 +498,9 @@ struct secrets *secrets_new(const struct secrets_spec *spec)
 {
     struct secrets *secrets = mem_struct(struct secrets);
     secrets->spec = *spec;
+    secrets->tls = (struct tls_secrets){
+        .options = spec->options, .ns = spec->ns, .report = report_authority, .arg = secrets
+    };
     secrets->timer = loop_timer(spec->loop, on_timer, secrets);
     secrets->refresh = kube_refresh_new(spec->loop, spec->kube, spec->ns, spec->pods);
     if (spec->options->manages_secrets)
@@ -393,7 +517,7 @@ struct secrets *secrets_free(struct secrets *secrets)
     source_free(secrets->timer);
     kube_refresh_free(secrets->refresh);
     for (int kind = 0; kind <= KIND_APP; kind++)
-        kube_secret_watch_free(secrets->watches[kind]);
+        kube_watch_free(secrets->watches[kind]);
     for (int kind = 0; kind < KIND_MAX; kind++)
         json_decref(secrets->data[kind]);
     free(secrets);

@@ -1,4 +1,5 @@
-/* Creates and renews the CA and certificates in their Secrets, and checks user-provided ones. */
+#include "controller/tls_secrets.h"
+
 #include <string.h>
 
 #include "base/clean.h"
@@ -6,21 +7,20 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "controller/pki/pki.h"
-#include "controller/secrets_internal.h"
 #include "http/certificate.h"
 #include "json/json.h"
 
-static void generated_ca_name(const struct secrets *secrets, struct text *to)
+static void generated_ca_name(const struct tls_secrets *tls, struct text *to)
 {
-    text_addf(to, "pgvigil %s", secrets->spec.options->release);
+    text_addf(to, "pgvigil %s", tls->options->release);
 }
 
-static json_t *make_ca(const struct secrets *secrets, const char *cert_key, const char *key_key)
+static json_t *make_ca(const struct tls_secrets *tls, const char *cert_key, const char *key_key)
 {
     struct pki_pair pair;
     struct err err;
     auto_text struct text name = text_new(LIMIT_PATH);
-    generated_ca_name(secrets, &name);
+    generated_ca_name(tls, &name);
     if (pki_make_ca(text_str(&name), clock_wall(), &pair, &err) != ERR_OK) {
         log_error("secrets: %s", err.text);
         return json_object();
@@ -40,17 +40,14 @@ static struct authority authority_of(const json_t *data, const char *name)
 }
 
 /* Reports each rotation step once per controller process. */
-static void report_ca_step(struct secrets *secrets, enum authority_action move, const char *text)
+static void report_ca_step(struct tls_secrets *tls, enum authority_action move, const char *text)
 {
-    if (secrets->ca_step_reported == move)
+    if (tls->ca_step_reported == move)
         return;
-    secrets->ca_step_reported = move;
+    tls->ca_step_reported = move;
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_addf(&line, "%s-ca: %s", secrets->spec.options->release, text);
-    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
-             text_str(&line));
-    secrets->spec.write_event(secrets->spec.arg, "CertificateAuthority", move != AUTHORITY_PROMOTE,
-                              text_str(&line));
+    text_addf(&line, "%s-ca: %s", tls->options->release, text);
+    tls->report(tls->arg, move != AUTHORITY_PROMOTE, text_str(&line));
 }
 
 /* Returns the updates that make the next CA the signing CA. */
@@ -61,56 +58,56 @@ static json_t *promote_next_ca(const json_t *data)
                      json_object_get(data, "next.key"));
 }
 
-static json_t *ca_rotation_updates(struct secrets *secrets, const json_t *data)
+static json_t *ca_rotation_updates(struct tls_secrets *tls, const json_t *data)
 {
     auto_text struct text name = text_new(LIMIT_PATH);
-    generated_ca_name(secrets, &name);
+    generated_ca_name(tls, &name);
     const struct authority authority = authority_of(data, text_str(&name));
-    enum authority_action move = authority_action(&authority, clock_wall(), secrets->oldest_pod);
+    enum authority_action move = authority_action(&authority, clock_wall(), tls->oldest_pod);
     switch (move) {
     case AUTHORITY_KEEP:
         break;
     case AUTHORITY_PREPARE:
         report_ca_step(
-            secrets, move,
+            tls, move,
             "a third of the CA's lifetime is left. The next CA was added to ca.crt and starts signing when a sixth is left; update ca.crt on clients that verify the server");
-        return make_ca(secrets, "next.crt", "next.key");
+        return make_ca(tls, "next.crt", "next.key");
     case AUTHORITY_PROMOTE:
-        report_ca_step(secrets, move,
+        report_ca_step(tls, move,
                        "a sixth of the CA's lifetime is left; the next CA now signs certificates");
         return promote_next_ca(data);
     case AUTHORITY_WAIT:
         report_ca_step(
-            secrets, move,
+            tls, move,
             "a sixth of the CA's lifetime is left, but etcd in pods older than the next CA does not trust it yet. Delete those pods one at a time, the primary last");
         break;
     case AUTHORITY_EXPIRING:
         report_ca_step(
-            secrets, move,
+            tls, move,
             "a sixth of the CA's lifetime is left, and the controller did not create it; renew it before it expires");
         break;
     }
     return json_object();
 }
 
-json_t *secrets_ca_updates(struct secrets *secrets, const json_t *data)
+json_t *tls_secrets_ca_updates(struct tls_secrets *tls, const json_t *data)
 {
     if (json_string_at(data, "tls.crt") == NULL || json_string_at(data, "tls.key") == NULL)
-        return make_ca(secrets, "tls.crt", "tls.key");
-    return ca_rotation_updates(secrets, data);
+        return make_ca(tls, "tls.crt", "tls.key");
+    return ca_rotation_updates(tls, data);
 }
 
 /* Appends the DNS names host.ns, host.ns.svc and host.ns.svc.<cluster domain>. */
-static void add_service_names(const struct secrets *secrets, struct text *to, const char *host)
+static void add_service_names(const struct tls_secrets *tls, struct text *to, const char *host)
 {
-    const char *ns = secrets->spec.ns;
+    const char *ns = tls->ns;
     text_addf(to, ",DNS:%s.%s,DNS:%s.%s.svc,DNS:%s.%s.svc.%s", host, ns, host, ns, host, ns,
-              secrets->spec.options->cluster_domain);
+              tls->options->cluster_domain);
 }
 
-static void add_given_names(const struct secrets *secrets, struct text *to)
+static void add_given_names(const struct tls_secrets *tls, struct text *to)
 {
-    auto_free char *more = mem_strdup(secrets->spec.options->certificate_names);
+    auto_free char *more = mem_strdup(tls->options->certificate_names);
     char *rest = more;
     char *name;
     while ((name = strsep(&rest, ", ")) != NULL)
@@ -118,30 +115,30 @@ static void add_given_names(const struct secrets *secrets, struct text *to)
             text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
 }
 
-static void server_names(const struct secrets *secrets, struct text *to)
+static void server_names(const struct tls_secrets *tls, struct text *to)
 {
-    const char *release = secrets->spec.options->release;
+    const char *release = tls->options->release;
     static const char *const suffixes[] = { "", "-primary", "-replicas" };
     text_add(to, "DNS:localhost,IP:127.0.0.1,IP:::1");
     for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
         auto_text struct text host = text_new(LIMIT_PATH);
         text_addf(&host, "%s%s", release, suffixes[i]);
         text_addf(to, ",DNS:%s", text_str(&host));
-        add_service_names(secrets, to, text_str(&host));
+        add_service_names(tls, to, text_str(&host));
     }
     auto_text struct text pods = text_new(LIMIT_PATH);
     text_addf(&pods, "*.%s", release);
-    add_service_names(secrets, to, text_str(&pods));
-    add_given_names(secrets, to);
+    add_service_names(tls, to, text_str(&pods));
+    add_given_names(tls, to);
 }
 
-static void pooler_names(const struct secrets *secrets, struct text *to)
+static void pooler_names(const struct tls_secrets *tls, struct text *to)
 {
     auto_text struct text host = text_new(LIMIT_PATH);
-    text_addf(&host, "%s-pooler", secrets->spec.options->release);
+    text_addf(&host, "%s-pooler", tls->options->release);
     text_addf(to, "DNS:%s", text_str(&host));
-    add_service_names(secrets, to, text_str(&host));
-    add_given_names(secrets, to);
+    add_service_names(tls, to, text_str(&host));
+    add_given_names(tls, to);
 }
 
 static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_leaf *leaf)
@@ -157,34 +154,32 @@ static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_le
     return json;
 }
 
-/* Returns true if the certificate was issued by another CA and must be kept. A release that ran
- * without TLS may already use a Secret of this name for its own purposes. */
-bool secrets_is_foreign(const struct secrets *secrets, const json_t *data)
+bool tls_secrets_is_foreign(const struct tls_secrets *tls, const json_t *ca_data,
+                            const json_t *data)
 {
     struct pki_facts leaf, ca;
     const char *cert = json_string_at(data, "tls.crt"),
-               *ca_cert = json_string_at(secrets->data[KIND_CA], "tls.crt");
+               *ca_cert = json_string_at(ca_data, "tls.crt");
     auto_text struct text name = text_new(LIMIT_PATH);
-    generated_ca_name(secrets, &name);
-    return secrets->spec.options->keeps_foreign && cert != NULL && ca_cert != NULL &&
+    generated_ca_name(tls, &name);
+    return tls->options->keeps_foreign && cert != NULL && ca_cert != NULL &&
            pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
            strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
 }
 
 /* Returns true if the server Secret is from another CA but valid for the members, as it is after
  * tls.mode=given. */
-static bool members_may_use_other_ca(const struct secrets *secrets, const json_t *current,
+static bool members_may_use_other_ca(const struct tls_secrets *tls, const json_t *data,
                                      const char *ca)
 {
-    const json_t *data = secrets->kind == KIND_SERVER ? current : secrets->data[KIND_SERVER];
     const struct http_tls_pem pem = { .ca = json_string_at(data, "ca.crt"),
                                       .cert = json_string_at(data, "tls.crt"),
                                       .key = json_string_at(data, "tls.key") };
     if (pem.ca == NULL || pem.cert == NULL || pem.key == NULL || strstr(pem.ca, ca) != NULL)
         return false;
-    const struct options *options = secrets->spec.options;
+    const struct options *options = tls->options;
     auto_text struct text host = text_new(LIMIT_PATH);
-    text_addf(&host, "%s-0.%s.%s.svc.%s", options->release, options->release, secrets->spec.ns,
+    text_addf(&host, "%s-0.%s.%s.svc.%s", options->release, options->release, tls->ns,
               options->cluster_domain);
     const char *const hosts[] = { text_str(&host), NULL };
     const struct certificate_requirements needs = { .server = true, .hosts = hosts };
@@ -194,16 +189,17 @@ static bool members_may_use_other_ca(const struct secrets *secrets, const json_t
 
 /* Running members trust only the CA that they started with, so certificates from a CA that replaced
  * a lost one would break every new connection. */
-static bool is_orphaned(struct secrets *secrets, const json_t *data, const char *ca)
+static bool is_orphaned(struct tls_secrets *tls, const struct tls_leaf *secret, const char *ca)
 {
-    const char *trusted = json_string_at(data, "ca.crt"), *release = secrets->spec.options->release;
+    const json_t *data = secret->data;
+    const char *trusted = json_string_at(data, "ca.crt"), *release = tls->options->release;
     if (json_string_at(data, "tls.crt") == NULL || trusted == NULL || strstr(trusted, ca) != NULL)
         return false;
-    if (!secrets->spec.options->keeps_foreign && !members_may_use_other_ca(secrets, data, ca))
+    if (!tls->options->keeps_foreign && !members_may_use_other_ca(tls, secret->server, ca))
         return false;
-    if (secrets->orphans_reported)
+    if (tls->orphans_reported)
         return true;
-    secrets->orphans_reported = true;
+    tls->orphans_reported = true;
     auto_text struct text line = text_new(LIMIT_LOG_LINE);
     text_addf(
         &line,
@@ -211,29 +207,26 @@ static bool is_orphaned(struct secrets *secrets, const json_t *data, const char 
         "Restore that Secret or tls.mode=given, or delete %s-server and %s-client and then all "
         "pods at once",
         release, release, release);
-    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
-             text_str(&line));
-    secrets->spec.write_event(secrets->spec.arg, "CertificateAuthority", true, text_str(&line));
+    tls->report(tls->arg, true, text_str(&line));
     return true;
 }
 
-json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
+json_t *tls_secrets_leaf_updates(struct tls_secrets *tls, const struct tls_leaf *secret)
 {
-    bool pooler = secrets->kind == KIND_POOLER_TLS;
-    bool server = secrets->kind == KIND_SERVER || pooler;
-    const char *ca = json_string_at(secrets->data[KIND_CA], "tls.crt");
-    const char *ca_key = json_string_at(secrets->data[KIND_CA], "tls.key");
-    if (ca == NULL || ca_key == NULL || secrets_is_foreign(secrets, data) ||
-        is_orphaned(secrets, data, ca))
+    const json_t *data = secret->data;
+    bool pooler = secret->use == TLS_LEAF_POOLER;
+    bool server = secret->use == TLS_LEAF_SERVER || pooler;
+    const char *ca = json_string_at(secret->ca, "tls.crt");
+    const char *ca_key = json_string_at(secret->ca, "tls.key");
+    if (ca == NULL || ca_key == NULL || tls_secrets_is_foreign(tls, secret->ca, data) ||
+        is_orphaned(tls, secret, ca))
         return json_object();
     auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
-    auto_text struct text name = text_new(LIMIT_PATH);
     if (pooler)
-        pooler_names(secrets, &names);
+        pooler_names(tls, &names);
     else if (server)
-        server_names(secrets, &names);
-    secrets_name_of(secrets, secrets->kind, &name);
-    const struct pki_leaf leaf = { .common_name = text_str(&name),
+        server_names(tls, &names);
+    const struct pki_leaf leaf = { .common_name = secret->name,
                                    .names = server ? text_str(&names) : NULL,
                                    .server = server,
                                    .server_only = pooler };
@@ -241,7 +234,7 @@ json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
     bool due = cert == NULL || json_string_at(data, "tls.key") == NULL ||
                pki_leaf_needs_renewal(cert, ca, &leaf, clock_wall());
     json_t *updates = due ? make_leaf(ca, ca_key, &leaf) : json_object();
-    const struct authority authority = authority_of(secrets->data[KIND_CA], "");
+    const struct authority authority = authority_of(secret->ca, "");
     auto_text struct text bundle = text_new(LIMIT_FILE);
     authority_bundle(&authority, clock_wall(), &bundle);
     const char *trusted = json_string_at(data, "ca.crt");
@@ -250,20 +243,17 @@ json_t *secrets_leaf_updates(struct secrets *secrets, const json_t *data)
     return updates;
 }
 
-void secrets_check_pooler_certificate(struct secrets *secrets, const json_t *data)
+const char *tls_secrets_pooler_problem(const json_t *data, const json_t *server)
 {
     const char *cert = json_string_at(data, "tls.crt");
-    const char *members = json_string_at(secrets->data[KIND_SERVER], "tls.crt");
+    const char *members = json_string_at(server, "tls.crt");
     struct pki_facts own, theirs;
     if (cert == NULL || !pki_read_facts(cert, &own))
-        secrets_report_invalid(
-            secrets, KIND_POOLER_TLS,
-            "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
-            "a certificate with the extended key usage serverAuth alone");
-    else if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
-             strcmp(own.issuer, theirs.issuer) == 0)
-        secrets_report_invalid(
-            secrets, KIND_POOLER_TLS,
-            "etcd would accept this certificate from a pooler; reissue it with the extended "
-            "key usage serverAuth alone");
+        return "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
+               "a certificate with the extended key usage serverAuth alone";
+    if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
+        strcmp(own.issuer, theirs.issuer) == 0)
+        return "etcd would accept this certificate from a pooler; reissue it with the extended "
+               "key usage serverAuth alone";
+    return NULL;
 }
