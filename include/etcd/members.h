@@ -3,7 +3,7 @@
 #include "base/limits.h"
 #include "etcd/etcd.h"
 
-struct etcd_member {
+struct etcd_listed_member {
     uint64_t id;
     char name[LIMIT_NAME];      /* "" until it has started once */
     char peer_url[LIMIT_URL];   /* the first of its peer URLs */
@@ -13,7 +13,7 @@ struct etcd_member {
 
 struct etcd_members_result {
     struct etcd_outcome outcome;
-    struct etcd_member members[LIMIT_MEMBERS]; /* all members, after the change */
+    struct etcd_listed_member members[LIMIT_MEMBERS]; /* all members, after the change */
     size_t n_members;
     uint64_t id; /* ID of the member that etcd_member_add created */
 };

@@ -12,7 +12,7 @@ static void copy_first_url(const json_t *array, char *to, size_t size)
     text_copy(to, size, first == NULL ? "" : first);
 }
 
-static enum err_code decode_member(const json_t *json, struct etcd_member *ret_member,
+static enum err_code decode_member(const json_t *json, struct etcd_listed_member *ret_member,
                                    struct err *err)
 {
     struct json_reader reader = { json, "member" };

@@ -1,41 +1,61 @@
-/* Carries out the decisions, one operation at a time: on disk, through the guard, or in etcd. */
+#include "sidecar/etcd_member/act.h"
+
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
-#include "sidecar/etcd_member/membership_internal.h"
+#include "base/mem.h"
 
 enum {
     OPERATION_MS = 5000,
     DEFRAG_MS = 60000,
     MOVE_MS = 3000,
+    COMPACT_EVERY_MS = 30000,
+    DEFRAG_EVERY_MS = 600000,
     RETRY_MS = 400,
     RETRY_REFUSED_MS = 1000,
     SUCCESSOR_LAG_MAX = 200, /* raft log entries that a new raft leader may lack */
 };
 
-static struct etcd_options via_local_member(const struct membership *membership, int64_t timeout_ms)
+/* The etcd operation in progress. There is one at a time. */
+struct operation {
+    enum member_action action; /* MEMBER_WAIT: none */
+    struct etcd_call *call;
+    uint64_t target;
+    struct mono pause_until;
+    enum member_action failed; /* the last action, if it failed; else MEMBER_WAIT */
+    int unhealthy_refusals;    /* consecutive, up to MEMBER_REFUSALS_MAX */
+};
+
+struct actor {
+    const struct member_io *io;
+    struct observer *observer;
+    struct listens *listens;
+    struct recovery *recovery;
+    loop_fn *succeeded;
+    void *arg;
+    struct operation operation;
+    int64_t tries; /* attempts to join as `tried_id` */
+    uint64_t tried_id;
+    struct mono moved_at, compacted_at, defragged_at; /* MONO_NEVER: never */
+};
+
+static struct etcd_options via_local_member(const struct actor *actor, int64_t timeout_ms)
 {
-    return (struct etcd_options){ timeout_ms, membership->endpoint };
+    int endpoint = observer_endpoint(actor->observer, actor->io->view->self);
+    return (struct etcd_options){ timeout_ms, endpoint };
 }
 
 /* --- completing an operation --- */
 
-/* The cached member list predates the operation, so it must be read again. */
-static void forget_list(struct membership *membership)
+static void finish_operation(struct actor *actor, const struct etcd_outcome *outcome)
 {
-    membership->list.call = etcd_call_free(membership->list.call);
-    membership->list.wanted = true;
-    membership->list.is_quorum = false;
-}
-
-static void finish_operation(struct membership *membership, const struct etcd_outcome *outcome)
-{
-    struct operation *operation = &membership->operation;
+    struct operation *operation = &actor->operation;
     const char *what = member_action_name(operation->action);
-    struct mono now = loop_now(membership->spec.loop);
-    forget_list(membership);
+    struct mono now = loop_now(actor->io->loop);
+    observer_forget_list(actor->observer);
     if (outcome->code == ERR_OK || outcome->failure != ETCD_FAIL_UNHEALTHY)
         operation->unhealthy_refusals = 0;
     else if (operation->unhealthy_refusals < MEMBER_REFUSALS_MAX)
@@ -44,7 +64,7 @@ static void finish_operation(struct membership *membership, const struct etcd_ou
         log_with(LOG_LEVEL_INFO, (struct log_fields){ .action = what, .outcome = "completed" },
                  "etcd-member: %s: completed", what);
         operation->failed = MEMBER_WAIT;
-        membership->last_act[0] = '\0';
+        actor->succeeded(actor->arg);
     } else {
         /* Log a repeated failure of the same action only at debug level. */
         bool is_new = operation->failed != operation->action;
@@ -59,7 +79,7 @@ static void finish_operation(struct membership *membership, const struct etcd_ou
     }
     operation->action = MEMBER_WAIT;
     operation->call = etcd_call_free(operation->call); /* This also frees the error text. */
-    membership_request_cycle(membership);
+    source_trigger(actor->io->cycle);
 }
 
 static void on_members(void *arg, const struct etcd_members_result *result)
@@ -82,25 +102,24 @@ static void on_alarms(void *arg, const struct etcd_alarms_result *result)
 /* Disarms the first NOSPACE alarm. The next cycle disarms the next one. */
 static void on_alarm_list(void *arg, const struct etcd_alarms_result *result)
 {
-    struct membership *membership = arg;
-    struct operation *operation = &membership->operation;
+    struct actor *actor = arg;
+    struct operation *operation = &actor->operation;
     for (size_t at = 0; result->outcome.code == ERR_OK && at < result->n_alarms; at++) {
         if (result->alarms[at].kind != ETCD_ALARM_NOSPACE)
             continue;
         struct etcd_alarm alarm = result->alarms[at];
         operation->call = etcd_call_free(operation->call);
-        operation->call =
-            etcd_alarm_disarm(membership->spec.etcd, alarm,
-                              via_local_member(membership, OPERATION_MS), on_alarms, membership);
+        operation->call = etcd_alarm_disarm(
+            actor->io->etcd, alarm, via_local_member(actor, OPERATION_MS), on_alarms, actor);
         return;
     }
-    finish_operation(membership, &result->outcome);
+    finish_operation(actor, &result->outcome);
 }
 
 /* The endpoint of a listed member, or ETCD_ANY if it is not a configured member. */
-static int endpoint_of(const struct membership *membership, uint64_t id)
+static int endpoint_of(const struct actor *actor, uint64_t id)
 {
-    const struct member_view *view = &membership->view;
+    const struct member_view *view = actor->io->view;
     const struct member_listed *listed = NULL;
     for (size_t at = 0; at < view->list.n; at++) {
         if (view->list.members[at].id == id)
@@ -108,7 +127,7 @@ static int endpoint_of(const struct membership *membership, uint64_t id)
     }
     for (size_t at = 0; listed != NULL && at < view->n; at++) {
         if (strcmp(view->peers[at].peer_url, listed->peer_url) == 0)
-            return membership->peers[at].endpoint;
+            return observer_endpoint(actor->observer, at);
     }
     return ETCD_ANY;
 }
@@ -118,9 +137,9 @@ static int endpoint_of(const struct membership *membership, uint64_t id)
 /* A lagging successor would block writes until it has caught up, so its status is checked first. */
 static void on_successor_status(void *arg, const struct etcd_status_result *result)
 {
-    struct membership *membership = arg;
-    struct operation *operation = &membership->operation;
-    const struct etcd_status_result *us = &membership->status.result;
+    struct actor *actor = arg;
+    struct operation *operation = &actor->operation;
+    const struct etcd_status_result *us = observer_status(actor->observer);
     struct etcd_outcome outcome = result->outcome;
     if (outcome.code == ERR_OK &&
         (result->learner || outcome.header.member_id != operation->target ||
@@ -130,26 +149,25 @@ static void on_successor_status(void *arg, const struct etcd_status_result *resu
         outcome.error = "the new raft leader has not caught up";
     }
     if (outcome.code != ERR_OK) {
-        finish_operation(membership, &outcome);
+        finish_operation(actor, &outcome);
         return;
     }
     operation->call = etcd_call_free(operation->call);
-    operation->call =
-        etcd_move_leader(membership->spec.etcd, operation->target,
-                         via_local_member(membership, MOVE_MS), on_outcome, membership);
+    operation->call = etcd_move_leader(actor->io->etcd, operation->target,
+                                       via_local_member(actor, MOVE_MS), on_outcome, actor);
 }
 
-static struct etcd_call *check_successor(struct membership *membership, uint64_t target)
+static struct etcd_call *check_successor(struct actor *actor, uint64_t target)
 {
-    membership->moved_at = loop_now(membership->spec.loop);
-    int endpoint = endpoint_of(membership, target);
-    return etcd_status(membership->spec.etcd, (struct etcd_options){ MOVE_MS, endpoint },
-                       on_successor_status, membership);
+    actor->moved_at = loop_now(actor->io->loop);
+    int endpoint = endpoint_of(actor, target);
+    return etcd_status(actor->io->etcd, (struct etcd_options){ MOVE_MS, endpoint },
+                       on_successor_status, actor);
 }
 
-bool act_give_up_raft_leadership(struct membership *membership)
+void actor_give_up_raft_leadership(struct actor *actor)
 {
-    const struct member_view *view = &membership->view;
+    const struct member_view *view = actor->io->view;
     uint64_t target = 0;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
@@ -162,27 +180,25 @@ bool act_give_up_raft_leadership(struct membership *membership)
         }
     }
     if (target == 0 || !view->me.answers || view->me.leader != view->me.id)
-        return false;
-    struct operation *operation = &membership->operation;
+        return;
+    struct operation *operation = &actor->operation;
     etcd_call_free(operation->call);
     operation->action = MEMBER_MOVE;
     operation->target = target;
-    operation->call = check_successor(membership, target);
-    return true;
+    operation->call = check_successor(actor, target);
 }
 
 /* --- starting etcd --- */
 
-static void start_etcd(struct membership *membership, enum etcd_begin begin,
-                       const char *initial_cluster)
+static void start_etcd(struct actor *actor, enum etcd_begin begin, const char *initial_cluster)
 {
-    etcd_child_start(membership->child, begin, listens_choose(membership), initial_cluster);
+    etcd_child_start(actor->io->child, begin, listens_choose(actor->listens), initial_cluster);
 }
 
 /* Lists every member of the cluster. etcd compares only the URLs, but the names must be unique. */
-static void write_initial_cluster(const struct membership *membership, struct text *to)
+static void write_initial_cluster(const struct actor *actor, struct text *to)
 {
-    const struct member_view *view = &membership->view;
+    const struct member_view *view = actor->io->view;
     const struct member_peer *us = &view->peers[view->self];
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
@@ -196,102 +212,90 @@ static void write_initial_cluster(const struct membership *membership, struct te
     }
 }
 
-static void start_as_learner(struct membership *membership)
+static void start_as_learner(struct actor *actor)
 {
-    const struct member_view *view = &membership->view;
+    const struct member_view *view = actor->io->view;
     struct text cluster = text_new(LIMIT_FRAME / 2);
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
         if (strcmp(listed->peer_url, view->peers[view->self].peer_url) != 0)
             continue;
-        membership->tries = membership->tried_id == listed->id ? membership->tries + 1 : 1;
-        membership->tried_id = listed->id;
+        actor->tries = actor->tried_id == listed->id ? actor->tries + 1 : 1;
+        actor->tried_id = listed->id;
     }
-    write_initial_cluster(membership, &cluster);
-    start_etcd(membership, ETCD_BEGIN_JOIN, text_str(&cluster));
+    write_initial_cluster(actor, &cluster);
+    start_etcd(actor, ETCD_BEGIN_JOIN, text_str(&cluster));
     text_done(&cluster);
 }
 
 /* This completes a recovery request. The marker records the result once there is a quorum. */
-static void start_new_cluster(struct membership *membership, enum etcd_begin begin)
+static void start_new_cluster(struct actor *actor, enum etcd_begin begin)
 {
-    start_etcd(membership, begin, NULL);
-    forget_list(membership);
-    membership->recovery.request = MEMBER_REQUEST_NONE;
+    start_etcd(actor, begin, NULL);
+    observer_forget_list(actor->observer);
+    recovery_complete(actor->recovery);
 }
 
 /* --- running an action --- */
 
-static void act_local(struct membership *membership, enum member_action action)
+static void act_local(struct actor *actor, const struct member_decision *decision)
 {
+    enum member_action action = decision->action;
     if (action == MEMBER_BOOTSTRAP)
-        start_new_cluster(membership, ETCD_BEGIN_NEW);
+        start_new_cluster(actor, ETCD_BEGIN_NEW);
     else if (action == MEMBER_FORCE)
-        start_new_cluster(membership, ETCD_BEGIN_FORCE);
+        start_new_cluster(actor, ETCD_BEGIN_FORCE);
     else if (action == MEMBER_JOIN)
-        start_as_learner(membership);
+        start_as_learner(actor);
     else if (action == MEMBER_START)
-        start_etcd(membership, ETCD_BEGIN_EXISTING, NULL);
+        start_etcd(actor, ETCD_BEGIN_EXISTING, NULL);
     else if (action == MEMBER_END)
-        etcd_child_signal_stop(membership->child, membership->decision.at_once);
+        etcd_child_signal_stop(actor->io->child, decision->at_once);
     else if (action == MEMBER_SET_ASIDE)
-        member_disk_run(membership->disk, MEMBER_DISK_SET_ASIDE, NULL);
+        member_disk_run(actor->io->disk, MEMBER_DISK_SET_ASIDE, NULL);
     else if (action == MEMBER_REMOVE_MARKER)
-        member_disk_run(membership->disk, MEMBER_DISK_REMOVE_MARKER, NULL);
+        member_disk_run(actor->io->disk, MEMBER_DISK_REMOVE_MARKER, NULL);
     else if (action == MEMBER_WRITE_MARKER || action == MEMBER_WRITE_JOIN_MARKER ||
              action == MEMBER_RECORD_REQUEST) {
-        const struct member_marker marker = member_marker(&membership->view, action);
-        member_disk_run(membership->disk, MEMBER_DISK_WRITE_MARKER, &marker);
+        const struct member_marker marker = member_marker(actor->io->view, action);
+        member_disk_run(actor->io->disk, MEMBER_DISK_WRITE_MARKER, &marker);
     }
 }
 
-/* E5: records that a member had its turn to be defragmented under NOSPACE, whatever the result. */
-static void record_defrag_turn(struct membership *membership, uint64_t id)
+static struct etcd_call *act_remote(struct actor *actor, const struct member_decision *decision)
 {
-    const struct member_view *view = &membership->view;
-    for (size_t at = 0; at < view->n && view->me.no_space; at++) {
-        struct peer_watch *watch = &membership->peers[at];
-        if ((at == view->self ? view->me.id : watch->id) == id)
-            watch->defragged_at = view->now;
-    }
-}
-
-static struct etcd_call *act_remote(struct membership *membership)
-{
-    const struct member_view *view = &membership->view;
-    const struct member_decision *decision = &membership->decision;
-    struct etcd *etcd = membership->spec.etcd;
-    struct etcd_options options = via_local_member(membership, OPERATION_MS);
+    const struct member_view *view = actor->io->view;
+    struct etcd *etcd = actor->io->etcd;
+    struct etcd_options options = via_local_member(actor, OPERATION_MS);
     if (decision->action == MEMBER_ADD)
         return etcd_member_add(etcd, view->peers[decision->peer].peer_url, options, on_members,
-                               membership);
+                               actor);
     if (decision->action == MEMBER_REMOVE)
-        return etcd_member_remove(etcd, decision->target, options, on_members, membership);
+        return etcd_member_remove(etcd, decision->target, options, on_members, actor);
     if (decision->action == MEMBER_PROMOTE)
-        return etcd_member_promote(etcd, decision->target, options, on_members, membership);
+        return etcd_member_promote(etcd, decision->target, options, on_members, actor);
     if (decision->action == MEMBER_UPDATE || decision->action == MEMBER_SECURE) {
         const char *url = decision->action == MEMBER_UPDATE
                               ? view->peers[view->self].peer_url
-                              : membership->spec.config->managed.members[view->self].peer_url;
+                              : actor->io->config->managed.members[view->self].peer_url;
         return etcd_member_update(etcd, (struct etcd_member_change){ view->me.id, url }, options,
-                                  on_members, membership);
+                                  on_members, actor);
     }
     if (decision->action == MEMBER_MOVE) {
-        record_defrag_turn(membership, view->me.id);
-        return check_successor(membership, decision->target);
+        observer_record_defrag_turn(actor->observer, view->me.id);
+        return check_successor(actor, decision->target);
     }
     if (decision->action == MEMBER_DISARM)
-        return etcd_alarm_list(etcd, options, on_alarm_list, membership);
+        return etcd_alarm_list(etcd, options, on_alarm_list, actor);
     if (decision->action == MEMBER_COMPACT) {
-        membership->compacted_at = view->now;
-        return etcd_compact(etcd, view->me.revision, options, on_outcome, membership);
+        actor->compacted_at = view->now;
+        return etcd_compact(etcd, view->me.revision, options, on_outcome, actor);
     }
-    membership->defragged_at = view->now;
-    record_defrag_turn(membership, decision->target);
-    options = (struct etcd_options){ DEFRAG_MS, endpoint_of(membership, decision->target) };
-    for (size_t at = 0; at < view->n; at++) /* the known sizes become obsolete */
-        membership->peers[at].status_at = membership->peers[at].status_asked = MONO_NEVER;
-    return etcd_defragment(etcd, options, on_outcome, membership);
+    actor->defragged_at = view->now;
+    observer_record_defrag_turn(actor->observer, decision->target);
+    options = (struct etcd_options){ DEFRAG_MS, endpoint_of(actor, decision->target) };
+    observer_forget_sizes(actor->observer);
+    return etcd_defragment(etcd, options, on_outcome, actor);
 }
 
 static bool is_remote(enum member_action action)
@@ -301,26 +305,61 @@ static bool is_remote(enum member_action action)
            action == MEMBER_COMPACT || action == MEMBER_DEFRAG || action == MEMBER_DISARM;
 }
 
-bool act_busy(const struct membership *membership)
+bool actor_busy(const struct actor *actor)
 {
-    return membership->operation.action != MEMBER_WAIT || member_disk_busy(membership->disk);
+    return actor->operation.action != MEMBER_WAIT || member_disk_busy(actor->io->disk);
 }
 
-void act_begin(struct membership *membership)
+void actor_begin(struct actor *actor, const struct member_decision *decision)
 {
-    const struct member_decision *decision = &membership->decision;
-    struct operation *operation = &membership->operation;
-    if (membership->view.me.leader != membership->view.me.id)
+    struct operation *operation = &actor->operation;
+    if (actor->io->view->me.leader != actor->io->view->me.id)
         operation->unhealthy_refusals = 0;
-    if (decision->action == MEMBER_WAIT || act_busy(membership))
+    if (decision->action == MEMBER_WAIT || actor_busy(actor))
         return;
     if (!is_remote(decision->action)) {
-        act_local(membership, decision->action);
+        act_local(actor, decision);
         return;
     }
-    if (mono_before(membership->view.now, operation->pause_until))
+    if (mono_before(actor->io->view->now, operation->pause_until))
         return;
     operation->action = decision->action;
     operation->target = decision->target;
-    operation->call = act_remote(membership);
+    operation->call = act_remote(actor, decision);
+}
+
+bool actor_moves_raft_leadership(const struct actor *actor)
+{
+    return actor->operation.action == MEMBER_MOVE;
+}
+
+void actor_fill(const struct actor *actor, struct member_view *view)
+{
+    view->peers[view->self].status.tries = actor->tries;
+    view->tried_id = actor->tried_id;
+    view->unhealthy_refusals = actor->operation.unhealthy_refusals;
+    view->may_move = member_is_due(actor->moved_at, view->now, MEMBER_MOVE_MS);
+    view->may_compact = member_is_due(actor->compacted_at, view->now, COMPACT_EVERY_MS);
+    view->may_defrag = member_is_due(actor->defragged_at, view->now, DEFRAG_EVERY_MS);
+}
+
+struct actor *actor_new(const struct actor_spec *spec)
+{
+    struct actor *actor = mem_struct(struct actor);
+    *actor = (struct actor){ .io = spec->io,
+                             .observer = spec->observer,
+                             .listens = spec->listens,
+                             .recovery = spec->recovery,
+                             .succeeded = spec->succeeded,
+                             .arg = spec->arg,
+                             .moved_at = MONO_NEVER,
+                             .compacted_at = MONO_NEVER,
+                             .defragged_at = MONO_NEVER };
+    return actor;
+}
+
+void actor_free(struct actor *actor)
+{
+    etcd_call_free(actor->operation.call);
+    free(actor);
 }

@@ -3,6 +3,9 @@
  * Manages this node's etcd member (E1-E5): bootstraps, joins, replaces and maintains it through a
  * guard without a deadline. It runs its own cycle on the event loop: observe, decide (pure, in
  * member_core.c), act. Of PostgreSQL's state it reads only whether PGDATA exists (E1).
+ *
+ * Its parts keep their own state and meet in the view: observe.h and listens.h poll, recover.h holds
+ * an administrator's request, and act.h carries out the decision.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -12,6 +15,8 @@
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/api/control.h"
+#include "sidecar/etcd_member/listens.h"
+#include "sidecar/etcd_member/recover.h"
 
 struct etcd_member;
 
@@ -59,12 +64,6 @@ const struct etcd_member_status *etcd_member_status(const struct etcd_member *me
  */
 void etcd_member_set_leader(struct etcd_member *member, const char *leader, bool may_move);
 
-/* The TLS stage (E6) that the sidecar's cycle has decided. */
-struct etcd_member_tls {
-    bool valid;       /* the certificates are fit for use */
-    bool may_switch;  /* every member verifies the others */
-    bool established; /* never start without TLS */
-};
 void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls);
 
 /*
@@ -73,5 +72,8 @@ void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls)
  */
 bool etcd_member_stop(struct etcd_member *member);
 
-/* Installs the handler for API_ETCD_RECOVER, an administrator's recovery request (E4). */
+/* E4: an administrator's recovery request. The result is that of recovery_request(). */
+int etcd_member_recover(struct etcd_member *member, struct recovery_request request,
+                        struct text *ret_body);
+/* Installs etcd_member_recover as the handler for API_ETCD_RECOVER. */
 void etcd_member_install(struct etcd_member *member, struct api_control *control);

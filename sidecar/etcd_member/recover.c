@@ -1,16 +1,14 @@
-/*
- * E4: an administrator's request to rebuild the quorum from this node's data, or to discard that
- * data and join the other members. Nothing is done unless every check passes. The response contains
- * the facts for pgvigilctl and its user.
- */
+#include "sidecar/etcd_member/recover.h"
+
 #include <inttypes.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
-#include "sidecar/etcd_member/membership_internal.h"
 #include "json/json.h"
+
+enum { REBUILD_MS = 60000 }; /* a requested rebuild is advertised for up to this long */
 
 /* Returns another member whose data may be as recent as ours or newer, or NULL. */
 static const struct member_peer *find_peer_with_data(const struct member_view *view)
@@ -35,8 +33,8 @@ static const struct member_peer *find_rebuilding_peer(const struct member_view *
 }
 
 /* Appends the reason for refusing the request to `why`, or nothing if it is acceptable. */
-static void explain_refusal(const struct member_view *view,
-                            const struct membership_recover *request, struct text *why)
+static void explain_refusal(const struct member_view *view, const struct recovery_request *request,
+                            struct text *why)
 {
     const struct member_peer_status *us = &view->peers[view->self].status;
     bool quorum = member_others_vote(view);
@@ -116,10 +114,9 @@ static int64_t next_generation(const struct member_view *view)
     return highest < now_ms ? now_ms : highest + 1;
 }
 
-int membership_recover(struct membership *membership, struct membership_recover request,
-                       struct text *ret_body)
+int recovery_request(struct recovery *recovery, const struct member_view *view,
+                     struct recovery_request request, struct mono now, struct text *ret_body)
 {
-    const struct member_view *view = &membership->view;
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
     if (request.member != NULL && strcmp(request.member, view->peers[view->self].name) != 0) {
         text_addf(ret_body, "this member is %s, not %s", view->peers[view->self].name,
@@ -141,14 +138,10 @@ int membership_recover(struct membership *membership, struct membership_recover 
             ? "its etcd data will be moved aside and it will join the other members as a learner"
             : "etcd will restart as the only member");
     log_warn("etcd-member: quorum recovery requested: %s", text_str(ret_body));
-    membership->recovery.request = request.join ? MEMBER_REQUEST_JOIN : MEMBER_REQUEST_REBUILD;
-    membership->recovery.generation = request.join ? 0 : next_generation(view);
-    membership->recovery.rebuild_since =
-        request.join ? MONO_NEVER : loop_now(membership->spec.loop);
-    membership->recovery.agreed = false;
-    if (!request.join)
-        observe_repoll_peers(membership);
-    membership_request_cycle(membership);
+    recovery->request = request.join ? MEMBER_REQUEST_JOIN : MEMBER_REQUEST_REBUILD;
+    recovery->generation = request.join ? 0 : next_generation(view);
+    recovery->rebuild_since = request.join ? MONO_NEVER : now;
+    recovery->agreed = false;
     return 202;
 }
 
@@ -158,19 +151,37 @@ int membership_recover(struct membership *membership, struct membership_recover 
  * The check for a quorum is repeated in every cycle, because one may return while etcd is being
  * stopped and the marker is written.
  */
-void membership_check_rebuild(struct membership *membership)
+static void check_rebuild(struct recovery *recovery, struct member_view *view)
 {
-    struct member_view *view = &membership->view;
     if (view->request != MEMBER_REQUEST_REBUILD || view->awaits_peers)
         return;
-    const struct member_peer *rebuilder =
-        membership->recovery.agreed ? NULL : find_rebuilding_peer(view);
+    const struct member_peer *rebuilder = recovery->agreed ? NULL : find_rebuilding_peer(view);
     bool quorum = member_others_vote(view);
-    membership->recovery.agreed = true;
+    recovery->agreed = true;
     if (!quorum && rebuilder == NULL)
         return;
     log_warn("etcd-member: request to rebuild the quorum cancelled: %s takes precedence",
              quorum ? "the existing quorum" : rebuilder->name);
-    membership->recovery.request = view->request = MEMBER_REQUEST_NONE;
-    membership->recovery.rebuild_since = MONO_NEVER;
+    recovery->request = view->request = MEMBER_REQUEST_NONE;
+    recovery->rebuild_since = MONO_NEVER;
+}
+
+void recovery_fill(struct recovery *recovery, struct member_view *view)
+{
+    struct member_peer_status *us = &view->peers[view->self].status;
+    bool advertised = recovery->rebuild_since.ms != MONO_NEVER.ms &&
+                      mono_diff(view->now, recovery->rebuild_since) < REBUILD_MS;
+    us->rebuilding = recovery->request == MEMBER_REQUEST_REBUILD || (!us->voter && advertised);
+    /* A request to join is complete once no data or marker of the former cluster is left. */
+    if (recovery->request == MEMBER_REQUEST_JOIN && !view->guard.alive && view->disk_known &&
+        !us->data && !us->marker)
+        recovery->request = MEMBER_REQUEST_NONE;
+    view->request = recovery->request;
+    view->new_generation = recovery->generation;
+    check_rebuild(recovery, view);
+}
+
+void recovery_complete(struct recovery *recovery)
+{
+    recovery->request = MEMBER_REQUEST_NONE;
 }

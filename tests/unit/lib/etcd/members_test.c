@@ -136,7 +136,7 @@ START_TEST(list_and_status)
     struct seen seen = list();
     ck_assert_uint_eq(seen.members.n_members, 3);
     for (size_t i = 0; i < 3; i++) {
-        const struct etcd_member *member = &seen.members.members[i];
+        const struct etcd_listed_member *member = &seen.members.members[i];
         int index = member->name[1] - '0';
         ck_assert_str_eq(member->peer_url, cluster.servers[index].peer_url);
         ck_assert_str_eq(member->client_url, cluster.servers[index].url);
@@ -200,7 +200,7 @@ START_TEST(learner_comes_and_goes)
     uint64_t id = seen.members.id;
     ck_assert_uint_ne(id, 0);
     seen = list();
-    const struct etcd_member *learner = NULL;
+    const struct etcd_listed_member *learner = NULL;
     for (size_t i = 0; i < seen.members.n_members; i++)
         if (seen.members.members[i].id == id)
             learner = &seen.members.members[i];

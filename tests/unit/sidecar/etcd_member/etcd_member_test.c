@@ -1,5 +1,5 @@
 /* The membership over real guards and real etcd: formed, replaced, recovered, stopped (E1 to E4). */
-#include "sidecar/etcd_member/membership.h"
+#include "sidecar/etcd_member/etcd_member.h"
 
 #include <check.h>
 #include <fcntl.h>
@@ -38,7 +38,7 @@ struct node {
     struct source *accepting;
     struct config config;
     struct etcd *etcd;
-    struct membership *membership; /* NULL: the node is down */
+    struct etcd_member *membership; /* NULL: the node is down */
 };
 
 static struct {
@@ -63,7 +63,7 @@ static void answer(void *arg, int events)
     (void)events;
     if (recv(connection->fd, request, sizeof(request), 0) > 0 &&
         connection->node->membership != NULL) {
-        const char *body = membership_status(connection->node->membership)->peer_status;
+        const char *body = etcd_member_status(connection->node->membership)->peer_status;
         (void)snprintf(head, sizeof(head),
                        "HTTP/1.1 200 OK\r\nContent-Length: %zu\r\nConnection: close\r\n\r\n",
                        strlen(body));
@@ -136,7 +136,7 @@ static void node_start(struct node *node)
                                                .grace_ms = 4000 };
         _exit(guard_main(&the_guard, &options));
     }
-    node->membership = membership_new(&(struct etcd_member_spec){
+    node->membership = etcd_member_new(&(struct etcd_member_spec){
         .loop = world.loop,
         .config = &node->config,
         .etcd = node->etcd,
@@ -150,7 +150,7 @@ static void node_start(struct node *node)
 /* At once: etcd dies with its guard. */
 static void node_kill(struct node *node)
 {
-    node->membership = membership_free(node->membership);
+    node->membership = etcd_member_free(node->membership);
     if (node->guard > 0) {
         (void)kill(node->guard, SIGKILL);
         (void)waitpid(node->guard, NULL, 0);
@@ -237,7 +237,7 @@ static void world_end(void)
 
 static const struct etcd_member_status *status(size_t at)
 {
-    return membership_status(world.nodes[at].membership);
+    return etcd_member_status(world.nodes[at].membership);
 }
 
 static bool all_voters(void)
@@ -283,7 +283,7 @@ static bool first_waits(void)
 
 static bool first_stopped(void)
 {
-    return membership_stop(world.nodes[0].membership);
+    return etcd_member_stop(world.nodes[0].membership);
 }
 
 static bool first_has_pgdata(void)
@@ -453,8 +453,8 @@ static bool first_stays_down(void)
 static void order(size_t at, bool join, int wanted)
 {
     struct text body = text_new(LIMIT_LOG_LINE * 4);
-    const struct membership_recover order = { .join = join, .force = true };
-    int got = membership_recover(world.nodes[at].membership, order, &body);
+    const struct recovery_request order = { .join = join, .force = true };
+    int got = etcd_member_recover(world.nodes[at].membership, order, &body);
     ck_assert_msg(got == wanted, "%d: %s", got, text_str(&body));
     text_done(&body);
 }
@@ -481,11 +481,11 @@ START_TEST(three)
     }
     wait_until(first_without_quorum, "no quorum", 30000);
     struct text body = text_new(LIMIT_LOG_LINE * 4);
-    struct membership *first = world.nodes[0].membership;
-    ck_assert_int_eq(membership_recover(first, (struct membership_recover){ .member = "w" }, &body),
+    struct etcd_member *first = world.nodes[0].membership;
+    ck_assert_int_eq(etcd_member_recover(first, (struct recovery_request){ .member = "w" }, &body),
                      400);
-    ck_assert_int_eq(
-        membership_recover(first, (struct membership_recover){ .member = "n1" }, &body), 202);
+    ck_assert_int_eq(etcd_member_recover(first, (struct recovery_request){ .member = "n1" }, &body),
+                     202);
     text_done(&body);
     wait_until(first_alone, "recovered", 20000);
     node_start(&world.nodes[1]);
@@ -523,8 +523,8 @@ static bool orders_are_settled(void)
 static bool orders_again(void)
 {
     struct text body = text_new(LIMIT_LOG_LINE * 4);
-    int got = membership_recover(world.nodes[1].membership,
-                                 (struct membership_recover){ .force = true }, &body);
+    int got = etcd_member_recover(world.nodes[1].membership,
+                                  (struct recovery_request){ .force = true }, &body);
     text_done(&body);
     return got == 202;
 }

@@ -1,0 +1,30 @@
+#pragma once
+/* Carries out the decisions, one operation at a time: on disk, through the guard, or in etcd. */
+#include "sidecar/etcd_member/listens.h"
+#include "sidecar/etcd_member/observe.h"
+#include "sidecar/etcd_member/recover.h"
+
+struct actor;
+
+struct actor_spec {
+    const struct member_io *io;
+    struct observer *observer;
+    struct listens *listens;
+    struct recovery *recovery;
+    loop_fn *succeeded; /* called when an operation in etcd has succeeded */
+    void *arg;
+};
+
+/* Borrows everything in `spec`. */
+struct actor *actor_new(const struct actor_spec *spec);
+void actor_free(struct actor *actor);
+
+/* Fills in the earlier attempts and the limits on how often an action may be repeated. */
+void actor_fill(const struct actor *actor, struct member_view *view);
+/* Does nothing while busy, or during the pause after a failure. */
+void actor_begin(struct actor *actor, const struct member_decision *decision);
+bool actor_busy(const struct actor *actor);
+/* For a shutdown: if this member is the raft leader, begins to move leadership to a healthy voter,
+ * preferably a witness. */
+void actor_give_up_raft_leadership(struct actor *actor);
+bool actor_moves_raft_leadership(const struct actor *actor);
