@@ -8,146 +8,145 @@
 #include "base/mem.h"
 #include "base/url.h"
 
-static const char *env_or_default(const char *name, const char *fallback)
+/* One variable while it is being read. */
+struct input {
+    const char *name;
+    const char *value; /* the default if the variable is unset or empty; NULL if it has none */
+    void *field;
+    size_t size;             /* of the field */
+    struct options *options; /* has the values of the preceding variables */
+};
+
+static enum err_code not_set(const char *name, struct err *err)
 {
-    const char *value = getenv(name);
-    return value != NULL && value[0] != '\0' ? value : fallback;
+    return err_set(err, ERR_INVALID, "%s is not set; see docs/controller.md", name);
 }
 
-static enum err_code read_required(const char *name, char **ret_value, struct err *err)
+static enum err_code unexpected(const struct input *in, const char *expected, struct err *err)
 {
-    const char *value = env_or_default(name, NULL);
-    if (value == NULL)
-        return err_set(err, ERR_INVALID, "%s is not set; see docs/controller.md", name);
-    *ret_value = mem_strdup(value);
+    return err_set(err, ERR_INVALID, "%s: expected %s, not \"%.60s\"", in->name, expected,
+                   in->value);
+}
+
+static bool is(const struct input *in, const char *choice)
+{
+    return strcmp(in->value, choice) == 0;
+}
+
+/* ---- one reader for each kind of value ------------------------------------------------------- */
+
+static enum err_code read_text(const struct input *in, struct err *err)
+{
+    (void)err;
+    *(char **)in->field = mem_strdup(in->value);
     return ERR_OK;
 }
 
-static enum err_code read_bool(const char *name, bool *ret_value, struct err *err)
+static enum err_code read_bool(const struct input *in, struct err *err)
 {
-    const char *value = env_or_default(name, "false");
-    *ret_value = strcmp(value, "true") == 0;
-    return *ret_value || strcmp(value, "false") == 0
-               ? ERR_OK
-               : err_set(err, ERR_INVALID, "%s: expected true or false, not \"%.60s\"", name,
-                         value);
+    *(bool *)in->field = is(in, "true");
+    return is(in, "true") || is(in, "false") ? ERR_OK : unexpected(in, "true or false", err);
 }
 
-static enum err_code read_port(const char *name, const char *text, int *ret_port, struct err *err)
+static enum err_code read_port(const struct input *in, struct err *err)
 {
     char *end;
-    long port = strtol(text, &end, 10);
-    if (*text == '\0' || *end != '\0' || port < 0 || port > 65535)
-        return err_set(err, ERR_INVALID, "%s: \"%.60s\" is not a port", name, text);
-    *ret_port = (int)port;
+    long port = strtol(in->value, &end, 10);
+    if (in->value[0] == '\0' || *end != '\0' || port < 0 || port > 65535)
+        return err_set(err, ERR_INVALID, "%s: \"%.60s\" is not a port", in->name, in->value);
+    *(int *)in->field = (int)port;
     return ERR_OK;
 }
 
-/* Reads a variable that must be one of `choices`. Returns its index, or an error that lists
- * them. */
-static enum err_code read_choice(const char *name, const char *fallback, const char *const *choices,
-                                 int *ret_index, struct err *err)
+static enum err_code read_prefix(const struct input *in, struct err *err)
 {
-    const char *value = env_or_default(name, fallback);
-    auto_text struct text all = text_new(LIMIT_REASON);
-    for (int i = 0; choices[i] != NULL; i++) {
-        if (strcmp(choices[i], value) == 0) {
-            *ret_index = i;
-            return ERR_OK;
-        }
-        text_addf(&all, "%s%s", i > 0 ? ", " : "", choices[i]);
-    }
-    return err_set(err, ERR_INVALID, "%s: expected one of %s, not \"%.60s\"", name, text_str(&all),
-                   value);
-}
-
-/* ---- option groups --------------------------------------------------------------------------- */
-
-static char *env_or_template(const char *name, const char *format, const char *release)
-{
-    const char *value = env_or_default(name, NULL);
-    if (value != NULL)
-        return mem_strdup(value);
-    struct text text = text_new(LIMIT_PATH);
-    const char *rest = format;
-    const char *placeholder;
-    while ((placeholder = strchr(rest, '@')) != NULL) {
-        text_add_bytes(&text, rest, (size_t)(placeholder - rest));
-        text_add(&text, release);
-        rest = placeholder + 1;
-    }
-    text_add(&text, rest);
-    return text_take(&text);
-}
-
-static enum err_code read_names(struct options *options, struct err *err)
-{
-    enum err_code code = read_required("PGVIGIL_RELEASE", &options->release, err);
-    if (code != ERR_OK)
-        return code;
-    options->scope = env_or_template("PGVIGIL_SCOPE", "@", options->release);
-    const char *folder = env_or_default("PGVIGIL_NAMESPACE", "service");
-    folder += strspn(folder, "/");
-    struct text prefix = text_new(LIMIT_PATH);
+    (void)err;
+    const char *folder = in->value + strspn(in->value, "/");
     int len = (int)strlen(folder);
     while (len > 0 && folder[len - 1] == '/')
         len--;
-    text_addf(&prefix, "/%.*s/%s/", len, folder, options->scope);
-    options->prefix = text_take(&prefix);
-    options->namespace = mem_strdup(env_or_default("PGVIGIL_POD_NAMESPACE", NULL));
+    struct text prefix = text_new(LIMIT_PATH);
+    text_addf(&prefix, "/%.*s/%s/", len, folder, in->options->scope);
+    in->options->prefix = text_take(&prefix);
+    return ERR_OK;
+}
+
+static enum err_code read_name(const struct input *in, struct err *err)
+{
     char host[LIMIT_KUBE_NAME] = "";
     (void)gethostname(host, sizeof(host) - 1);
-    options->name = mem_strdup(env_or_default("PGVIGIL_NAME", host));
-    options->node = mem_strdup(env_or_default("PGVIGIL_NODE_NAME", ""));
-    options->selector = env_or_template(
-        "PGVIGIL_POD_SELECTOR", "app.kubernetes.io/name=pgvigil,app.kubernetes.io/instance=@",
-        options->release);
-    return options->name[0] != '\0' ? ERR_OK : read_required("PGVIGIL_NAME", &options->name, err);
+    in->options->name = mem_strdup(in->value != NULL ? in->value : host);
+    return in->options->name[0] != '\0' ? ERR_OK : not_set(in->name, err);
 }
 
-static enum err_code read_label(const char *name, char *to, size_t size, struct err *err)
+static enum err_code read_certificates(const struct input *in, struct err *err)
 {
-    const char *value = env_or_default(name, NULL);
-    return value == NULL || text_copy(to, size, value)
+    in->options->keeps_foreign = is(in, "auto");
+    if (is(in, "make") || is(in, "auto"))
+        in->options->certificates = CERTIFICATES_MAKE;
+    else if (is(in, "given"))
+        in->options->certificates = CERTIFICATES_GIVEN;
+    else if (!is(in, "off"))
+        return unexpected(in, "one of off, given, make, auto", err);
+    return ERR_OK;
+}
+
+static enum err_code read_routing(const struct input *in, struct err *err)
+{
+    in->options->slice = is(in, "slice");
+    return is(in, "label") || is(in, "slice") ? ERR_OK : unexpected(in, "one of label, slice", err);
+}
+
+static enum err_code read_log_type(const struct input *in, struct err *err)
+{
+    in->options->log_json = is(in, "json");
+    return is(in, "plain") || is(in, "json") ? ERR_OK : unexpected(in, "one of plain, json", err);
+}
+
+static enum err_code read_log_level(const struct input *in, struct err *err)
+{
+    return log_level_from_name(in->value, in->field)
                ? ERR_OK
-               : err_set(err, ERR_INVALID, "%s: longer than %zu bytes", name, size - 1);
+               : unexpected(in, "debug, info, warn or error", err);
 }
 
-static enum err_code read_labels(struct options *options, struct err *err)
+static enum err_code read_label_preset(const struct input *in, struct err *err)
 {
-    const char *preset = env_or_default("PGVIGIL_LABELS", "patroni");
-    struct label_names *names = &options->labels;
-    if (!label_preset(preset, names))
-        return err_set(
-            err, ERR_INVALID,
-            "PGVIGIL_LABELS: expected one of patroni, spilo, cloudnativepg, not \"%.60s\"", preset);
-    enum err_code code = read_label("PGVIGIL_LABEL_KEY", names->key, sizeof(names->key), err);
-    if (code == ERR_OK)
-        code = read_label("PGVIGIL_LABEL_PRIMARY", names->primary, sizeof(names->primary), err);
-    if (code == ERR_OK)
-        code = read_label("PGVIGIL_LABEL_REPLICA", names->replica, sizeof(names->replica), err);
-    if (code == ERR_OK && strcmp(names->primary, names->replica) == 0)
-        return err_set(err, ERR_INVALID,
-                       "PGVIGIL_LABEL_PRIMARY and PGVIGIL_LABEL_REPLICA must differ");
+    return label_preset(in->value, in->field)
+               ? ERR_OK
+               : unexpected(in, "one of patroni, spilo, cloudnativepg", err);
+}
+
+/* Overrides one string of the preset. */
+static enum err_code read_label(const struct input *in, struct err *err)
+{
+    if (in->value != NULL && !text_copy(in->field, in->size, in->value))
+        return err_set(err, ERR_INVALID, "%s: longer than %zu bytes", in->name, in->size - 1);
+    return ERR_OK;
+}
+
+static enum err_code read_replica_label(const struct input *in, struct err *err)
+{
+    enum err_code code = read_label(in, err);
+    if (code == ERR_OK && strcmp(in->options->labels.primary, in->options->labels.replica) == 0)
+        return err_set(err, ERR_INVALID, "PGVIGIL_LABEL_PRIMARY and %s must differ", in->name);
     return code;
 }
 
-static enum err_code read_etcd(struct options *options, struct err *err)
+static enum err_code read_etcd_protocol(const struct input *in, struct err *err)
 {
-    auto_free char *hosts = NULL;
-    enum err_code code = read_required("PGVIGIL_ETCD3_HOSTS", &hosts, err);
-    if (code != ERR_OK)
-        return code;
-    options->etcd_user = mem_strdup(env_or_default("PGVIGIL_ETCD3_USERNAME", NULL));
-    options->etcd_password = mem_strdup(env_or_default("PGVIGIL_ETCD3_PASSWORD", NULL));
-    options->etcd_ca = mem_strdup(env_or_default("PGVIGIL_ETCD3_CACERT", NULL));
-    options->etcd_cert = mem_strdup(env_or_default("PGVIGIL_ETCD3_CERT", NULL));
-    options->etcd_key = mem_strdup(env_or_default("PGVIGIL_ETCD3_KEY", NULL));
+    (void)err;
+    struct options *options = in->options;
     bool tls = options->etcd_ca != NULL || options->certificates != CERTIFICATES_OFF;
-    const char *protocol = env_or_default("PGVIGIL_ETCD3_PROTOCOL", tls ? "https" : "http");
+    const char *protocol = in->value != NULL ? in->value : tls ? "https" : "http";
     options->etcd_negotiates = strcmp(protocol, "auto") == 0;
-    if (options->etcd_negotiates)
-        protocol = "https";
+    options->etcd_scheme = mem_strdup(options->etcd_negotiates ? "https" : protocol);
+    return ERR_OK;
+}
+
+static enum err_code read_etcd_hosts(const struct input *in, struct err *err)
+{
+    auto_free char *hosts = mem_strdup(in->value);
     size_t n = 0;
     char *rest = hosts;
     char *host;
@@ -155,120 +154,141 @@ static enum err_code read_etcd(struct options *options, struct err *err)
         if (host[0] == '\0')
             continue;
         if (n == LIMIT_ENDPOINTS)
-            return err_set(err, ERR_LIMIT, "PGVIGIL_ETCD3_HOSTS: more than %d endpoints",
-                           LIMIT_ENDPOINTS);
+            return err_set(err, ERR_LIMIT, "%s: more than %d endpoints", in->name, LIMIT_ENDPOINTS);
         struct text url = text_new(LIMIT_URL);
         if (!url_has_scheme(host))
-            text_addf(&url, "%s://", protocol);
+            text_addf(&url, "%s://", in->options->etcd_scheme);
         text_add(&url, host);
-        options->etcd_urls[n++] = text_take(&url);
+        in->options->etcd_urls[n++] = text_take(&url);
     }
-    return n > 0 ? ERR_OK
-                 : err_set(err, ERR_INVALID,
-                           "PGVIGIL_ETCD3_HOSTS is empty; set it to a list of host:port");
+    if (n == 0)
+        return err_set(err, ERR_INVALID, "%s is empty; set it to a list of host:port", in->name);
+    return ERR_OK;
 }
 
-static enum err_code read_listen(struct options *options, struct err *err)
+static enum err_code read_listen(const struct input *in, struct err *err)
 {
-    const char *listen = env_or_default("PGVIGIL_RESTAPI_LISTEN", "*:8008");
-    const char *colon = strrchr(listen, ':');
+    const char *listen = in->value, *colon = strrchr(listen, ':');
     if (colon == NULL)
-        return err_set(err, ERR_INVALID,
-                       "PGVIGIL_RESTAPI_LISTEN: expected host:port, not \"%.60s\"", listen);
+        return unexpected(in, "host:port", err);
     bool bracket = listen[0] == '[' && colon > listen + 1 && colon[-1] == ']';
-    options->listen_host =
+    in->options->listen_host =
         mem_strndup(listen + bracket, (size_t)(colon - listen) - (bracket ? 2 : 0));
-    return read_port("PGVIGIL_RESTAPI_LISTEN", colon + 1, &options->listen_port, err);
+    const struct input port = { in->name, colon + 1, &in->options->listen_port };
+    return read_port(&port, err);
 }
 
-static enum err_code read_manage(struct options *options, struct err *err)
+static enum err_code read_tasks(const struct input *in, struct err *err)
 {
-    const struct {
-        const char *task;
-        bool *on;
-    } parts[] = {
-        { "secrets", &options->manages_secrets }, { "settings", &options->manages_settings },
-        { "events", &options->manages_events },   { "roll", &options->manages_rollout },
-        { "scale", &options->manages_scale },     { "none", NULL },
-    };
-    auto_free char *list =
-        mem_strdup(env_or_default("PGVIGIL_MANAGE", "secrets,settings,events,roll,scale"));
+    auto_free char *list = mem_strdup(in->value);
     char *rest = list;
-    char *task;
-    while ((task = strsep(&rest, ", ")) != NULL) {
-        size_t at = 0;
-        while (at < sizeof(parts) / sizeof(parts[0]) && strcmp(parts[at].task, task) != 0)
-            at++;
-        if (task[0] != '\0' && at == sizeof(parts) / sizeof(parts[0]))
-            return err_set(
-                err, ERR_INVALID,
-                "PGVIGIL_MANAGE: expected secrets, settings, events, roll, scale or none, not \"%.60s\"",
-                task);
-        if (task[0] != '\0' && parts[at].on != NULL)
-            *parts[at].on = true;
+    struct input task = *in;
+    while ((task.value = strsep(&rest, ", ")) != NULL) {
+        if (is(&task, "secrets"))
+            in->options->manages_secrets = true;
+        else if (is(&task, "settings"))
+            in->options->manages_settings = true;
+        else if (is(&task, "events"))
+            in->options->manages_events = true;
+        else if (is(&task, "roll"))
+            in->options->manages_rollout = true;
+        else if (is(&task, "scale"))
+            in->options->manages_scale = true;
+        else if (!is(&task, "none") && !is(&task, ""))
+            return unexpected(&task, "secrets, settings, events, roll, scale or none", err);
     }
     return ERR_OK;
 }
 
-static enum err_code read_modes(struct options *options, struct err *err)
+static enum err_code read_app_user(const struct input *in, struct err *err)
 {
-    static const char *const certificates[] = { "off", "given", "make", "auto", NULL };
-    static const char *const routings[] = { "label", "slice", NULL };
-    static const char *const types[] = { "plain", "json", NULL };
-    int index = 0;
-    enum err_code code = read_choice("PGVIGIL_CERTIFICATES", "off", certificates, &index, err);
-    options->keeps_foreign = index > CERTIFICATES_MAKE;
-    options->certificates = options->keeps_foreign ? CERTIFICATES_MAKE : (enum certificates)index;
-    if (code == ERR_OK)
-        code = read_choice("PGVIGIL_ROUTING", "label", routings, &index, err);
-    options->slice = index == 1;
-    if (code == ERR_OK)
-        code = read_choice("PGVIGIL_LOG_TYPE", "json", types, &index, err);
-    options->log_json = index == 1;
-    if (code == ERR_OK)
-        code = read_bool("PGVIGIL_WATCH_NODES", &options->watch_nodes, err);
-    if (code == ERR_OK)
-        code = read_bool("PGVIGIL_POOLER", &options->pooler, err);
-    if (code == ERR_OK)
-        code = read_bool("PGVIGIL_ROLES", &options->roles, err);
-    if (code == ERR_OK)
-        code = read_port("PGVIGIL_POSTGRES_PORT", env_or_default("PGVIGIL_POSTGRES_PORT", "5432"),
-                         &options->postgres_port, err);
-    options->log_level = LOG_LEVEL_INFO;
-    const char *level = env_or_default("PGVIGIL_LOG_LEVEL", "info");
-    if (code == ERR_OK && !log_level_from_name(level, &options->log_level))
-        return err_set(err, ERR_INVALID,
-                       "PGVIGIL_LOG_LEVEL: expected debug, info, warn or error, not \"%.60s\"",
-                       level);
-    return code;
+    (void)err;
+    in->options->app_user = mem_strdup(in->value != NULL ? in->value : in->options->app_database);
+    return ERR_OK;
 }
 
-static enum err_code read_all(struct options *options, struct err *err)
+/* ---- the table ------------------------------------------------------------------------------- */
+
+#define FIELD(f) offsetof(struct options, f), sizeof(((struct options *)NULL)->f), false
+#define STRING(f) offsetof(struct options, f), sizeof(char *), true
+
+/* The variables are read in this order, so a reader can use the values above it. */
+static const struct variable {
+    const char *name;
+    size_t offset, size;
+    bool allocated; /* the field is a string that options_free() frees */
+    enum err_code (*read)(const struct input *in, struct err *err);
+    const char *fallback;
+    bool plus_release; /* the default continues with the name of the release */
+    bool required;
+} variables[] = {
+    { "PGVIGIL_RELEASE", STRING(release), read_text, .required = true },
+    { "PGVIGIL_SCOPE", STRING(scope), read_text, "", .plus_release = true },
+    { "PGVIGIL_NAMESPACE", STRING(prefix), read_prefix, "service" },
+    { "PGVIGIL_POD_NAMESPACE", STRING(namespace), read_text },
+    { "PGVIGIL_NAME", STRING(name), read_name },
+    { "PGVIGIL_NODE_NAME", STRING(node), read_text, "" },
+    { "PGVIGIL_POD_SELECTOR", STRING(selector), read_text,
+      "app.kubernetes.io/name=pgvigil,app.kubernetes.io/instance=", .plus_release = true },
+    { "PGVIGIL_CERTIFICATES", FIELD(certificates), read_certificates, "off" },
+    { "PGVIGIL_ROUTING", FIELD(slice), read_routing, "label" },
+    { "PGVIGIL_LOG_TYPE", FIELD(log_json), read_log_type, "json" },
+    { "PGVIGIL_WATCH_NODES", FIELD(watch_nodes), read_bool, "false" },
+    { "PGVIGIL_POOLER", FIELD(pooler), read_bool, "false" },
+    { "PGVIGIL_ROLES", FIELD(roles), read_bool, "false" },
+    { "PGVIGIL_POSTGRES_PORT", FIELD(postgres_port), read_port, "5432" },
+    { "PGVIGIL_LOG_LEVEL", FIELD(log_level), read_log_level, "info" },
+    { "PGVIGIL_LABELS", FIELD(labels), read_label_preset, "patroni" },
+    { "PGVIGIL_LABEL_KEY", FIELD(labels.key), read_label },
+    { "PGVIGIL_LABEL_PRIMARY", FIELD(labels.primary), read_label },
+    { "PGVIGIL_LABEL_REPLICA", FIELD(labels.replica), read_replica_label },
+    { "PGVIGIL_ETCD3_USERNAME", STRING(etcd_user), read_text },
+    { "PGVIGIL_ETCD3_PASSWORD", STRING(etcd_password), read_text },
+    { "PGVIGIL_ETCD3_CACERT", STRING(etcd_ca), read_text },
+    { "PGVIGIL_ETCD3_CERT", STRING(etcd_cert), read_text },
+    { "PGVIGIL_ETCD3_KEY", STRING(etcd_key), read_text },
+    { "PGVIGIL_ETCD3_PROTOCOL", STRING(etcd_scheme), read_etcd_protocol },
+    { "PGVIGIL_ETCD3_HOSTS", FIELD(etcd_urls), read_etcd_hosts, .required = true },
+    { "PGVIGIL_RESTAPI_LISTEN", STRING(listen_host), read_listen, "*:8008" },
+    { "PGVIGIL_MANAGE", .read = read_tasks, "secrets,settings,events,roll,scale" },
+    { "PGVIGIL_CERTIFICATE_NAMES", STRING(certificate_names), read_text, "" },
+    { "PGVIGIL_CLUSTER_DOMAIN", STRING(cluster_domain), read_text, "cluster.local" },
+    { "PGVIGIL_RESTAPI_USERNAME", STRING(rest_user), read_text, "pgvigil" },
+    { "PGVIGIL_EXISTING_SECRET", STRING(existing_secret), read_text, "" },
+    { "PGVIGIL_APP_DATABASE", STRING(app_database), read_text, "" },
+    { "PGVIGIL_APP_USER", STRING(app_user), read_app_user },
+};
+
+enum { N_VARIABLES = sizeof(variables) / sizeof(variables[0]) };
+
+static void *field_of(struct options *options, const struct variable *variable)
 {
-    enum err_code code = read_names(options, err);
-    if (code == ERR_OK)
-        code = read_modes(options, err);
-    if (code == ERR_OK)
-        code = read_labels(options, err);
-    if (code == ERR_OK)
-        code = read_etcd(options, err);
-    if (code == ERR_OK)
-        code = read_listen(options, err);
-    if (code == ERR_OK)
-        code = read_manage(options, err);
-    options->certificate_names = mem_strdup(env_or_default("PGVIGIL_CERTIFICATE_NAMES", ""));
-    options->cluster_domain = mem_strdup(env_or_default("PGVIGIL_CLUSTER_DOMAIN", "cluster.local"));
-    options->rest_user = mem_strdup(env_or_default("PGVIGIL_RESTAPI_USERNAME", "pgvigil"));
-    options->existing_secret = mem_strdup(env_or_default("PGVIGIL_EXISTING_SECRET", ""));
-    options->app_database = mem_strdup(env_or_default("PGVIGIL_APP_DATABASE", ""));
-    options->app_user = mem_strdup(env_or_default("PGVIGIL_APP_USER", options->app_database));
-    return code;
+    return (char *)options + variable->offset;
+}
+
+static enum err_code read_variable(struct options *options, const struct variable *variable,
+                                   struct err *err)
+{
+    auto_text struct text fallback = text_new(LIMIT_PATH);
+    const char *value = getenv(variable->name);
+    if (value == NULL || value[0] == '\0') {
+        if (variable->required)
+            return not_set(variable->name, err);
+        if (variable->plus_release)
+            text_addf(&fallback, "%s%s", variable->fallback, options->release);
+        value = variable->plus_release ? text_str(&fallback) : variable->fallback;
+    }
+    const struct input in = { variable->name, value, field_of(options, variable), variable->size,
+                              options };
+    return variable->read(&in, err);
 }
 
 enum err_code options_read(struct options **ret_options, struct err *err)
 {
     struct options *options = mem_struct(struct options);
-    enum err_code code = read_all(options, err);
+    enum err_code code = ERR_OK;
+    for (size_t i = 0; i < N_VARIABLES && code == ERR_OK; i++)
+        code = read_variable(options, &variables[i], err);
     if (code == ERR_OK)
         *ret_options = options;
     else
@@ -280,17 +300,9 @@ struct options *options_free(struct options *options)
 {
     if (options == NULL)
         return NULL;
-    char *const texts[] = {
-        options->release,           options->scope,          options->prefix,
-        options->namespace,         options->name,           options->node,
-        options->selector,          options->etcd_user,      options->etcd_password,
-        options->etcd_ca,           options->etcd_cert,      options->etcd_key,
-        options->certificate_names, options->cluster_domain, options->listen_host,
-        options->rest_user,         options->app_database,   options->app_user,
-        options->existing_secret,
-    };
-    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
-        free(texts[i]);
+    for (size_t i = 0; i < N_VARIABLES; i++)
+        if (variables[i].allocated)
+            free(*(char **)field_of(options, &variables[i]));
     for (size_t i = 0; options->etcd_urls[i] != NULL; i++)
         free(options->etcd_urls[i]);
     free(options);

@@ -21,6 +21,7 @@ struct options {
     int postgres_port;
     char *etcd_urls[LIMIT_MEMBERS]; /* NULL-terminated */
     bool etcd_negotiates; /* PGVIGIL_ETCD3_PROTOCOL=auto: https, or http until TLS is on */
+    char *etcd_scheme;    /* for the hosts that were given without one */
     char *etcd_user;
     char *etcd_password;
     char *etcd_ca;
