@@ -40,10 +40,11 @@ struct ctl_args {
     const char *apply, *replace, *member, *type;
     struct ctl_pair set[LIMIT_ARGV];
     size_t n_set;
-    bool quiet;
+    bool quiet, version;
     const char *command, *file, *dbname, *username, *delimiter; /* options of "query" */
     bool ask_password;
     double watch_s; /* repeat interval; 0 to run once */
+    uint64_t given; /* one bit for each option in the table of usage.c */
 };
 
 struct ctl {

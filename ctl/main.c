@@ -1,5 +1,4 @@
-/* The entry point of pgvigilctl: option parsing, the table of subcommands, and help. */
-#include <getopt.h>
+/* The entry point of pgvigilctl: the table of subcommands, and help. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -68,98 +67,6 @@ static const struct {
 
 enum { N_SUBCOMMANDS = sizeof(subcommands) / sizeof(subcommands[0]) };
 
-enum long_option {
-    OPT_VERSION = 1000,
-    OPT_HELP,
-    OPT_FORCE,
-    OPT_WAIT,
-    OPT_ANY,
-    OPT_PENDING,
-    OPT_FROM_LEADER,
-    OPT_ACCEPT_LOSS,
-    OPT_HOST,
-    OPT_PORT,
-    OPT_RESTORE_COMMAND,
-    OPT_PRIMARY_SLOT_NAME,
-    OPT_LEADER,
-    OPT_CANDIDATE,
-    OPT_SCHEDULED,
-    OPT_PG_VERSION,
-    OPT_TIMEOUT,
-    OPT_APPLY,
-    OPT_REPLACE,
-    OPT_SCOPE,
-    OPT_SET,
-    OPT_MEMBER,
-    OPT_COMMAND,
-    OPT_FILE,
-    OPT_DBNAME,
-    OPT_PASSWORD,
-    OPT_DELIMITER,
-    OPT_DEAD,
-    OPT_TYPE,
-};
-
-static const struct option long_options[] = {
-    { "version", no_argument, NULL, OPT_VERSION },
-    { "help", no_argument, NULL, OPT_HELP },
-    { "config-file", required_argument, NULL, 'c' },
-    { "endpoints", required_argument, NULL, 'E' },
-    { "rest", required_argument, NULL, 'd' },
-    { "insecure", no_argument, NULL, 'k' },
-    { "scope", required_argument, NULL, OPT_SCOPE },
-    { "format", required_argument, NULL, 'f' },
-    { "extended", no_argument, NULL, 'x' },
-    { "timestamp", no_argument, NULL, 't' },
-    { "watch", required_argument, NULL, 'w' },
-    { "role", required_argument, NULL, 'r' },
-    { "quiet", no_argument, NULL, 'q' },
-    { "set", required_argument, NULL, OPT_SET },
-    { "pg", required_argument, NULL, 'p' },
-    { "force", no_argument, NULL, OPT_FORCE },
-    { "wait", no_argument, NULL, OPT_WAIT },
-    { "any", no_argument, NULL, OPT_ANY },
-    { "pending", no_argument, NULL, OPT_PENDING },
-    { "from-leader", no_argument, NULL, OPT_FROM_LEADER },
-    { "accept-loss", no_argument, NULL, OPT_ACCEPT_LOSS },
-    { "leader", required_argument, NULL, OPT_LEADER },
-    { "primary", required_argument, NULL, OPT_LEADER },
-    { "host", required_argument, NULL, OPT_HOST },
-    { "port", required_argument, NULL, OPT_PORT },
-    { "restore-command", required_argument, NULL, OPT_RESTORE_COMMAND },
-    { "primary-slot-name", required_argument, NULL, OPT_PRIMARY_SLOT_NAME },
-    { "candidate", required_argument, NULL, OPT_CANDIDATE },
-    { "scheduled", required_argument, NULL, OPT_SCHEDULED },
-    { "pg-version", required_argument, NULL, OPT_PG_VERSION },
-    { "timeout", required_argument, NULL, OPT_TIMEOUT },
-    { "apply", required_argument, NULL, OPT_APPLY },
-    { "replace", required_argument, NULL, OPT_REPLACE },
-    { "member", required_argument, NULL, OPT_MEMBER },
-    { "command", required_argument, NULL, OPT_COMMAND },
-    { "file", required_argument, NULL, OPT_FILE },
-    { "dbname", required_argument, NULL, OPT_DBNAME },
-    { "username", required_argument, NULL, 'U' },
-    { "password", no_argument, NULL, OPT_PASSWORD },
-    { "delimiter", required_argument, NULL, OPT_DELIMITER },
-    { "dead", required_argument, NULL, OPT_DEAD },
-    { "type", required_argument, NULL, OPT_TYPE },
-    { NULL, 0, NULL, 0 },
-};
-
-enum { N_OPTIONS = sizeof(long_options) / sizeof(long_options[0]) - 1 };
-
-/* Shell completion is generated from this list. */
-static void print_options_of(const char *subcommand)
-{
-    enum { PER_LINE = 6 };
-    size_t printed = 0;
-    printf("\nOptions of %s:", subcommand);
-    for (size_t i = 0; i < N_OPTIONS; i++)
-        if (ctl_takes_option(subcommand, long_options[i].name))
-            printf("%s--%s", printed++ % PER_LINE == 0 ? "\n  " : " ", long_options[i].name);
-    putchar('\n');
-}
-
 /* Prints help for one subcommand, or for all if `subcommand` is NULL. */
 static int print_help(const char *subcommand)
 {
@@ -188,205 +95,18 @@ static int print_help(const char *subcommand)
          "Exit status: 0 success, 1 failure, 2 usage error.\n"
          "doctor: 0 healthy, 1 critical, 3 warnings, 4 something could not be checked.");
     if (subcommand != NULL)
-        print_options_of(subcommand);
+        ctl_print_options(subcommand);
     return CTL_OK;
 }
 
-static bool read_format(const char *text, enum ctl_format *ret)
+static bool check_usage(const struct ctl_args *args)
 {
-    static const struct {
-        const char *name;
-        enum ctl_format format;
-    } names[] = { { "pretty", CTL_PRETTY },
-                  { "tsv", CTL_TSV },
-                  { "json", CTL_JSON },
-                  { "yaml", CTL_YAML },
-                  { "yml", CTL_YAML } };
-    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-        if (strcmp(names[i].name, text) == 0) {
-            *ret = names[i].format;
-            return true;
-        }
-    fprintf(stderr, "Error: unknown format: %s (pretty, tsv, json, yaml)\n", text);
-    return false;
-}
-
-static bool read_interval(const char *text, double *ret_s)
-{
-    char *end;
-    double seconds = strtod(text, &end);
-    if (!(seconds > 0 && seconds < 1e9) || (*end != '\0' && strcmp(end, "s") != 0)) {
-        fprintf(stderr, "Error: -w: expected seconds, not %s\n", text);
+    const char *option = ctl_unsupported_option(args);
+    if (option != NULL) {
+        ctl_fail("%s does not support --%s; see pgvigilctl %s --help", args->subcommand, option,
+                 args->subcommand);
         return false;
     }
-    *ret_s = seconds;
-    return true;
-}
-
-static bool add_assignment(struct ctl_args *args, const char *pair, bool parameter)
-{
-    if (args->n_set == LIMIT_ARGV)
-        return false;
-    args->set[args->n_set++] = (struct ctl_pair){ .key = pair, .parameter = parameter };
-    return true;
-}
-
-/* Stores an option that is a plain string or flag. Returns false for any other option. */
-static bool store_simple_option(struct ctl_args *args, int option, const char *value)
-{
-    const struct {
-        int option;
-        const char **text;
-        bool *flag;
-    } plain[] = {
-        { 'c', &args->config, NULL },
-        { 'E', &args->endpoints, NULL },
-        { 'd', &args->rest, NULL },
-        { OPT_SCOPE, &args->scope, NULL },
-        { 'r', &args->role, NULL },
-        { OPT_LEADER, &args->leader, NULL },
-        { OPT_HOST, &args->host, NULL },
-        { OPT_PORT, &args->port, NULL },
-        { OPT_RESTORE_COMMAND, &args->restore_command, NULL },
-        { OPT_PRIMARY_SLOT_NAME, &args->primary_slot_name, NULL },
-        { OPT_CANDIDATE, &args->candidate, NULL },
-        { OPT_SCHEDULED, &args->scheduled, NULL },
-        { OPT_PG_VERSION, &args->pg_version, NULL },
-        { OPT_TIMEOUT, &args->timeout, NULL },
-        { OPT_APPLY, &args->apply, NULL },
-        { OPT_REPLACE, &args->replace, NULL },
-        { OPT_MEMBER, &args->member, NULL },
-        { OPT_COMMAND, &args->command, NULL },
-        { OPT_FILE, &args->file, NULL },
-        { OPT_DBNAME, &args->dbname, NULL },
-        { 'U', &args->username, NULL },
-        { OPT_DELIMITER, &args->delimiter, NULL },
-        { OPT_PASSWORD, NULL, &args->ask_password },
-        { OPT_TYPE, &args->type, NULL },
-        { 'k', NULL, &args->insecure },
-        { 'x', NULL, &args->extended },
-        { 't', NULL, &args->timestamp },
-        { 'q', NULL, &args->quiet },
-        { OPT_FORCE, NULL, &args->force },
-        { OPT_WAIT, NULL, &args->wait },
-        { OPT_ANY, NULL, &args->any },
-        { OPT_PENDING, NULL, &args->pending },
-        { OPT_FROM_LEADER, NULL, &args->from_leader },
-        { OPT_ACCEPT_LOSS, NULL, &args->accept_loss },
-        { OPT_HELP, NULL, &args->help },
-    };
-    for (size_t i = 0; i < sizeof(plain) / sizeof(plain[0]); i++)
-        if (plain[i].option == option) {
-            if (plain[i].text != NULL)
-                *plain[i].text = value;
-            else
-                *plain[i].flag = true;
-            return true;
-        }
-    return false;
-}
-
-/* Returns 0 to continue parsing, or else the exit status plus 1. */
-static int handle_option(struct ctl_args *args, int option, const char *value)
-{
-    if (store_simple_option(args, option, value))
-        return 0;
-    switch (option) {
-    case OPT_VERSION:
-        puts("pgvigilctl " PGVIGIL_VERSION);
-        return CTL_OK + 1;
-    case 'f':
-        return read_format(value, &args->format) ? 0 : CTL_USAGE + 1;
-    case 'W':
-        args->watch_s = args->watch_s > 0 ? args->watch_s : 2;
-        return 0;
-    case 'w':
-        return read_interval(value, &args->watch_s) ? 0 : CTL_USAGE + 1;
-    case OPT_SET:
-        return add_assignment(args, value, false) ? 0 : CTL_USAGE + 1;
-    case 'p':
-        return add_assignment(args, value, true) ? 0 : CTL_USAGE + 1;
-    case OPT_DEAD:
-        if (args->n_dead == LIMIT_MEMBERS)
-            return CTL_USAGE + 1;
-        args->dead[args->n_dead++] = value;
-        return 0;
-    default:
-        return CTL_USAGE + 1;
-    }
-}
-
-/* Maps short options to their meaning in this subcommand. As in patronictl, `list -e` means
- * --extended; elsewhere -e takes the endpoints. After `query`, -c, -d and -f also have patronictl's
- * meanings. */
-static int resolve_alias(const struct ctl_args *args, int option, char **argv, const char **value)
-{
-    if (option == 's')
-        return OPT_SET;
-    if (option == 'm')
-        return OPT_MEMBER;
-    if (text_equal(args->subcommand, "query") && (option == 'c' || option == 'd' || option == 'f'))
-        return option == 'c' ? OPT_COMMAND : option == 'd' ? OPT_DBNAME : OPT_FILE;
-    if (option != 'e')
-        return option;
-    if (text_equal(args->subcommand, "list"))
-        return 'x';
-    *value = argv[optind++];
-    return *value != NULL ? 'E' : '?';
-}
-
-static int add_positional(struct ctl_args *args, const char *argument)
-{
-    if (args->n_names == LIMIT_MEMBERS) {
-        ctl_fail("too many arguments: at most %d names", LIMIT_MEMBERS);
-        return CTL_USAGE + 1;
-    }
-    if (args->subcommand == NULL)
-        args->subcommand = argument;
-    else
-        args->names[args->n_names++] = argument;
-    return 0;
-}
-
-/* Returns the index in long_options, or N_OPTIONS if the option has no long form. */
-static size_t option_index(int option)
-{
-    size_t i = 0;
-    while (i < N_OPTIONS && long_options[i].val != option)
-        i++;
-    return i;
-}
-
-/* `given` is indexed like long_options. */
-static int parse_command_line(struct ctl_args *args, bool given[N_OPTIONS], int argc, char **argv)
-{
-    int option, end = 0, long_index = -1;
-    while (end == 0 && (option = getopt_long(argc, argv, "-c:E:d:kf:xetWw:r:s:p:qm:U:",
-                                             long_options, &long_index)) != -1) {
-        const char *value = optarg;
-        if (long_index < 0)
-            option = resolve_alias(args, option, argv, &value);
-        long_index = -1;
-        end = option == 1 ? add_positional(args, value) : handle_option(args, option, value);
-        size_t i = option_index(option == 'W' ? 'w' : option);
-        if (i < N_OPTIONS)
-            given[i] = true;
-    }
-    while (end == 0 && optind < argc) /* after "--" */
-        end = add_positional(args, argv[optind++]);
-    if (text_equal(args->subcommand, "query") && !given[option_index('f')])
-        args->format = CTL_TSV;
-    return end;
-}
-
-static bool check_usage(const struct ctl_args *args, const bool given[N_OPTIONS])
-{
-    for (size_t i = 0; i < N_OPTIONS; i++)
-        if (given[i] && !ctl_takes_option(args->subcommand, long_options[i].name)) {
-            ctl_fail("%s does not support --%s; see pgvigilctl %s --help", args->subcommand,
-                     long_options[i].name, args->subcommand);
-            return false;
-        }
     const char *error = ctl_usage_error(args);
     if (error != NULL)
         ctl_fail("%s", error);
@@ -408,12 +128,14 @@ static int run_subcommand(struct ctl *ctl, ctl_cmd_fn *subcommand, bool names)
 int main(int argc, char **argv)
 {
     struct ctl ctl = { 0 };
-    bool given[N_OPTIONS] = { false };
-    int end = parse_command_line(&ctl.args, given, argc, argv);
-    if (end == CTL_USAGE + 1)
+    if (!ctl_parse_arguments(&ctl.args, argc, argv)) {
         fputs("Try \"pgvigilctl --help\" for more information.\n", stderr);
-    if (end != 0)
-        return end - 1;
+        return CTL_USAGE;
+    }
+    if (ctl.args.version) {
+        puts("pgvigilctl " PGVIGIL_VERSION);
+        return CTL_OK;
+    }
     log_open("pgvigilctl", LOG_LEVEL_ERROR, false);
     if (ctl.args.subcommand == NULL) {
         print_help(NULL);
@@ -426,7 +148,7 @@ int main(int argc, char **argv)
             continue;
         if (ctl.args.help)
             return print_help(subcommands[i].name);
-        return check_usage(&ctl.args, given)
+        return check_usage(&ctl.args)
                    ? run_subcommand(&ctl, subcommands[i].run, subcommands[i].names)
                    : CTL_USAGE;
     }

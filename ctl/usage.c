@@ -1,51 +1,267 @@
 #include "ctl/usage.h"
 
+#include <getopt.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-/* --force means "do not prompt", which also holds for subcommands that never do. */
-static const char common[] = " config-file endpoints rest insecure scope help force ";
+#include "base/clean.h"
 
-/* restart, switchover and failover always wait, unless scheduled. */
-static const struct {
-    const char *subcommand, *options;
-} accepted[] = {
-    { "list", " format extended timestamp watch " },
-    { "topology", " extended timestamp watch " },
-    { "dsn", " role member " },
-    { "query", " role member command file dbname username password format delimiter watch " },
-    { "remove", " format dead " },
-    { "doctor", " format timeout " },
-    { "history", " format " },
-    { "switchover", " format extended leader candidate scheduled wait " },
-    { "failover", " format extended candidate wait " },
-    { "restart", " format extended role any pending scheduled pg-version timeout wait " },
-    { "reload", " format extended role " },
-    { "reinit", " format extended role from-leader wait " },
-    { "flush", " role " },
-    { "backup", " type timeout format wait " },
-    { "pause", " wait " },
-    { "resume", " wait " },
-    { "demote-cluster", " host port restore-command primary-slot-name timeout " },
-    { "promote-cluster", " accept-loss timeout " },
-    { "show-config", " format " },
-    { "edit-config", " set pg apply replace quiet " },
-    { "recover-quorum", " member " },
-    { "accept", " dead " },
-    { "relocate", " dead timeout " },
-    { "rollout", " wait timeout " },
+/* ---- options that need parsing; these return false for an invalid value ---- */
+
+static bool store_format(struct ctl_args *args, const char *text)
+{
+    static const struct {
+        const char *name;
+        enum ctl_format format;
+    } names[] = { { "pretty", CTL_PRETTY },
+                  { "tsv", CTL_TSV },
+                  { "json", CTL_JSON },
+                  { "yaml", CTL_YAML },
+                  { "yml", CTL_YAML } };
+    for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (strcmp(names[i].name, text) == 0) {
+            args->format = names[i].format;
+            return true;
+        }
+    fprintf(stderr, "Error: unknown format: %s (pretty, tsv, json, yaml)\n", text);
+    return false;
+}
+
+static bool store_interval(struct ctl_args *args, const char *text)
+{
+    char *end;
+    double seconds = strtod(text, &end);
+    if (!(seconds > 0 && seconds < 1e9) || (*end != '\0' && strcmp(end, "s") != 0)) {
+        fprintf(stderr, "Error: -w: expected seconds, not %s\n", text);
+        return false;
+    }
+    args->watch_s = seconds;
+    return true;
+}
+
+static bool add_assignment(struct ctl_args *args, const char *pair, bool parameter)
+{
+    if (args->n_set == LIMIT_ARGV)
+        return false;
+    args->set[args->n_set++] = (struct ctl_pair){ .key = pair, .parameter = parameter };
+    return true;
+}
+
+static bool add_setting(struct ctl_args *args, const char *pair)
+{
+    return add_assignment(args, pair, false);
+}
+
+static bool add_parameter(struct ctl_args *args, const char *pair)
+{
+    return add_assignment(args, pair, true);
+}
+
+static bool add_dead(struct ctl_args *args, const char *member)
+{
+    if (args->n_dead == LIMIT_MEMBERS)
+        return false;
+    args->dead[args->n_dead++] = member;
+    return true;
+}
+
+/* ---- the table ---- */
+
+#define ALL NULL
+#define FLAG(field) .is_flag = true, .offset = offsetof(struct ctl_args, field)
+#define TEXT(field) .offset = offsetof(struct ctl_args, field)
+#define PARSED(function) .store = (function)
+
+static const struct ctl_option {
+    const char *name;
+    const char *subcommands; /* those that accept it, separated by spaces */
+    bool is_flag;            /* takes no value, and its field is a bool */
+    size_t offset;
+    bool (*store)(struct ctl_args *args, const char *value); /* instead of a field */
+    char letter;
+    char letter_in_query; /* after `query`, patronictl gives these letters another meaning */
+    const char *alias_of;
+} options[] = {
+    { "version", "", FLAG(version) },
+    { "help", ALL, FLAG(help) },
+    { "config-file", ALL, TEXT(config), .letter = 'c' },
+    { "endpoints", ALL, TEXT(endpoints), .letter = 'E' },
+    { "rest", ALL, TEXT(rest), .letter = 'd' },
+    { "insecure", ALL, FLAG(insecure), .letter = 'k' },
+    { "scope", ALL, TEXT(scope) },
+    { "format",
+      "list query remove doctor history switchover failover "
+      "restart reload reinit backup show-config",
+      PARSED(store_format), .letter = 'f' },
+    { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
+      .letter = 'x' },
+    { "timestamp", "list topology", FLAG(timestamp), .letter = 't' },
+    { "watch", "list topology query", PARSED(store_interval), .letter = 'w' },
+    { "role", "dsn query restart reload reinit flush", TEXT(role), .letter = 'r' },
+    { "quiet", "edit-config", FLAG(quiet), .letter = 'q' },
+    { "set", "edit-config", PARSED(add_setting), .letter = 's' },
+    { "pg", "edit-config", PARSED(add_parameter), .letter = 'p' },
+    /* It means "do not prompt", which also holds for subcommands that never do. */
+    { "force", ALL, FLAG(force) },
+    /* restart, switchover and failover always wait, unless scheduled. */
+    { "wait", "switchover failover restart reinit backup pause resume rollout", FLAG(wait) },
+    { "any", "restart", FLAG(any) },
+    { "pending", "restart", FLAG(pending) },
+    { "from-leader", "reinit", FLAG(from_leader) },
+    { "accept-loss", "promote-cluster", FLAG(accept_loss) },
+    { "leader", "switchover", TEXT(leader) },
+    { "primary", "", TEXT(leader), .alias_of = "leader" },
+    { "host", "demote-cluster", TEXT(host) },
+    { "port", "demote-cluster", TEXT(port) },
+    { "restore-command", "demote-cluster", TEXT(restore_command) },
+    { "primary-slot-name", "demote-cluster", TEXT(primary_slot_name) },
+    { "candidate", "switchover failover", TEXT(candidate) },
+    { "scheduled", "switchover restart", TEXT(scheduled) },
+    { "pg-version", "restart", TEXT(pg_version) },
+    { "timeout", "doctor restart backup demote-cluster promote-cluster relocate rollout",
+      TEXT(timeout) },
+    { "apply", "edit-config", TEXT(apply) },
+    { "replace", "edit-config", TEXT(replace) },
+    { "member", "dsn query recover-quorum", TEXT(member), .letter = 'm' },
+    { "command", "query", TEXT(command), .letter_in_query = 'c' },
+    { "file", "query", TEXT(file), .letter_in_query = 'f' },
+    { "dbname", "query", TEXT(dbname), .letter_in_query = 'd' },
+    { "username", "query", TEXT(username), .letter = 'U' },
+    { "password", "query", FLAG(ask_password) },
+    { "delimiter", "query", TEXT(delimiter) },
+    { "dead", "remove accept relocate", PARSED(add_dead) },
+    { "type", "backup", TEXT(type) },
 };
 
-bool ctl_takes_option(const char *subcommand, const char *option)
+enum {
+    N_OPTIONS = sizeof(options) / sizeof(options[0]),
+    POSITIONAL = 1,   /* getopt_long's result for an argument that is not an option */
+    FIRST_LONG = 256, /* its result for a long option is this plus the index in the table */
+};
+_Static_assert(N_OPTIONS <= 64, "ctl_args.given has one bit for each option");
+
+static const struct ctl_option *option_named(const char *name)
 {
-    char padded_option[LIMIT_NAME];
-    (void)snprintf(padded_option, sizeof(padded_option), " %s ", option);
-    for (size_t i = 0; i < sizeof(accepted) / sizeof(accepted[0]); i++)
-        if (strcmp(accepted[i].subcommand, subcommand) == 0 &&
-            strstr(accepted[i].options, padded_option) != NULL)
+    for (size_t i = 0; i < N_OPTIONS; i++)
+        if (strcmp(options[i].name, name) == 0)
+            return &options[i];
+    return NULL;
+}
+
+static uint64_t bit_of(const struct ctl_option *option)
+{
+    return UINT64_C(1) << (option - options);
+}
+
+static bool is_accepted(const struct ctl_option *option, const char *subcommand)
+{
+    for (const char *at = option->subcommands; at != ALL && *at != '\0'; at += strspn(at, " ")) {
+        size_t len = strcspn(at, " ");
+        if (strncmp(at, subcommand, len) == 0 && subcommand[len] == '\0')
             return true;
-    return strstr(common, padded_option) != NULL;
+        at += len;
+    }
+    return option->subcommands == ALL;
+}
+
+void ctl_print_options(const char *subcommand)
+{
+    enum { PER_LINE = 6 };
+    size_t printed = 0;
+    printf("\nOptions of %s:", subcommand);
+    for (size_t i = 0; i < N_OPTIONS; i++)
+        if (is_accepted(&options[i], subcommand))
+            printf("%s--%s", printed++ % PER_LINE == 0 ? "\n  " : " ", options[i].name);
+    putchar('\n');
+}
+
+/* ---- parsing ---- */
+
+static bool store_option(struct ctl_args *args, const struct ctl_option *option, const char *value)
+{
+    void *field = (char *)args + option->offset;
+    args->given |= bit_of(option->alias_of != NULL ? option_named(option->alias_of) : option);
+    if (option->store != NULL)
+        return option->store(args, value);
+    if (option->is_flag)
+        *(bool *)field = true;
+    else
+        *(const char **)field = value;
+    return true;
+}
+
+static bool store_short_option(struct ctl_args *args, int letter, char **argv)
+{
+    /* As in patronictl, `list -e` means --extended; elsewhere -e takes the endpoints. */
+    if (letter == 'e' && text_equal(args->subcommand, "list"))
+        return store_option(args, option_named("extended"), NULL);
+    if (letter == 'e')
+        return argv[optind] != NULL &&
+               store_option(args, option_named("endpoints"), argv[optind++]);
+    if (letter == 'W')
+        return args->watch_s > 0 || store_option(args, option_named("watch"), "2");
+    for (size_t i = 0; i < N_OPTIONS && text_equal(args->subcommand, "query"); i++)
+        if (options[i].letter_in_query == letter)
+            return store_option(args, &options[i], optarg);
+    for (size_t i = 0; i < N_OPTIONS; i++)
+        if (options[i].letter == letter)
+            return store_option(args, &options[i], optarg);
+    return false;
+}
+
+static bool add_positional(struct ctl_args *args, const char *argument)
+{
+    if (args->n_names == LIMIT_MEMBERS) {
+        ctl_fail("too many arguments: at most %d names", LIMIT_MEMBERS);
+        return false;
+    }
+    if (args->subcommand == NULL)
+        args->subcommand = argument;
+    else
+        args->names[args->n_names++] = argument;
+    return true;
+}
+
+bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
+{
+    struct option long_options[N_OPTIONS + 1] = { { NULL } };
+    auto_text struct text letters = text_new(LIMIT_REASON);
+    text_add(&letters, "-eW");
+    for (int i = 0; i < N_OPTIONS; i++) {
+        const struct ctl_option *option = &options[i];
+        long_options[i] =
+            (struct option){ option->name, option->is_flag ? no_argument : required_argument, NULL,
+                             FIRST_LONG + i };
+        if (option->letter != '\0')
+            text_addf(&letters, "%c%s", option->letter, option->is_flag ? "" : ":");
+    }
+    int found;
+    while ((found = getopt_long(argc, argv, text_str(&letters), long_options, NULL)) != -1) {
+        bool valid = found == POSITIONAL ? add_positional(args, optarg)
+                     : found >= FIRST_LONG
+                         ? store_option(args, &options[found - FIRST_LONG], optarg)
+                         : store_short_option(args, found, argv);
+        if (!valid || args->version)
+            return valid;
+    }
+    while (optind < argc) /* after "--" */
+        if (!add_positional(args, argv[optind++]))
+            return false;
+    if (text_equal(args->subcommand, "query") &&
+        (args->given & bit_of(option_named("format"))) == 0)
+        args->format = CTL_TSV;
+    return true;
+}
+
+/* ---- checks ---- */
+
+const char *ctl_unsupported_option(const struct ctl_args *args)
+{
+    for (size_t i = 0; i < N_OPTIONS; i++)
+        if ((args->given & bit_of(&options[i])) != 0 && !is_accepted(&options[i], args->subcommand))
+            return options[i].name;
+    return NULL;
 }
 
 static bool is_seconds(const char *text)

@@ -1,8 +1,12 @@
 #pragma once
-/* Which options and arguments each subcommand implements. Checked before anything is contacted. */
+/* The table of options, and the parsing and checks of the command line. Nothing is contacted. */
 #include "ctl/ctl.h"
 
-/* `option` is the long name without dashes. */
-bool ctl_takes_option(const char *subcommand, const char *option);
+/* Fills in `args`, which starts as zeros. Stops at --version. Returns false for a usage error. */
+bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv);
+/* Returns the name of a given option that the subcommand does not accept, or else NULL. */
+const char *ctl_unsupported_option(const struct ctl_args *args);
 /* Returns an error message if the options are invalid in combination, or else NULL. */
 const char *ctl_usage_error(const struct ctl_args *args);
+/* Prints the options that a subcommand accepts. Shell completion is generated from this list. */
+void ctl_print_options(const char *subcommand);

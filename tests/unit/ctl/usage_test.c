@@ -3,16 +3,55 @@
 #include "tests/unit/support/suite.h"
 
 #include <check.h>
+#include <getopt.h>
+#include <string.h>
 
+#include "base/text.h"
 #include "ctl/alarms.h"
+
+/* The result is valid until the next call. NULL: a usage error. */
+static const struct ctl_args *parse(const char *arguments)
+{
+    static char line[256], program[] = "pgvigilctl";
+    static struct ctl_args args;
+    char *argv[16] = { program }, *rest = line;
+    int argc = 1;
+    ck_assert(text_copy(line, sizeof(line), arguments));
+    while (rest != NULL)
+        argv[argc++] = strsep(&rest, " ");
+    args = (struct ctl_args){ 0 };
+    optind = 0;
+    return ctl_parse_arguments(&args, argc, argv) ? &args : NULL;
+}
 
 START_TEST(options)
 {
-    ck_assert(ctl_takes_option("restart", "scheduled"));
-    ck_assert(ctl_takes_option("version", "insecure"));
-    ck_assert(!ctl_takes_option("reinit", "scheduled"));
-    ck_assert(!ctl_takes_option("reinit", "leader"));
-    ck_assert(!ctl_takes_option("restart", "pg"));
+    ck_assert_ptr_null(ctl_unsupported_option(parse("restart --scheduled now")));
+    ck_assert_ptr_null(ctl_unsupported_option(parse("version -k")));
+    ck_assert_ptr_null(ctl_unsupported_option(parse("switchover --primary a")));
+    ck_assert_str_eq(ctl_unsupported_option(parse("reinit --scheduled now")), "scheduled");
+    ck_assert_str_eq(ctl_unsupported_option(parse("reinit --primary a")), "leader");
+    ck_assert_str_eq(ctl_unsupported_option(parse("restart -p a=1")), "pg");
+    ck_assert_str_eq(ctl_unsupported_option(parse("history -W")), "watch");
+    ck_assert_ptr_null(parse("list -f xml"));
+    ck_assert_ptr_null(parse("list --nonsense"));
+    ck_assert_ptr_null(parse("history -e"));
+}
+END_TEST
+
+START_TEST(letters_depend_on_the_subcommand)
+{
+    const struct ctl_args *args = parse("-e a:2379 list -e -w 5 -W");
+    ck_assert_str_eq(args->endpoints, "a:2379");
+    ck_assert(args->extended && args->watch_s > 4 && args->format == CTL_PRETTY);
+    args = parse("-c file -d url query -c sql -d db -- -name");
+    ck_assert_str_eq(args->config, "file");
+    ck_assert_str_eq(args->rest, "url");
+    ck_assert_str_eq(args->command, "sql");
+    ck_assert_str_eq(args->dbname, "db");
+    ck_assert_str_eq(args->names[0], "-name");
+    ck_assert_int_eq(args->format, CTL_TSV);
+    ck_assert_int_eq(parse("query --format pretty")->format, CTL_PRETTY);
 }
 END_TEST
 
@@ -73,6 +112,7 @@ int main(void)
     Suite *suite = suite_create("usage");
     TCase *tcase = tcase_create("ctl");
     tcase_add_test(tcase, options);
+    tcase_add_test(tcase, letters_depend_on_the_subcommand);
     tcase_add_loop_test(tcase, combinations, 0, (int)(sizeof(waits) / sizeof(waits[0])));
     tcase_add_test(tcase, alarms);
     tcase_add_loop_test(tcase, leader_last, 0, 4);
