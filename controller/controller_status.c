@@ -5,12 +5,13 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "controller/controller_internal.h"
+#include "status/prometheus.h"
 
 static void add_metric(struct text *to, const char *name, const char *kind, const char *help,
                        int64_t value)
 {
-    text_addf(to, "# HELP %s %s\n# TYPE %s %s\n%s %" PRId64 "\n", name, help, name, kind, name,
-              value);
+    prometheus_add_header(to, name, kind, help);
+    text_addf(to, "%s %" PRId64 "\n", name, value);
 }
 
 static int count_pods(const struct controller *controller, const char *label)

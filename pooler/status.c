@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "status/prometheus.h"
 
 /* Returns NULL if the pooler is ready. It stays ready while it holds transactions or has lost the
  * primary, because it is better for new clients to wait than to be refused. */
@@ -20,8 +21,7 @@ static const char *why_not_ready(const struct pooler_status *status)
 static void add_labels(const struct pooler_config *config, struct text *to)
 {
     text_add(to, "scope=\"");
-    for (const char *at = config->scope; *at != '\0'; at++)
-        text_addf(to, "%s%c", strchr("\"\\\n", *at) != NULL ? "\\" : "", *at == '\n' ? 'n' : *at);
+    prometheus_add_escaped(to, config->scope);
     text_addf(to, "\",name=\"%s\"", config->name);
 }
 
@@ -76,9 +76,9 @@ static void add_metrics(const struct pooler_status *status, struct text *to)
     add_labels(status->config, &labels);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         const char *name = rows[i].name;
-        text_addf(to, "# HELP %s %s\n# TYPE %s %s\n%s{%s} %.15g\n", name, rows[i].help, name,
-                  strcmp(strrchr(name, '_'), "_total") == 0 ? "counter" : "gauge", name,
-                  text_str(&labels), rows[i].value);
+        bool counter = strcmp(strrchr(name, '_'), "_total") == 0;
+        prometheus_add_header(to, name, counter ? "counter" : "gauge", rows[i].help);
+        text_addf(to, "%s{%s} %.15g\n", name, text_str(&labels), rows[i].value);
     }
 }
 

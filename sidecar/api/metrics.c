@@ -7,33 +7,17 @@
 #include "base/clean.h"
 #include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
+#include "status/prometheus.h"
 
 struct metrics {
     struct text text;
     const char *labels; /* scope="…",name="…" */
 };
 
-static void add_escaped(struct text *text, const char *value)
-{
-    for (const char *c = value; *c != '\0'; c++) {
-        if (*c == '\n')
-            text_add(text, "\\n");
-        else if (*c == '"' || *c == '\\')
-            text_addf(text, "\\%c", *c);
-        else
-            text_add_bytes(text, c, 1);
-    }
-}
-
-static void add_header(struct metrics *to, const char *name, const char *type, const char *help)
-{
-    text_addf(&to->text, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
-}
-
 static void add_sample(struct metrics *to, const char *name, const char *type, const char *help,
                        uint64_t value)
 {
-    add_header(to, name, type, help);
+    prometheus_add_header(&to->text, name, type, help);
     text_addf(&to->text, "%s{%s} %" PRIu64 "\n", name, to->labels, value);
 }
 
@@ -44,7 +28,7 @@ static void add_gauge(struct metrics *to, const char *name, const char *help, ui
 
 static void add_seconds(struct metrics *to, const char *name, const char *help, int64_t us)
 {
-    add_header(to, name, "gauge", help);
+    prometheus_add_header(&to->text, name, "gauge", help);
     if (us == 0)
         text_addf(&to->text, "%s{%s} 0\n", name, to->labels);
     else
@@ -155,7 +139,7 @@ static void add_state(struct metrics *to, const struct api_state *state)
 
 static void add_patroni(struct metrics *to, const struct api_state *state)
 {
-    add_header(to, "patroni_version", "gauge", "Patroni semver without periods.");
+    prometheus_add_header(&to->text, "patroni_version", "gauge", "Patroni semver without periods.");
     text_addf(&to->text, "patroni_version{%s} 040104\n", to->labels);
     add_gauge(to, "patroni_postgres_running", "Value is 1 if Postgres is running, 0 otherwise.",
               api_postgres_state(state) == MEMBER_RUNNING);
@@ -169,7 +153,8 @@ static void add_patroni(struct metrics *to, const struct api_state *state)
 
 static void add_rules(struct metrics *to, const struct api_state *state)
 {
-    add_header(to, "pgvigil_rule_total", "counter", "Number of decisions made by each rule.");
+    prometheus_add_header(&to->text, "pgvigil_rule_total", "counter",
+                          "Number of decisions made by each rule.");
     for (size_t i = 0; i < state->n_rules; i++) {
         const char *rule = decide_rule_name(i);
         if (rule == NULL)
@@ -183,7 +168,7 @@ static void add_labelled_sample(struct metrics *to, const char *name, const char
                                 const char *text, uint64_t value)
 {
     text_addf(&to->text, "%s{%s,%s=\"", name, to->labels, label);
-    add_escaped(&to->text, text);
+    prometheus_add_escaped(&to->text, text);
     text_addf(&to->text, "\"} %" PRIu64 "\n", value);
 }
 
@@ -191,8 +176,9 @@ static void add_alarms(struct metrics *to, const struct alarms *alarms)
 {
     add_gauge(to, "pgvigil_alarm", "Value is 1 if any alarm is active on this member, 0 otherwise.",
               alarm_first(alarms) != NULL);
-    add_header(to, "pgvigil_alarm_active", "gauge",
-               "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
+    prometheus_add_header(
+        &to->text, "pgvigil_alarm_active", "gauge",
+        "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
         add_labelled_sample(to, "pgvigil_alarm_active", "code", alarm_name(code),
                             alarm_active(alarms, code));
@@ -209,14 +195,14 @@ static void add_storage(struct metrics *to, const struct storage_usage *usage)
         { "pgvigil_disk_size_bytes", "Size of the volume.", usage->data.size, usage->wal.size },
     };
     for (size_t i = 0; i < 2 && usage->data.size != 0; i++) {
-        add_header(to, rows[i].name, "gauge", rows[i].help);
+        prometheus_add_header(&to->text, rows[i].name, "gauge", rows[i].help);
         add_labelled_sample(to, rows[i].name, "volume", "data", rows[i].data);
         if (usage->wal.size != 0)
             add_labelled_sample(to, rows[i].name, "volume", "wal", rows[i].wal);
     }
     if (usage->n_slots > 0)
-        add_header(to, "pgvigil_slot_retained_bytes", "gauge",
-                   "WAL retained by the replication slot.");
+        prometheus_add_header(&to->text, "pgvigil_slot_retained_bytes", "gauge",
+                              "WAL retained by the replication slot.");
     for (size_t i = 0; i < usage->n_slots; i++)
         add_labelled_sample(to, "pgvigil_slot_retained_bytes", "slot", usage->slots[i].name,
                             usage->slots[i].retained);
@@ -242,8 +228,8 @@ static void add_pgvigil(struct metrics *to, const struct api_state *state, struc
     const struct view *view = state->view;
     int64_t left =
         state->lease != NULL && state->lease->owns_key ? lease_left_ms(state->lease, now) : 0;
-    add_header(
-        to, "pgvigil_lease_left_seconds", "gauge",
+    prometheus_add_header(
+        &to->text, "pgvigil_lease_left_seconds", "gauge",
         "Time until the leader lease expires unless renewed, 0 if this member is not the leader.");
     text_addf(&to->text, "pgvigil_lease_left_seconds{%s} %" PRId64 ".%03" PRId64 "\n", to->labels,
               left / 1000, left % 1000);
@@ -281,9 +267,9 @@ struct reply api_metrics(const struct api_state *state, const struct request *re
     struct metrics to = { .text = text_new(LIMIT_HTTP_BODY) };
     auto_text struct text labels = text_new(LIMIT_LOG_LINE);
     text_add(&labels, "scope=\"");
-    add_escaped(&labels, state->scope);
+    prometheus_add_escaped(&labels, state->scope);
     text_add(&labels, "\",name=\"");
-    add_escaped(&labels, state->name);
+    prometheus_add_escaped(&labels, state->name);
     text_add(&labels, "\"");
     to.labels = text_str(&labels);
     if (!state->witness)
