@@ -156,52 +156,22 @@ LINK_FLAGS    = -pie -Wl,-z,relro,-z,now -Wl,--as-needed $(SANITIZE_LIBS) $(LDFL
 
 sources = $(sort $(shell find $(1) -name '*.c' 2>/dev/null))
 objects = $(patsubst %.c,$(BUILD)/obj/%.o,$(1))
+library = $(patsubst %,$(BUILD)/lib%.a,$(1))
 
-LIB_SRC        := $(call sources,lib)
-GUARD_SRC      := $(call sources,guard)
-GUARD_LIB_SRC  := $(filter-out guard/main.c,$(GUARD_SRC))
-SIDECAR_SRC    := $(call sources,sidecar)
-SIDECAR_LIB_SRC := $(filter-out sidecar/main.c,$(SIDECAR_SRC))
-RESTORE_SRC    := $(call sources,restore)
-CONTROLLER_SRC := $(call sources,controller)
-CONTROLLER_LIB_SRC := $(filter-out controller/main.c,$(CONTROLLER_SRC))
-BACKUP_SRC     := $(call sources,backup)
-CTL_SRC        := $(call sources,ctl)
-CTL_LIB_SRC    := $(filter-out ctl/main.c,$(CTL_SRC))
-POOLER_SRC     := $(call sources,pooler)
+# Each of these folders is a program: its main.c, and a library of the rest, which the tests link too.
+PROGRAM_DIRS := guard restore sidecar controller backup pooler ctl
+PROGRAMS     := $(patsubst %/pgvigil-ctl,%/pgvigilctl,$(addprefix $(BUILD)/pgvigil-,$(PROGRAM_DIRS)))
+
 FAKE_SRC       := $(call sources,tests/fake)
 SIM_SRC        := $(call sources,tests/sim)
 SUPPORT_SRC    := $(call sources,tests/unit/support)
 TEST_SRC       := $(filter %_test.c,$(call sources,tests/unit))
 FUZZ_SRC       := $(call sources,tests/fuzz)
 
-PROGRAM_SRC := $(LIB_SRC) $(GUARD_SRC) $(SIDECAR_SRC) $(CONTROLLER_SRC) $(CTL_SRC) $(BACKUP_SRC) $(POOLER_SRC)
-ALL_SRC     := $(PROGRAM_SRC) $(FAKE_SRC) $(SIM_SRC) $(SUPPORT_SRC) $(TEST_SRC) $(FUZZ_SRC)
-ALL_SRC     += $(RESTORE_SRC)
-ALL_OBJ     := $(call objects,$(ALL_SRC))
+ALL_SRC := $(call sources,lib $(PROGRAM_DIRS)) $(FAKE_SRC) $(SIM_SRC) $(SUPPORT_SRC) $(TEST_SRC) $(FUZZ_SRC)
+ALL_OBJ := $(call objects,$(ALL_SRC))
 
-GUARD_OBJ := $(patsubst %.c,$(BUILD)/musl/%.o,$(GUARD_SRC))
-
-LIBPGVIGIL := $(BUILD)/libpgvigil.a
-LIBSIDECAR := $(BUILD)/libsidecar.a
-LIBRESTORE := $(BUILD)/librestore.a
-LIBGUARD   := $(BUILD)/libguard.a
-LIBCONTROLLER := $(BUILD)/libcontroller.a
-LIBBACKUP  := $(BUILD)/libbackup.a
-LIBCTL     := $(BUILD)/libctl.a
-LIBPOOLER  := $(BUILD)/libpooler.a
-LIBFAKE    := $(BUILD)/libfake.a
-LIBSUPPORT := $(BUILD)/libsupport.a
-
-# A program is built as soon as it has a main.
-PROGRAMS := $(if $(wildcard guard/main.c),$(BUILD)/pgvigil-guard) \
-            $(BUILD)/pgvigil-restore \
-            $(if $(wildcard sidecar/main.c),$(BUILD)/pgvigil-sidecar) \
-            $(if $(wildcard controller/main.c),$(BUILD)/pgvigil-controller) \
-            $(BUILD)/pgvigil-backup \
-            $(if $(wildcard pooler/main.c),$(BUILD)/pgvigil-pooler) \
-            $(if $(CTL_SRC),$(BUILD)/pgvigilctl)
-PROGRAMS := $(strip $(PROGRAMS))
+GUARD_OBJ := $(patsubst %.c,$(BUILD)/musl/%.o,$(call sources,guard))
 
 # Each harness twice: with its corpus, as one of the unit tests; and with libFuzzer.
 FUZZ_NAMES := $(patsubst tests/fuzz/%_fuzz.c,%,$(filter %_fuzz.c,$(FUZZ_SRC)))
@@ -209,9 +179,9 @@ FUZZERS    := $(patsubst %,$(BUILD)/fuzz/%_fuzz,$(or $(FUZZ),$(FUZZ_NAMES)))
 TESTS := $(patsubst tests/unit/%.c,$(BUILD)/unit/%,$(TEST_SRC)) $(patsubst %,$(BUILD)/unit/fuzz/%_fuzz,$(FUZZ_NAMES))
 
 .PHONY: all guard libs objects unit-programs tidy install clean
-all: $(PROGRAMS) $(LIBPGVIGIL) $(LIBSIDECAR)
-guard: $(filter %/pgvigil-guard,$(PROGRAMS))
-libs: $(LIBPGVIGIL) $(LIBSIDECAR) $(LIBGUARD) $(LIBFAKE)
+all: $(PROGRAMS)
+guard: $(BUILD)/pgvigil-guard
+libs: $(call library,pgvigil sidecar guard fake)
 # Every source compiled, nothing linked: what lint looks at.
 objects: $(ALL_OBJ)
 unit-programs: $(TESTS)
@@ -260,16 +230,10 @@ $(BUILD)/tidy/%.ok: %.c $(BUILD)/obj/%.o .clang-tidy
 	$(if $(V),,@echo '  AR      $@')
 	$(Q)rm -f $@ && $(AR) rcsD $@ $^
 
-$(LIBPGVIGIL): $(call objects,$(LIB_SRC))
-$(LIBSIDECAR): $(call objects,$(SIDECAR_LIB_SRC))
-$(LIBRESTORE): $(call objects,$(filter-out restore/main.c,$(RESTORE_SRC)))
-$(LIBGUARD): $(call objects,$(GUARD_LIB_SRC))
-$(LIBCONTROLLER): $(call objects,$(CONTROLLER_LIB_SRC))
-$(LIBCTL): $(call objects,$(CTL_LIB_SRC))
-$(LIBBACKUP): $(call objects,$(filter-out backup/main.c,$(BACKUP_SRC)))
-$(LIBPOOLER): $(call objects,$(filter-out pooler/main.c,$(POOLER_SRC)))
-$(LIBFAKE): $(call objects,$(FAKE_SRC))
-$(LIBSUPPORT): $(call objects,$(SUPPORT_SRC))
+$(foreach dir,$(PROGRAM_DIRS),$(eval $(call library,$(dir)): $(call objects,$(filter-out $(dir)/main.c,$(call sources,$(dir))))))
+$(call library,pgvigil): $(call objects,$(call sources,lib))
+$(call library,fake): $(call objects,$(FAKE_SRC))
+$(call library,support): $(call objects,$(SUPPORT_SRC))
 
 define LINK
 @mkdir -p $(@D)
@@ -277,36 +241,27 @@ $(if $(V),,@echo '  LINK    $@')
 $(Q)$(CC) $(LINK_FLAGS) -o $@ $(filter %.o,$^) -Wl,--start-group $(filter %.a,$^) -Wl,--end-group $(1) $(PACKAGE_LIBS)
 endef
 
-$(BUILD)/pgvigil-sidecar: $(call objects,$(wildcard sidecar/main.c)) $(LIBSIDECAR) $(LIBPGVIGIL)
+$(addprefix $(BUILD)/pgvigil-,sidecar controller backup pooler): $(BUILD)/pgvigil-%: $(BUILD)/obj/%/main.o $(call library,% pgvigil)
 	$(call LINK)
 
 # Static, because it runs in PostgreSQL's image. Sanitizers need dynamic linking.
-$(BUILD)/pgvigil-restore: $(call objects,restore/main.c) $(LIBRESTORE) $(LIBSIDECAR) $(LIBPGVIGIL)
+$(BUILD)/pgvigil-restore: $(call objects,restore/main.c) $(call library,restore sidecar pgvigil)
 	$(if $(V),,@echo '  LINK    $@')
 	$(Q)$(CC) $(if $(SANITIZE_LIBS),$(LINK_FLAGS),-static $(LDFLAGS)) -o $@ $^ $(filter -L% -ljansson,$(PACKAGE_LIBS)) -lm
 
-$(BUILD)/pgvigil-controller: $(call objects,$(wildcard controller/main.c)) $(LIBCONTROLLER) $(LIBPGVIGIL)
+$(BUILD)/pgvigilctl: $(call objects,ctl/main.c) $(call library,ctl pgvigil)
 	$(call LINK)
 
-$(BUILD)/pgvigil-backup: $(call objects,backup/main.c) $(LIBBACKUP) $(LIBPGVIGIL)
+$(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(call library,fake sidecar pooler guard pgvigil)
 	$(call LINK)
 
-$(BUILD)/pgvigilctl: $(call objects,$(CTL_SRC)) $(LIBPGVIGIL)
-	$(call LINK)
-
-$(BUILD)/pgvigil-pooler: $(call objects,$(wildcard pooler/main.c)) $(LIBPOOLER) $(LIBPGVIGIL)
-	$(call LINK)
-
-$(BUILD)/pgvigil-sim: $(call objects,$(SIM_SRC)) $(LIBFAKE) $(LIBSIDECAR) $(LIBPOOLER) $(LIBGUARD) $(LIBPGVIGIL)
-	$(call LINK)
-
-$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBCONTROLLER) $(LIBCTL) $(LIBBACKUP) $(LIBPOOLER) $(LIBGUARD) $(LIBPGVIGIL)
+$(BUILD)/unit/%: $(BUILD)/obj/tests/unit/%.o $(call library,support fake sidecar controller ctl backup pooler guard pgvigil)
 	$(call LINK,$(CHECK_LIBS))
 
-$(filter $(BUILD)/unit/restore/%,$(TESTS)): $(LIBRESTORE)
+$(filter $(BUILD)/unit/restore/%,$(TESTS)): $(call library,restore)
 
 # A harness stands in for parts of the libraries: it comes first.
-FUZZ_LIBS := $(LIBSUPPORT) $(LIBFAKE) $(LIBSIDECAR) $(LIBGUARD) $(LIBPGVIGIL)
+FUZZ_LIBS := $(call library,support fake sidecar guard pgvigil)
 $(BUILD)/unit/fuzz/%_fuzz: $(BUILD)/obj/tests/fuzz/%_fuzz.o $(BUILD)/obj/tests/fuzz/replay.o $(FUZZ_LIBS)
 	$(call LINK)
 
@@ -451,10 +406,10 @@ ifeq ($(COVERAGE),)
 coverage:
 	@$(MAKE) --no-print-directory COVERAGE=1 BUILD=$(BUILD) coverage
 else
-coverage: $(TESTS) $(if $(SIM_SRC),$(BUILD)/pgvigil-sim)
+coverage: $(TESTS) $(BUILD)/pgvigil-sim
 	@find $(BUILD) -name '*.gcda' -delete
 	@tests/unit.sh $(BUILD) $(TESTS)
-	@$(if $(SIM_SRC),$(BUILD)/pgvigil-sim --seeds $(SEEDS))
+	@$(BUILD)/pgvigil-sim --seeds $(SEEDS)
 	@tests/coverage.py $(BUILD)
 endif
 
@@ -512,15 +467,14 @@ node-image: all
 
 # What the chart runs, tagged with the version. The Dockerfile's stages of these names are the same for those who
 # have no make. PostgreSQL is not ours: pgvigil/postgres stands in for the official image where no registry answers.
-CONTROLLER := $(filter %/pgvigil-controller,$(PROGRAMS))
 images: all
 	@scripts/setup/images.sh postgres etcd runtime pgbackrest tools
 	@docker tag pgvigil/etcd$(addprefix :,$(ETCD_TAG)) pgvigil/etcd:$(VERSION)
 	@scripts/setup/program_image.sh pgvigil/tools pgvigil/sidecar:$(VERSION) \
 		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-sidecar"]\nCMD ["/etc/pgvigil/pgvigil.yml"]' \
 		$(filter-out %/pgvigil-controller,$(PROGRAMS))
-	@$(if $(CONTROLLER),scripts/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \
-		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-controller"]' $(CONTROLLER))
+	@scripts/setup/program_image.sh pgvigil/runtime pgvigil/controller:$(VERSION) \
+		'USER postgres\nEXPOSE 8008\nENTRYPOINT ["pgvigil-controller"]' $(BUILD)/pgvigil-controller
 
 # The Kubernetes of the tests; its programs are built on this machine, outside the dev container, where it has Go.
 kube-check:

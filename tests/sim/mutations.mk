@@ -7,7 +7,7 @@ MUTATE = tests/sim/mutate.py --build $(BUILD) $(if $(QUICK),--quick) $(subst $(c
 mutations mutation-seeds: export MUTANT_COMPILE = $(CCACHE) $(CC) $(COMPILE_FLAGS)
 mutations mutation-seeds: export MUTANT_LINK = $(CC) $(LINK_FLAGS)
 mutations mutation-seeds: export MUTANT_OBJECTS = $(call objects,$(SIM_SRC))
-mutations mutation-seeds: export MUTANT_LIBRARIES = $(LIBSIDECAR) $(LIBPOOLER) $(LIBGUARD) $(LIBPGVIGIL)
+mutations mutation-seeds: export MUTANT_LIBRARIES = $(call library,sidecar pooler guard pgvigil)
 
 mutations: $(BUILD)/pgvigil-sim
 	@$(MUTATE)
