@@ -166,11 +166,13 @@ static void make_node(size_t at)
     char url[64];
     int port = 0;
     (void)snprintf(node->name, sizeof(node->name), "%s", names[at]);
-    (void)snprintf(node->dir, sizeof(node->dir), "%s/%s", world.root, names[at]);
-    (void)snprintf(node->data_dir, sizeof(node->data_dir), "%s/etcd", node->dir);
-    (void)snprintf(node->state_dir, sizeof(node->state_dir), "%s/pgvigil", node->dir);
-    (void)snprintf(node->socket, sizeof(node->socket), "%s/s", node->dir);
-    (void)snprintf(node->lock, sizeof(node->lock), "%s/lock", node->dir);
+    char dir[sizeof(node->dir)];
+    (void)snprintf(dir, sizeof(dir), "%s/%s", world.root, names[at]);
+    (void)text_copy(node->dir, sizeof(node->dir), dir);
+    (void)snprintf(node->data_dir, sizeof(node->data_dir), "%s/etcd", dir);
+    (void)snprintf(node->state_dir, sizeof(node->state_dir), "%s/pgvigil", dir);
+    (void)snprintf(node->socket, sizeof(node->socket), "%s/s", dir);
+    (void)snprintf(node->lock, sizeof(node->lock), "%s/lock", dir);
     node->api = loopback_listen(&port);
     node->accepting = loop_fd(world.loop, node->api, LOOP_READ, accept_one, node);
     (void)snprintf(url, sizeof(url), "http://127.0.0.1:%d", port);
