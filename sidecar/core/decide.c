@@ -99,65 +99,6 @@ struct decision decide(const struct view *view)
     }
 }
 
-/* An action interrupts the running plan if its urgency exceeds that plan's resistance. A stop
- * request interrupts most plans. The exceptions are short plans that end with the leader key
- * released or PostgreSQL stopped, and a promotion, which is cut short only for safety (S4) or by
- * the guard's grace period (G2). Any other action interrupts ACT_POST_PROMOTION. */
-static const struct {
-    int urgency;
-    int resistance;
-} weights[] = {
-    [ACT_WAIT] = { 0, 0 },
-    [ACT_POST_PROMOTION] = { 1, 0 },
-    [ACT_RELOAD] = { 1, 2 },
-    [ACT_CLEAR_FAILOVER] = { 1, 2 },
-    [ACT_FINISH_BOOTSTRAP] = { 1, 2 },
-    [ACT_FOLLOW] = { 1, 2 },
-    [ACT_SYNC_ADD] = { 1, 2 },
-    [ACT_SYNC_REMOVE] = { 2, 2 },
-    [ACT_SYNC_WAKE] = { 1, 1 },
-    [ACT_SYNC_OFF] = { 2, 2 },
-    [ACT_CLAIM] = { 1, 2 },
-    [ACT_BOOTSTRAP] = { 1, 5 },
-    [ACT_CLONE] = { 1, 3 },
-    [ACT_RECLONE] = { 1, 3 },
-    [ACT_REWIND] = { 1, 3 },
-    [ACT_TRIM_WAL] = { 1, 3 },
-    [ACT_READ_WAL] = { 1, 2 },
-    [ACT_START_STANDBY] = { 3, 3 },
-    [ACT_START_PRIMARY] = { 3, 3 },
-    [ACT_RESTART] = { 1, 4 },
-    [ACT_BYPASS_ARCHIVE] = { 1, 4 },
-    [ACT_ADOPT] = { 1, 7 },
-    [ACT_REACQUIRE] = { 6, 7 }, /* the failsafe acknowledgements expire soon */
-    [ACT_SUSPEND_FENCING] = { 1, 2 },
-    [ACT_RESUME_FENCING] = { 1, 2 },
-    [ACT_ACQUIRE] = { 1, 6 },
-    [ACT_PROMOTE] = { 1, 6 },
-    [ACT_HANDOVER] = { 6, 7 },
-    [ACT_DEMOTE_CLUSTER] = { 2, 5 },
-    [ACT_LEAVE] = { 6, 7 },
-    [ACT_STOPPED] = { 6, 7 },
-    [ACT_STOP_UNMANAGED] = { 3, 7 },
-    [ACT_RELEASE] = { 3, 7 },
-    /* must not interrupt ACT_ACQUIRE: the watch may show our new key before etcd's reply arrives */
-    [ACT_ABANDON] = { 5, 8 },
-    [ACT_DEMOTE] = { 8, 8 },
-    [ACT_FENCE] = { 9, 9 },
-};
-_Static_assert(sizeof(weights) / sizeof(weights[0]) == ACT_MAX, "a weight for each action");
-
-bool decide_interrupts(enum action running, enum action wanted)
-{
-    return wanted != running && weights[wanted].urgency > weights[running].resistance;
-}
-
-bool decision_preempts(const struct decision *decision, enum action running)
-{
-    return decision->preempts && decision->action != running &&
-           decide_interrupts(running, ACT_DEMOTE);
-}
-
 void decision_defer(struct decision *decision, enum action running)
 {
     if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)

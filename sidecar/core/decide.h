@@ -81,9 +81,3 @@ enum { DECIDE_RULES_MAX = 64 }; /* the size of tables indexed by rule */
 
 /* Returns the name of the rule at `index` in evaluation order, or NULL past the last rule. */
 const char *decide_rule_name(size_t index);
-
-/* May the running plan for `running` be cancelled in favor of `wanted`? Only a more urgent action
- * interrupts a plan. Any other waits until the plan has completed or failed. */
-bool decide_interrupts(enum action running, enum action wanted);
-/* A decision with `preempts` also cancels every other plan that a demotion would. */
-bool decision_preempts(const struct decision *decision, enum action running);

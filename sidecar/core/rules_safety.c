@@ -157,7 +157,7 @@ static bool lease_blocks_other_members(const struct view *view)
 /*
  * L7: a leader whose key has disappeared revokes its lease as soon as PostgreSQL is down. A standby
  * that has a deadline may be in the middle of a promotion, so it is stopped first. A key that is
- * being reacquired (L6, L8) is kept while the reply may still arrive (decide_interrupts), and is
+ * being reacquired (L6, L8) is kept while the reply may still arrive (action_interrupts), and is
  * given up after that.
  */
 bool rule_key_vanished(const struct view *view, struct decision *decision)

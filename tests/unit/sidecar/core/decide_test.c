@@ -1,4 +1,4 @@
-/* The list of rules as a whole: its order, what interrupts what, and that it is a function. */
+/* The list of rules as a whole: its order, and that it is a function. */
 #include "sidecar/core/decide.h"
 
 #include <check.h>
@@ -77,82 +77,6 @@ START_TEST(is_a_function)
 }
 END_TEST
 
-/* Who interrupts what, as text: a weight that changes is a visible diff. */
-START_TEST(interruptions)
-{
-    struct text table = text_new(LIMIT_FILE);
-    for (int running = ACT_WAIT + 1; running < ACT_MAX; running++) {
-        text_addf(&table, "%s:", action_name((enum action)running));
-        const char *between = " ";
-        for (int wanted = 0; wanted < ACT_MAX; wanted++) {
-            if (!decide_interrupts((enum action)running, (enum action)wanted))
-                continue;
-            text_addf(&table, "%s%s", between, action_name((enum action)wanted));
-            between = ", ";
-        }
-        text_add(&table, "\n");
-    }
-    golden_compare("interruptions.txt", text_str(&table));
-    text_done(&table);
-}
-END_TEST
-
-/* Nothing interrupts itself, waiting interrupts nothing. */
-START_TEST(nothing_interrupts_itself)
-{
-    for (int action = 0; action < ACT_MAX; action++) {
-        ck_assert(!decide_interrupts((enum action)action, (enum action)action));
-        ck_assert(!decide_interrupts((enum action)action, ACT_WAIT));
-    }
-}
-END_TEST
-
-/* I1, L2: what takes write access away interrupts everything that does not. */
-START_TEST(safety_interrupts)
-{
-    for (int action = 0; action < ACT_MAX; action++) {
-        if (action != ACT_FENCE)
-            ck_assert(decide_interrupts((enum action)action, ACT_FENCE));
-        if (action != ACT_FENCE && action != ACT_DEMOTE && action != ACT_ABANDON)
-            ck_assert(decide_interrupts((enum action)action, ACT_DEMOTE));
-    }
-}
-END_TEST
-
-/* S4: between its write of /sync and pg_promote a promotion gives way to nothing but safety. */
-START_TEST(promotion_gives_way_to_safety_only)
-{
-    for (int action = 0; action < ACT_MAX; action++) {
-        bool safety = action == ACT_FENCE || action == ACT_DEMOTE;
-        ck_assert_int_eq(decide_interrupts(ACT_ACQUIRE, (enum action)action), safety);
-        ck_assert_int_eq(decide_interrupts(ACT_PROMOTE, (enum action)action), safety);
-    }
-}
-END_TEST
-
-/* G2: a checkpoint before a restart, an initdb or a copy of the data may take longer than the stop's
- * budget: none of them holds it up. */
-START_TEST(stop_waits_for_nothing_long)
-{
-    static const enum action stops[] = { ACT_HANDOVER, ACT_LEAVE, ACT_STOPPED };
-    static const enum action longest[] = { ACT_BOOTSTRAP, ACT_CLONE,   ACT_RECLONE,
-                                           ACT_REWIND,    ACT_RESTART, ACT_POST_PROMOTION };
-    for (size_t i = 0; i < sizeof(stops) / sizeof(stops[0]); i++)
-        for (size_t k = 0; k < sizeof(longest) / sizeof(longest[0]); k++)
-            ck_assert(decide_interrupts(longest[k], stops[i]));
-}
-END_TEST
-
-/* Nobody waits in circles: of two actions at most one interrupts the other. */
-START_TEST(no_circles)
-{
-    for (int a = 0; a < ACT_MAX; a++)
-        for (int b = 0; b < ACT_MAX; b++)
-            ck_assert(!decide_interrupts((enum action)a, (enum action)b) ||
-                      !decide_interrupts((enum action)b, (enum action)a));
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("core/decide");
@@ -161,12 +85,6 @@ int main(void)
     tcase_add_test(tests, names_are_unique);
     tcase_add_test(tests, always_decides);
     tcase_add_test(tests, is_a_function);
-    tcase_add_test(tests, interruptions);
-    tcase_add_test(tests, nothing_interrupts_itself);
-    tcase_add_test(tests, safety_interrupts);
-    tcase_add_test(tests, promotion_gives_way_to_safety_only);
-    tcase_add_test(tests, stop_waits_for_nothing_long);
-    tcase_add_test(tests, no_circles);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -5,6 +5,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/failsafe.h"
+#include "sidecar/core/preempt.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -490,7 +491,7 @@ START_TEST(a_retake_is_seen_before_its_reply)
     view.dcs.leader_create_revision = 300;
     struct decision decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
     SAYS(decision, "confirmation did not arrive");
-    ck_assert(!decide_interrupts(ACT_REACQUIRE, ACT_ABANDON));
+    ck_assert(!action_interrupts(ACT_REACQUIRE, ACT_ABANDON));
     view.lease.keyless = true; /* the same in failsafe mode */
     decision = DECIDES(&view, "key-vanished", ACT_ABANDON);
     SAYS(decision, "confirmation did not arrive");

@@ -8,6 +8,7 @@
 #include "sidecar/core/history.h"
 #include "sidecar/core/keeper.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/rules.h"
 #include "tests/unit/support/suite.h"
 
@@ -89,8 +90,8 @@ START_TEST(demotion_stops_cleanly_and_keeps_the_key)
     DECIDES(&view, "stopping", ACT_FENCE);
     view.lease.owns_key = false;
     ck_assert(!remote_demotes(&view));
-    ck_assert(decide_interrupts(ACT_DEMOTE_CLUSTER, ACT_DEMOTE));
-    ck_assert(!decide_interrupts(ACT_DEMOTE_CLUSTER, ACT_RELEASE));
+    ck_assert(action_interrupts(ACT_DEMOTE_CLUSTER, ACT_DEMOTE));
+    ck_assert(!action_interrupts(ACT_DEMOTE_CLUSTER, ACT_RELEASE));
 }
 END_TEST
 

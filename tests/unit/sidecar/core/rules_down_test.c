@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "../../support/view_stub.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/rules.h"
 #include "tests/unit/support/suite.h"
 
@@ -174,7 +175,7 @@ START_TEST(reads_wal_only_for_itself)
     view.dcs.confirmed = (struct timeline){ .tli = 1 };
     view.dcs.confirmed_lsn = VIEW_LSN + 1;
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
-    ck_assert(decide_interrupts(ACT_READ_WAL, ACT_RELEASE));
+    ck_assert(action_interrupts(ACT_READ_WAL, ACT_RELEASE));
     nobody_else(&view);
     DECIDES(&view, "read-wal", ACT_READ_WAL);
     view.pg.start_failures = 3;

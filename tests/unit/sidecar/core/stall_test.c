@@ -6,6 +6,7 @@
 
 #include "sidecar/core/machine.h"
 #include "sidecar/core/plan.h"
+#include "sidecar/core/preempt.h"
 #include "sidecar/core/stall_tracker.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"

@@ -115,7 +115,7 @@ START_TEST(a_server_that_is_shut_down_is_left_to_exit)
     stopping();
     view.pg.shutdown_at = VIEW_LSN;
     view.dcs.leader_exists = false; /* the watch is ahead of the release's reply */
-    ck_assert(!decide_interrupts(ACT_HANDOVER, decide(&view).action));
+    ck_assert(!action_interrupts(ACT_HANDOVER, decide(&view).action));
     released();
     DECIDES(&view, "stopping", ACT_WAIT);
     view.pg.shutdown_at = LSN_NONE;
