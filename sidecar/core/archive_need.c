@@ -1,4 +1,5 @@
 #include "sidecar/core/archive_need.h"
+#include "sidecar/core/cluster_kind.h"
 
 #include <string.h>
 
@@ -21,5 +22,5 @@ bool promotion_needs_archive(const struct view *view)
 {
     bool races = view->dcs.loaded && !view->dcs.leader_exists && view->pg.state == PG_UP;
     return (view->lease.owns_key || races) && view->pg.in_recovery &&
-           !view->policy.standby_cluster && !view->requests.accept_loss && !has_all_commits(view);
+           cluster_kind(view)->leader_is_primary && !view->requests.accept_loss && !has_all_commits(view);
 }

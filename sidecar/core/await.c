@@ -2,8 +2,8 @@
 
 #include <string.h>
 
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/plan_scripts.h"
-#include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
@@ -158,9 +158,9 @@ static enum await await_successor_wal(const struct view *view, const struct step
 static enum await check_still_leader(const struct view *view, const struct step *step)
 {
     bool leads = view->dcs.leader_exists && strcmp(view->dcs.leader, step->name) == 0;
-    if (remote_is_remote_name(step->name))
-        leads = remote_is_source(view);
-    return leads ? AWAIT_YES : AWAIT_FAILED;
+    bool feeds_leader = !view_other_leads(view) && step->name[0] != '\0' &&
+                        strcmp(cluster_kind(view)->leader_upstream, step->name) == 0;
+    return leads || feeds_leader ? AWAIT_YES : AWAIT_FAILED;
 }
 
 static enum await await_leader_checkpoint(const struct view *view, const struct step *step)

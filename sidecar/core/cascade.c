@@ -1,6 +1,6 @@
 #include "sidecar/core/cascade.h"
 
-#include "sidecar/core/remote.h"
+#include "sidecar/core/cluster_kind.h"
 
 #include <string.h>
 
@@ -110,7 +110,7 @@ const char *cascade_own_upstream(const struct view *view)
 {
     const struct cascade_memory *memory = &view->memory.cascade;
     if (!view_other_leads(view))
-        return remote_is_source(view) ? REMOTE_NAME : "";
+        return cluster_kind(view)->leader_upstream;
     /* S5: commits would wait for a synchronous standby that left before the leader removed it. */
     if (names_has(&view->dcs.sync.standbys, view->self))
         return view->dcs.leader;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/rules.h"
 
 /* Rewinds are limited because pg_rewind does nothing if two different timelines have the same
@@ -238,7 +239,7 @@ static bool recovered_by_hand(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
     lsn_t fork = history_fork(view);
-    return own->targeted && own->n > 0 && !view->policy.standby_cluster && fork != LSN_NONE &&
+    return own->targeted && own->n > 0 && !cluster_kind(view)->data_is_copy && fork != LSN_NONE &&
            fork <= own->entries[own->n - 1].switch_at;
 }
 

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/cascade.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/promotion.h"
@@ -65,8 +66,8 @@ static void update_memory(struct machine *machine)
     cascade_observe(view);
     sync_note_failures(view);
     pause_observe(view);
-    /* A standby cluster can diverge from its remote again under the same leader. */
-    if (view->pg.streaming && view->policy.standby_cluster)
+    /* A copy can diverge from its original again under the same leader. */
+    if (view->pg.streaming && cluster_kind(view)->data_is_copy)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
@@ -75,7 +76,7 @@ static void update_requests(struct view *view, struct effects *effects)
     struct admin_requests *requests = &view->requests;
     /* A member that becomes leader drops its reinit request. Otherwise the old request would delete
      * its data when it is a standby again. */
-    if (requests->reinit && view->lease.owns_key && !view->policy.standby_cluster) {
+    if (requests->reinit && view->lease.owns_key && !cluster_kind(view)->data_is_copy) {
         requests->reinit = false;
         effects->reinit_canceled = true;
     }

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/vote.h"
@@ -193,7 +194,7 @@ bool pause_last_leader_runs(const struct view *view)
     const struct peer *last = view_peer(view, holder->name);
     return (holder->released || view->memory.pause.leaderless) && view->pg.streaming &&
            holder->name[0] != '\0' && strcmp(view->pg.upstream, holder->name) == 0 &&
-           (last == NULL || !last->has_key) && !view->policy.standby_cluster;
+           (last == NULL || !last->has_key) && cluster_kind(view)->leader_is_primary;
 }
 
 static bool can_take_over(const struct view *view, const struct peer *peer)
@@ -208,7 +209,7 @@ static bool can_take_over(const struct view *view, const struct peer *peer)
 static bool switchover_may_lose_commits(const struct view *view)
 {
     return view->dcs.failover.leader[0] != '\0' && !sync_in_force(&view->dcs.sync) &&
-           !view->policy.standby_cluster &&
+           cluster_kind(view)->leader_is_primary &&
            !(view->pg.dir == DATA_DIR_VALID && view->pg.clean_stop);
 }
 

@@ -5,10 +5,8 @@
  */
 #include <stdbool.h>
 
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/view.h"
-
-/* Stands for the remote in decisions, steps and pg_view.upstream. It is not a valid member name. */
-#define REMOTE_NAME "remote:primary"
 
 /* R1: the shutdown of a demoted primary waits this long for its WAL senders and its archiver. */
 enum { REMOTE_DEMOTION_MS = 300000 };

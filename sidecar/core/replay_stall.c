@@ -1,5 +1,6 @@
 #include "sidecar/core/replay_stall.h"
 
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/remote.h"
 
@@ -54,7 +55,7 @@ static bool lacks_wal(struct replay_memory *memory, const struct view *view, int
      * This member is ahead of the standby leader and waits for it to catch up. Its position must
      * stay visible for a promotion.
      */
-    if (view->policy.standby_cluster && pg->position > view->dcs.optime)
+    if (!cluster_kind(view)->leader_is_primary && pg->position > view->dcs.optime)
         return false;
     if (view->tags.nostream)
         return view->dcs.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= LONG_STALL_MS;

@@ -2,6 +2,7 @@
 #include <string.h>
 
 #include "sidecar/core/cascade.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/remote.h"
@@ -114,8 +115,8 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
 {
     if (!down_with_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
-    if (view->policy.standby_cluster) {
-        copy_member_name(decision->peer, REMOTE_NAME);
+    if (!cluster_kind(view)->leader_is_primary) {
+        copy_member_name(decision->peer, cluster_kind(view)->leader_upstream);
         return set_decision(decision, ACT_START_STANDBY,
                             "PostgreSQL is down, and this member leads a standby cluster");
     }
@@ -176,7 +177,7 @@ bool rule_claim(const struct view *view, struct decision *decision)
      */
     bool was_primary = down_without_key(view) && view->pg.was_primary && !view->pg.in_recovery;
     if (dcs->initialize != 0 || dcs->leader_exists || view->lease.owns_key || !usable ||
-        !(was_primary || view->requests.claim || view->policy.standby_cluster))
+        !(was_primary || view->requests.claim || cluster_kind(view)->data_is_copy))
         return false;
     if (dcs->recording)
         return set_decision(
@@ -195,7 +196,7 @@ bool rule_claim(const struct view *view, struct decision *decision)
             "as primary; run \"pgvigilctl accept MEMBER\" for the member whose data should "
             "be kept",
             other);
-    if (view->policy.standby_cluster)
+    if (cluster_kind(view)->data_is_copy)
         return set_decision(
             decision, ACT_CLAIM,
             "the standby cluster is not initialized in etcd, and this member has data");
@@ -266,8 +267,7 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
         return false;
     if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
         return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
-    /* A standby cluster writes /config before /initialize. */
-    bool existed = dcs->sync.exists || (dcs->config_exists && !view->policy.standby_cluster);
+    bool existed = dcs->sync.exists || (dcs->config_exists && !cluster_kind(view)->config_comes_first);
     if (existed || view->lease.id == 0 || (!dcs->same_cluster && !view->accept_restored))
         return false;
     if (!dcs->initialize_exists && wait_for_member_with_data(view, decision))

@@ -21,9 +21,8 @@ static bool is_leading_primary(const struct view *view)
  */
 static bool may_hand_over(const struct view *view)
 {
-    bool promoting = view->pg.in_recovery && !view->policy.standby_cluster;
-    return is_leading_primary(view) || remote_self_leads(view) ||
-           (view_self_leads(view) && stall_leader_is_stalled(view) && !promoting);
+    return view_self_leads(view) && !view_needs_promotion(view) &&
+           (view->pg.state == PG_UP || stall_leader_is_stalled(view));
 }
 
 bool rule_finish_bootstrap(const struct view *view, struct decision *decision)

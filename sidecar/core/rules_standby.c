@@ -3,6 +3,7 @@
 
 #include "sidecar/core/candidate.h"
 #include "sidecar/core/cascade.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/rules.h"
@@ -19,7 +20,7 @@ static bool standby_up(const struct view *view)
 bool rule_promote(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (!standby_up(view) || !view_self_leads(view) || view->policy.standby_cluster ||
+    if (view->pg.state != PG_UP || !view_needs_promotion(view) || !view_self_leads(view) ||
         !candidate_is_eligible(view, why))
         return false;
     return set_decision(decision, ACT_PROMOTE,
@@ -31,7 +32,7 @@ bool rule_not_eligible(const struct view *view, struct decision *decision)
     char why[LIMIT_REASON];
     /* A standby leader is checked only against the commits acknowledged before the demotion. */
     bool exempt =
-        view->policy.standby_cluster && !view->dcs.sync.exists && !view->dcs.confirmed_exists;
+        !cluster_kind(view)->leader_is_primary && !view->dcs.sync.exists && !view->dcs.confirmed_exists;
     if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_is_eligible(view, why))
         return false;
     return set_decision(decision, ACT_RELEASE,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/archive_need.h"
+#include "sidecar/core/cluster_kind.h"
 
 enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
 
@@ -46,6 +47,11 @@ bool view_is_primary(const struct view *view)
 {
     return view->guard.tree_alive && view->pg.state != PG_DOWN && !view->pg.in_recovery &&
            !view_cannot_commit(view);
+}
+
+bool view_needs_promotion(const struct view *view)
+{
+    return view->pg.in_recovery && cluster_kind(view)->leader_is_primary;
 }
 
 bool view_failover_due(const struct view *view)
@@ -239,7 +245,7 @@ bool view_restore_stalled(const struct view *view)
 {
     if (promotion_needs_archive(view)) /* I2 */
         return false;
-    if (view->lease.owns_key && !view->policy.standby_cluster)
+    if (view->lease.owns_key && cluster_kind(view)->leader_is_primary)
         return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
     return view->pg.restore_stalled_ms > RESTORE_TIMEOUT_MS && !view->policy.pause &&
            !view->tags.nostream;

@@ -58,7 +58,7 @@ struct policy {
     int64_t stall_timeout_ms;      /* primary_stall_timeout; 0: a stalled leader is not replaced */
     bool pre_promote, before_stop; /* these scripts are configured */
     int64_t pooler_pause_ms;       /* 0: this member accepts no poolers */
-    bool standby_cluster;          /* the leader stays in recovery (core/remote.h) */
+    bool standby_cluster;          /* rules and plans ask core/cluster_kind.h instead */
     bool remote_streams;           /* standby_cluster has a host to stream from */
     bool remote_archive;           /* standby_cluster has a restore_command */
     /* standby_cluster was removed, and applies only until the promotion (core/promotion.h). */
@@ -194,6 +194,8 @@ void memory_forget_leader(struct memory *memory);
 /* This process owns the leader key, and its lease is valid now. */
 bool view_holds_lease(const struct view *view);
 bool view_is_primary(const struct view *view); /* PostgreSQL may accept writes */
+/* The server is a standby, and this cluster's leader must be a primary. */
+bool view_needs_promotion(const struct view *view);
 /* The leader key exists in etcd, and this process owns it. */
 bool view_self_leads(const struct view *view);
 /* The leader key exists and names another member. */
