@@ -42,6 +42,16 @@ static bool standby_leader_is_behind(const struct view *view, const struct timel
            timeline_contains(&view->pg.timeline, timeline, leader->xlog_location);
 }
 
+bool history_key_is_outdated(const struct view *view)
+{
+    const struct timeline *own = &view->pg.timeline;
+    if (own->n == 0) /* a rewind can lead back to the first timeline */
+        return view->dcs.history_end.tli != 0;
+    const struct timeline_entry *last = &own->entries[own->n - 1],
+                                *published = &view->dcs.history_end;
+    return last->tli != published->tli || last->switch_at != published->switch_at;
+}
+
 bool history_of_leader_is_known(const struct view *view)
 {
     return leader_timeline(view) != NULL;

@@ -18,6 +18,8 @@ bool history_of_leader_is_known(const struct view *view);
 enum history_verdict history_against_leader(const struct view *view);
 /* Returns the LSN at which the leader's history forks from ours, or LSN_NONE if it is not known. */
 lsn_t history_fork(const struct view *view);
+/* The last entry of /history differs from that of the local timeline history. */
+bool history_key_is_outdated(const struct view *view);
 
 /* A stopped server may have WAL past the leader's fork, and it has not been searched yet. */
 bool history_needs_search(const struct view *view);

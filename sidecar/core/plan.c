@@ -424,7 +424,7 @@ static void plan_post_promotion(struct plan *plan, const struct view *view)
 {
     if (view->pg.slots_differ)
         add_step(plan, STEP_SLOTS, QUICK_MS);
-    if (!view->pg.checkpointed || remote_history_is_due(view))
+    if (!view->pg.checkpointed || history_key_is_outdated(view))
         add_step(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
             view->pg.slots_differ || checkpoint_is_due(view);
     if (checkpoint_is_due(view))

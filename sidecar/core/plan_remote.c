@@ -1,5 +1,6 @@
 #include "sidecar/core/plan_remote.h"
 
+#include "sidecar/core/history.h"
 #include "sidecar/core/plan_build.h"
 #include "sidecar/core/remote.h"
 
@@ -37,7 +38,7 @@ static void plan_standby_leader_upkeep(struct plan *plan, const struct view *vie
     add_delete_sync_keys(plan, view);
     if (!view->dcs.config_exists)
         add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
-    if (remote_history_is_due(view))
+    if (history_key_is_outdated(view))
         add_step(plan, STEP_WRITE_HISTORY, QUICK_MS);
     if (view->pg.slots_differ)
         add_step(plan, STEP_SLOTS, QUICK_MS);

@@ -64,16 +64,6 @@ bool remote_has_diverged(const struct view *view)
     return !timeline_contains(&remote->timeline, &pg->timeline, end);
 }
 
-bool remote_history_is_due(const struct view *view)
-{
-    const struct timeline *own = &view->pg.timeline;
-    if (own->n == 0) /* a rewind can lead back to the first timeline */
-        return view->dcs.history_end.tli != 0;
-    const struct timeline_entry *last = &own->entries[own->n - 1],
-                                *published = &view->dcs.history_end;
-    return last->tli != published->tli || last->switch_at != published->switch_at;
-}
-
 bool remote_bootstraps_cluster(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;

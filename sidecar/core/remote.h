@@ -28,8 +28,6 @@ bool remote_demotes(const struct view *view);
 bool remote_history_is_needed(const struct view *view);
 /* The local WAL has records that the remote primary lacks. False while that is not known. */
 bool remote_has_diverged(const struct view *view);
-/* The last entry of /history differs from that of the local timeline history. */
-bool remote_history_is_due(const struct view *view);
 /*
  * A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
  * so S6 does not apply.

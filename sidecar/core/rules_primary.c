@@ -5,7 +5,6 @@
 #include "sidecar/core/history.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/quorum.h"
-#include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
@@ -294,7 +293,7 @@ bool rule_post_promotion(const struct view *view, struct decision *decision)
         return false;
     /* Without /history, the other members cannot tell whether they have diverged (I2). */
     if (!checkpoint_is_due(view) && !view->pg.slots_differ)
-        return view->pg.timeline.n > 0 && remote_history_is_due(view) &&
+        return view->pg.timeline.n > 0 && history_key_is_outdated(view) &&
                set_decision(decision, ACT_POST_PROMOTION,
                             "/history does not end with this primary's timeline");
     return set_decision(decision, ACT_POST_PROMOTION, "%s",

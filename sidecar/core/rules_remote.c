@@ -132,7 +132,7 @@ static const char *maintenance_reason(const struct view *view)
         return "the /config key does not exist in etcd yet";
     if (view->pg.slots_differ)
         return "replication slots need updating";
-    return remote_history_is_due(view) ? "the timeline has changed" : NULL;
+    return history_key_is_outdated(view) ? "the timeline has changed" : NULL;
 }
 
 static bool decide_needs_reinit(const struct view *view, struct decision *decision,
