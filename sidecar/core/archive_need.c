@@ -22,5 +22,6 @@ bool promotion_needs_archive(const struct view *view)
 {
     bool races = view->dcs.loaded && !view->dcs.leader_exists && view->pg.state == PG_UP;
     return (view->lease.owns_key || races) && view->pg.in_recovery &&
-           cluster_kind(view)->leader_is_primary && !view->requests.accept_loss && !has_all_commits(view);
+           cluster_kind(view)->leader_is_primary && !view->requests.accept_loss &&
+           !has_all_commits(view);
 }

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "sidecar/core/cluster_kind.h"
-#include "sidecar/core/plan_scripts.h"
 #include "sidecar/core/sync.h"
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
@@ -171,6 +170,17 @@ static enum await await_leader_checkpoint(const struct view *view, const struct 
     return done_if(!leader->member.checkpoint_pending);
 }
 
+/* Decides when a script is cut short. */
+static enum await await_script(const struct view *view, enum step_kind kind)
+{
+    if (!view->guard.tree_alive || view->pg.state == PG_STOPPING)
+        return AWAIT_FAILED;
+    if (kind == STEP_BEFORE_STOP)
+        return AWAIT_YES;
+    bool lost = !view->lease.owns_key || (view->lease.held_once && !view_holds_lease(view));
+    return lost || view->guard.stop_requested ? AWAIT_FAILED : AWAIT_YES;
+}
+
 static enum await await_primary(const struct view *view)
 {
     if (!view->guard.tree_alive || view_restore_stalled(view))
@@ -281,7 +291,7 @@ enum await step_await(const struct view *view, const struct step *step,
         return await_poolers_paused(view, memory);
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
-        return script_await(view, step->kind);
+        return await_script(view, step->kind);
         STEPS_WITHOUT_CONDITION(STEP_CASE)
     case STEP_MAX:
         return AWAIT_YES;

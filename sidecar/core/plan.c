@@ -2,15 +2,12 @@
 
 #include <string.h>
 
-#include "base/text.h"
 #include "sidecar/core/await.h"
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/checkpoint.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/plan_build.h"
-#include "sidecar/core/plan_remote.h"
-#include "sidecar/core/plan_scripts.h"
-#include "sidecar/core/plan_sync.h"
 #include "sidecar/core/quorum.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
@@ -24,37 +21,43 @@ const char *step_name(enum step_kind kind)
     return step_names[kind];
 }
 
-/* Clients are waiting for the next primary, so the archiver and other WAL consumers get little time
- * to finish. */
-static void add_urgent_stop(struct plan *plan, const struct names *standbys)
-{
-    struct step *stop = &plan->steps[plan->n];
-    add_stop(plan, STOP_MS);
-    stop->urgent = true;
-    stop->names = *standbys;
-}
+/* --- leading --- */
 
-/* P1: poolers are paused only before a planned stop, and the plan continues if that fails. */
-static void add_pause_poolers(struct plan *plan, const struct view *view)
+/* The server is a standby, and stays one while this member leads. */
+static bool leads_in_recovery(const struct view *view)
 {
-    if (view->policy.pooler_pause_ms > 0)
-        add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
+    return view->pg.in_recovery && !cluster_kind(view)->leader_is_primary;
 }
 
 /* S2: a primary restarts in place only if synchronous_standby_names on disk covers /sync. The start
  * step writes that value. */
-static void add_start_primary(struct plan *plan, const struct view *view,
-                              const struct names *standbys)
+static void add_start_primary(struct plan_builder *plan, const struct names *standbys, int any)
 {
-    add_names(plan, STEP_START_PRIMARY, QUICK_MS, standbys);
-    plan->steps[plan->n - 1].sync_names = sync_names_kind_for(view, standbys);
+    add_rule(plan, STEP_START_PRIMARY, QUICK_MS, standbys, any)->sync_names =
+        sync_names_kind_for(plan->view, standbys);
+}
+
+/* Deletes /sync and the confirmed position. A standby cluster acknowledges no commits, and the
+ * remote primary may discard some that this cluster acknowledged earlier. */
+static void add_delete_sync_keys(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (view->dcs.confirmed_exists)
+        add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
+    if (view->dcs.sync.exists)
+        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
 }
 
 /* S4: the last step before pg_promote writes /sync with this member as leader and no standbys. An
  * asynchronous cluster omits that step. */
-static void add_promotion(struct plan *plan, const struct view *view)
+static void plan_promote(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     const struct names no_standbys = { .n = 0 };
+    /* L4, S4: the lease and the guard's deadline are checked after the script, and /sync is still
+     * untouched if it fails. */
+    if (view->policy.pre_promote)
+        add_step(plan, STEP_PRE_PROMOTE, PRE_PROMOTE_MS);
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms); /* L4 */
     add_optional(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS);
     /* A member lacks the confirmed position here only after an accepted loss. The position is then
@@ -73,17 +76,21 @@ static void add_promotion(struct plan *plan, const struct view *view)
     add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */
 }
 
-static void plan_acquire_key(struct plan *plan, const struct view *view)
+static void plan_acquire_key(struct plan_builder *plan)
 {
     add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
-    add_promotion(plan, view);
+    if (cluster_kind(plan->view)->leader_is_primary)
+        plan_promote(plan);
+    else
+        add_delete_sync_keys(plan);
 }
 
 /* L6, L8: reacquires the leader key for a server that is already primary. If fencing is suspended,
  * the guard gets the new cookie and still has no deadline. Otherwise the next confirmed renewal
  * moves the deadline. */
-static void plan_reacquire_key(struct plan *plan, const struct view *view)
+static void plan_reacquire_key(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
     if (view->guard.fencing_suspended)
         add_step(plan, STEP_SUSPEND_FENCING, QUICK_MS);
@@ -93,50 +100,48 @@ static void plan_reacquire_key(struct plan *plan, const struct view *view)
 
 /* L8: the suspension flag is written even if it is already set. Otherwise a delayed request that
  * ends an earlier suspension could clear it. */
-static void plan_suspend_fencing(struct plan *plan, const struct view *view)
+static void plan_suspend_fencing(struct plan_builder *plan)
 {
     add_step(plan, STEP_RECORD_SUSPENSION, QUICK_MS);
-    if (view->guard.tree_alive)
+    if (plan->view->guard.tree_alive)
         add_step(plan, STEP_SUSPEND_FENCING, QUICK_MS);
 }
 
 /* L8: the guard has its deadline again before the flag is cleared and other members rely on it. */
-static void plan_resume_fencing(struct plan *plan, const struct view *view)
+static void plan_resume_fencing(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     if (view->guard.fencing_suspended)
         add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     add_step(plan, STEP_CLEAR_SUSPENSION, QUICK_MS);
 }
 
-static void plan_reacquire_or_fencing_change(struct plan *plan, const struct view *view)
+/* R3: without /config, a member whose own configuration file lacks standby_cluster would be
+ * promoted. A member with a primary's data keeps the other members out of the leader race in any
+ * cluster (S1). */
+static void plan_claim(struct plan_builder *plan)
 {
-    if (plan->action == ACT_REACQUIRE)
-        plan_reacquire_key(plan, view);
-    else if (plan->action == ACT_SUSPEND_FENCING)
-        plan_suspend_fencing(plan, view);
-    else
-        plan_resume_fencing(plan, view);
-}
-
-/* L2: stops the primary before the lease ends. Processes that remain after half of the remaining
- * time are killed. While fencing is suspended (L8) the lease has no end, and the usual stop timeout
- * applies. */
-static void plan_demote(struct plan *plan, const struct view *view)
-{
-    int64_t left_ms = lease_left_ms(&view->lease, view->now) -
-                      lease_margin_ms(view->policy.ttl_ms, view->policy.cpu_limited);
-    int64_t wait_ms = left_ms > 200 ? left_ms / 2 : 100;
-    add_stop(plan, wait_ms < STOP_MS ? wait_ms : STOP_MS);
+    if (!cluster_kind(plan->view)->config_comes_first) {
+        add_for_peer(plan, STEP_CLAIM, QUICK_MS);
+        return;
+    }
+    add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
+    add_step(plan, plan->view->pg.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
 }
 
 /* Runs initdb and starts the first primary. /initialize is written before the new directory is
  * renamed. From then on this data belongs to the cluster, and rule_bootstrap completes the work
  * after a crash. */
-static void plan_bootstrap(struct plan *plan, const struct view *view)
+static void plan_bootstrap(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     const struct names no_standbys = { .n = 0 };
     if (view->dcs.initialize == 0) {
         add_step(plan, STEP_CREATE_INITIALIZE, QUICK_MS);
+        if (cluster_kind(view)->data_is_copy) { /* rule_claim continues after the backup */
+            add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, cluster_kind(view)->leader_upstream);
+            return;
+        }
         add_step(plan, STEP_INITDB, UNBOUNDED);
         add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
     }
@@ -145,15 +150,16 @@ static void plan_bootstrap(struct plan *plan, const struct view *view)
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on)
         add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
-    add_start_primary(plan, view, &no_standbys);
+    add_start_primary(plan, &no_standbys, 0);
     add_step(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
     add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
     add_step(plan, STEP_POST_BOOTSTRAP, UNBOUNDED);
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
-static void plan_finish_bootstrap(struct plan *plan, const struct view *view)
+static void plan_finish_bootstrap(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
     if (view->dcs.initialize == 0)
         add_step(plan, STEP_WRITE_INITIALIZE, QUICK_MS);
@@ -166,8 +172,9 @@ static void plan_finish_bootstrap(struct plan *plan, const struct view *view)
 /* /sync is written even if it does not change. Otherwise a delayed write that adds a standby could
  * arrive after the server has started with a synchronous_standby_names that does not cover it (S2).
  * If /sync names another leader, this write is the transaction of S4. */
-static void plan_start_primary(struct plan *plan, const struct view *view)
+static void plan_start_primary(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     const struct sync_state *sync = &view->dcs.sync;
     struct names standbys = { .n = 0 };
     int any = 0;
@@ -178,8 +185,127 @@ static void plan_start_primary(struct plan *plan, const struct view *view)
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on || sync_in_force(sync))
         add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys, any);
-    add_start_primary(plan, view, &standbys);
-    plan->steps[plan->n - 1].any = any;
+    add_start_primary(plan, &standbys, any);
+}
+
+static void add_standby_leader_upkeep(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    add_delete_sync_keys(plan);
+    if (!view->dcs.config_exists)
+        add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
+    if (history_key_is_outdated(view))
+        add_step(plan, STEP_WRITE_HISTORY, QUICK_MS);
+    if (view->pg.slots_differ)
+        add_step(plan, STEP_SLOTS, QUICK_MS);
+}
+
+static void plan_post_promotion(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (leads_in_recovery(view)) {
+        add_standby_leader_upkeep(plan);
+        return;
+    }
+    if (view->pg.slots_differ)
+        add_step(plan, STEP_SLOTS, QUICK_MS);
+    if (!view->pg.checkpointed || history_key_is_outdated(view))
+        add_step(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
+            view->pg.slots_differ || checkpoint_is_due(view);
+    if (checkpoint_is_due(view))
+        add_step(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
+}
+
+/* --- stopping --- */
+
+/* S1: only a synchronous standby has every commit of a primary that is killed before it has shut
+ * down, so primary_stop_timeout applies only in synchronous mode. */
+static int64_t stop_timeout_or(const struct view *view, int64_t default_ms)
+{
+    int64_t timeout_ms = view->policy.primary_stop_timeout_ms;
+    return timeout_ms != 0 && view->policy.sync_on ? timeout_ms : default_ms;
+}
+
+static int64_t at_most_stop_timeout(const struct view *view, int64_t deadline_ms)
+{
+    int64_t timeout_ms = stop_timeout_or(view, deadline_ms);
+    return timeout_ms < deadline_ms ? timeout_ms : deadline_ms;
+}
+
+static void add_checkpoint_before_stop(struct plan_builder *plan, int64_t deadline_ms)
+{
+    add_optional(plan, STEP_CHECKPOINT, deadline_ms)->urgent = true;
+}
+
+static void add_before_stop_script(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (!view->policy.before_stop || view->pg.state != PG_UP)
+        return;
+    int64_t limit_ms = view->policy.primary_stop_timeout_ms;
+    if (limit_ms == 0 || (view->guard.stop_requested && limit_ms > BEFORE_STOP_MS))
+        limit_ms = BEFORE_STOP_MS;
+    add_optional(plan, STEP_BEFORE_STOP, limit_ms);
+}
+
+/* P1: poolers are paused only before a planned stop and after its script. The plan continues if
+ * that fails. */
+static void add_pause_poolers(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    if (view->policy.pooler_pause_ms > 0)
+        add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
+}
+
+static void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
+{
+    add_before_stop_script(plan);
+    add_stop(plan, deadline_ms);
+}
+
+/* Clients are waiting for the next primary, so the archiver and all WAL consumers except
+ * `successor` ("": none) get little time to finish. */
+static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, const char *successor,
+                            bool until_no_commits)
+{
+    struct step *stop = add_optional(plan, STEP_STOP_FAST, deadline_ms);
+    stop->urgent = true;
+    stop->until_no_commits = until_no_commits;
+    if (successor[0] != '\0')
+        names_add(&stop->names, successor);
+    add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = until_no_commits;
+}
+
+/* S5: before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for
+ * the primary to remove it. If `required` is set, it waits up to one ttl, and a timeout fails the
+ * plan. */
+static void add_leave_sync(struct plan_builder *plan, bool required)
+{
+    const struct view *view = plan->view;
+    if (!names_has(&view->dcs.sync.standbys, view->self))
+        return;
+    add_step(plan, STEP_REQUEST_SYNC_REMOVAL, QUICK_MS)->optional = !required;
+    add_step(plan, STEP_AWAIT_SYNC_REMOVAL, required ? view->policy.ttl_ms : SYNC_REMOVAL_MS)
+        ->optional = !required;
+}
+
+/* L2: stops the primary before the lease ends, and waits for no script or pooler. Processes that
+ * remain after half of the remaining time are killed. While fencing is suspended (L8) the lease has
+ * no end, and the usual stop timeout applies. */
+static void plan_demote(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    int64_t left_ms = lease_left_ms(&view->lease, view->now) -
+                      lease_margin_ms(view->policy.ttl_ms, view->policy.cpu_limited);
+    int64_t wait_ms = left_ms > 200 ? left_ms / 2 : 100;
+    add_stop(plan, at_most_stop_timeout(view, wait_ms < STOP_MS ? wait_ms : STOP_MS));
+}
+
+/* R1: the primary keeps the key, and no WAL sender or archiver is cut short. */
+static void plan_demote_cluster(struct plan_builder *plan)
+{
+    add_checkpoint_before_stop(plan, CHECKPOINT_MS);
+    add_planned_stop(plan, REMOTE_DEMOTION_MS);
 }
 
 /* Without a clean handover, an asynchronous successor may lack commits. It must not mistake the
@@ -188,150 +314,190 @@ static void plan_start_primary(struct plan *plan, const struct view *view)
 static bool releases_as_failover(const struct view *view)
 {
     bool switchover = view_failover_due(view) && view->dcs.failover.leader[0] != '\0';
-    return !switchover && !sync_in_force(&view->dcs.sync) && !view->policy.standby_cluster;
+    return !switchover && !sync_in_force(&view->dcs.sync) && cluster_kind(view)->leader_is_primary;
 }
 
 /* G1: before the release, the guard confirms that no process can commit, including any from a start
  * that was requested earlier. That is unnecessary if the guard and all its processes are known to
- * be gone. */
-static void plan_release(struct plan *plan, const struct view *view,
-                         const struct decision *decision)
+ * be gone, or if the server cannot have been promoted (R2); its readers then stay connected. */
+static void plan_release(struct plan_builder *plan)
 {
-    if (!view->guard.gone)
+    const struct view *view = plan->view;
+    /* The other members would wait for the requested candidate, whose script has just failed. */
+    if (view->dcs.failover.exists && view_pre_promote_failed(view))
+        add_optional(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
+    if (!view->guard.gone && !remote_is_unfenced(view))
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
-    add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
-    plan->steps[plan->n - 1].as_failover = releases_as_failover(view);
+    add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->as_failover = releases_as_failover(view);
 }
 
-static void plan_abandon_lease(struct plan *plan)
+static void plan_abandon_lease(struct plan_builder *plan)
 {
-    add_step(plan, STEP_KILL_TREE, KILL_MS); /* G1, as before a release */
+    if (!remote_is_unfenced(plan->view)) /* G1 and R2, as before a release */
+        add_step(plan, STEP_KILL_TREE, KILL_MS);
     add_step(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
 
 /* A promotion first replays all received WAL, so the successor should catch up while clients can
  * still write. */
-static void add_await_replay(struct plan *plan, const struct view *view, const char *successor)
+static void add_await_replay(struct plan_builder *plan, const char *successor)
 {
+    const struct view *view = plan->view;
     if (!await_replay_lags(view, successor))
         return;
     int64_t wait_ms = view->guard.stop_requested ? REPLAY_IN_GRACE_MS : REPLAY_MS;
-    add_named(plan, STEP_AWAIT_REPLAY, wait_ms, successor);
-    plan->steps[plan->n - 1].optional = true;
+    add_named(plan, STEP_AWAIT_REPLAY, wait_ms, successor)->optional = true;
+}
+
+/* Returns the requested successor, or else the best one that is ready, or "". */
+static const char *choose_successor(const struct plan_builder *plan)
+{
+    const struct peer *ready = view_ready_successor(plan->view);
+    const char *requested = plan->decision->peer;
+    return requested[0] == '\0' && ready != NULL ? ready->member.name : requested;
 }
 
 /* G1: the key is released once the successor has the shutdown checkpoint. The server then still has
  * to free its shared memory, and the second stop waits for that. */
-static void add_handover_to_successor(struct plan *plan, const struct view *view,
-                                      const struct decision *decision, const char *name)
+static void plan_handover(struct plan_builder *plan)
 {
-    struct names successor = { .n = 0 };
-    struct step *stop = &plan->steps[plan->n];
-    names_add(&successor, name);
-    add_urgent_stop(plan, &successor);
-    /* The control file of a server that has not answered a query yet may describe the previous
-     * shutdown. An asynchronous standby has every commit only once its WAL sender has exited. */
-    stop[0].until_no_commits = stop[1].until_no_commits =
-        view->pg.state == PG_UP && !view->guard.fencing_suspended && sync_in_force(&view->dcs.sync);
-    struct step *received = add_step(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
-    received->optional = true;
-    received->names = view->dcs.sync.standbys;
-    (void)text_copy(received->name, LIMIT_NAME, decision->peer);
-    if (view->dcs.sync.quorum > 0) /* S9: the successor then needs no votes */
-        add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
-    add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
-    plan->steps[plan->n - 1].needs_clean_stop = !sync_in_force(&view->dcs.sync);
-    add_urgent_stop(plan, &successor);
-}
+    const struct view *view = plan->view;
+    const char *successor = choose_successor(plan);
+    int64_t stop_ms = stop_timeout_or(view, STOP_MS);
+    bool synchronous = sync_in_force(&view->dcs.sync);
 
-static void plan_handover(struct plan *plan, const struct view *view,
-                          const struct decision *decision)
-{
-    const struct peer *ready = view_ready_successor(view);
-    const char *successor = decision->peer;
-    if (successor[0] == '\0' && ready != NULL)
-        successor = ready->member.name;
-    add_await_replay(plan, view, successor);
-    if (view->pg.state == PG_UP)
-        add_checkpoint_before_stop(plan);
-    add_pause_poolers(plan, view);
-    if (successor[0] != '\0') {
-        add_handover_to_successor(plan, view, decision, successor);
+    /* A standby leader has no commits to hand over, and may keep running (R2). */
+    if (leads_in_recovery(view)) {
+        if (!remote_is_unfenced(view))
+            add_planned_stop(plan, stop_ms);
+        add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS);
         return;
     }
-    add_stop(plan, STOP_MS);
-    add_named(plan, STEP_RELEASE_KEY, QUICK_MS, decision->peer);
-}
 
-/* S5: before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for
- * the primary to remove it. If `required` is set, it waits up to one ttl, and a timeout fails the
- * plan. */
-static void add_leave_sync(struct plan *plan, const struct view *view, bool required)
-{
-    if (!names_has(&view->dcs.sync.standbys, view->self))
+    add_await_replay(plan, successor);
+    if (view->pg.state == PG_UP)
+        add_checkpoint_before_stop(plan, at_most_stop_timeout(view, CHECKPOINT_MS));
+    add_before_stop_script(plan);
+    add_pause_poolers(plan);
+    if (successor[0] == '\0') {
+        add_stop(plan, stop_ms);
+        add_step(plan, STEP_RELEASE_KEY, QUICK_MS);
         return;
-    add_step(plan, STEP_REQUEST_SYNC_REMOVAL, QUICK_MS)->optional = !required;
-    add_step(plan, STEP_AWAIT_SYNC_REMOVAL, required ? view->policy.ttl_ms : SYNC_REMOVAL_MS)
-        ->optional = !required;
+    }
+
+    /* The control file of a server that has not answered a query yet may describe the previous
+     * shutdown. An asynchronous standby has every commit only once its WAL sender has exited. */
+    bool until_no_commits =
+        view->pg.state == PG_UP && !view->guard.fencing_suspended && synchronous;
+    add_urgent_stop(plan, stop_ms, successor, until_no_commits);
+    struct step *received = add_for_peer(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
+    received->optional = true;
+    received->names = view->dcs.sync.standbys;
+    if (view->dcs.sync.quorum > 0) /* S9: the successor then needs no votes */
+        add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
+    add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->needs_clean_stop = !synchronous;
+    add_urgent_stop(plan, stop_ms, successor, false);
 }
 
-static void plan_stop_standby(struct plan *plan, const struct view *view)
+static void plan_leave(struct plan_builder *plan)
 {
-    add_leave_sync(plan, view, false);
+    add_leave_sync(plan, false);
+    add_planned_stop(plan, STOP_MS);
+}
+
+static void plan_restart(struct plan_builder *plan)
+{
+    if (!view_is_primary(plan->view)) {
+        plan_leave(plan);
+        add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        return;
+    }
+    add_checkpoint_before_stop(plan, CHECKPOINT_MS);
+    add_before_stop_script(plan);
+    add_pause_poolers(plan);
+    add_urgent_stop(plan, STOP_MS, "", false);
+    plan_start_primary(plan);
+}
+
+/* Runs no script, because a promotion may be waiting for this restart. */
+static void plan_bypass_archive(struct plan_builder *plan)
+{
+    add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
     add_stop(plan, STOP_MS);
+}
+
+/* --- rejoining --- */
+
+static void plan_start_standby(struct plan_builder *plan)
+{
+    const struct view *view = plan->view;
+    const struct cluster_kind *kind = cluster_kind(view);
+    bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.was_primary &&
+                   view->pg.clean_stop;
+    if (!demoted) {
+        add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        return;
+    }
+    /* R1: after a clean stop every connected standby has all WAL, and the archive gets the rest. */
+    add_optional(plan, STEP_SEAL_WAL, QUICK_MS);
+    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
+    add_delete_sync_keys(plan);
+    add_named(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
 }
 
 /* Starts the standby after a clone or a rewind. decision->peer is the leader. */
-static void add_rejoin(struct plan *plan, const struct view *view, const struct decision *decision)
+static void add_rejoin(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     add_named(plan, STEP_START_STANDBY, QUICK_MS,
-              view_other_leads(view) ? cascade_own_upstream(view) : decision->peer);
+              view_other_leads(view) ? cascade_own_upstream(view) : plan->decision->peer);
 }
 
-static void add_clone(struct plan *plan, const struct view *view, const struct decision *decision)
+static void add_clone(struct plan_builder *plan)
 {
     add_named(plan, STEP_BASE_BACKUP, UNBOUNDED,
-              remote_is_remote_name(decision->peer) ? REMOTE_NAME : view_clone_source(view));
-    add_rejoin(plan, view, decision);
+              remote_is_remote_name(plan->decision->peer) ? REMOTE_NAME
+                                                          : view_clone_source(plan->view));
+    add_rejoin(plan);
 }
 
 /* S2: a member clones only while /sync does not name it, and writes a new data ID first. */
-static void plan_clone(struct plan *plan, const struct view *view, const struct decision *decision)
+static void plan_clone(struct plan_builder *plan)
 {
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    add_clone(plan, view, decision);
+    add_clone(plan);
 }
 
-static void add_archive_wal(struct plan *plan, const struct view *view,
-                            const struct decision *decision)
+static void add_archive_wal(struct plan_builder *plan)
 {
-    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, decision->peer);
-    plan->steps[plan->n - 1].lsn = history_fork(view);
+    add_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED)->lsn = history_fork(plan->view);
 }
 
-static void plan_reclone(struct plan *plan, const struct view *view,
-                         const struct decision *decision)
+static void plan_reclone(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
+    bool keeps_data = plan->decision->keeps_data;
     /* In strict mode commits may block from here on, so the clone must be able to start. */
     if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
-        add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
-    add_leave_sync(plan, view, true);
+        add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
+    add_leave_sync(plan, true);
     if (!remote_is_source(view) || view->policy.remote_streams)
-        add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
-    if (decision->keeps_data)
-        add_named(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS, decision->peer);
+        add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
+    if (keeps_data)
+        add_for_peer(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS);
     if (view->guard.tree_alive)
-        add_stop(plan, STOP_MS);
-    add_archive_wal(plan, view, decision);
+        add_planned_stop(plan, STOP_MS);
+    add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    add_step(plan, decision->keeps_data ? STEP_SET_ASIDE : STEP_REMOVE_DATA, UNBOUNDED);
-    add_clone(plan, view, decision);
+    add_step(plan, keeps_data ? STEP_SET_ASIDE : STEP_REMOVE_DATA, UNBOUNDED);
+    add_clone(plan);
 }
 
 /* Scans the local WAL before a crashed primary restarts in place (S7), or before a server follows a
  * newer timeline. */
-static void plan_read_wal(struct plan *plan, const struct view *view)
+static void plan_read_wal(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
     if (view->lease.owns_key)
         add_step(plan, STEP_READ_WAL, READ_WAL_MS);
     else
@@ -352,188 +518,105 @@ static bool may_run_crash_recovery(const struct view *view)
  * before the fork and pg_rewind deletes its own copy of a file that disappears while it runs.
  * Before PostgreSQL 16 it also takes the timeline from that checkpoint. The new data ID asks the
  * leader for the checkpoint (core/checkpoint.h), and crash recovery runs meanwhile. */
-static void plan_rewind(struct plan *plan, const struct view *view, const struct decision *decision)
+static void plan_rewind(struct plan_builder *plan)
 {
-    add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
+    const struct view *view = plan->view;
+    add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
     if (view->guard.tree_alive)
-        add_stop(plan, STOP_MS);
-    add_archive_wal(plan, view, decision);
+        add_planned_stop(plan, STOP_MS);
+    add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
-    if (!view->guard.tree_alive && view->pg.was_primary && !view->pg.clean_stop) {
-        add_named(plan, STEP_RECOVER, UNBOUNDED, decision->peer);
-        plan->steps[plan->n - 1].optional = true; /* pg_rewind tries again, and reports the cause */
-    }
+    /* If the recovery fails, pg_rewind tries it again and reports the cause. */
+    if (!view->guard.tree_alive && view->pg.was_primary && !view->pg.clean_stop)
+        add_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
     if (!remote_is_source(view))
-        add_named(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS, decision->peer);
-    add_named(plan, STEP_REWIND, UNBOUNDED, decision->peer);
-    plan->steps[plan->n - 1].recovers = may_run_crash_recovery(view);
-    add_rejoin(plan, view, decision);
+        add_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
+    add_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);
+    add_rejoin(plan);
 }
 
 /* Replay goes on until the server has stopped, so only the next cycle can tell whether a trim is
  * enough. */
-static void plan_trim_wal(struct plan *plan, const struct view *view,
-                          const struct decision *decision)
+static void plan_trim_wal(struct plan_builder *plan)
 {
-    add_named(plan, STEP_REACH_LEADER, REACH_MS, decision->peer);
+    const struct view *view = plan->view;
+    add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
     if (view->guard.tree_alive)
-        add_stop(plan, STOP_MS);
+        add_planned_stop(plan, STOP_MS);
     else
         add_step(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork(view);
 }
 
-static void plan_rejoin(struct plan *plan, const struct view *view, const struct decision *decision)
-{
-    if (decision->action == ACT_CLONE)
-        plan_clone(plan, view, decision);
-    else if (decision->action == ACT_TRIM_WAL)
-        plan_trim_wal(plan, view, decision);
-    else if (decision->action == ACT_REWIND)
-        plan_rewind(plan, view, decision);
-    else
-        plan_reclone(plan, view, decision);
-}
+/* --- short plans --- */
 
-static void plan_restart(struct plan *plan, const struct view *view,
-                         const struct decision *decision)
-{
-    if (decision->action == ACT_BYPASS_ARCHIVE) {
-        add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
-        add_stop(plan, STOP_MS);
-        return;
-    }
-    if (view_is_primary(view)) {
-        add_checkpoint_before_stop(plan);
-        add_pause_poolers(plan, view);
-        add_urgent_stop(plan, &(struct names){ .n = 0 });
-        plan_start_primary(plan, view);
-        return;
-    }
-    add_leave_sync(plan, view, false);
-    add_stop(plan, STOP_MS);
-    add_named(plan, STEP_START_STANDBY, QUICK_MS, decision->peer);
-}
-
-static void plan_reload(struct plan *plan)
+static void plan_reload(struct plan_builder *plan)
 {
     add_step(plan, STEP_WRITE_CONF, QUICK_MS);
     add_step(plan, STEP_RELOAD, QUICK_MS);
 }
 
-static void plan_post_promotion(struct plan *plan, const struct view *view)
+static void plan_one_step(struct plan_builder *plan)
 {
-    if (view->pg.slots_differ)
-        add_step(plan, STEP_SLOTS, QUICK_MS);
-    if (!view->pg.checkpointed || history_key_is_outdated(view))
-        add_step(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
-            view->pg.slots_differ || checkpoint_is_due(view);
-    if (checkpoint_is_due(view))
-        add_step(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-}
-
-static void plan_one_step(struct plan *plan, const struct decision *decision)
-{
-    static const enum step_kind steps[ACT_MAX] = {
-        [ACT_FENCE] = STEP_KILL_TREE,
-        [ACT_STOP_UNMANAGED] = STEP_STOP_UNMANAGED,
-        [ACT_ADOPT] = STEP_ADOPT_KEY,
-        [ACT_CLAIM] = STEP_CLAIM,
-        [ACT_START_STANDBY] = STEP_START_STANDBY,
-        [ACT_STOPPED] = STEP_HANDED_OVER,
-        [ACT_FOLLOW] = STEP_FOLLOW,
-        [ACT_CLEAR_FAILOVER] = STEP_CLEAR_FAILOVER,
+    static const struct {
+        enum step_kind kind;
+        int64_t deadline_ms;
+    } steps[ACT_MAX] = {
+        [ACT_FENCE] = { STEP_KILL_TREE, KILL_MS },
+        [ACT_STOP_UNMANAGED] = { STEP_STOP_UNMANAGED, KILL_MS },
+        [ACT_ADOPT] = { STEP_ADOPT_KEY, QUICK_MS },
+        [ACT_STOPPED] = { STEP_HANDED_OVER, QUICK_MS },
+        [ACT_FOLLOW] = { STEP_FOLLOW, QUICK_MS },
+        [ACT_CLEAR_FAILOVER] = { STEP_CLEAR_FAILOVER, QUICK_MS },
     };
-    bool stops = decision->action == ACT_FENCE || decision->action == ACT_STOP_UNMANAGED;
-    int64_t deadline_ms = stops ? KILL_MS : QUICK_MS;
-    add_named(plan, steps[decision->action], deadline_ms, decision->peer);
+    enum action action = plan->decision->action;
+    add_for_peer(plan, steps[action].kind, steps[action].deadline_ms);
 }
 
-static void plan_normal_cluster(struct plan *plan, const struct view *view,
-                                const struct decision *decision)
-{
-    switch (decision->action) {
-    case ACT_WAIT:
-    case ACT_DEMOTE_CLUSTER:
-    case ACT_MAX:
-        break;
-    case ACT_FENCE:
-    case ACT_STOP_UNMANAGED:
-    case ACT_ADOPT:
-    case ACT_CLAIM:
-    case ACT_START_STANDBY:
-    case ACT_STOPPED:
-    case ACT_FOLLOW:
-    case ACT_CLEAR_FAILOVER:
-        plan_one_step(plan, decision);
-        break;
-    case ACT_DEMOTE:
-        plan_demote(plan, view);
-        break;
-    case ACT_ABANDON:
-        plan_abandon_lease(plan);
-        break;
-    case ACT_BOOTSTRAP:
-        plan_bootstrap(plan, view);
-        break;
-    case ACT_FINISH_BOOTSTRAP:
-        plan_finish_bootstrap(plan, view);
-        break;
-    case ACT_READ_WAL:
-        plan_read_wal(plan, view);
-        break;
-    case ACT_START_PRIMARY:
-        plan_start_primary(plan, view);
-        break;
-    case ACT_RELEASE:
-        plan_release(plan, view, decision);
-        break;
-    case ACT_ACQUIRE:
-        plan_acquire_key(plan, view);
-        break;
-    case ACT_REACQUIRE:
-    case ACT_SUSPEND_FENCING:
-    case ACT_RESUME_FENCING:
-        plan_reacquire_or_fencing_change(plan, view);
-        break;
-    case ACT_PROMOTE:
-        add_promotion(plan, view);
-        break;
-    case ACT_HANDOVER:
-        plan_handover(plan, view, decision);
-        break;
-    case ACT_LEAVE:
-        plan_stop_standby(plan, view);
-        break;
-    case ACT_CLONE:
-    case ACT_TRIM_WAL:
-    case ACT_REWIND:
-    case ACT_RECLONE:
-        plan_rejoin(plan, view, decision);
-        break;
-    case ACT_SYNC_REMOVE:
-    case ACT_SYNC_ADD:
-    case ACT_SYNC_WAKE:
-    case ACT_SYNC_OFF:
-        plan_sync(plan, view, decision);
-        break;
-    case ACT_RESTART:
-    case ACT_BYPASS_ARCHIVE:
-        plan_restart(plan, view, decision);
-        break;
-    case ACT_RELOAD:
-        plan_reload(plan);
-        break;
-    case ACT_POST_PROMOTION:
-        plan_post_promotion(plan, view);
-        break;
-    }
-}
+/* --- the plan of each action --- */
+
+static plan_fn *const planners[] = {
+    [ACT_FENCE] = plan_one_step,
+    [ACT_DEMOTE] = plan_demote,
+    [ACT_ADOPT] = plan_one_step,
+    [ACT_REACQUIRE] = plan_reacquire_key,
+    [ACT_SUSPEND_FENCING] = plan_suspend_fencing,
+    [ACT_RESUME_FENCING] = plan_resume_fencing,
+    [ACT_ABANDON] = plan_abandon_lease,
+    [ACT_CLAIM] = plan_claim,
+    [ACT_BOOTSTRAP] = plan_bootstrap,
+    [ACT_FINISH_BOOTSTRAP] = plan_finish_bootstrap,
+    [ACT_CLONE] = plan_clone,
+    [ACT_START_STANDBY] = plan_start_standby,
+    [ACT_READ_WAL] = plan_read_wal,
+    [ACT_START_PRIMARY] = plan_start_primary,
+    [ACT_RELEASE] = plan_release,
+    [ACT_ACQUIRE] = plan_acquire_key,
+    [ACT_PROMOTE] = plan_promote,
+    [ACT_HANDOVER] = plan_handover,
+    [ACT_DEMOTE_CLUSTER] = plan_demote_cluster,
+    [ACT_LEAVE] = plan_leave,
+    [ACT_STOPPED] = plan_one_step,
+    [ACT_FOLLOW] = plan_one_step,
+    [ACT_TRIM_WAL] = plan_trim_wal,
+    [ACT_REWIND] = plan_rewind,
+    [ACT_RECLONE] = plan_reclone,
+    [ACT_SYNC_REMOVE] = plan_sync_remove,
+    [ACT_SYNC_ADD] = plan_sync_add,
+    [ACT_SYNC_WAKE] = plan_sync_wake,
+    [ACT_SYNC_OFF] = plan_sync_off,
+    [ACT_CLEAR_FAILOVER] = plan_one_step,
+    [ACT_RESTART] = plan_restart,
+    [ACT_BYPASS_ARCHIVE] = plan_bypass_archive,
+    [ACT_STOP_UNMANAGED] = plan_one_step,
+    [ACT_RELOAD] = plan_reload,
+    [ACT_POST_PROMOTION] = plan_post_promotion,
+};
+_Static_assert(sizeof(planners) / sizeof(planners[0]) == ACT_MAX, "a plan for each action");
 
 struct plan plan_make(const struct view *view, const struct decision *decision)
 {
     struct plan plan = { .action = decision->action };
-    if (!view->policy.standby_cluster || !plan_standby_cluster(&plan, view, decision))
-        plan_normal_cluster(&plan, view, decision);
-    plan_add_scripts(&plan, view);
+    if (plan.action != ACT_WAIT && plan.action < ACT_MAX)
+        planners[plan.action](&(struct plan_builder){ view, decision, &plan });
     return plan;
 }

@@ -1,5 +1,6 @@
 #pragma once
-/* Step deadlines and functions that append a step. Private to the files that build plans. */
+/* Private to plan*.c. Each action has one function, listed in plan.c, that appends all of its steps
+ * in the order in which they run. Nothing changes a plan afterwards. */
 #include <assert.h>
 
 #include "base/text.h"
@@ -21,37 +22,56 @@ enum {
     PROBE_MS = 2000,
     CHECKPOINT_MS = 300000,
     MEASURE_MS = 300000,
-    READ_WAL_MS = 60000, /* reading takes about as long as the recovery that follows */
-    UNBOUNDED = 0,       /* no deadline: base backup, rewind, restore or a user's command */
+    READ_WAL_MS = 60000,     /* reading takes about as long as the recovery that follows */
+    PRE_PROMOTE_MS = 300000, /* no other member can take over meanwhile */
+    BEFORE_STOP_MS = 10000,  /* G2: half of the default time for a handover */
+    UNBOUNDED = 0,           /* no deadline: base backup, rewind, restore or a user's command */
 };
 
-static inline struct step *add_step(struct plan *plan, enum step_kind kind, int64_t deadline_ms)
+struct plan_builder {
+    const struct view *view;
+    const struct decision *decision;
+    struct plan *result;
+};
+
+typedef void plan_fn(struct plan_builder *plan);
+
+/* plan_sync.c */
+plan_fn plan_sync_remove, plan_sync_add, plan_sync_wake, plan_sync_off;
+
+static inline struct step *add_step(struct plan_builder *plan, enum step_kind kind,
+                                    int64_t deadline_ms)
 {
-    assert(plan->n < LIMIT_STEPS);
-    struct step *step = &plan->steps[plan->n++];
+    assert(plan->result->n < LIMIT_STEPS);
+    struct step *step = &plan->result->steps[plan->result->n++];
     *step = (struct step){ .kind = kind, .deadline_ms = deadline_ms };
     return step;
 }
 
-static inline void add_optional(struct plan *plan, enum step_kind kind, int64_t deadline_ms)
+static inline struct step *add_optional(struct plan_builder *plan, enum step_kind kind,
+                                        int64_t deadline_ms)
 {
-    add_step(plan, kind, deadline_ms)->optional = true;
+    struct step *step = add_step(plan, kind, deadline_ms);
+    step->optional = true;
+    return step;
 }
 
-static inline void add_named(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
-                             const char *name)
+static inline struct step *add_named(struct plan_builder *plan, enum step_kind kind,
+                                     int64_t deadline_ms, const char *name)
 {
-    (void)text_copy(add_step(plan, kind, deadline_ms)->name, LIMIT_NAME, name);
+    struct step *step = add_step(plan, kind, deadline_ms);
+    (void)text_copy(step->name, LIMIT_NAME, name);
+    return step;
 }
 
-static inline void add_names(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
-                             const struct names *names)
+static inline struct step *add_for_peer(struct plan_builder *plan, enum step_kind kind,
+                                        int64_t deadline_ms)
 {
-    add_step(plan, kind, deadline_ms)->names = *names;
+    return add_named(plan, kind, deadline_ms, plan->decision->peer);
 }
 
-static inline struct step *add_rule(struct plan *plan, enum step_kind kind, int64_t deadline_ms,
-                                    const struct names *names, int any)
+static inline struct step *add_rule(struct plan_builder *plan, enum step_kind kind,
+                                    int64_t deadline_ms, const struct names *names, int any)
 {
     struct step *step = add_step(plan, kind, deadline_ms);
     step->names = *names;
@@ -59,7 +79,13 @@ static inline struct step *add_rule(struct plan *plan, enum step_kind kind, int6
     return step;
 }
 
-static inline void add_set_sync_names(struct plan *plan, enum sync_names_kind kind,
+static inline struct step *add_names(struct plan_builder *plan, enum step_kind kind,
+                                     int64_t deadline_ms, const struct names *names)
+{
+    return add_rule(plan, kind, deadline_ms, names, 0);
+}
+
+static inline void add_set_sync_names(struct plan_builder *plan, enum sync_names_kind kind,
                                       const struct names *names)
 {
     struct step *step = add_step(plan, STEP_SET_SYNC_NAMES, QUICK_MS);
@@ -68,14 +94,8 @@ static inline void add_set_sync_names(struct plan *plan, enum sync_names_kind ki
         step->names = *names;
 }
 
-static inline void add_stop(struct plan *plan, int64_t deadline_ms)
+static inline void add_stop(struct plan_builder *plan, int64_t deadline_ms)
 {
     add_optional(plan, STEP_STOP_FAST, deadline_ms);
     add_step(plan, STEP_KILL_TREE, KILL_MS);
-}
-
-static inline void add_checkpoint_before_stop(struct plan *plan)
-{
-    add_optional(plan, STEP_CHECKPOINT, CHECKPOINT_MS);
-    plan->steps[plan->n - 1].urgent = true;
 }

@@ -1,65 +1,27 @@
-#include "sidecar/core/plan_sync.h"
-
+/* Plans that change the set of synchronous standbys (docs/design.md, "Synchronous replication"). */
 #include "sidecar/core/plan_build.h"
 #include "sidecar/core/quorum.h"
 #include "sidecar/core/sync.h"
 
 /* Backends wait until a standby replies. If all of them are waiting, no new WAL prompts a reply
  * until the next keepalive, seconds later. */
-static void add_wake_waiters(struct plan *plan, const struct names *names)
+static void add_wake_waiters(struct plan_builder *plan, const struct names *names)
 {
-    add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, names);
-    plan->steps[plan->n - 1].optional = true;
+    add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, names)->optional = true;
 }
 
-/* S2: a standby is removed from /sync first, and then from synchronous_standby_names. The parameter
- * is emptied only after a /sync write of this same plan has succeeded.
- *
- * Each WAL sender reloads on its own. One that has reloaded needs fewer standbys, and may count a
- * removed standby, whose WAL sender still shows its old priority, in place of one that stays. If
- * two or more stay, all priorities are therefore first brought to 0, as when adding a standby. A
- * single standby can release commits only by itself. */
-static void plan_sync_remove(struct plan *plan, const struct view *view,
-                             const struct decision *decision)
+static bool changes_voters(const struct plan_builder *plan)
 {
-    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
-    if (decision->names.n > 1) {
-        add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &decision->names);
-        add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
-    }
-    add_set_sync_names(plan, sync_names_kind_for(view, &decision->names), &decision->names);
-    add_step(plan, STEP_AWAIT_SYNC_NAMES, QUICK_MS)->sync_names =
-        sync_names_kind_for(view, &decision->names);
-    plan->steps[plan->n - 1].names = decision->names;
-    if (decision->names.n > 0)
-        add_wake_waiters(plan, &decision->names);
-}
-
-/* S2: a standby is always added by way of the placeholder name, which makes every commit wait. If
- * the parameter is empty, a probe commit must first return without waiting. With the placeholder
- * set, a probe commit must wait and every WAL sender must have sync_priority 0. The plan then reads
- * the flush LSN, sets the real names, and waits until each standby is synchronous and has flushed
- * that LSN. Only then does it write /sync. */
-static void plan_sync_add(struct plan *plan, const struct view *view,
-                          const struct decision *decision)
-{
-    const struct names no_standbys = { .n = 0 };
-    if (view->pg.sync_names == SYNC_NAMES_EMPTY)
-        add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
-    add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &no_standbys);
-    add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
-    add_step(plan, STEP_READ_FLUSH, QUICK_MS);
-    add_set_sync_names(plan, SYNC_NAMES_LIST, &decision->names);
-    add_names(plan, STEP_AWAIT_SYNC, SYNC_MS, &decision->names);
-    add_wake_waiters(plan, &decision->names);
-    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
+    return plan->decision->names.n > 0 && quorum_in_use(plan->view);
 }
 
 /* S8: /sync first guarantees only what holds under both the old and the new names. It guarantees
  * more once no commit can be acknowledged under the old names and enough voters have every commit
  * that was. The first write also makes any delayed write of an earlier change fail. */
-static void plan_quorum(struct plan *plan, const struct view *view, const struct decision *decision)
+static void plan_quorum(struct plan_builder *plan)
 {
+    const struct view *view = plan->view;
+    const struct decision *decision = plan->decision;
     const struct names *voters = &decision->names;
     const struct commit_rule target = sync_names_rule(voters, decision->any);
     const struct commit_rule interim = quorum_interim(view, &target);
@@ -80,25 +42,66 @@ static void plan_quorum(struct plan *plan, const struct view *view, const struct
         add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
 }
 
-static void plan_sync_off(struct plan *plan, const struct view *view)
+/* S2: a standby is removed from /sync first, and then from synchronous_standby_names. The parameter
+ * is emptied only after a /sync write of this same plan has succeeded.
+ *
+ * Each WAL sender reloads on its own. One that has reloaded needs fewer standbys, and may count a
+ * removed standby, whose WAL sender still shows its old priority, in place of one that stays. If
+ * two or more stay, all priorities are therefore first brought to 0, as when adding a standby. A
+ * single standby can release commits only by itself. */
+void plan_sync_remove(struct plan_builder *plan)
 {
-    const struct names no_standbys = { .n = 0 };
-    if (view->dcs.sync.exists)
-        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
-    add_set_sync_names(plan, SYNC_NAMES_EMPTY, &no_standbys);
+    const struct decision *decision = plan->decision;
+    if (changes_voters(plan)) {
+        plan_quorum(plan);
+        return;
+    }
+    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
+    if (decision->names.n > 1) {
+        add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &decision->names);
+        add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
+    }
+    enum sync_names_kind kind = sync_names_kind_for(plan->view, &decision->names);
+    add_set_sync_names(plan, kind, &decision->names);
+    add_names(plan, STEP_AWAIT_SYNC_NAMES, QUICK_MS, &decision->names)->sync_names = kind;
+    if (decision->names.n > 0)
+        add_wake_waiters(plan, &decision->names);
 }
 
-void plan_sync(struct plan *plan, const struct view *view, const struct decision *decision)
+/* S2: a standby is always added by way of the placeholder name, which makes every commit wait. If
+ * the parameter is empty, a probe commit must first return without waiting. With the placeholder
+ * set, a probe commit must wait and every WAL sender must have sync_priority 0. The plan then reads
+ * the flush LSN, sets the real names, and waits until each standby is synchronous and has flushed
+ * that LSN. Only then does it write /sync. */
+void plan_sync_add(struct plan_builder *plan)
 {
-    bool changes_set = decision->action == ACT_SYNC_REMOVE || decision->action == ACT_SYNC_ADD;
-    if (changes_set && decision->names.n > 0 && quorum_in_use(view))
-        plan_quorum(plan, view, decision);
-    else if (decision->action == ACT_SYNC_REMOVE)
-        plan_sync_remove(plan, view, decision);
-    else if (decision->action == ACT_SYNC_ADD)
-        plan_sync_add(plan, view, decision);
-    else if (decision->action == ACT_SYNC_WAKE)
-        add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, &decision->names, decision->any);
-    else
-        plan_sync_off(plan, view);
+    const struct view *view = plan->view;
+    const struct decision *decision = plan->decision;
+    const struct names no_standbys = { .n = 0 };
+    if (changes_voters(plan)) {
+        plan_quorum(plan);
+        return;
+    }
+    if (view->pg.sync_names == SYNC_NAMES_EMPTY)
+        add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
+    add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &no_standbys);
+    add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
+    add_step(plan, STEP_READ_FLUSH, QUICK_MS);
+    add_set_sync_names(plan, SYNC_NAMES_LIST, &decision->names);
+    add_names(plan, STEP_AWAIT_SYNC, SYNC_MS, &decision->names);
+    add_wake_waiters(plan, &decision->names);
+    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
+}
+
+void plan_sync_wake(struct plan_builder *plan)
+{
+    add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, &plan->decision->names, plan->decision->any);
+}
+
+void plan_sync_off(struct plan_builder *plan)
+{
+    const struct names no_standbys = { .n = 0 };
+    if (plan->view->dcs.sync.exists)
+        add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
+    add_set_sync_names(plan, SYNC_NAMES_EMPTY, &no_standbys);
 }

@@ -31,8 +31,8 @@ bool rule_not_eligible(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
     /* A standby leader is checked only against the commits acknowledged before the demotion. */
-    bool exempt =
-        !cluster_kind(view)->leader_is_primary && !view->dcs.sync.exists && !view->dcs.confirmed_exists;
+    bool exempt = !cluster_kind(view)->leader_is_primary && !view->dcs.sync.exists &&
+                  !view->dcs.confirmed_exists;
     if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_is_eligible(view, why))
         return false;
     return set_decision(decision, ACT_RELEASE,

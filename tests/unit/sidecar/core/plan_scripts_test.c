@@ -1,5 +1,5 @@
 /* pre_promote, before_stop and primary_stop_timeout in plans. */
-#include "sidecar/core/plan_scripts.h"
+#include "sidecar/core/plan.h"
 
 #include <check.h>
 

@@ -1,6 +1,6 @@
 /* Which running plan gives way, and where it does not. */
-#include "sidecar/core/preempt.h"
 #include "base/text.h"
+#include "sidecar/core/preempt.h"
 #include "tests/unit/support/golden.h"
 #include "tests/unit/support/suite.h"
 
