@@ -5,20 +5,28 @@
  * observed.
  */
 #include "base/instant.h"
+#include "sidecar/core/view_struct.h"
 
+#define STALL_FACTS_FIELDS(FIELD, TEXT, LIST)                                                      \
+    /* a commit, or a standby's WAL receiver, waits and no WAL is flushed */                       \
+    FIELD(struct mono, wal_since)                                                                  \
+    FIELD(struct mono, connect_since) /* the postmaster has accepted no test connection */         \
+    FIELD(struct mono, disk_since)    /* a test write of the sidecar has not finished */           \
+    FIELD(struct mono, fsync_since)   /* a test write by PostgreSQL has not finished */            \
+    /* clients wait for I/O or for a standby, and no WAL is flushed */                             \
+    FIELD(struct mono, clients_since)                                                              \
+    /* a WAL sender or receiver is silent, and has outlived its timeout */                         \
+    FIELD(struct mono, stream_since)                                                               \
+    FIELD(struct mono, killed_since) /* processes were killed and are not exiting */               \
+    /* the checkpointer sleeps although a step waits for it */                                     \
+    FIELD(struct mono, checkpoint_ignored_since)                                                   \
+    /* the postmaster is in a smart shutdown, and waits for sessions */                            \
+    FIELD(struct mono, shutdown_since)                                                             \
+    /* --- times of single events --- */                                                           \
+    FIELD(struct mono, sampled_at) /* the probe was last answered */                               \
+    /* a new session and test writes on all volumes last succeeded */                              \
+    FIELD(struct mono, verified_at)                                                                \
+    FIELD(struct mono, stalled_at) /* a stall was last reported */
 struct stall_facts {
-    struct mono wal_since; /* a commit, or a standby's WAL receiver, waits and no WAL is flushed */
-    struct mono connect_since; /* the postmaster has accepted no test connection */
-    struct mono disk_since;    /* a test write of the sidecar has not finished */
-    struct mono fsync_since;   /* a test write by PostgreSQL has not finished */
-    struct mono clients_since; /* clients wait for I/O or for a standby, and no WAL is flushed */
-    struct mono stream_since; /* a WAL sender or receiver is silent, and has outlived its timeout */
-    struct mono killed_since; /* processes were killed and are not exiting */
-    struct mono checkpoint_ignored_since; /* the checkpointer sleeps although a step waits for it */
-    struct mono shutdown_since; /* the postmaster is in a smart shutdown, and waits for sessions */
-
-    /* Times of single events. */
-    struct mono sampled_at;  /* the probe was last answered */
-    struct mono verified_at; /* a new session and test writes on all volumes last succeeded */
-    struct mono stalled_at;  /* a stall was last reported */
+    VIEW_MEMBERS(STALL_FACTS_FIELDS)
 };

@@ -2,7 +2,8 @@
 /*
  * The input of decide(): one observation of the member and the cluster, taken at `now`. It is plain
  * data, without pointers to live objects or access to a clock. Unless noted otherwise, the
- * positions of other members are the last ones read from etcd.
+ * positions of other members are the last ones read from etcd. view_struct.h explains the lists of
+ * fields.
  */
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,111 +16,132 @@
 #include "sidecar/core/view_dcs.h"
 #include "sidecar/core/view_drain.h"
 #include "sidecar/core/view_pg.h"
+#include "sidecar/core/view_struct.h"
 
+#define GUARD_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
+    FIELD(bool, connected)                                                                         \
+    FIELD(bool, dead) /* the guard process has died, so the sidecar must kill its process tree */  \
+    /* G1: a PostgreSQL process runs or may run; false only once the guard reports none. */        \
+    FIELD(bool, tree_alive)                                                                        \
+    /* all of those processes are exiting and cannot run code any more (G1) */                     \
+    FIELD(bool, exiting)                                                                           \
+    /* not connected: the guard and all its processes exited with their container */               \
+    FIELD(bool, gone)                                                                              \
+    FIELD(bool, has_deadline)                                                                      \
+    FIELD(struct mono, deadline)                                                                   \
+    /* L8: the deadline is suspended until the sidecar sets a new one */                           \
+    FIELD(bool, fencing_suspended, "lifted")                                                       \
+    FIELD(int64_t, lease_id) /* with create_revision, the guard's cookie (L7); 0: none */          \
+    FIELD(int64_t, create_revision)                                                                \
+    FIELD(bool, stop_requested)   /* G2, or SIGTERM to a sidecar that started its own guards */    \
+    FIELD(bool, watchdog_failed)  /* G4: the watchdog is required and does not work */             \
+    FIELD(bool, watchdog_unarmed) /* G4: the watchdog is required and is not armed now */
 struct guard_view {
-    bool connected;
-    bool dead; /* the guard process has died, so the sidecar must kill its process tree */
-    /*
-     * A PostgreSQL process runs or may run; false only once the guard reports that all are gone
-     * (G1).
-     */
-    bool tree_alive;
-    bool exiting; /* all of those processes are exiting and cannot run code any more (G1) */
-    bool gone;    /* not connected: the guard and all its processes exited with their container */
-    bool has_deadline;
-    struct mono deadline;
-    bool fencing_suspended; /* L8: the deadline is suspended until the sidecar sets a new one */
-    int64_t lease_id;       /* with create_revision, the guard's cookie (L7); 0: none */
-    int64_t create_revision;
-    bool stop_requested;   /* G2, or SIGTERM to a sidecar that started its own guards */
-    bool watchdog_failed;  /* G4: the watchdog is required and does not work */
-    bool watchdog_unarmed; /* G4: the watchdog is required and is not armed now */
+    VIEW_MEMBERS(GUARD_VIEW_FIELDS)
 };
 
 /* The settings that decisions depend on. */
+#define POLICY_FIELDS(FIELD, TEXT, LIST)                                                           \
+    FIELD(int64_t, ttl_ms)                                                                         \
+    FIELD(bool, cpu_limited)                                                                       \
+    FIELD(bool, sync_on)     /* synchronous_mode: on or quorum */                                  \
+    FIELD(bool, sync_quorum) /* synchronous_mode: quorum */                                        \
+    FIELD(bool, sync_strict)                                                                       \
+    FIELD(int, sync_count) /* synchronous_node_count */                                            \
+    FIELD(int64_t, max_lag_on_failover)                                                            \
+    FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                            \
+    FIELD(bool, remote_apply)           /* synchronous_commit is configured as remote_apply */     \
+    FIELD(bool, pause)                                                                             \
+    FIELD(bool, failsafe)                                                                          \
+    FIELD(bool, use_rewind)                                                                        \
+    FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */             \
+    FIELD(bool, clone_on_rewind_failure)                                                           \
+    FIELD(bool, auto_reclone) /* if neither applies, move the old data aside and clone */          \
+    FIELD(int64_t, primary_start_timeout_ms)                                                       \
+    FIELD(int64_t, primary_stop_timeout_ms) /* 0: not set */                                       \
+    /* primary_stall_timeout; 0: a stalled leader is not replaced */                               \
+    FIELD(int64_t, stall_timeout_ms)                                                               \
+    FIELD(bool, pre_promote)        /* the script is configured */                                 \
+    FIELD(bool, before_stop)        /* the script is configured */                                 \
+    FIELD(int64_t, pooler_pause_ms) /* 0: this member accepts no poolers */                        \
+    FIELD(bool, standby_cluster)    /* rules and plans ask core/cluster_kind.h instead */          \
+    FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                \
+    FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                    \
+    /* standby_cluster was removed, and applies only until the promotion (core/promotion.h). */    \
+    FIELD(bool, promoting)                                                                         \
+    FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */  \
+    FIELD(bool, clone_without_leader) /* a replica method has no_leader */
 struct policy {
-    int64_t ttl_ms;
-    bool cpu_limited;
-    bool sync_on;     /* synchronous_mode: on or quorum */
-    bool sync_quorum; /* synchronous_mode: quorum */
-    bool sync_strict;
-    int sync_count; /* synchronous_node_count */
-    int64_t max_lag_on_failover;
-    int64_t max_lag_on_syncnode; /* <= 0: off */
-    bool remote_apply;           /* synchronous_commit is configured as remote_apply */
-    bool pause;
-    bool failsafe;
-    bool use_rewind;
-    bool clone_on_divergence; /* remove_data_directory_on_diverged_timelines */
-    bool clone_on_rewind_failure;
-    bool auto_reclone; /* if neither applies, move the old data aside and clone */
-    int64_t primary_start_timeout_ms;
-    int64_t primary_stop_timeout_ms; /* 0: not set */
-    int64_t stall_timeout_ms;      /* primary_stall_timeout; 0: a stalled leader is not replaced */
-    bool pre_promote, before_stop; /* these scripts are configured */
-    int64_t pooler_pause_ms;       /* 0: this member accepts no poolers */
-    bool standby_cluster;          /* rules and plans ask core/cluster_kind.h instead */
-    bool remote_streams;           /* standby_cluster has a host to stream from */
-    bool remote_archive;           /* standby_cluster has a restore_command */
-    /* standby_cluster was removed, and applies only until the promotion (core/promotion.h). */
-    bool promoting;
-    bool may_bootstrap;        /* the configuration has a bootstrap section, or default initdb */
-    bool clone_without_leader; /* a replica method has no_leader */
+    VIEW_MEMBERS(POLICY_FIELDS)
 };
 
 /* The response of a standby cluster's remote primary; all zero if there is none. */
+#define REMOTE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(uint64_t, system_id)                                                                     \
+    FIELD(struct timeline, timeline)
 struct remote_view {
-    uint64_t system_id;
-    struct timeline timeline;
+    VIEW_MEMBERS(REMOTE_VIEW_FIELDS)
 };
 
+#define POOLERS_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(unsigned, registered)                                                                    \
+    FIELD(int64_t, paused) /* ID of the pause that all poolers have acknowledged; 0: none */
 struct poolers_view {
-    unsigned registered;
-    int64_t paused; /* ID of the pause that all poolers have acknowledged; 0: none */
+    VIEW_MEMBERS(POOLERS_VIEW_FIELDS)
 };
 
 /* Requests that an administrator made through the REST API. Each is kept until it is done. */
+#define ADMIN_REQUESTS_FIELDS(FIELD, TEXT, LIST)                                                   \
+    FIELD(bool, restart) /* also starts PostgreSQL if it is down */                                \
+    /* Time allowed for that start before a failover; 0: use primary_start_timeout. */             \
+    FIELD(int64_t, start_timeout_ms)                                                               \
+    FIELD(bool, reload)                                                                            \
+    FIELD(bool, reinit)                                                                            \
+    FIELD(bool, from_leader) /* the reinit ignores members tagged clonefrom */                     \
+    FIELD(bool, accept_loss) /* promote this member without waiting for further WAL */             \
+    /* "accept" was run on an empty etcd: initialize the cluster with this member's data. */       \
+    FIELD(bool, claim)
 struct admin_requests {
-    bool restart; /* also starts PostgreSQL if it is down */
-    /* Time allowed for that start before a failover; 0: use primary_start_timeout. */
-    int64_t start_timeout_ms;
-    bool reload;
-    bool reinit;
-    bool from_leader; /* the reinit ignores members tagged clonefrom */
-    bool accept_loss; /* promote this member without waiting for further WAL */
-    /* "accept" was run on an empty etcd: initialize the cluster with this member's data. */
-    bool claim;
+    VIEW_MEMBERS(ADMIN_REQUESTS_FIELDS)
 };
 
 /*
  * Retry backoff for a standby that did not confirm WAL in time while it was joining /sync, or that
  * failed as a member of /sync. Commits wait during each attempt to add it.
  */
+#define SYNC_BACKOFF_FIELDS(FIELD, TEXT, LIST)                                                     \
+    TEXT(name, LIMIT_NAME)                                                                         \
+    FIELD(unsigned, times)       /* consecutive failures */                                        \
+    FIELD(lsn_t, goal)           /* retry at once when the standby has flushed this position */    \
+    FIELD(struct mono, retry_at) /* otherwise retry no earlier than this */
 struct sync_backoff {
-    char name[LIMIT_NAME];
-    unsigned times;       /* consecutive failures */
-    lsn_t goal;           /* retry at once when the standby has flushed this position */
-    struct mono retry_at; /* otherwise retry no earlier than this */
+    VIEW_MEMBERS(SYNC_BACKOFF_FIELDS)
 };
 
 /* State of cascading replication from the member named by `replicatefrom` (core/cascade.h). */
+#define CASCADE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                   \
+    /* Keep that upstream until this time, even if it receives no WAL itself. */                   \
+    FIELD(struct mono, grace_until)                                                                \
+    /* That upstream did not supply WAL; follow the leader until this time. */                     \
+    FIELD(struct mono, detour_until)
 struct cascade_memory {
-    /* Keep that upstream until this time, even if it receives no WAL itself. */
-    struct mono grace_until;
-    /* That upstream did not supply WAL; follow the leader until this time. */
-    struct mono detour_until;
+    VIEW_MEMBERS(CASCADE_MEMORY_FIELDS)
 };
 
 /* State of manual operations while the cluster is paused (core/pause.h). */
+#define PAUSE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                     \
+    /* PostgreSQL was down during a pause, so an unmanaged server may be running */                \
+    FIELD(bool, exposed)                                                                           \
+    /* An unmanaged server was stopped or ruled out at a time when no new one could start. */      \
+    FIELD(bool, checked)                                                                           \
+    FIELD(bool, leaderless) /* no member has held the leader key since the cluster was paused */   \
+    FIELD(bool, stays_down) /* the key was released for a server that was already down */          \
+    /* the last leader was asked to restart, and may acquire the key in pause */                   \
+    FIELD(bool, reclaims)                                                                          \
+    /* An unmanaged primary is not replaced by a standby before this time. */                      \
+    FIELD(struct mono, restart_until)
 struct pause_memory {
-    bool exposed; /* PostgreSQL was down during a pause, so an unmanaged server may be running */
-    /* An unmanaged server was stopped or ruled out at a time when no new one could start. */
-    bool checked;
-    bool leaderless; /* no member has held the leader key since the cluster was paused */
-    bool stays_down; /* the key was released for a server that was already down */
-    bool reclaims;   /* the last leader was asked to restart, and may acquire the key in pause */
-    /* An unmanaged primary is not replaced by a standby before this time. */
-    struct mono restart_until;
+    VIEW_MEMBERS(PAUSE_MEMORY_FIELDS)
 };
 
 enum replay_stall {
@@ -131,61 +153,67 @@ enum replay_stall {
 };
 
 /* Tracks the progress of WAL replay (core/replay_stall.h). */
+#define REPLAY_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                    \
+    FIELD(enum replay_stall, stall)                                                                \
+    FIELD(lsn_t, stalled_at)                                                                       \
+    FIELD(bool, left_behind) /* REPLAY_STALL_NO_WAL, although WAL is available to replay */        \
+    FIELD(lsn_t, seen)       /* the last observed replay position */                               \
+    FIELD(struct mono, since)                                                                      \
+    FIELD(bool, has_record) /* a complete record follows the replay position */                    \
+    /* The wait for WAL is too long; the next two fields are etcd's values at that time. */        \
+    FIELD(bool, overdue)                                                                           \
+    FIELD(int64_t, renewal)                                                                        \
+    FIELD(lsn_t, optime)
 struct replay_memory {
-    enum replay_stall stall;
-    lsn_t stalled_at;
-    bool left_behind; /* REPLAY_STALL_NO_WAL, although WAL is available to replay */
-    lsn_t seen;       /* the last observed replay position */
-    struct mono since;
-    bool has_record; /* a complete record follows the replay position */
-    /* The wait for WAL is too long; the next two fields are etcd's values at that time. */
-    bool overdue;
-    int64_t renewal;
-    lsn_t optime;
+    VIEW_MEMBERS(REPLAY_MEMORY_FIELDS)
 };
 
 /* State that this process keeps between cycles, mostly the results of its own actions. */
+#define MEMORY_FIELDS(FIELD, TEXT, LIST)                                                           \
+    FIELD(struct replay_memory, replay)                                                            \
+    FIELD(unsigned, rewinds) /* rewinds since the leader changed or this member last streamed */   \
+    FIELD(struct pause_memory, pause)                                                              \
+    FIELD(struct promotion_memory, promotion)                                                      \
+    FIELD(struct cascade_memory, cascade)                                                          \
+    FIELD(bool, rewind_failed) /* pg_rewind has failed since the leader changed */                 \
+    /* pg_rewind succeeded or found nothing to do, with the current leader */                      \
+    FIELD(bool, rewind_checked)                                                                    \
+    FIELD(bool, clone_unproven)    /* a clone was put in place here, and has not streamed yet */   \
+    FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
+    FIELD(struct mono, started_at) /* start time of this process */                                \
+    /* L6: a failsafe acknowledgement bars this member from the race until then; 0: none. */       \
+    FIELD(struct mono, failsafe_ack_until, "promised_until")                                       \
+    TEXT(failsafe_ack_to, LIMIT_NAME, "promised_to")                                               \
+    FIELD(struct mono, promoted_at)           /* this member's last promotion; 0: none */          \
+    FIELD(struct mono, wal_searched_at)       /* the end of the last ACT_READ_WAL; 0: none */      \
+    FIELD(struct mono, pre_promote_failed_at) /* 0: never */                                       \
+    /* when adding a synchronous standby last failed */                                            \
+    FIELD(struct mono, sync_add_failed_at, "grow_failed_at")                                       \
+    LIST(struct sync_backoff, backoffs, LIMIT_MEMBERS, n_backoffs, "late")                         \
+    /* on probation until retry_at (sync_note_failures) */                                         \
+    LIST(struct sync_backoff, failed, LIMIT_MEMBERS, n_failed)
 struct memory {
-    bool rewind_failed;  /* pg_rewind has failed since the leader changed */
-    bool rewind_checked; /* pg_rewind succeeded or found nothing to do, with the current leader */
-    unsigned rewinds;    /* rewinds since the leader changed or this member last streamed */
-    bool clone_unproven; /* a clone was put in place here, and has not streamed yet */
-    bool handed_over;    /* the guard was told that the requested stop may go on */
-    struct cascade_memory cascade;
-    struct pause_memory pause;
-    struct replay_memory replay;
-    struct promotion_memory promotion;
-    struct mono started_at; /* start time of this process */
-    /* L6: a failsafe acknowledgement bars this member from the leader race until then; 0: none. */
-    struct mono failsafe_ack_until;
-    char failsafe_ack_to[LIMIT_NAME];
-    struct mono promoted_at;           /* this member's last promotion; 0: none */
-    struct mono wal_searched_at;       /* the end of the last ACT_READ_WAL; 0: none */
-    struct mono pre_promote_failed_at; /* 0: never */
-    struct mono sync_add_failed_at;    /* when adding a synchronous standby last failed */
-    size_t n_backoffs;
-    struct sync_backoff backoffs[LIMIT_MEMBERS];
-    size_t n_failed;
-    /* on probation until retry_at (sync_note_failures) */
-    struct sync_backoff failed[LIMIT_MEMBERS];
+    VIEW_MEMBERS(MEMORY_FIELDS)
 };
 
+#define VIEW_FIELDS(FIELD, TEXT, LIST)                                                             \
+    FIELD(struct mono, now)                                                                        \
+    FIELD(bool, no_time_jump, "clear_head") /* the event loop ran on time and no clock jumped */   \
+    TEXT(self, LIMIT_NAME)                                                                         \
+    FIELD(struct tags, tags)                                                                       \
+    FIELD(bool, accept_restored) /* S6: an administrator accepted a replaced or restored etcd */   \
+    FIELD(struct pg_view, pg)                                                                      \
+    FIELD(struct guard_view, guard)                                                                \
+    FIELD(struct lease, lease)                                                                     \
+    FIELD(struct dcs_view, dcs, "store")                                                           \
+    FIELD(struct poolers_view, poolers)                                                            \
+    FIELD(struct remote_view, remote)                                                              \
+    FIELD(struct drain_view, drain)                                                                \
+    FIELD(struct policy, policy)                                                                   \
+    FIELD(struct admin_requests, requests, "orders")                                               \
+    FIELD(struct memory, memory)
 struct view {
-    struct mono now;
-    bool no_time_jump; /* the event loop ran on time and no clock jumped */
-    char self[LIMIT_NAME];
-    struct tags tags;
-    bool accept_restored; /* S6: an administrator accepted a replaced or restored etcd */
-    struct pg_view pg;
-    struct guard_view guard;
-    struct lease lease;
-    struct dcs_view dcs;
-    struct poolers_view poolers;
-    struct remote_view remote;
-    struct drain_view drain;
-    struct policy policy;
-    struct admin_requests requests;
-    struct memory memory;
+    VIEW_MEMBERS(VIEW_FIELDS)
 };
 
 /* Discards the state that applies only to the previous leader. */

@@ -7,6 +7,7 @@
 #include <stdint.h>
 
 #include "cluster/lsn.h"
+#include "sidecar/core/view_struct.h"
 
 /* If the remote has several hosts, the highest value among them is used. */
 enum remote_answer {
@@ -26,19 +27,24 @@ enum archive_verdict {
     ARCHIVE_ENDS,
 };
 
+#define DRAIN_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
+    FIELD(enum remote_answer, remote)                                                              \
+    FIELD(lsn_t, remote_end) /* the remote's position when it first answered */                    \
+    FIELD(enum archive_verdict, archive)                                                           \
+    FIELD(int64_t, idle_ms)    /* time since this member's position last changed */                \
+    FIELD(int64_t, stalled_ms) /* time since the position changed or a check made progress */
 struct drain_view {
-    enum remote_answer remote;
-    lsn_t remote_end; /* the remote's position when it first answered */
-    enum archive_verdict archive;
-    int64_t idle_ms;    /* time since this member's position last changed */
-    int64_t stalled_ms; /* time since the position changed or a check made progress */
+    VIEW_MEMBERS(DRAIN_VIEW_FIELDS)
 };
 
+#define PROMOTION_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                 \
+    /* create_revision of the leader key under which the wait ended; 0: none */                    \
+    FIELD(int64_t, cleared_for)                                                                    \
+    FIELD(bool, complete) /* the wait ended with proof that no archive has more WAL */             \
+    /* At the last leader race, /sync did not guarantee that this member had all commits. */       \
+    FIELD(bool, outside_sync)                                                                      \
+    /* At the last leader race, /failover had not been written together with a release. */         \
+    FIELD(bool, no_handover)
 struct promotion_memory {
-    int64_t cleared_for; /* create_revision of the leader key under which the wait ended; 0: none */
-    bool complete;       /* the wait ended with proof that no archive has more WAL */
-    /* At the last leader race, /sync did not guarantee that this member had all commits. */
-    bool outside_sync;
-    /* At the last leader race, /failover had not been written together with a release. */
-    bool no_handover;
+    VIEW_MEMBERS(PROMOTION_MEMORY_FIELDS)
 };

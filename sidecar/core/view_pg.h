@@ -11,6 +11,7 @@
 #include "cluster/timeline.h"
 #include "sidecar/core/fact.h"
 #include "sidecar/core/stall_facts.h"
+#include "sidecar/core/view_struct.h"
 
 /* State of the data directory. It is inspected only while no postmaster runs on it. */
 enum data_dir {
@@ -48,103 +49,111 @@ enum upstream_check {
 };
 
 /* One row of pg_stat_replication that belongs to a member (application_name is its name). */
+#define WALSENDER_FIELDS(FIELD, TEXT, LIST)                                                        \
+    TEXT(name, LIMIT_NAME)                                                                         \
+    FIELD(bool, streaming)                                                                         \
+    FIELD(bool, only_one)   /* no other WAL sender has this name */                                \
+    FIELD(bool, holds_slot) /* its pid is the active_pid of the member's slot */                   \
+    FIELD(bool, sync)       /* sync_state is "sync" (or "quorum") */                               \
+    FIELD(int, sync_priority)                                                                      \
+    FIELD(lsn_t, flush)                                                                            \
+    FIELD(lsn_t, replay)
 struct walsender {
-    char name[LIMIT_NAME];
-    bool streaming;
-    bool only_one;   /* no other WAL sender has this name */
-    bool holds_slot; /* its pid is the active_pid of the member's slot */
-    bool sync;       /* sync_state is "sync" (or "quorum") */
-    int sync_priority;
-    lsn_t flush;
-    lsn_t replay;
+    VIEW_MEMBERS(WALSENDER_FIELDS)
 };
 
+#define PG_VIEW_FIELDS(FIELD, TEXT, LIST)                                                          \
+    FIELD(enum pg_state, state)                                                                    \
+    FIELD(enum data_dir, dir)                                                                      \
+    /* DATA_DIR_BROKEN only because the programs are of another major version */                   \
+    FIELD(bool, wrong_version)                                                                     \
+    FIELD(uint64_t, system_id) /* 0: not known (empty directory) */                                \
+    /* PG_UP: pg_is_in_recovery(). In other states: the server was started as a standby. */        \
+    FIELD(bool, in_recovery)                                                                       \
+    FIELD(struct timeline, timeline) /* from the running server, or else from the control file */  \
+    /* The flush position of a running primary, or max(received, replayed) of a running */         \
+    /* standby. With PG_DOWN, the checkpoint or minimum recovery point in the control file. */     \
+    FIELD(lsn_t, position)                                                                         \
+    /* PG_DOWN: the control file shows "shut down" or "shut down in recovery" */                   \
+    FIELD(bool, clean_stop)                                                                        \
+    FIELD(bool, was_primary) /* PG_DOWN: the control file shows that it last ran as primary */     \
+    /* PG_DOWN: a server is running that is not the guard's child (core/pause.h). */               \
+    FIELD(enum fact, unmanaged)                                                                    \
+    FIELD(enum fact, unmanaged_primary) /* that server is a primary; unknown unless it answers */  \
+    FIELD(bool, wal_read) /* PG_DOWN: local WAL was read to check the confirmed position (S7) */   \
+    /* local WAL is complete up to here; LSN_NONE: unknown */                                      \
+    FIELD(lsn_t, wal_verified_to, "wal_whole")                                                     \
+    /* PG_DOWN: local WAL was searched for records past the leader's fork */                       \
+    FIELD(bool, fork_checked, "end_sought")                                                        \
+    /* The search found no record from here on; LSN_NONE: it found one, or had no result. */       \
+    FIELD(lsn_t, ends_by)                                                                          \
+    /* The search found a record here or later; LSN_NONE: it found none, or had no result. */      \
+    FIELD(lsn_t, continues_at)                                                                     \
+    FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
+    /* PG_STOPPING: where the primary's finished shutdown checkpoint begins, once nothing is */    \
+    /* left to archive; else LSN_NONE */                                                           \
+    FIELD(lsn_t, shutdown_at)                                                                      \
+    /* PG_DOWN: pg_rewind was interrupted, so only a clone can repair the data */                  \
+    FIELD(bool, rewinding)                                                                         \
+    /* PG_DOWN: recovery of a new cluster's restored backup is unfinished */                       \
+    FIELD(bool, restoring)                                                                         \
+    /* consecutive starts that failed before the server answered */                                \
+    FIELD(unsigned, start_failures)                                                                \
+    /* the last start failed, and a fallback configuration is yet to be tried */                   \
+    FIELD(bool, fallback_due)                                                                      \
+    FIELD(struct mono, state_since)                                                                \
+    TEXT(upstream, LIMIT_NAME) /* standby: the member in primary_conninfo; "" if none */           \
+    FIELD(bool, streaming)     /* standby: the WAL receiver streams */                             \
+    /* Standby: recovery is paused because parameters such as max_connections are lower than on */ \
+    /* the primary. Replay and promotion need a restart with the higher values. */                 \
+    FIELD(bool, replay_held)                                                                       \
+    /* Standby: the upstream refuses to stream this timeline, or repeated attempts have failed. */ \
+    /* The timelines may have diverged. */                                                         \
+    FIELD(bool, follow_stuck)                                                                      \
+    FIELD(lsn_t, replayed) /* PG_UP standby; LSN_NONE: not known */                                \
+    FIELD(enum replay_wait, replay_wait)                                                           \
+    /* standby: the startup process was seen waiting for WAL at `replayed` */                      \
+    FIELD(bool, wal_exhausted)                                                                     \
+    FIELD(bool, starved) /* standby: WAL is exhausted, and streaming has not worked for seconds */ \
+    FIELD(enum upstream_check, upstream_check)                                                     \
+    TEXT(upstream_fault, LIMIT_REASON) /* the reason for UPSTREAM_REFUSES */                       \
+    FIELD(bool, wal_missing) /* standby: the upstream no longer has the WAL that comes next */     \
+    FIELD(bool, archive)     /* a standby that does not stream reads WAL from an archive */        \
+    /* standby: the server runs without the restore_command that it may need */                    \
+    FIELD(bool, archive_skipped)                                                                   \
+    /* standby: restore_command has blocked recovery for this long */                              \
+    FIELD(int64_t, restore_stalled_ms)                                                             \
+    /* PG_STARTING: this postmaster accepted connections before, and no longer does */             \
+    FIELD(bool, crashed)                                                                           \
+    /* PG_STARTING: the probe keeps failing; clients may have committed since its last result. */  \
+    FIELD(bool, unobserved)                                                                        \
+    /* a recent check found no space for a clone beside the old data */                            \
+    FIELD(bool, no_space, "no_room")                                                               \
+    /* --- synchronous replication, primary only --- */                                            \
+    FIELD(enum sync_names_kind, sync_names, "ssn")    /* the value that backends currently use */  \
+    FIELD(struct names, sync_names_list, "ssn_names") /* with SYNC_NAMES_LIST */                   \
+    /* the value in the file, which applies at the next start */                                   \
+    FIELD(enum sync_names_kind, sync_names_disk, "ssn_disk")                                       \
+    FIELD(struct names, sync_names_disk_list, "ssn_disk_names")                                    \
+    /* the k of "ANY k" in these two values; 0: commits wait for all names */                      \
+    FIELD(int, sync_names_any, "ssn_any")                                                          \
+    FIELD(int, sync_names_disk_any, "ssn_disk_any")                                                \
+    /* Standby: the end of its WAL, once it has no upstream and no WAL receiver and has read */    \
+    /* all local WAL; else LSN_NONE. */                                                            \
+    FIELD(lsn_t, final_position)                                                                   \
+    FIELD(unsigned, waiters) /* backends that wait for SyncRep */                                  \
+    /* time for which every probe has found waiters and the same position */                       \
+    FIELD(int64_t, stalled_ms)                                                                     \
+    /* Upper bound of the oldest waiting commit's LSN; LSN_NONE: none was seen waiting twice. */   \
+    FIELD(lsn_t, waiting_for)                                                                      \
+    LIST(struct walsender, walsenders, LIMIT_MEMBERS, n_walsenders)                                \
+    /* --- progress and pending work --- */                                                        \
+    FIELD(struct stall_facts, stall)                                                               \
+    FIELD(bool, checkpointed)   /* primary: a checkpoint was done since the promotion */           \
+    FIELD(bool, pending_reload) /* the configuration files must be rewritten and reloaded */       \
+    /* standby: logical slots are copied or removed at the next start */                           \
+    FIELD(bool, slot_files_due)                                                                    \
+    FIELD(bool, slots_differ) /* primary: member slots are missing or left over */
 struct pg_view {
-    enum pg_state state;
-    enum data_dir dir;
-    bool wrong_version; /* DATA_DIR_BROKEN only because the programs are of another major version */
-    uint64_t system_id; /* 0: not known (empty directory) */
-    /* PG_UP: pg_is_in_recovery(). In other states: the server was started as a standby. */
-    bool in_recovery;
-    struct timeline timeline; /* from the running server, or else from the control file */
-    /*
-     * The flush position of a running primary, or max(received, replayed) of a running standby.
-     * With PG_DOWN, the checkpoint or minimum recovery point in the control file.
-     */
-    lsn_t position;
-    bool clean_stop;  /* PG_DOWN: the control file shows "shut down" or "shut down in recovery" */
-    bool was_primary; /* PG_DOWN: the control file shows that it last ran as primary */
-    bool wal_read;    /* PG_DOWN: local WAL was read to check the confirmed position (S7) */
-    lsn_t wal_verified_to; /* local WAL is complete up to here; LSN_NONE: unknown */
-    bool fork_checked;     /* PG_DOWN: local WAL was searched for records past the leader's fork */
-    /* The search found no record from here on; LSN_NONE: it found one, or had no result. */
-    lsn_t ends_by;
-    /* The search found a record here or later; LSN_NONE: it found none, or had no result. */
-    lsn_t continues_at;
-    bool in_backup;    /* a base backup or a rewound directory that is not consistent yet */
-    lsn_t shutdown_at; /* PG_STOPPING: where the primary's finished shutdown checkpoint begins,
-                          once nothing is left to archive; else LSN_NONE */
-    bool rewinding;    /* PG_DOWN: pg_rewind was interrupted, so only a clone can repair the data */
-    bool restoring;    /* PG_DOWN: recovery of a new cluster's restored backup is unfinished */
-    /* PG_DOWN: a server is running that is not the guard's child (core/pause.h). */
-    enum fact unmanaged;
-    enum fact unmanaged_primary; /* that server is a primary; unknown unless it answers */
-    unsigned start_failures;     /* consecutive starts that failed before the server answered */
-    bool fallback_due; /* the last start failed, and a fallback configuration is yet to be tried */
-    struct mono state_since;
-    char upstream[LIMIT_NAME]; /* standby: the member in primary_conninfo; "" if none */
-    bool streaming;            /* standby: the WAL receiver streams */
-    /*
-     * Standby: the end of its WAL, once it has no upstream and no WAL receiver and has read all
-     * local WAL; else LSN_NONE.
-     */
-    lsn_t final_position;
-    /*
-     * Standby: recovery is paused because parameters such as max_connections are lower than on the
-     * primary. Replay and promotion need a restart with the higher values.
-     */
-    bool replay_held;
-    /*
-     * Standby: the upstream refuses to stream this timeline, or repeated attempts have failed. The
-     * timelines may have diverged.
-     */
-    bool follow_stuck;
-    lsn_t replayed; /* PG_UP standby; LSN_NONE: not known */
-    enum replay_wait replay_wait;
-    bool wal_exhausted; /* standby: the startup process was seen waiting for WAL at `replayed` */
-    bool starved;       /* standby: WAL is exhausted, and streaming has not worked for seconds */
-    enum upstream_check upstream_check;
-    char upstream_fault[LIMIT_REASON]; /* the reason for UPSTREAM_REFUSES */
-    bool wal_missing; /* standby: the upstream no longer has the WAL that comes next */
-    bool archive;     /* a standby that does not stream reads WAL from an archive */
-    /* standby: the server runs without the restore_command that it may need */
-    bool archive_skipped;
-    int64_t restore_stalled_ms; /* standby: restore_command has blocked recovery for this long */
-    bool crashed; /* PG_STARTING: this postmaster accepted connections before, and no longer does */
-    /* PG_STARTING: the probe keeps failing, but clients may have committed since its last result. */
-    bool unobserved;
-    bool no_space; /* a recent check found no space for a clone beside the old data */
-
-    /* Synchronous replication, primary only. */
-    enum sync_names_kind sync_names; /* the value that backends currently use */
-    struct names sync_names_list;    /* with SYNC_NAMES_LIST */
-    /* the value in the file, which applies at the next start */
-    enum sync_names_kind sync_names_disk;
-    struct names sync_names_disk_list;
-    int sync_names_any, sync_names_disk_any; /* the k of "ANY k"; 0: commits wait for all names */
-    unsigned waiters;                        /* backends that wait for SyncRep */
-    int64_t stalled_ms; /* time for which every probe has found waiters and the same position */
-    /*
-     * Upper bound of the oldest waiting commit's LSN; LSN_NONE: no commit was seen waiting twice.
-     */
-    lsn_t waiting_for;
-    size_t n_walsenders;
-    struct walsender walsenders[LIMIT_MEMBERS];
-
-    struct stall_facts stall;
-
-    bool checkpointed;   /* primary: a checkpoint was done since the promotion */
-    bool pending_reload; /* the configuration files must be rewritten and reloaded */
-    bool slot_files_due; /* standby: logical slots are copied or removed at the next start */
-    bool slots_differ;   /* primary: member slots are missing or left over */
+    VIEW_MEMBERS(PG_VIEW_FIELDS)
 };

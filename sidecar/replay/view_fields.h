@@ -1,8 +1,8 @@
 #pragma once
-/* The fields of struct view, one table per struct; private to view_json.c. */
+/* Describes struct view and the types in it; private to view_json.c. */
 #include "sidecar/core/view.h"
 
-enum field_type {
+enum field_kind {
     FIELD_BOOL,
     FIELD_INT,
     FIELD_UNSIGNED,
@@ -15,19 +15,23 @@ enum field_type {
     FIELD_ENUM, /* enum, written by name */
     FIELD_NAMES,
     FIELD_STRUCT,
-    FIELD_LIST, /* array of structs; its length is another field of the same struct */
+};
+
+struct field_type {
+    enum field_kind kind;
+    const struct field *fields; /* FIELD_STRUCT; ends with a NULL key */
+    const char *const *texts;   /* FIELD_ENUM: the name of each value */
+    size_t n_texts;
 };
 
 struct field {
-    const char *name;
-    enum field_type type;
+    const char *key;
+    const struct field_type *type; /* of a list: that of its elements, which are structs */
     size_t offset;
-    size_t size;                /* FIELD_TEXT: buffer size; FIELD_LIST: element size */
-    const struct field *fields; /* FIELD_STRUCT, FIELD_LIST; ends with a NULL name */
-    size_t count_offset;        /* FIELD_LIST */
-    size_t count_size;          /* sizeof(size_t) or sizeof(uint32_t) */
-    size_t max;                 /* FIELD_LIST: capacity; FIELD_ENUM: number of names */
-    const char *const *enum_names;
+    size_t size;         /* of a FIELD_TEXT's buffer, or of a list's element */
+    size_t capacity;     /* of a list; 0: the field is not a list */
+    size_t count_offset; /* a list's length is another member of the same struct */
+    size_t count_size;   /* sizeof(size_t) or sizeof(uint32_t) */
 };
 
-extern const struct field view_fields[];
+extern const struct field_type *const view_type;

@@ -26,7 +26,7 @@ static size_t get_count(const struct field *field, const char *base)
     } else {
         memcpy(&n, at, sizeof(n));
     }
-    return n < field->max ? n : field->max;
+    return n < field->capacity ? n : field->capacity;
 }
 
 static json_t *write_number(int64_t value)
@@ -69,22 +69,22 @@ static json_t *write_list(const struct field *field, const char *base)
         return NULL;
     json_t *list = json_array();
     for (size_t i = 0; i < n; i++)
-        json_array_append_new(list,
-                              write_fields(field->fields, base + field->offset + i * field->size));
+        json_array_append_new(
+            list, write_fields(field->type->fields, base + field->offset + i * field->size));
     return list;
 }
 
 static json_t *write_enum(const struct field *field, const void *at)
 {
     int value = *(const int *)at;
-    if (value <= 0 || (size_t)value >= field->max)
+    if (value <= 0 || (size_t)value >= field->type->n_texts)
         return NULL;
-    return json_string(field->enum_names[value]);
+    return json_string(field->type->texts[value]);
 }
 
 static json_t *write_struct(const struct field *field, const void *at)
 {
-    json_t *object = write_fields(field->fields, at);
+    json_t *object = write_fields(field->type->fields, at);
     if (json_object_size(object) > 0)
         return object;
     json_decref(object);
@@ -95,7 +95,9 @@ static json_t *write_struct(const struct field *field, const void *at)
 static json_t *write_field(const struct field *field, const char *base)
 {
     const void *at = base + field->offset;
-    switch (field->type) {
+    if (field->capacity > 0)
+        return write_list(field, base);
+    switch (field->type->kind) {
     case FIELD_BOOL:
         return *(const bool *)at ? json_true() : NULL;
     case FIELD_INT:
@@ -120,8 +122,6 @@ static json_t *write_field(const struct field *field, const char *base)
         return write_names(at);
     case FIELD_STRUCT:
         return write_struct(field, at);
-    case FIELD_LIST:
-        return write_list(field, base);
     }
     return NULL;
 }
@@ -129,17 +129,17 @@ static json_t *write_field(const struct field *field, const char *base)
 static json_t *write_fields(const struct field *fields, const void *base)
 {
     json_t *object = json_object();
-    for (const struct field *field = fields; field->name != NULL; field++) {
+    for (const struct field *field = fields; field->key != NULL; field++) {
         json_t *value = write_field(field, base);
         if (value != NULL)
-            json_object_set_new(object, field->name, value);
+            json_object_set_new(object, field->key, value);
     }
     return object;
 }
 
 json_t *view_to_json(const struct view *view, const struct decision *decision)
 {
-    json_t *object = write_fields(view_fields, view);
+    json_t *object = write_fields(view_type->fields, view);
     if (decision == NULL)
         return object;
     json_t *summary = json_object();
@@ -157,7 +157,7 @@ static enum err_code read_fields(const struct field *fields, void *base, const j
 
 static enum err_code type_error(const struct field *field, struct err *err, const char *expected)
 {
-    return err_set(err, ERR_PROTOCOL, "%s: not %s", field->name, expected);
+    return err_set(err, ERR_PROTOCOL, "%s: not %s", field->key, expected);
 }
 
 static enum err_code read_integer(const struct field *field, const json_t *value, int64_t *ret,
@@ -195,8 +195,8 @@ static enum err_code read_enum(const struct field *field, void *at, const json_t
                                struct err *err)
 {
     const char *name = json_string_value(value);
-    for (size_t i = 0; name != NULL && i < field->max; i++)
-        if (strcmp(field->enum_names[i], name) == 0) {
+    for (size_t i = 0; name != NULL && i < field->type->n_texts; i++)
+        if (strcmp(field->type->texts[i], name) == 0) {
             *(int *)at = (int)i;
             return ERR_OK;
         }
@@ -209,7 +209,7 @@ static enum err_code read_text(const struct field *field, void *at, const json_t
     if (!json_is_string(value))
         return type_error(field, err, "a string");
     if (!text_copy(at, field->size, json_string_value(value)))
-        return err_set(err, ERR_LIMIT, "%s: longer than %zu bytes", field->name, field->size - 1);
+        return err_set(err, ERR_LIMIT, "%s: longer than %zu bytes", field->key, field->size - 1);
     return ERR_OK;
 }
 
@@ -233,12 +233,12 @@ static enum err_code read_list(const struct field *field, char *base, const json
     size_t n = json_array_size(value);
     if (!json_is_array(value))
         return type_error(field, err, "a list");
-    if (n > field->max)
-        return err_set(err, ERR_LIMIT, "%s: more than %zu elements", field->name, field->max);
+    if (n > field->capacity)
+        return err_set(err, ERR_LIMIT, "%s: more than %zu elements", field->key, field->capacity);
     for (size_t i = 0; i < n; i++) {
         void *element = base + field->offset + i * field->size;
-        if (read_fields(field->fields, element, json_array_get(value, i), err) != ERR_OK)
-            return err_wrap(err, "%s[%zu]", field->name, i);
+        if (read_fields(field->type->fields, element, json_array_get(value, i), err) != ERR_OK)
+            return err_wrap(err, "%s[%zu]", field->key, i);
     }
     if (field->count_size == sizeof(uint32_t)) {
         uint32_t small = (uint32_t)n;
@@ -256,11 +256,11 @@ static enum err_code read_scalar(const struct field *field, void *at, const json
     enum err_code code = read_integer(field, value, &number, err);
     if (code != ERR_OK)
         return code;
-    if (field->type == FIELD_INT)
+    if (field->type->kind == FIELD_INT)
         *(int *)at = (int)number;
-    else if (field->type == FIELD_UNSIGNED)
+    else if (field->type->kind == FIELD_UNSIGNED)
         *(unsigned *)at = (unsigned)number;
-    else if (field->type == FIELD_U32)
+    else if (field->type->kind == FIELD_U32)
         *(uint32_t *)at = (uint32_t)number;
     else
         *(int64_t *)at = number;
@@ -271,7 +271,9 @@ static enum err_code read_field(const struct field *field, char *base, const jso
                                 struct err *err)
 {
     void *at = base + field->offset;
-    switch (field->type) {
+    if (field->capacity > 0)
+        return read_list(field, base, value, err);
+    switch (field->type->kind) {
     case FIELD_BOOL:
         if (!json_is_boolean(value))
             return type_error(field, err, "true or false");
@@ -297,17 +299,15 @@ static enum err_code read_field(const struct field *field, char *base, const jso
     case FIELD_NAMES:
         return read_names(field, at, value, err);
     case FIELD_STRUCT:
-        return read_fields(field->fields, at, value, err);
-    case FIELD_LIST:
-        return read_list(field, base, value, err);
+        return read_fields(field->type->fields, at, value, err);
     }
     return ERR_OK;
 }
 
 static const struct field *find_field(const struct field *fields, const char *name)
 {
-    for (const struct field *field = fields; field->name != NULL; field++)
-        if (strcmp(field->name, name) == 0)
+    for (const struct field *field = fields; field->key != NULL; field++)
+        if (strcmp(field->key, name) == 0)
             return field;
     return NULL;
 }
@@ -324,8 +324,9 @@ static enum err_code read_fields(const struct field *fields, void *base, const j
         if (field == NULL)
             return err_set(err, ERR_PROTOCOL, "%s: no such field", name);
         enum err_code code = read_field(field, base, json_object_iter_value(iter), err);
+        bool nested = field->type->kind == FIELD_STRUCT && field->capacity == 0;
         if (code != ERR_OK)
-            return field->type == FIELD_STRUCT ? err_wrap(err, "%s", name) : code;
+            return nested ? err_wrap(err, "%s", name) : code;
         iter = json_object_iter_next((json_t *)(uintptr_t)object, iter);
     }
     return ERR_OK;
@@ -337,7 +338,7 @@ enum err_code view_from_json(const json_t *json, struct view *ret_view, struct e
     struct view *view = mem_struct(struct view);
     if (json_is_object(object))
         json_object_del(object, "decision");
-    enum err_code code = read_fields(view_fields, view, object, err);
+    enum err_code code = read_fields(view_type->fields, view, object, err);
     if (code == ERR_OK)
         *ret_view = *view;
     else

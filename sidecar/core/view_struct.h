@@ -1,0 +1,20 @@
+#pragma once
+/*
+ * Each struct of the view is declared as a list of its fields. The same list gives the struct's
+ * members and its JSON in a recorded view (replay/view_fields.c).
+ *
+ *   FIELD(type, name)                  type name;
+ *   TEXT(name, size)                   char name[size];
+ *   LIST(type, name, capacity, count)  size_t count; type name[capacity];
+ *
+ * The JSON key is the field's name, or a string given as a further argument. Keys are public, so a
+ * field that is renamed keeps its old name there.
+ */
+#include <stddef.h>
+
+#define VIEW_FIELD(type, name, ...) type name;
+#define VIEW_TEXT(name, size, ...) char name[size];
+#define VIEW_LIST(type, name, capacity, count, ...)                                                \
+    size_t count;                                                                                  \
+    type name[capacity];
+#define VIEW_MEMBERS(FIELDS) FIELDS(VIEW_FIELD, VIEW_TEXT, VIEW_LIST)
