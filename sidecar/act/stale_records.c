@@ -8,7 +8,6 @@
 #include "cluster/archive_json.h"
 #include "cluster/keys.h"
 #include "sidecar/act/dcs_txn.h"
-#include "sidecar/core/foreign_leader.h"
 
 enum { ATTEMPT_MS = 2000 };
 
@@ -57,7 +56,7 @@ void stale_records_update(struct stale_records *records, const struct view *view
 {
     static const char *const keys[] = { KEY_RELEASE, KEY_RENEWED, KEY_CONFIRMED,
                                         ARCHIVE_LEDGER_KEY };
-    if (!foreign_leader_outdates_records(view) || records->txn != NULL ||
+    if (!view_has_stale_records(view) || records->txn != NULL ||
         mono_before(view->now, records->not_before))
         return;
     const struct archive_ledger ledger =

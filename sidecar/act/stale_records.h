@@ -1,6 +1,6 @@
 #pragma once
 /* Deletes the holder record, the renewal record, the confirmed position and the archive ledger once
- * Patroni leads (core/foreign_leader.h). Patroni maintains none of them. Left in place, they would
+ * Patroni leads. Patroni maintains none of them. Left in place, they would
  * make a standby retain WAL indefinitely, ignore its failsafe acknowledgements, and report a gap in
  * the archive or refuse a promotion later. */
 #include "etcd/kv.h"

@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "sidecar/core/archive_need.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/rules.h"
 
@@ -138,7 +137,7 @@ static bool sync_guarantees_commits(const struct view *view)
 
 bool promotion_await_archive(const struct view *view, struct decision *decision)
 {
-    if (view->pg.state != PG_UP || !view->pg.archive_skipped || !promotion_needs_archive(view))
+    if (view->pg.state != PG_UP || !view->pg.archive_skipped || !view_needs_archive(view))
         return false;
     return set_decision(
         decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
@@ -175,7 +174,7 @@ bool promotion_observe(struct view *view)
 void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
 {
     static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
-    if (view->lease.owns_key && promotion_needs_archive(view) &&
+    if (view->lease.owns_key && view_needs_archive(view) &&
         view->pg.restore_stalled_ms > BLOCKED_MS)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "restore_command does not return, and the archive may have commits that this "

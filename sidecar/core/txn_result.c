@@ -45,3 +45,18 @@ int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_fou
     }
     return revision;
 }
+
+void write_doubt_sent(struct write_doubt *doubt, int64_t compared)
+{
+    *doubt = (struct write_doubt){ .unanswered = true, .compared = compared };
+}
+
+void write_doubt_applied(struct write_doubt *doubt)
+{
+    doubt->unanswered = false;
+}
+
+bool write_doubt_remains(const struct write_doubt *doubt, int64_t revision)
+{
+    return doubt->unanswered && revision == doubt->compared;
+}

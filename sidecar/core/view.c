@@ -2,7 +2,6 @@
 
 #include <string.h>
 
-#include "sidecar/core/archive_need.h"
 #include "sidecar/core/cluster_kind.h"
 
 enum { JUST_PROMOTED_MS = 500, RESTORE_TIMEOUT_MS = 10000 };
@@ -162,6 +161,14 @@ bool view_leader_is_primary(const struct view *view)
            member_role_leads(leader->member.role) && leader->member.state == MEMBER_RUNNING;
 }
 
+/* L7: pgvigil writes the holder record in the transaction that creates the leader key. */
+bool view_has_stale_records(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    return dcs->holder.exists && dcs->holder.mod_revision < dcs->leader_create_revision &&
+           view_leader_is_primary(view);
+}
+
 bool view_pre_promote_failed(const struct view *view)
 {
     struct mono failed_at = view->memory.pre_promote_failed_at;
@@ -241,9 +248,31 @@ const struct peer *view_ready_successor(const struct view *view)
     return best;
 }
 
+/* This member is known to have every commit in three cases: as a standby leader it has waited for
+ * all WAL (core/promotion.h), /sync named it (S1, S7), or the leader handed over to it in a
+ * switchover. A request that the leader never carried out proves nothing. */
+static bool has_all_commits(const struct view *view)
+{
+    const struct promotion_memory *memory = &view->memory.promotion;
+    const struct failover_request *request = &view->dcs.failover;
+    if (memory->cleared_for != 0)
+        return memory->complete;
+    if (sync_in_force(&view->dcs.sync))
+        return !memory->outside_sync;
+    return request->exists && !request->scheduled && !memory->no_handover &&
+           request->leader[0] != '\0' && strcmp(request->candidate, view->self) == 0;
+}
+
+bool view_needs_archive(const struct view *view)
+{
+    bool races = view->dcs.loaded && !view->dcs.leader_exists && view->pg.state == PG_UP;
+    return (view->lease.owns_key || races) && view_needs_promotion(view) &&
+           !view->requests.accept_loss && !has_all_commits(view);
+}
+
 bool view_restore_stalled(const struct view *view)
 {
-    if (promotion_needs_archive(view)) /* I2 */
+    if (view_needs_archive(view)) /* I2 */
         return false;
     if (view->lease.owns_key && cluster_kind(view)->leader_is_primary)
         return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;

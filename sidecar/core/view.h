@@ -247,6 +247,8 @@ bool view_may_reacquire(const struct view *view);
 const struct peer *view_peer(const struct view *view, const char *name); /* NULL when unknown */
 /* Another member holds the leader key and runs as primary or standby leader. */
 bool view_leader_is_primary(const struct view *view);
+/* A Patroni member runs as primary, and the last pgvigil leader's records are still in etcd. */
+bool view_has_stale_records(const struct view *view);
 /*
  * Returns the member to take a base backup from. Members tagged `clonefrom` that stream on the
  * leader's timeline are preferred: the one named by `replicatefrom`, or else the most advanced. If
@@ -279,5 +281,7 @@ int64_t view_just_promoted_left_ms(const struct view *view);
 /* The peer appears able to take over at once. In synchronous mode, it must be in /sync. */
 bool view_peer_is_ready(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
+/* I2: this member may be promoted next, and the archive may have commits that it lacks. */
+bool view_needs_archive(const struct view *view);
 /* restore_command has blocked recovery for so long that a restart without it is due. */
 bool view_restore_stalled(const struct view *view);

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "sidecar/core/archive_need.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/op.h"
@@ -30,7 +29,7 @@ static void end_bypass_if_due(struct postgres *postgres, struct view *view, bool
 {
     struct restore_watch *watch = &postgres->restore;
     if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->bypass_ends_at) &&
-        !promotion_needs_archive(view))
+        !view_needs_archive(view))
         return;
     watch->returning = true;
     log_info("restore_command is enabled again");
@@ -50,8 +49,7 @@ static void update_repository_use(struct postgres *postgres, struct view *view, 
     bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
                     view->pg.state != PG_UP && postgres->scan.result.dir.backup_label;
     bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
-    bool behind =
-        may_promote && promotion_needs_archive(view) && view->pg.position < view->dcs.optime;
+    bool behind = may_promote && view_needs_archive(view) && view->pg.position < view->dcs.optime;
     bool lacks = view->pg.wal_missing || view->tags.nostream || restored || behind;
     bool wanted = (watch->from_repository || lacks) && !healthy;
     if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)

@@ -6,8 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/alarm_change.h"
-#include "sidecar/core/alarm_conditions.h"
+#include "sidecar/core/alarms.h"
 #include "sidecar/core/remote.h"
 
 enum { REFUSED_MS = 2000 };

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "sidecar/core/archive_need.h"
 #include "sidecar/core/replay_stall.h"
 #include "tests/sim/sim.h"
 
@@ -117,7 +116,7 @@ static void follow_archive(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct pg_view *pg = &node->view.pg;
-    bool needed = promotion_needs_archive(&node->view);
+    bool needed = view_needs_archive(&node->view);
     if (needed || (pg->state == PG_UP && (pg->streaming || !pg->in_recovery)))
         node->bypasses_archive = false;
     if (needed && pg->restore_stalled_ms > 0)

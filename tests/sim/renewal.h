@@ -7,7 +7,6 @@
 #include "sidecar/core/dcs_step.h"
 #include "sidecar/core/failsafe_rounds.h"
 #include "sidecar/core/txn_result.h"
-#include "sidecar/core/write_doubt.h"
 #include "tests/sim/dcs_request.h"
 
 /* `applied` is meaningful with ERR_OK. */

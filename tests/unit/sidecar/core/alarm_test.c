@@ -1,6 +1,5 @@
 /* When alarms are raised and announced. */
-#include "sidecar/core/alarm_change.h"
-#include "sidecar/core/alarm_conditions.h"
+#include "sidecar/core/alarms.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 

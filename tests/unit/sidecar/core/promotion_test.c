@@ -4,7 +4,6 @@
 #include <check.h>
 
 #include "../../support/view_stub.h"
-#include "sidecar/core/archive_need.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/remote.h"
 
@@ -79,7 +78,7 @@ START_TEST(a_lost_remote_is_not_waited_for)
     view.drain.remote = REMOTE_UNREACHABLE;
     ck_assert(promotion_observe(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
-    ck_assert(promotion_needs_archive(&view));
+    ck_assert(view_needs_archive(&view));
 }
 END_TEST
 
@@ -148,7 +147,7 @@ START_TEST(a_standby_may_become_consistent_without_the_archive)
 {
     view_of_leaderless(&view);
     view.dcs.sync = (struct sync_state){ .exists = false };
-    ck_assert(promotion_needs_archive(&view));
+    ck_assert(view_needs_archive(&view));
     view.pg.state = PG_STARTING;
     view.pg.restore_stalled_ms = 60000;
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
@@ -176,7 +175,7 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
     view.pg.in_recovery = true;
     view.memory = memory;
     (void)promotion_observe(&view);
-    ck_assert(promotion_needs_archive(&view) == (_i == 1));
+    ck_assert(view_needs_archive(&view) == (_i == 1));
 }
 END_TEST
 
@@ -192,12 +191,12 @@ START_TEST(only_a_completed_handover_skips_the_archive)
     view.dcs.holder.released = _i == 0 || _i == 3;
     view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);
     (void)promotion_observe(&view);
-    ck_assert(promotion_needs_archive(&view) == (_i != 0));
+    ck_assert(view_needs_archive(&view) == (_i != 0));
 
     view.lease.owns_key = view.dcs.leader_exists = true;
     view.dcs.holder.released = false;
     (void)promotion_observe(&view);
-    ck_assert(promotion_needs_archive(&view) == (_i != 0));
+    ck_assert(view_needs_archive(&view) == (_i != 0));
 }
 END_TEST
 

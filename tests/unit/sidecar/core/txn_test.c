@@ -394,6 +394,20 @@ START_TEST(an_earlier_attempt_is_recognised_by_all_its_writes)
 }
 END_TEST
 
+START_TEST(a_response_or_another_revision_ends_the_doubt)
+{
+    struct write_doubt doubt = { 0 };
+    ck_assert(!write_doubt_remains(&doubt, 0));
+    write_doubt_sent(&doubt, 0);
+    ck_assert(write_doubt_remains(&doubt, 0));
+    ck_assert(!write_doubt_remains(&doubt, 7));
+    write_doubt_sent(&doubt, 7);
+    ck_assert(write_doubt_remains(&doubt, 7));
+    write_doubt_applied(&doubt);
+    ck_assert(!write_doubt_remains(&doubt, 7));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("txn");
@@ -414,6 +428,7 @@ int main(void)
     tcase_add_test(tcase, a_take_in_doubt_revokes_the_lease);
     tcase_add_test(tcase, attempts_end_at_the_deadline);
     tcase_add_test(tcase, an_earlier_attempt_is_recognised_by_all_its_writes);
+    tcase_add_test(tcase, a_response_or_another_revision_ends_the_doubt);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

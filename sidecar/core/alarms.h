@@ -1,8 +1,12 @@
 #pragma once
-/* Decides when an alarm is logged and recorded as an event, so that a retry loop or a changing
- * counter does not flood either. */
+/* Raises the alarms that depend only on the view and the decision. Decides when an alarm is logged
+ * and recorded as an event, so that a retry loop or a changing counter does not flood either. */
 #include "base/instant.h"
 #include "cluster/alarm.h"
+#include "sidecar/core/decide.h"
+
+void alarms_from_view(struct alarms *alarms, const struct view *view,
+                      const struct decision *decision);
 
 struct alarm_history {
     struct alarms announced;

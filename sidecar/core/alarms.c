@@ -1,9 +1,12 @@
-#include "sidecar/core/alarm_conditions.h"
+#include "sidecar/core/alarms.h"
 
+#include "base/text.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/replay_stall.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/sync.h"
+
+enum { DEBOUNCE_MS = 3000 };
 
 void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
@@ -27,4 +30,21 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
             alarms, ALARM_SYNC_STALLED,
             "commits are waiting for standby %s, which is not confirming WAL; check its node, disk and network",
             stalled->member.name);
+}
+
+enum alarm_change alarm_change(struct alarm_history *history, const struct alarms *alarms,
+                               enum alarm_code code, struct mono now)
+{
+    bool active = alarm_active(alarms, code);
+    if (active != history->active[code])
+        history->changed_at[code] = now;
+    history->active[code] = active;
+    if (text_equal_ignoring_numbers(history->announced.message[code], alarms->message[code]))
+        return ALARM_CHANGE_NONE;
+    /* A failed operation usually succeeds on the next attempt, and a cleared alarm may return. */
+    bool transient = !active || code == ALARM_OPERATION_FAILED;
+    if (transient && mono_diff(now, history->changed_at[code]) < DEBOUNCE_MS)
+        return ALARM_CHANGE_NONE;
+    (void)text_copy(history->announced.message[code], ALARM_TEXT_MAX, alarms->message[code]);
+    return active ? ALARM_CHANGE_RAISED : ALARM_CHANGE_CLEARED;
 }
