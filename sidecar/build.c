@@ -11,7 +11,6 @@
 #include "sidecar/act/history_key.h"
 #include "sidecar/config/tls_files.h"
 #include "sidecar/etcd_member/etcd_argv.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/sidecar_internal.h"
 
 enum { DEAD_PEER_MS = 5000 };
@@ -160,7 +159,7 @@ static bool history_value(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
     size_t max = (size_t)live_settings_get(sidecar->settings)->max_timelines_history;
-    const char *file = probe_history_file(sidecar->postgres->probe);
+    const char *file = probe_history_file(postgres_server(sidecar->postgres)->probe);
     history_key_value(sidecar->cluster, &sidecar->view, file, max, to);
     return true;
 }
@@ -219,7 +218,7 @@ static void build_postgres(struct sidecar *sidecar)
         .stale = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
-    sidecar->pooler_role = pooler_role_new(sidecar->postgres);
+    sidecar->pooler_role = pooler_role_new(postgres_server(sidecar->postgres));
     sidecar->confirmed = confirmed_key_new();
     sidecar->remote_key = remote_key_new(sidecar->loop, sidecar->etcd, sidecar->cluster);
     sidecar->stale_records = stale_records_new(sidecar->loop, sidecar->etcd, sidecar->cluster);

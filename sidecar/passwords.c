@@ -29,7 +29,7 @@ void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config)
     if (config != sidecar->config)
         keep_rest_passwords(sidecar->config, config, loop_now(sidecar->loop));
     if (sidecar->postgres != NULL) {
-        passwords_update_config(sidecar->postgres, config);
+        passwords_update_config(postgres_passwords(sidecar->postgres), config);
         failsafe_round_set_login(sidecar->failsafe, ctl->username, ctl->password,
                                  ctl->previous_password);
     }

@@ -11,7 +11,6 @@
 #include "settings/parameters.h"
 #include "sidecar/backup/mailbox.h"
 #include "sidecar/core/archive_clock.h"
-#include "sidecar/postgres/context.h"
 #include "json/json.h"
 
 enum { STUCK_S = 10 }; /* archive lag from which pgvigil-backup checks the repository more often */
@@ -19,6 +18,7 @@ enum { STUCK_S = 10 }; /* archive lag from which pgvigil-backup checks the repos
 struct backups {
     struct loop *loop;
     struct postgres *pg;
+    const struct pg_server *server;
     struct publish *publish;
     const struct view *view;
     struct mailbox *mailbox; /* NULL: not enabled */
@@ -129,7 +129,7 @@ json_t *backups_report(const struct backups *backups)
 
 static void add_isolation_alarm(const struct backups *backups, struct alarms *alarms)
 {
-    const struct settings *settings = backups->pg->parts.settings;
+    const struct settings *settings = backups->server->settings;
     bool archives = parameters_find(settings->parameters, "archive_command") != NULL ||
                     parameters_find(settings->parameters, "archive_library") != NULL;
     if (!settings->isolated || !view_self_leads(backups->view) ||
@@ -216,16 +216,16 @@ static json_t *history_of(const struct backups *backups)
 
 static void send_instructions(struct backups *backups)
 {
-    const struct pg_paths *paths = &backups->pg->paths;
+    const struct pg_paths *paths = &backups->server->paths;
     if (backups->role == NULL)
         return;
     mailbox_set_instructions(
         backups->mailbox,
         json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*}", "archive_stuck",
-                  archiver_lag_s(backups->pg->archiver) >= STUCK_S, "role", backups->role,
+                  archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role", backups->role,
                   "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
                   "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
-                  backups->pg->parts.config->postgresql.superuser.username, "request",
+                  backups->server->config->postgresql.superuser.username, "request",
                   backups->request, "history", history_of(backups)));
 }
 
@@ -240,7 +240,8 @@ static void on_polled(void *arg)
     make_report(backups);
     json_t *foreign = json_object_get(backups->report, "foreign_timeline");
     if (foreign != NULL)
-        archiver_set_foreign_timeline(backups->pg->archiver, (uint32_t)json_integer_value(foreign));
+        archiver_set_foreign_timeline(postgres_archiver(backups->pg),
+                                      (uint32_t)json_integer_value(foreign));
     publish_completion(backups);
 }
 
@@ -248,7 +249,7 @@ static const char *find_misconfiguration(const struct backups *backups)
 {
     const char *name;
     json_t *value;
-    json_object_foreach (backups->pg->parts.settings->parameters, name, value)
+    json_object_foreach (backups->server->settings->parameters, name, value)
         if (!json_is_null(value) &&
             (strcasecmp(name, "archive_command") == 0 || strcasecmp(name, "archive_library") == 0))
             return "no backups are taken because postgresql.parameters sets archive_command or "
@@ -280,7 +281,7 @@ static void set_role(struct backups *backups, bool primary)
 static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_size)
 {
     const struct pg_view *pg = &backups->view->pg;
-    const char *name = backups->pg->parts.settings->archive_ignore_before;
+    const char *name = backups->server->settings->archive_ignore_before;
     struct wal_file file;
     lsn_t end = LSN_NONE;
     if (name == NULL || !wal_file_parse(name, segment_size, &file))
@@ -295,7 +296,7 @@ static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_si
 static void update_archive_progress(struct backups *backups, const struct archive_ledger *ledger)
 {
     const struct view *view = backups->view;
-    uint64_t size = backups->pg->scan.result.control.segment_size;
+    uint64_t size = postgres_segment_size(backups->pg);
     int64_t age_ms = mono_diff(view->now, postgres_facts(backups->pg)->answered_at);
     if (size == 0)
         return;
@@ -312,7 +313,7 @@ static void update_archive_progress(struct backups *backups, const struct archiv
 void backups_update(struct backups *backups)
 {
     const struct view *view = backups->view;
-    const struct config_backup *config = &backups->pg->parts.config->backup;
+    const struct config_backup *config = &backups->server->config->backup;
     if (!config->enabled) {
         backups->mailbox = mailbox_free(backups->mailbox);
         json_decref(take(backups->report));
@@ -326,10 +327,9 @@ void backups_update(struct backups *backups)
     if (!view->dcs.loaded || view->dcs.initialize == 0)
         return;
     /* E7: without a role, pgvigil-backup does not even read the repository. */
-    if (backups->role == NULL &&
-        (backups->pg->parts.settings->isolated || !view->dcs.config_exists))
+    if (backups->role == NULL && (backups->server->settings->isolated || !view->dcs.config_exists))
         return;
-    const struct archive_ledger *ledger = archiver_ledger(backups->pg->archiver);
+    const struct archive_ledger *ledger = archiver_ledger(postgres_archiver(backups->pg));
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
                  view->pg.system_id == view->dcs.initialize;
     bool follows = view_other_leads(view) || view->pg.state == PG_STOPPING ||
@@ -370,7 +370,7 @@ static void on_request(void *arg, const struct api_control_request *request,
     auto_json json_t *body = json_deep_copy(request->body);
     if (backups->mailbox == NULL)
         api_pending_reply(pending, 404, BACKUP_DISABLED);
-    else if (backups->pg->parts.settings->isolated)
+    else if (backups->server->settings->isolated)
         api_pending_reply(pending, 412, "no backups are taken while the setting isolated is on");
     else if (backup_blocker(backups) != NULL)
         api_pending_reply(pending, 412, backup_blocker(backups));
@@ -392,6 +392,7 @@ struct backups *backups_new(struct loop *loop, struct postgres *postgres, struct
 {
     struct backups *backups = mem_struct(struct backups);
     *backups = (struct backups){ .loop = loop, .pg = postgres, .publish = publish, .view = view };
+    backups->server = postgres_server(postgres);
     return backups;
 }
 

@@ -3,23 +3,17 @@
  * at each start of the server, and its address becomes local_host. postgresql.conf records it, so
  * neither a connection nor a restarted sidecar needs DNS. Until the address is known, local_host is
  * the name, and sessions fail without a DNS lookup. */
-#include <stdbool.h>
+#include "sidecar/postgres/server.h"
 
-#include "base/limits.h"
+struct listen_name;
 
-struct postgres;
+/* Keeps the address in server->paths. `moved` is called when a lookup has changed it. */
+struct listen_name *listen_name_new(struct pg_server *server, loop_fn *moved, void *arg);
+void listen_name_free(struct listen_name *listen);
 
-struct listen_name {
-    char name[LIMIT_URL];    /* "": the configuration has an address */
-    char address[LIMIT_URL]; /* result of the last lookup of `name`; "": none yet */
-    struct own_address *lookup;
-    bool starting; /* the lookup is for a server that this process starts */
-    bool warned;
-};
-
-/* Call after pg_paths_set_address. `starting` means that a server is about to start, and will
- * resolve the name itself. */
-void listen_name_resolve(struct postgres *postgres, bool starting);
+/* Takes the configured address, because a server is about to start. */
+void listen_name_starting(struct listen_name *listen);
+/* Takes the address that postgresql.conf has recorded, where it applies. */
+void listen_name_load(struct listen_name *listen, const struct conf_state *recorded);
 /* The host for a program that connects to the local server, and may check its certificate. */
-const char *listen_name_host(const struct postgres *postgres);
-void listen_name_end(struct postgres *postgres);
+const char *listen_name_host(const struct listen_name *listen);

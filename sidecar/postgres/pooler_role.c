@@ -4,7 +4,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/pooler.h"
-#include "sidecar/postgres/context.h"
 
 enum { QUERY_MS = 5000, RETRY_MS = 5000 };
 
@@ -36,7 +35,7 @@ static const char setup_sql[] =
     "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
 
 struct pooler_role {
-    struct postgres *postgres;
+    const struct pg_server *server;
     struct session *session;
     char *password; /* being set or already set; NULL: this member has nothing to do */
     bool ready;
@@ -48,7 +47,7 @@ static void query(struct pooler_role *role, const char *sql, session_done_fn *do
 {
     const struct session_query query = {
         .sql = sql,
-        .deadline = mono_add(loop_now(role->postgres->parts.loop), QUERY_MS),
+        .deadline = mono_add(loop_now(role->server->loop), QUERY_MS),
         .done = done,
         .arg = role,
     };
@@ -58,7 +57,7 @@ static void query(struct pooler_role *role, const char *sql, session_done_fn *do
 static void finish_setup(struct pooler_role *role, const char *failure)
 {
     role->ready = failure == NULL;
-    role->retry_at = mono_add(loop_now(role->postgres->parts.loop), RETRY_MS);
+    role->retry_at = mono_add(loop_now(role->server->loop), RETRY_MS);
     if (role->ready)
         log_info("pooler: set up the role " POOLER_ROLE);
     else if (!role->warned)
@@ -67,7 +66,7 @@ static void finish_setup(struct pooler_role *role, const char *failure)
                  failure);
     role->warned = !role->ready;
     session_close(role->session);
-    postgres_notify_changed(role->postgres);
+    pg_server_changed(role->server);
 }
 
 static void on_setup_done(void *arg, const struct session_answer *answer)
@@ -97,11 +96,11 @@ void pooler_role_update(struct pooler_role *role, const struct view *view)
 {
     bool leads = view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view) &&
                  view->dcs.config_exists;
-    const char *wanted = leads ? role->postgres->parts.config->pooler_password : NULL;
+    const char *wanted = leads ? role->server->config->pooler_password : NULL;
     if (!text_equal(wanted, role->password)) {
         session_close(role->session);
         free(role->password);
-        *role = (struct pooler_role){ role->postgres, role->session, mem_strdup(wanted) };
+        *role = (struct pooler_role){ role->server, role->session, mem_strdup(wanted) };
     }
     if (wanted != NULL && !role->ready && !session_busy(role->session) &&
         !view_just_promoted(view) && !mono_before(view->now, role->retry_at))
@@ -113,11 +112,11 @@ bool pooler_role_ready(const struct pooler_role *role)
     return role->ready;
 }
 
-struct pooler_role *pooler_role_new(struct postgres *postgres)
+struct pooler_role *pooler_role_new(const struct pg_server *server)
 {
     struct pooler_role *role = mem_struct(struct pooler_role);
-    role->postgres = postgres;
-    role->session = maintenance_session(postgres, "-c statement_timeout=4000");
+    role->server = server;
+    role->session = pg_server_session(server, "-c statement_timeout=4000");
     return role;
 }
 

@@ -4,12 +4,11 @@
  * happens. */
 #include <stdbool.h>
 
-#include "sidecar/core/view.h"
+#include "sidecar/postgres/server.h"
 
-struct postgres;
 struct pooler_role;
 
-struct pooler_role *pooler_role_new(struct postgres *postgres);
+struct pooler_role *pooler_role_new(const struct pg_server *server);
 void pooler_role_free(struct pooler_role *role);
 
 /* Call once per cycle. */

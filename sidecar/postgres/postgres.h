@@ -15,6 +15,7 @@
 #include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
 #include "sidecar/guard_client/guard_client.h"
+#include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/probe/facts.h"
 #include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/storage/archiver.h"
@@ -56,6 +57,10 @@ void postgres_fill_view(struct postgres *postgres, struct view *view);
 const struct pg_facts *postgres_facts(const struct postgres *postgres);
 
 const struct alarms *postgres_alarms(const struct postgres *postgres);
+const struct pg_server *postgres_server(const struct postgres *postgres);
+/* The size of a WAL segment according to the last scan; 0: not known. */
+uint64_t postgres_segment_size(const struct postgres *postgres);
+struct passwords *postgres_passwords(const struct postgres *postgres);
 struct archiver *postgres_archiver(const struct postgres *postgres);
 struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
 void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage);
@@ -71,6 +76,3 @@ void postgres_set_busy(struct postgres *postgres, bool busy);
 
 /* Calls slots_expire_now for the replication slot of `member`. */
 bool postgres_drop_slot(struct postgres *postgres, const char *member);
-
-/* Rescans the data directory and pg_control, after they were changed while the server is down. */
-void postgres_data_changed(struct postgres *postgres);

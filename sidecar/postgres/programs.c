@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "base/log.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/version.h"
 
 /* Prints the listing that version_choose parses. The directories are those of Debian, RHEL, Alpine,
@@ -16,24 +15,24 @@ static const char list_installations[] =
     " /usr/lib/postgresql[0-9]*/bin /usr/local/pgsql/bin /opt/bitnami/postgresql/bin;"
     " do case :$PATH: in *:\"$d\":*) ;; *) show other \"$d\";; esac; done; exit 0";
 
-struct tool_spec programs_lookup(const struct postgres *postgres)
+struct tool_spec programs_lookup(const struct pg_server *server)
 {
     static const char *const search[] = { "-c", list_installations, NULL };
     static const char *const version[] = { "--version", NULL };
-    if (tools_is_configured(postgres->tools))
+    if (tools_is_configured(server->tools))
         return (struct tool_spec){ .program = "postgres", .args = version };
     return (struct tool_spec){ .program = "/bin/sh", .args = search };
 }
 
-enum err_code programs_store_lookup(struct postgres *postgres, const struct tool_result *result,
-                                    int major, struct err *err)
+enum err_code programs_store_lookup(const struct pg_server *server,
+                                    const struct tool_result *result, int major, struct err *err)
 {
     struct installation found;
-    enum err_code code = tool_check_result(result, programs_lookup(postgres).program, err);
+    enum err_code code = tool_check_result(result, programs_lookup(server).program, err);
     if (code != ERR_OK)
         return code;
-    if (tools_is_configured(postgres->tools)) {
-        postgres->binary_version = version_parse(result->output);
+    if (tools_is_configured(server->tools)) {
+        tools_set_version(server->tools, version_parse(result->output));
         return ERR_OK;
     }
     if (!version_choose(result->output, major, &found))
@@ -41,25 +40,25 @@ enum err_code programs_store_lookup(struct postgres *postgres, const struct tool
             err, ERR_NOT_FOUND,
             "found no PostgreSQL programs in PATH or the usual directories; install "
             "PostgreSQL, or set postgresql.bin_dir (Helm: postgres.binDir) to their directory");
-    if (strcmp(found.bin_dir, tools_bin_dir(postgres->tools)) != 0)
+    if (strcmp(found.bin_dir, tools_bin_dir(server->tools)) != 0)
         log_info("found PostgreSQL %d.%d in %s", version_major(found.version),
                  found.version % 10000, found.bin_dir);
-    tools_set_bin_dir(postgres->tools, found.bin_dir);
-    postgres->binary_version = found.version;
+    tools_set_bin_dir(server->tools, found.bin_dir);
+    tools_set_version(server->tools, found.version);
     return ERR_OK;
 }
 
-bool programs_match_version(const struct postgres *postgres, int major)
+bool programs_match_version(const struct pg_server *server, int major)
 {
-    int version = postgres->binary_version;
+    int version = tools_version(server->tools);
     return version != 0 && (major == 0 || version_major(version) == major);
 }
 
-enum err_code programs_check(struct postgres *postgres, int major, const char *owner,
+enum err_code programs_check(const struct pg_server *server, int major, const char *owner,
                              struct err *err)
 {
-    if (postgres->binary_version == 0 || programs_match_version(postgres, major)) {
-        alarm_clear(&postgres->alarms, ALARM_VERSION_MISMATCH);
+    if (tools_version(server->tools) == 0 || programs_match_version(server, major)) {
+        alarm_clear(server->alarms, ALARM_VERSION_MISMATCH);
         return ERR_OK;
     }
     err_set(
@@ -67,8 +66,8 @@ enum err_code programs_check(struct postgres *postgres, int major, const char *o
         "%s has PostgreSQL version %d, but the programs in %.120s are version %d; no data was "
         "changed. Restore the PostgreSQL %d image (helm rollback) or packages%s. Until then, do "
         "not delete the primary's pod",
-        owner, major, tools_bin_dir(postgres->tools), version_major(postgres->binary_version),
-        major, tools_is_configured(postgres->tools) ? ", or correct postgresql.bin_dir" : "");
-    alarm_raise(&postgres->alarms, ALARM_VERSION_MISMATCH, "%s", err->text);
+        owner, major, tools_bin_dir(server->tools), version_major(tools_version(server->tools)),
+        major, tools_is_configured(server->tools) ? ", or correct postgresql.bin_dir" : "");
+    alarm_raise(server->alarms, ALARM_VERSION_MISMATCH, "%s", err->text);
     return ERR_REFUSED;
 }

@@ -4,19 +4,39 @@
 #include <string.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/processes.h"
-#include "sidecar/postgres/steps/op.h"
 
 enum { PROMOTING_MS = 200, IDLE_MS = 2000, CHECK_TIMEOUT_MS = 2000, BYPASS_MS = 30000 };
+
+struct restore_watch {
+    const struct pg_server *server;
+    struct pg_conf *conf;
+    struct upstream *upstream;
+    const struct archiver *archiver;
+    const struct scan_result *found;
+
+    struct tool_call *tool;
+    struct mono check_at;
+    bool promoting;
+    lsn_t replayed;
+    long pid;          /* of the running command; 0: none */
+    struct mono since; /* when it was first seen */
+    int64_t stalled_ms;
+    struct conf_archive archive;
+    struct mono bypass_ends_at; /* when to end the bypass if it has not helped */
+    bool returning; /* restore_command is enabled again, but the server is not reloaded yet */
+    bool needed;    /* a bypass did not help: do not repeat it, except to promote */
+    bool ledger_read;
+};
 
 /* A promotion runs restore_command several times, so during one the stall time accumulates across
  * those runs until replay advances. */
 static void on_restore_command_checked(void *arg, const struct tool_result *result)
 {
-    struct postgres *postgres = arg;
-    struct restore_watch *watch = &postgres->restore;
-    struct mono now = loop_now(postgres->parts.loop);
+    struct restore_watch *watch = arg;
+    struct mono now = loop_now(watch->server->loop);
     long pid = strtol(result->output + strcspn(result->output, "0123456789"), NULL, 10);
     watch->tool = tool_call_free(watch->tool);
     if (pid == 0 || watch->pid == 0 || (pid != watch->pid && !watch->promoting))
@@ -25,67 +45,64 @@ static void on_restore_command_checked(void *arg, const struct tool_result *resu
     watch->stalled_ms = mono_diff(now, watch->since);
 }
 
-static void end_bypass_if_due(struct postgres *postgres, struct view *view, bool healthy)
+static void end_bypass_if_due(struct restore_watch *watch, struct view *view, bool healthy)
 {
-    struct restore_watch *watch = &postgres->restore;
     if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->bypass_ends_at) &&
         !view_needs_archive(view))
         return;
     watch->returning = true;
     log_info("restore_command is enabled again");
-    watch->bypassed = false;
+    watch->archive.bypassed = false;
+    conf_set_archive(watch->conf, watch->archive);
     watch->needed = !healthy;
     view->pg.wal_missing = false; /* the archive may have it */
-    upstream_reset(postgres);
-    conf_compare(postgres);
+    upstream_reset(watch->upstream);
+    conf_compare(watch->conf);
 }
 
 /* Recovery reads the backup repository only while the upstream lacks the WAL that comes next, or if
  * this member may be promoted without WAL that the last leader has reported (I2). */
-static void update_repository_use(struct postgres *postgres, struct view *view, bool healthy)
+static void update_repository_use(struct restore_watch *watch, struct view *view, bool healthy)
 {
-    struct restore_watch *watch = &postgres->restore;
     /* A backup that was restored without a leader has no other way to become consistent. */
     bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
-                    view->pg.state != PG_UP && postgres->scan.result.dir.backup_label;
+                    view->pg.state != PG_UP && watch->found->dir.backup_label;
     bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
     bool behind = may_promote && view_needs_archive(view) && view->pg.position < view->dcs.optime;
     bool lacks = view->pg.wal_missing || view->tags.nostream || restored || behind;
-    bool wanted = (watch->from_repository || lacks) && !healthy;
-    if (!postgres->parts.config->backup.enabled || wanted == watch->from_repository)
+    bool wanted = (watch->archive.from_repository || lacks) && !healthy;
+    if (!watch->server->config->backup.enabled || wanted == watch->archive.from_repository)
         return;
-    watch->from_repository = wanted;
+    watch->archive.from_repository = wanted;
+    conf_set_archive(watch->conf, watch->archive);
     if (wanted) {
         watch->returning = true;
         log_info("fetching the missing WAL from the backup repository");
         view->pg.wal_missing = false;
-        upstream_reset(postgres);
+        upstream_reset(watch->upstream);
     }
-    conf_compare(postgres);
+    conf_compare(watch->conf);
 }
 
 /* Tracks the newest timeline in the archive ledger. Until the leader has archived its history file,
  * the latest one in the archive may belong to another cluster. */
-static void update_newest_timeline(struct postgres *postgres)
+static void update_newest_timeline(struct restore_watch *watch)
 {
-    struct restore_watch *watch = &postgres->restore;
-    const struct archive_ledger *ledger = archiver_known_ledger(postgres->archiver);
-    if (ledger == NULL ||
-        (watch->ledger_read && (ledger->tli == watch->newest_timeline || ledger->history_pending)))
+    const struct archive_ledger *ledger = archiver_known_ledger(watch->archiver);
+    if (ledger == NULL || (watch->ledger_read && (ledger->tli == watch->archive.newest_timeline ||
+                                                  ledger->history_pending)))
         return;
     watch->ledger_read = true;
-    watch->newest_timeline = ledger->tli;
-    if (watch->from_repository)
-        conf_compare(postgres);
+    watch->archive.newest_timeline = ledger->tli;
+    conf_set_archive(watch->conf, watch->archive);
+    if (watch->archive.from_repository)
+        conf_compare(watch->conf);
 }
 
-/* The first start can come before the ledger is read, and PostgreSQL keeps any history file that it
- * has fetched. */
-void restore_watch_update(struct postgres *postgres, struct view *view)
+void restore_watch_update(struct restore_watch *watch, struct view *view)
 {
-    struct restore_watch *watch = &postgres->restore;
     const struct pg_view *pg = &view->pg;
-    const struct probe_state *probe = probe_state(postgres->probe);
+    const struct probe_state *probe = probe_state(watch->server->probe);
     lsn_t replayed = probe->facts.replayed;
     bool streams = pg->streaming && probe->not_streaming_since.ms == MONO_NEVER.ms;
     bool healthy = pg->state == PG_UP && (!pg->in_recovery || streams);
@@ -102,33 +119,52 @@ void restore_watch_update(struct postgres *postgres, struct view *view)
     watch->promoting = promoting;
     watch->needed &= !healthy;
     watch->check_at = mono_min(watch->check_at, mono_add(view->now, interval_ms));
-    watch->returning &= postgres->compare != NULL || postgres->writing || pg->pending_reload;
-    update_newest_timeline(postgres);
-    update_repository_use(postgres, view, healthy);
-    if (watch->bypassed)
-        end_bypass_if_due(postgres, view, healthy);
-    view->pg.archive_skipped = watch->bypassed || watch->returning;
+    watch->returning &= conf_busy(watch->conf) || pg->pending_reload;
+    update_newest_timeline(watch);
+    update_repository_use(watch, view, healthy);
+    if (watch->archive.bypassed)
+        end_bypass_if_due(watch, view, healthy);
+    view->pg.archive_skipped = watch->archive.bypassed || watch->returning;
     bool only_source = remote_is_source(view) && !view->policy.remote_streams;
     if ((watch->needed && !watch->promoting) || only_source)
         return;
     view->pg.restore_stalled_ms = watch->stalled_ms;
-    if (mono_before(view->now, watch->check_at) || tools_busy(postgres->tools))
+    if (mono_before(view->now, watch->check_at) || tools_busy(watch->server->tools))
         return;
     watch->check_at = mono_add(view->now, interval_ms);
-    if (!postgres_reads_archive(postgres))
+    if (!conf_reads_archive(watch->conf))
         return;
-    const char *const args[] = { "-c", FIND_RESTORE_COMMAND, postgres->paths.data, NULL };
-    watch->tool = tools_run(postgres->tools,
+    const char *const args[] = { "-c", FIND_RESTORE_COMMAND, watch->server->paths.data, NULL };
+    watch->tool = tools_run(watch->server->tools,
                             &(struct tool_spec){ .program = "/bin/sh",
                                                  .args = args,
                                                  .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
                                                  .done = on_restore_command_checked,
-                                                 .arg = postgres });
+                                                 .arg = watch });
 }
 
-void pg_bypass_archive(struct pg_op *op)
+void restore_watch_bypass(struct restore_watch *watch)
 {
-    op->pg->restore.bypassed = true;
-    op->pg->restore.bypass_ends_at = mono_add(loop_now(op->pg->parts.loop), BYPASS_MS);
-    op_done(op);
+    watch->archive.bypassed = true;
+    conf_set_archive(watch->conf, watch->archive);
+    watch->bypass_ends_at = mono_add(loop_now(watch->server->loop), BYPASS_MS);
+}
+
+struct restore_watch *restore_watch_new(const struct pg_server *server, struct pg_conf *conf,
+                                        struct upstream *upstream, const struct archiver *archiver,
+                                        const struct scan_result *found)
+{
+    struct restore_watch *watch = mem_struct(struct restore_watch);
+    *watch = (struct restore_watch){ server, conf, upstream, archiver, found };
+    /* The first start can come before the ledger is read, and PostgreSQL keeps any history file
+     * that it has fetched. */
+    watch->archive.newest_timeline = 1;
+    conf_set_archive(conf, watch->archive);
+    return watch;
+}
+
+void restore_watch_free(struct restore_watch *watch)
+{
+    tool_call_free(watch->tool);
+    free(watch);
 }

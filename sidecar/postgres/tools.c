@@ -46,6 +46,7 @@ struct tools {
     bool configured; /* bin_dir or bin_name was set in the configuration */
     json_t *names;   /* postgresql.bin_name: maps standard names to configured ones */
     char *path;
+    int version;
     struct tool_call *first;
     struct tool_run *run;
     struct source *next; /* timer that starts the next queued call */
@@ -82,6 +83,16 @@ void tools_set_names(struct tools *tools, const struct config_postgresql *pg)
 const char *tools_bin_dir(const struct tools *tools)
 {
     return tools->bin_dir != NULL ? tools->bin_dir : "";
+}
+
+int tools_version(const struct tools *tools)
+{
+    return tools->version;
+}
+
+void tools_set_version(struct tools *tools, int version)
+{
+    tools->version = version;
 }
 
 bool tools_is_configured(const struct tools *tools)

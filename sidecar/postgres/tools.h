@@ -45,6 +45,9 @@ void tools_set_names(struct tools *tools, const struct config_postgresql *pg);
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir);
 const char *tools_bin_dir(const struct tools *tools); /* "": not known yet */
 bool tools_is_configured(const struct tools *tools);  /* tools_new was given a directory */
+/* The version of the programs, as programs.h has found it; 0: it must be looked up. */
+int tools_version(const struct tools *tools);
+void tools_set_version(struct tools *tools, int version);
 
 /* Never returns NULL. The caller frees the call, even after `done`. Freeing it earlier cancels
  * it. */

@@ -1,8 +1,10 @@
 #include "sidecar/postgres/unmanaged.h"
 
+#include <stdlib.h>
+
 #include "base/log.h"
+#include "base/mem.h"
 #include "sidecar/postgres/processes.h"
-#include "sidecar/postgres/steps/op.h"
 
 enum {
     CHECK_INTERVAL_MS = 1000,
@@ -13,41 +15,67 @@ enum {
     VALID_MS = 5000,
 };
 
-static void set_running(struct postgres *postgres, bool running)
+struct unmanaged {
+    const struct pg_server *server;
+    struct datadir_scan *scan;
+    struct tool_call *tool;
+    struct mono check_at;
+    bool running;
+    bool known; /* the last check succeeded, and is not out of date */
+    struct mono valid_until;
+};
+
+struct unmanaged *unmanaged_new(const struct pg_server *server, struct datadir_scan *scan)
 {
-    struct unmanaged *unmanaged = &postgres->unmanaged;
-    unmanaged->valid_until = mono_add(loop_now(postgres->parts.loop), VALID_MS);
+    struct unmanaged *unmanaged = mem_struct(struct unmanaged);
+    *unmanaged = (struct unmanaged){ .server = server, .scan = scan };
+    return unmanaged;
+}
+
+void unmanaged_free(struct unmanaged *unmanaged)
+{
+    tool_call_free(unmanaged->tool);
+    free(unmanaged);
+}
+
+bool unmanaged_running(const struct unmanaged *unmanaged)
+{
+    return unmanaged->running;
+}
+
+void unmanaged_set_running(struct unmanaged *unmanaged, bool running)
+{
+    unmanaged->valid_until = mono_add(loop_now(unmanaged->server->loop), VALID_MS);
     if (!unmanaged->known)
-        postgres_notify_changed(postgres);
+        pg_server_changed(unmanaged->server);
     unmanaged->known = true;
     if (running == unmanaged->running)
         return;
     unmanaged->running = running;
     if (running)
         log_warn("a PostgreSQL server that the guard did not start is running on %s",
-                 postgres->paths.data);
-    postgres_data_changed(postgres);
+                 unmanaged->server->paths.data);
+    datadir_changed(unmanaged->scan);
 }
 
 static void on_postmaster_checked(void *arg, const struct tool_result *result)
 {
-    struct postgres *postgres = arg;
-    bool childless = guard_client_status(postgres->parts.guard)->child == GUARD_CHILD_NONE;
+    struct unmanaged *unmanaged = arg;
+    bool childless = guard_client_status(unmanaged->server->guard)->child == GUARD_CHILD_NONE;
     if (childless && result->code == ERR_OK && result->exit_code == 0)
-        set_running(postgres, result->output[0] != '\0');
+        unmanaged_set_running(unmanaged, result->output[0] != '\0');
     else
-        postgres->unmanaged.known = false;
-    postgres->unmanaged.tool = tool_call_free(postgres->unmanaged.tool);
+        unmanaged->known = false;
+    unmanaged->tool = tool_call_free(unmanaged->tool);
 }
 
 /* A server that was found counts as running until a check finds none. A step's long-running command
  * delays the checks, so the last result does not expire while one is running. */
-static void fill_unmanaged_view(struct postgres *postgres, struct view *view)
+static void fill_unmanaged_view(struct unmanaged *unmanaged, struct view *view)
 {
-    struct unmanaged *unmanaged = &postgres->unmanaged;
-    const struct probe_state *probe = probe_state(postgres->probe);
+    const struct probe_state *probe = probe_state(unmanaged->server->probe);
     bool answers = unmanaged->running && probe->queryable;
-    if (!mono_before(view->now, unmanaged->valid_until) && !tools_busy(postgres->tools))
+    if (!mono_before(view->now, unmanaged->valid_until) && !tools_busy(unmanaged->server->tools))
         unmanaged->known = false;
     if (unmanaged->known || unmanaged->running)
         view->pg.unmanaged = fact_of(unmanaged->running);
@@ -56,47 +84,27 @@ static void fill_unmanaged_view(struct postgres *postgres, struct view *view)
     view->pg.streaming = answers && probe->view.streaming;
 }
 
-void unmanaged_update(struct postgres *postgres, struct view *view)
+void unmanaged_update(struct unmanaged *unmanaged, struct view *view)
 {
-    struct unmanaged *unmanaged = &postgres->unmanaged;
-    if (postgres->state != PG_DOWN) {
+    if (unmanaged->server->state != PG_DOWN) {
         tool_call_free(unmanaged->tool);
-        *unmanaged = (struct unmanaged){ .check_at = mono_add(view->now, FIRST_CHECK_MS) };
+        *unmanaged = (struct unmanaged){ .server = unmanaged->server,
+                                         .scan = unmanaged->scan,
+                                         .check_at = mono_add(view->now, FIRST_CHECK_MS) };
         return;
     }
-    fill_unmanaged_view(postgres, view);
+    fill_unmanaged_view(unmanaged, view);
     /* A step's own tools, such as single-user recovery, are servers on the directory too. */
-    if (!postgres->paths_valid || mono_before(view->now, unmanaged->check_at) ||
-        unmanaged->tool != NULL || tools_busy(postgres->tools))
+    if (!unmanaged->server->paths_valid || mono_before(view->now, unmanaged->check_at) ||
+        unmanaged->tool != NULL || tools_busy(unmanaged->server->tools))
         return;
     unmanaged->check_at = mono_add(view->now, CHECK_INTERVAL_MS);
-    const char *const args[] = { "-c", FIND_POSTMASTER, postgres->paths.data, NULL };
-    unmanaged->tool = tools_run(
-        postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
-                                              .args = args,
-                                              .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
-                                              .done = on_postmaster_checked,
-                                              .arg = postgres });
-}
-
-static void after_stop(struct pg_op *op, const struct tool_result *result)
-{
-    struct err err = { .code = ERR_OK };
-    if (tool_check_result(result, "stopping the server that was started by hand", &err) != ERR_OK) {
-        op_fail_with(op, err.code, &err);
-        return;
-    }
-    if (result->output[0] != '\0')
-        postgres_data_changed(op->pg);
-    set_running(op->pg, false);
-    op_done(op);
-}
-
-void pg_stop_unmanaged(struct pg_op *op)
-{
-    const char *const args[] = { "-c", STOP_POSTMASTER, op->pg->paths.data, NULL };
-    if (op_guard(op)->child != GUARD_CHILD_NONE)
-        op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
-    else
-        op_tool(op, "/bin/sh", args, NULL, NULL, after_stop);
+    const char *const args[] = { "-c", FIND_POSTMASTER, unmanaged->server->paths.data, NULL };
+    unmanaged->tool =
+        tools_run(unmanaged->server->tools,
+                  &(struct tool_spec){ .program = "/bin/sh",
+                                       .args = args,
+                                       .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
+                                       .done = on_postmaster_checked,
+                                       .arg = unmanaged });
 }

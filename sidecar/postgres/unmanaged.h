@@ -2,17 +2,15 @@
 /* Finds a postmaster that runs on the data directory without being the guard's child
  * (core/pause.h). It is looked for every second while the guard has no child. The probe then
  * queries it for its role. */
-#include "sidecar/core/view.h"
+#include "sidecar/postgres/datadir/scan.h"
 
-struct postgres;
+struct unmanaged;
 
-struct unmanaged {
-    struct tool_call *tool;
-    struct mono check_at;
-    bool running;
-    bool known; /* the last check succeeded, and is not out of date */
-    struct mono valid_until;
-};
+struct unmanaged *unmanaged_new(const struct pg_server *server, struct datadir_scan *scan);
+void unmanaged_free(struct unmanaged *unmanaged);
 
 /* Once per cycle, after view->pg is filled. Sets view->pg.unmanaged and unmanaged_primary. */
-void unmanaged_update(struct postgres *postgres, struct view *view);
+void unmanaged_update(struct unmanaged *unmanaged, struct view *view);
+bool unmanaged_running(const struct unmanaged *unmanaged);
+/* Records whether such a server is running, as a step has found out. */
+void unmanaged_set_running(struct unmanaged *unmanaged, bool running);

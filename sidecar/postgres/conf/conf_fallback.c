@@ -7,42 +7,41 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/guard_client/guard_client_failure.h"
-#include "sidecar/postgres/conf/conf_in_use.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/conf/conf_scan.h"
-#include "sidecar/postgres/context.h"
 
 enum { FAILURE_TEXT_WAIT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
 
 /* ---- the parameters in use ---- */
 
-void fallback_update_alarm(struct postgres *postgres)
+void fallback_update_alarm(struct pg_conf *conf)
 {
     auto_text struct text names = text_new(NAMES_MAX);
-    auto_json json_t *rejected = fallback_values_in_use(postgres);
+    auto_json json_t *rejected = fallback_values_in_use(conf);
     if (json_object_size(rejected) == 0) {
-        alarm_clear(&postgres->alarms, ALARM_CONFIG_REJECTED);
+        alarm_clear(conf->server->alarms, ALARM_CONFIG_REJECTED);
         return;
     }
     for (void *at = json_object_iter(rejected); at != NULL;
          at = json_object_iter_next(rejected, at))
         text_addf(&names, "%s%s", names.len > 0 ? ", " : "", json_object_iter_key(at));
-    alarm_raise(&postgres->alarms, ALARM_CONFIG_REJECTED,
+    alarm_raise(conf->server->alarms, ALARM_CONFIG_REJECTED,
                 "PostgreSQL did not start with the current configuration: %s. Using fallback "
                 "values for %s; correct or revert the change",
-                fallback_revert_input(postgres, NULL).reason, text_str(&names));
+                fallback_revert_input(conf, NULL).reason, text_str(&names));
 }
 
 /* ---- failures ---- */
 
 /* True: the next start uses other values. */
-static bool choose_fallback(struct postgres *postgres, const char *reason)
+static bool choose_fallback(struct pg_conf *conf, const char *reason)
 {
-    json_t *saved = postgres->fallback.saved;
-    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
-    auto_json json_t *values = fallback_values_in_use(postgres);
-    struct revert_input input = fallback_revert_input(postgres, wanted);
+    json_t *saved = conf->fallback.saved;
+    auto_json json_t *wanted = fallback_wanted_parameters(conf);
+    auto_json json_t *values = fallback_values_in_use(conf);
+    struct revert_input input = fallback_revert_input(conf, wanted);
     bool repeated = text_equal_ignoring_numbers(input.reason, reason);
     input.reason = reason;
     bool more = revert_add_implicated(&input, values);
@@ -52,8 +51,8 @@ static bool choose_fallback(struct postgres *postgres, const char *reason)
                                       "values", values, "reason", reason));
     else if (repeated) /* the fallback has not helped, so those values were not the cause */
         json_object_del(saved, "fallback");
-    reject_forget(postgres, false); /* the other values may be valid */
-    fallback_update_alarm(postgres);
+    reject_forget(conf, false); /* the other values may be valid */
+    fallback_update_alarm(conf);
     return more;
 }
 
@@ -74,45 +73,50 @@ static void hide_hba_option(char *reason)
 
 static void handle_failure(void *arg)
 {
-    struct postgres *postgres = arg;
-    struct fallback *fallback = &postgres->fallback;
+    struct pg_conf *conf = arg;
+    struct fallback *fallback = &conf->fallback;
     char buffer[GUARD_FAILURE_MAX];
-    const char *reason = guard_failure_text(guard_client_status(postgres->parts.guard), buffer);
+    const char *reason = guard_failure_text(guard_client_status(conf->server->guard), buffer);
     auto_json json_t *attempt = take(fallback->attempt);
-    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
+    auto_json json_t *wanted = fallback_wanted_parameters(conf);
     hide_hba_option(buffer);
     if (reason[0] == '\0')
         reason = "see the server log";
     fallback->failed = false;
     source_disarm(fallback->failure_text_timer);
-    alarm_raise(&postgres->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
-    postgres_notify_changed(postgres);
+    alarm_raise(conf->server->alarms, ALARM_START_FAILED, "PostgreSQL failed to start: %s", reason);
+    pg_server_changed(conf->server);
     /* Do not revert settings that changed after the start began: they have not been tried. The
      * saved settings in a restored backup belong to another cluster. */
-    if (!json_equal(attempt, wanted) || postgres->scan.result.dir.restoring)
+    if (!json_equal(attempt, wanted) || conf->found->dir.restoring)
         return;
-    fallback->due = hba_start_failed(postgres, reason) || choose_fallback(postgres, reason);
+    fallback->due = hba_start_failed(conf, reason) || choose_fallback(conf, reason);
     if (!fallback->due)
-        hba_retry(postgres);
+        hba_retry(conf);
 }
 
-void fallback_start_failed(struct postgres *postgres)
+void fallback_start_failed(struct pg_conf *conf)
 {
-    postgres->fallback.failed = true;
-    source_arm_in(postgres->fallback.failure_text_timer, FAILURE_TEXT_WAIT_MS);
+    conf->fallback.failed = true;
+    source_arm_in(conf->fallback.failure_text_timer, FAILURE_TEXT_WAIT_MS);
 }
 
-void fallback_guard_changed(struct postgres *postgres)
+bool fallback_awaits_cause(const struct pg_conf *conf)
+{
+    return conf->fallback.failed;
+}
+
+void fallback_guard_changed(struct pg_conf *conf)
 {
     /* The whole node was restarted, possibly with another image. */
-    if (postgres->fallback.inherited && !postgres->starts.running)
-        fallback_stopped(postgres);
-    postgres->fallback.inherited = false;
-    if (postgres->fallback.failed && guard_client_status(postgres->parts.guard)->failure[0] != '\0')
-        handle_failure(postgres);
+    if (conf->fallback.inherited && !conf->server->running)
+        fallback_stopped(conf);
+    conf->fallback.inherited = false;
+    if (conf->fallback.failed && guard_client_status(conf->server->guard)->failure[0] != '\0')
+        handle_failure(conf);
 }
 
-bool fallback_after_recovery(struct postgres *postgres, const char *output)
+bool fallback_after_recovery(struct pg_conf *conf, const char *output)
 {
     char reason[GUARD_FAILURE_MAX];
     const char *fatal = strstr(output, "FATAL:");
@@ -121,19 +125,19 @@ bool fallback_after_recovery(struct postgres *postgres, const char *output)
         return false;
     snprintf(reason, sizeof(reason), "%.*s", (int)strcspn(fatal, "\n"), fatal);
     text_make_printable(reason);
-    return reject_output(postgres, output) || choose_fallback(postgres, reason);
+    return reject_output(conf, output) || choose_fallback(conf, reason);
 }
 
-void fallback_stopped(struct postgres *postgres)
+void fallback_stopped(struct pg_conf *conf)
 {
-    if (json_object_del(postgres->fallback.saved, "fallback") == 0)
-        postgres->checked = false;
+    if (json_object_del(conf->fallback.saved, "fallback") == 0)
+        conf->checked = false;
 }
 
 /* ---- saving ---- */
 
 struct save_job {
-    struct postgres *postgres;
+    struct pg_conf *conf;
     struct pg_paths paths;
     struct text json;
     enum err_code code;
@@ -157,50 +161,50 @@ static void write_saved(void *arg)
 static void on_saved(void *arg)
 {
     struct save_job *job = arg;
-    struct fallback *fallback = &job->postgres->fallback;
+    struct fallback *fallback = &job->conf->fallback;
     fallback->saving = source_free(fallback->saving);
     if (job->code != ERR_OK) {
         log_warn("could not save the last working configuration: %s; will retry", job->err.text);
         json_decref(take(fallback->on_disk));
-        fallback->save_after = mono_add(loop_now(job->postgres->parts.loop), SAVE_RETRY_MS);
+        fallback->save_after = mono_add(loop_now(job->conf->server->loop), SAVE_RETRY_MS);
     }
     free_job(job);
 }
 
 /* Called only while the server runs, so its guard holds the lock on PGDATA (G3). */
-static void save(struct postgres *postgres)
+static void save(struct pg_conf *conf)
 {
-    struct fallback *fallback = &postgres->fallback;
+    struct fallback *fallback = &conf->fallback;
     if (fallback->saving != NULL || json_equal(fallback->saved, fallback->on_disk) ||
-        !guard_client_status(postgres->parts.guard)->connected ||
-        mono_before(loop_now(postgres->parts.loop), fallback->save_after))
+        !guard_client_status(conf->server->guard)->connected ||
+        mono_before(loop_now(conf->server->loop), fallback->save_after))
         return;
     struct save_job *job = mem_struct(struct save_job);
-    job->postgres = postgres;
-    job->paths = postgres->paths;
+    job->conf = conf;
+    job->paths = conf->server->paths;
     job->json = text_new(CONF_FILE_MAX);
     json_write(&job->json, fallback->saved);
     json_decref(fallback->on_disk);
     fallback->on_disk = json_deep_copy(fallback->saved);
-    fallback->saving = loop_work(postgres->parts.loop, write_saved, on_saved, free_job, job);
+    fallback->saving = loop_work(conf->server->loop, write_saved, on_saved, free_job, job);
 }
 
 /* ---- successful starts ---- */
 
-void fallback_starting(struct postgres *postgres)
+void fallback_starting(struct pg_conf *conf)
 {
-    struct fallback *fallback = &postgres->fallback;
+    struct fallback *fallback = &conf->fallback;
     json_decref(fallback->attempt);
-    fallback->attempt = fallback_wanted_parameters(postgres);
-    auto_json json_t *values = fallback_values_in_use(postgres);
+    fallback->attempt = fallback_wanted_parameters(conf);
+    auto_json json_t *values = fallback_values_in_use(conf);
     fallback->substituted = json_object_size(values) > 0;
     fallback->reconciled = true;
     fallback->due = false;
 }
 
-static void record_start(struct postgres *postgres)
+static void record_start(struct pg_conf *conf)
 {
-    struct fallback *fallback = &postgres->fallback;
+    struct fallback *fallback = &conf->fallback;
     auto_json json_t *attempt = take(fallback->attempt);
     json_decref(take(fallback->on_disk)); /* a clone or rewind replaces the copy in PGDATA */
     if (!fallback->substituted) {
@@ -208,16 +212,16 @@ static void record_start(struct postgres *postgres)
         json_object_set_new(fallback->saved, "started", json_true());
         json_object_del(fallback->saved, "fallback");
     }
-    fallback_update_alarm(postgres);
+    fallback_update_alarm(conf);
 }
 
 /* For a server that was started by a release that saved no parameters. Its postgresql.conf may have
  * values that still need a restart, so record the values that the server reports. */
-static void record_running_values(struct postgres *postgres, const struct probe_state *probe)
+static void record_running_values(struct pg_conf *conf, const struct probe_state *probe)
 {
-    const struct revert_input input = fallback_revert_input(postgres, NULL);
-    postgres->fallback.reconciled = true;
-    if (input.started || fallback_recorded(postgres, "rejected") != NULL)
+    const struct revert_input input = fallback_revert_input(conf, NULL);
+    conf->fallback.reconciled = true;
+    if (input.started || fallback_recorded(conf, "rejected") != NULL)
         return;
     for (size_t i = 0; i < probe->n_settings; i++) {
         const struct probe_setting *setting = &probe->settings[i];
@@ -226,39 +230,38 @@ static void record_running_values(struct postgres *postgres, const struct probe_
     }
 }
 
-void fallback_probed(struct postgres *postgres)
+void fallback_probed(struct pg_conf *conf)
 {
-    const struct probe_state *probe = probe_state(postgres->probe);
-    struct fallback *fallback = &postgres->fallback;
+    const struct probe_state *probe = probe_state(conf->server->probe);
+    struct fallback *fallback = &conf->fallback;
     if (fallback->saved == NULL)
         return;
     if (probe->answered)
-        alarm_clear(&postgres->alarms, ALARM_START_FAILED);
+        alarm_clear(conf->server->alarms, ALARM_START_FAILED);
     if (probe->answered && fallback->attempt != NULL)
-        record_start(postgres);
+        record_start(conf);
     if (probe->settings_round > 0 && !fallback->reconciled)
-        record_running_values(postgres, probe);
-    save(postgres);
+        record_running_values(conf, probe);
+    save(conf);
 }
 
-void fallback_loaded(struct postgres *postgres, json_t *saved)
+void fallback_loaded(struct pg_conf *conf, json_t *saved)
 {
-    if (postgres->fallback.saved != NULL || saved == NULL)
+    if (conf->fallback.saved != NULL || saved == NULL)
         return;
-    postgres->fallback.saved = json_incref(saved);
-    postgres->fallback.inherited = true;
-    fallback_update_alarm(postgres);
+    conf->fallback.saved = json_incref(saved);
+    conf->fallback.inherited = true;
+    fallback_update_alarm(conf);
 }
 
-void fallback_begin(struct postgres *postgres)
+void fallback_begin(struct pg_conf *conf)
 {
-    postgres->fallback.failure_text_timer =
-        loop_timer(postgres->parts.loop, handle_failure, postgres);
+    conf->fallback.failure_text_timer = loop_timer(conf->server->loop, handle_failure, conf);
 }
 
-void fallback_end(struct postgres *postgres)
+void fallback_end(struct pg_conf *conf)
 {
-    struct fallback *fallback = &postgres->fallback;
+    struct fallback *fallback = &conf->fallback;
     source_free(fallback->failure_text_timer);
     source_free(fallback->saving);
     json_decref(fallback->saved);

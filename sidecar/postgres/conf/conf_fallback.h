@@ -1,13 +1,12 @@
 #pragma once
 /* Records the parameters that PostgreSQL starts with. After a failed start, it reverts the
  * parameters that the error message implicates. Raises start-failed and config-rejected. This
- * module only changes what is written to the files; the rules decide when to start. Used by struct
- * postgres and its steps. */
+ * module only changes what is written to the files; the rules decide when to start. */
 #include "loop/loop.h"
 #include "settings/parameters.h"
 #include "json/json.h"
 
-struct postgres;
+struct pg_conf;
 
 struct fallback {
     json_t *saved;    /* see conf_saved.h; NULL until the data directory has been inspected */
@@ -23,22 +22,24 @@ struct fallback {
     struct mono save_after;
 };
 
-void fallback_begin(struct postgres *postgres);
-void fallback_end(struct postgres *postgres);
+void fallback_begin(struct pg_conf *conf);
+void fallback_end(struct pg_conf *conf);
 /* The result of conf_saved_read(), borrowed; may be NULL. */
-void fallback_loaded(struct postgres *postgres, json_t *saved);
+void fallback_loaded(struct pg_conf *conf, json_t *saved);
 /* Replaces `parameters` while the fallback is in use. */
-void fallback_apply(const struct postgres *postgres, const struct parameter_node *node,
+void fallback_apply(const struct pg_conf *conf, const struct parameter_node *node,
                     struct parameters *parameters);
 
-void fallback_starting(struct postgres *postgres);
-void fallback_start_failed(struct postgres *postgres);
+void fallback_starting(struct pg_conf *conf);
+void fallback_start_failed(struct pg_conf *conf);
+/* True after a failed start, while the guard may still report its cause. */
+bool fallback_awaits_cause(const struct pg_conf *conf);
 /* After a requested shutdown the configured parameters are tried again: a missing file may exist
  * now. */
-void fallback_stopped(struct postgres *postgres);
-void fallback_guard_changed(struct postgres *postgres);
-void fallback_probed(struct postgres *postgres);
-void fallback_update_alarm(struct postgres *postgres);
+void fallback_stopped(struct pg_conf *conf);
+void fallback_guard_changed(struct pg_conf *conf);
+void fallback_probed(struct pg_conf *conf);
+void fallback_update_alarm(struct pg_conf *conf);
 /* A tool that runs the server in single-user mode has failed with `output`. True: write the files
  * again and retry. */
-bool fallback_after_recovery(struct postgres *postgres, const char *output);
+bool fallback_after_recovery(struct pg_conf *conf, const char *output);

@@ -4,8 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "sidecar/postgres/conf/conf_in_use.h"
-#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 
 enum { CHECK_MS = 3000, RETRY_MS = 2000 };
 
@@ -21,142 +20,139 @@ static const char check_sql[] =
     " UNION ALL SELECT 'pg_ident.conf', line_number, error FROM pg_ident_file_mappings"
     "  WHERE map_name IS NULL) AS errors LIMIT 1";
 
-static bool differs_from_saved(const struct postgres *postgres, const char *name,
-                               const char *content)
+static bool differs_from_saved(const struct pg_conf *conf, const char *name, const char *content)
 {
-    const char *saved = fallback_saved_file(postgres, name);
+    const char *saved = fallback_saved_file(conf, name);
     return content != NULL && saved != NULL && strcmp(content, saved) != 0;
 }
 
-static void mark_unverified(struct postgres *postgres, const char *name, const char *content)
+static void mark_unverified(struct pg_conf *conf, const char *name, const char *content)
 {
-    if (!differs_from_saved(postgres, name, content))
+    if (!differs_from_saved(conf, name, content))
         return;
     auto_json json_t *flag = json_pack("{s:{s:b}}", "hba_unverified", name, true);
-    json_object_update_recursive(postgres->fallback.saved, flag);
+    json_object_update_recursive(conf->fallback.saved, flag);
 }
 
-void hba_writing(struct postgres *postgres, const struct conf_files *files)
+void hba_writing(struct pg_conf *conf, const struct conf_files *files)
 {
-    postgres->hba.untried = false;
-    mark_unverified(postgres, "pg_hba.conf", files->hba);
-    mark_unverified(postgres, "pg_ident.conf", files->ident);
+    conf->hba.untried = false;
+    mark_unverified(conf, "pg_hba.conf", files->hba);
+    mark_unverified(conf, "pg_ident.conf", files->ident);
 }
 
-void hba_retry(struct postgres *postgres)
+void hba_retry(struct pg_conf *conf)
 {
-    session_close(postgres->hba.session);
-    postgres->hba = (struct hba_check){ .session = postgres->hba.session, .untried = true };
+    session_close(conf->hba.session);
+    conf->hba = (struct hba_check){ .session = conf->hba.session, .untried = true };
 }
 
-static bool can_restore(const struct postgres *postgres)
+static bool can_restore(const struct pg_conf *conf)
 {
     struct conf_files files;
-    postgres_render_conf(postgres, &files);
-    bool differs = differs_from_saved(postgres, "pg_hba.conf", files.hba) ||
-                   differs_from_saved(postgres, "pg_ident.conf", files.ident);
+    conf_generate(conf, &files);
+    bool differs = differs_from_saved(conf, "pg_hba.conf", files.hba) ||
+                   differs_from_saved(conf, "pg_ident.conf", files.ident);
     conf_files_done(&files);
     return differs;
 }
 
-static void reject(struct postgres *postgres, const char *reason)
+static void reject(struct pg_conf *conf, const char *reason)
 {
-    postgres->hba.rejected = can_restore(postgres);
-    alarm_raise(&postgres->alarms, ALARM_HBA_REJECTED, "%s. %s", reason,
-                postgres->hba.rejected
+    conf->hba.rejected = can_restore(conf);
+    alarm_raise(conf->server->alarms, ALARM_HBA_REJECTED, "%s. %s", reason,
+                conf->hba.rejected
                     ? "Keeping the last valid pg_hba.conf and pg_ident.conf; correct or revert "
                       "postgresql.pg_hba or postgresql.pg_ident (line 2 is the first entry)"
                     : "Correct it before PostgreSQL is restarted");
-    conf_compare(postgres);
+    conf_compare(conf);
 }
 
-bool hba_start_failed(struct postgres *postgres, const char *reason)
+bool hba_start_failed(struct pg_conf *conf, const char *reason)
 {
     bool named = strstr(reason, "pg_hba.conf") != NULL;
     /* With logging_collector, or an older guard, the FATAL line does not reach us. */
     bool unknown = strstr(reason, "FATAL") == NULL && strstr(reason, "PANIC") == NULL &&
                    strstr(reason, "by signal") == NULL;
-    if (postgres->hba.untried || !(named || unknown) || !can_restore(postgres))
+    if (conf->hba.untried || !(named || unknown) || !can_restore(conf))
         return false;
     if (named)
-        reject(postgres, reason);
+        reject(conf, reason);
     else
-        postgres->hba.rejected = postgres->hba.suspected = true;
+        conf->hba.rejected = conf->hba.suspected = true;
     return true;
 }
 
-static void accept_files(struct postgres *postgres)
+static void accept_files(struct pg_conf *conf)
 {
     struct conf_files files;
-    json_t *saved = postgres->fallback.saved;
-    postgres_render_conf(postgres, &files);
+    json_t *saved = conf->fallback.saved;
+    conf_generate(conf, &files);
     if (files.hba != NULL)
         json_object_set_new(saved, "pg_hba.conf", json_string(files.hba));
     if (files.ident != NULL)
         json_object_set_new(saved, "pg_ident.conf", json_string(files.ident));
     conf_files_done(&files);
     json_object_del(saved, "hba_unverified");
-    postgres->hba.verified = true;
-    alarm_clear(&postgres->alarms, ALARM_HBA_REJECTED);
-    postgres_probe_now(postgres); /* saves the accepted files */
+    conf->hba.verified = true;
+    alarm_clear(conf->server->alarms, ALARM_HBA_REJECTED);
+    probe_run_now(conf->server->probe); /* saves the accepted files */
 }
 
 static void on_checked(void *arg, const struct session_answer *answer)
 {
-    struct postgres *postgres = arg;
-    postgres->hba.not_before = mono_add(loop_now(postgres->parts.loop), RETRY_MS);
+    struct pg_conf *conf = arg;
+    conf->hba.not_before = mono_add(loop_now(conf->server->loop), RETRY_MS);
     if (answer->code == ERR_OK && PQntuples(answer->result) == 0)
-        accept_files(postgres);
+        accept_files(conf);
     else if (answer->code == ERR_OK)
-        reject(postgres, PQgetvalue(answer->result, 0, 0));
+        reject(conf, PQgetvalue(answer->result, 0, 0));
     else if (strcmp(answer->sqlstate, "28000") == 0)
-        alarm_raise(&postgres->alarms, ALARM_HBA_REJECTED,
+        alarm_raise(conf->server->alarms, ALARM_HBA_REJECTED,
                     "PostgreSQL refuses new connections from pgvigil: %s. Allow its roles in "
                     "postgresql.pg_hba; no restart is needed",
                     answer->err->text);
-    session_close(postgres->hba.session);
-    postgres_notify_changed(postgres);
+    session_close(conf->hba.session);
+    pg_server_changed(conf->server);
 }
 
-static bool files_are_loaded(const struct postgres *postgres)
+static bool files_are_loaded(const struct pg_conf *conf)
 {
-    return postgres->fallback.saved != NULL && postgres->role_known &&
-           postgres->scan.result.control_known && !postgres->writing && postgres->compare == NULL &&
-           !postgres->files_differ && !postgres->reload_due;
+    return conf->fallback.saved != NULL && conf->role_known && conf->found->control_known &&
+           !conf->writing && conf->compare == NULL && !conf->files_differ && !conf->reload_due;
 }
 
-void hba_probed(struct postgres *postgres)
+void hba_probed(struct pg_conf *conf)
 {
-    struct hba_check *hba = &postgres->hba;
-    const struct probe_state *probe = probe_state(postgres->probe);
-    struct mono now = loop_now(postgres->parts.loop);
+    struct hba_check *hba = &conf->hba;
+    const struct probe_state *probe = probe_state(conf->server->probe);
+    struct mono now = loop_now(conf->server->loop);
     if (hba->suspected && probe->queryable) { /* a running server can validate the files */
-        hba_retry(postgres);
-        conf_compare(postgres);
+        hba_retry(conf);
+        conf_compare(conf);
     }
     if (hba->verified || hba->rejected || !(probe->queryable || probe->stale) ||
-        !files_are_loaded(postgres) || session_busy(hba->session) ||
-        mono_before(now, hba->not_before))
+        !files_are_loaded(conf) || session_busy(hba->session) || mono_before(now, hba->not_before))
         return;
     const struct session_query query = {
-        .sql = check_sql, .deadline = mono_add(now, CHECK_MS), .done = on_checked, .arg = postgres
+        .sql = check_sql, .deadline = mono_add(now, CHECK_MS), .done = on_checked, .arg = conf
     };
     session_query(hba->session, &query);
 }
 
-void hba_begin(struct postgres *postgres)
+void hba_begin(struct pg_conf *conf)
 {
     const struct session_options options = {
-        .host = postgres->paths.local_host,
-        .port = &postgres->paths.port,
-        .config = &postgres->parts.config,
+        .host = conf->server->paths.local_host,
+        .port = &conf->server->paths.port,
+        .config = &conf->server->config,
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500",
     };
-    postgres->hba.session = session_new(postgres->parts.loop, &options, NULL, NULL);
+    conf->hba.session = session_new(conf->server->loop, &options, NULL, NULL);
 }
 
-void hba_end(struct postgres *postgres)
+void hba_end(struct pg_conf *conf)
 {
-    session_free(postgres->hba.session);
+    session_free(conf->hba.session);
 }

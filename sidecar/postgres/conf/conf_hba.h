@@ -5,7 +5,7 @@
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/probe/session.h"
 
-struct postgres;
+struct pg_conf;
 
 struct hba_check {
     struct session *session;
@@ -16,14 +16,14 @@ struct hba_check {
     struct mono not_before;
 };
 
-void hba_begin(struct postgres *postgres);
-void hba_end(struct postgres *postgres);
+void hba_begin(struct pg_conf *conf);
+void hba_end(struct pg_conf *conf);
 /* Replaces the contents in `files` with the saved ones where a fallback applies. */
-void hba_apply(const struct postgres *postgres, struct conf_files *files);
+void hba_apply(const struct pg_conf *conf, struct conf_files *files);
 /* Call before `files` are written. */
-void hba_writing(struct postgres *postgres, const struct conf_files *files);
+void hba_writing(struct pg_conf *conf, const struct conf_files *files);
 /* Ends the fallback, so that the configured files are written and validated again. */
-void hba_retry(struct postgres *postgres);
+void hba_retry(struct pg_conf *conf);
 /* True: the next start uses the saved files. */
-bool hba_start_failed(struct postgres *postgres, const char *reason);
-void hba_probed(struct postgres *postgres);
+bool hba_start_failed(struct pg_conf *conf, const char *reason);
+void hba_probed(struct pg_conf *conf);

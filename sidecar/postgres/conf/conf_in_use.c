@@ -1,47 +1,48 @@
-#include "sidecar/postgres/conf/conf_in_use.h"
-
+/* The saved values that replace rejected parameters and authentication files. conf_fallback.c,
+ * conf_hba.c and conf_reject.c decide when they apply. */
 #include <stdlib.h>
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 
 /* The parameters are built as for a primary, so that they do not depend on the role. */
-json_t *fallback_wanted_parameters(const struct postgres *postgres)
+json_t *fallback_wanted_parameters(const struct pg_conf *conf)
 {
     const struct parameter_node node = { .primary = true,
-                                         .server_version = postgres_version(postgres),
-                                         .last_valid = reject_last_valid(postgres) };
+                                         .server_version = pg_server_version(conf->server),
+                                         .last_valid = reject_last_valid(conf) };
     struct parameters parameters;
     json_t *values = json_object();
-    parameters_build(postgres->parts.settings, postgres->parts.config, &node, &parameters, NULL);
+    parameters_build(conf->server->settings, conf->server->config, &node, &parameters, NULL);
     for (size_t i = 0; i < parameters.n; i++)
         json_object_set_new(values, parameters.item[i].name, json_string(parameters.item[i].value));
     parameters_done(&parameters);
     return values;
 }
 
-json_t *fallback_recorded(const struct postgres *postgres, const char *key)
+json_t *fallback_recorded(const struct pg_conf *conf, const char *key)
 {
-    return json_object_get(json_object_get(postgres->fallback.saved, "fallback"), key);
+    return json_object_get(json_object_get(conf->fallback.saved, "fallback"), key);
 }
 
-struct revert_input fallback_revert_input(const struct postgres *postgres, json_t *wanted)
+struct revert_input fallback_revert_input(const struct pg_conf *conf, json_t *wanted)
 {
-    const char *reason = json_string_value(fallback_recorded(postgres, "reason"));
+    const char *reason = json_string_value(fallback_recorded(conf, "reason"));
     return (struct revert_input){
         .wanted = wanted,
-        .good = json_object_get(postgres->fallback.saved, "parameters"),
-        .started = json_is_true(json_object_get(postgres->fallback.saved, "started")),
-        .keep_socket = postgres->paths.local_host[0] == '/',
+        .good = json_object_get(conf->fallback.saved, "parameters"),
+        .started = json_is_true(json_object_get(conf->fallback.saved, "started")),
+        .keep_socket = conf->server->paths.local_host[0] == '/',
         .reason = reason != NULL ? reason : "",
     };
 }
 
 /* Release 0.2.0 recorded only which parameters were reverted, not their replacement values. Of
  * those parameters, the ones that the recorded error implicates stay reverted. */
-static json_t *values_from_old_record(const struct postgres *postgres, json_t *wanted)
+static json_t *values_from_old_record(const struct pg_conf *conf, json_t *wanted)
 {
-    const struct revert_input input = fallback_revert_input(postgres, wanted);
+    const struct revert_input input = fallback_revert_input(conf, wanted);
     json_t *values = json_object();
     while (revert_add_implicated(&input, values)) {
     }
@@ -50,78 +51,78 @@ static json_t *values_from_old_record(const struct postgres *postgres, json_t *w
     void *next;
     json_object_foreach_safe(values, next, name, value)
     {
-        if (json_object_get(fallback_recorded(postgres, "rejected"), name) == NULL)
+        if (json_object_get(fallback_recorded(conf, "rejected"), name) == NULL)
             json_object_del(values, name);
     }
     return values;
 }
 
 /* The fallback applies only while the settings still have exactly the values that were rejected. */
-json_t *fallback_values_in_use(const struct postgres *postgres)
+json_t *fallback_values_in_use(const struct pg_conf *conf)
 {
-    json_t *rejected = fallback_recorded(postgres, "rejected");
+    json_t *rejected = fallback_recorded(conf, "rejected");
     if (json_object_size(rejected) == 0)
         return json_object();
-    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
+    auto_json json_t *wanted = fallback_wanted_parameters(conf);
     auto_json json_t *now = revert_rejected(wanted, rejected);
     if (!json_equal(now, rejected))
         return json_object();
-    json_t *values = fallback_recorded(postgres, "values");
-    return json_is_object(values) ? json_copy(values) : values_from_old_record(postgres, wanted);
+    json_t *values = fallback_recorded(conf, "values");
+    return json_is_object(values) ? json_copy(values) : values_from_old_record(conf, wanted);
 }
 
-void fallback_apply(const struct postgres *postgres, const struct parameter_node *node,
+void fallback_apply(const struct pg_conf *conf, const struct parameter_node *node,
                     struct parameters *parameters)
 {
-    auto_json json_t *replacement = fallback_values_in_use(postgres);
+    auto_json json_t *replacement = fallback_values_in_use(conf);
     if (json_object_size(replacement) == 0)
         return;
-    auto_json json_t *wanted = fallback_wanted_parameters(postgres);
+    auto_json json_t *wanted = fallback_wanted_parameters(conf);
     auto_json json_t *values = revert_apply(wanted, replacement);
     /* Built again so that a standby's minimum values and our fixed parameters still apply. */
-    struct settings settings = *postgres->parts.settings;
+    struct settings settings = *conf->server->settings;
     settings.parameters = settings.dcs_parameters = values;
     settings.recovery_conf = NULL;
     parameters_done(parameters);
-    parameters_build(&settings, postgres->parts.config, node, parameters, NULL);
+    parameters_build(&settings, conf->server->config, node, parameters, NULL);
 }
 
-const char *fallback_saved_file(const struct postgres *postgres, const char *name)
+const char *fallback_saved_file(const struct pg_conf *conf, const char *name)
 {
-    return json_string_value(json_object_get(postgres->fallback.saved, name));
+    return json_string_value(json_object_get(conf->fallback.saved, name));
 }
 
 /* If the file's setting (pg_hba or pg_ident) is absent, the file is left alone, unless it holds a
  * change that never passed validation. Removing the setting then reverts that change. */
-static void use_saved_file(const struct postgres *postgres, const char *name, char **content)
+static void use_saved_file(const struct pg_conf *conf, const char *name, char **content)
 {
-    json_t *unverified = json_object_get(postgres->fallback.saved, "hba_unverified");
+    json_t *unverified = json_object_get(conf->fallback.saved, "hba_unverified");
     bool applies =
-        *content != NULL ? postgres->hba.rejected : json_object_get(unverified, name) != NULL;
-    if (!applies || fallback_saved_file(postgres, name) == NULL)
+        *content != NULL ? conf->hba.rejected : json_object_get(unverified, name) != NULL;
+    if (!applies || fallback_saved_file(conf, name) == NULL)
         return;
     free(*content);
-    *content = mem_strdup(fallback_saved_file(postgres, name));
+    *content = mem_strdup(fallback_saved_file(conf, name));
 }
 
-void hba_apply(const struct postgres *postgres, struct conf_files *files)
+void hba_apply(const struct pg_conf *conf, struct conf_files *files)
 {
-    use_saved_file(postgres, "pg_hba.conf", &files->hba);
-    use_saved_file(postgres, "pg_ident.conf", &files->ident);
+    use_saved_file(conf, "pg_hba.conf", &files->hba);
+    use_saved_file(conf, "pg_ident.conf", &files->ident);
 }
 
-const json_t *reject_last_valid(const struct postgres *postgres)
+const json_t *reject_last_valid(const struct pg_conf *conf)
 {
-    const json_t *accepted = json_object_get(postgres->fallback.saved, "accepted");
-    return accepted != NULL ? accepted : json_object_get(postgres->fallback.saved, "parameters");
+    const json_t *accepted = json_object_get(conf->fallback.saved, "accepted");
+    return accepted != NULL ? accepted : json_object_get(conf->fallback.saved, "parameters");
 }
 
-void reject_apply(const struct postgres *postgres, struct parameters *parameters)
+void reject_apply(const struct pg_conf *conf, struct parameters *parameters)
 {
     size_t kept = 0;
     for (size_t i = 0; i < parameters->n; i++) {
         struct parameter parameter = parameters->item[i];
-        const json_t *replacement = json_object_get(postgres->rejects.ours, parameter.name);
+        const json_t *replacement = json_object_get(conf->rejects.ours, parameter.name);
         if (replacement != NULL)
             free(parameter.value);
         if (json_is_string(replacement))
@@ -134,10 +135,10 @@ void reject_apply(const struct postgres *postgres, struct parameters *parameters
     parameters->n = kept;
 }
 
-void reject_get_evidence(const struct postgres *postgres, struct conf_evidence *ret_evidence)
+void reject_get_evidence(const struct pg_conf *conf, struct conf_evidence *ret_evidence)
 {
-    *ret_evidence = postgres->rejects.users;
-    ret_evidence->rejected = json_deep_copy(postgres->rejects.users.rejected);
-    ret_evidence->last_base = json_deep_copy(json_object_get(postgres->fallback.saved, "base"));
-    ret_evidence->synchronous = postgres->parts.settings->synchronous_mode != SYNC_OFF;
+    *ret_evidence = conf->rejects.users;
+    ret_evidence->rejected = json_deep_copy(conf->rejects.users.rejected);
+    ret_evidence->last_base = json_deep_copy(json_object_get(conf->fallback.saved, "base"));
+    ret_evidence->synchronous = conf->server->settings->synchronous_mode != SYNC_OFF;
 }

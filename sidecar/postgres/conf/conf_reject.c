@@ -7,8 +7,8 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_survey.h"
-#include "sidecar/postgres/context.h"
 
 void reject_begin(struct conf_rejects *rejects)
 {
@@ -21,57 +21,57 @@ void reject_end(struct conf_rejects *rejects)
     json_decref(rejects->users.rejected);
 }
 
-void reject_forget(struct postgres *postgres, bool users_too)
+void reject_forget(struct pg_conf *conf, bool users_too)
 {
-    json_object_clear(postgres->rejects.ours);
-    postgres->checked = false;
+    json_object_clear(conf->rejects.ours);
+    conf->checked = false;
     if (!users_too)
         return;
-    json_object_clear(postgres->rejects.users.rejected);
-    postgres->rejects.users.blocked[0] = '\0';
+    json_object_clear(conf->rejects.users.rejected);
+    conf->rejects.users.blocked[0] = '\0';
 }
 
 /* ---- attribution: each function returns true if it has recorded a new rejection ---- */
 
-static bool reject_own_parameter(struct postgres *postgres, const char *name, bool unknown)
+static bool reject_own_parameter(struct pg_conf *conf, const char *name, bool unknown)
 {
     struct parameters parameters;
-    postgres_parameters(postgres, !postgres->role.standby, &parameters);
+    conf_parameters(conf, !conf->role.standby, &parameters);
     const char *value = parameters_get(&parameters, name);
-    const char *last = json_string_value(json_object_get(reject_last_valid(postgres), name));
+    const char *last = json_string_value(json_object_get(reject_last_valid(conf), name));
     bool found = value != NULL;
     if (found)
-        json_object_set_new(postgres->rejects.ours, name,
+        json_object_set_new(conf->rejects.ours, name,
                             !unknown && last != NULL && strcmp(last, value) != 0 ? json_string(last)
                                                                                  : json_null());
     parameters_done(&parameters);
     return found;
 }
 
-static bool reject_user_setting(struct postgres *postgres, const char *name, const char *value)
+static bool reject_user_setting(struct pg_conf *conf, const char *name, const char *value)
 {
-    json_t *rejected = postgres->rejects.users.rejected;
+    json_t *rejected = conf->rejects.users.rejected;
     auto_free char *key = value != NULL ? conf_setting_key(name, value) : mem_strdup(name);
     return json_object_get(rejected, key) == NULL &&
            json_object_set_new_nocheck(rejected, key, json_true()) == 0;
 }
 
-static bool reject_scanned_setting(struct postgres *postgres, const struct conf_scan *scan,
+static bool reject_scanned_setting(struct pg_conf *conf, const struct conf_scan *scan,
                                    const char *name)
 {
     for (size_t i = scan->n; i > 0; i--)
         if (strcmp(scan->entry[i - 1].name, name) == 0 &&
-            reject_user_setting(postgres, name, scan->entry[i - 1].value))
+            reject_user_setting(conf, name, scan->entry[i - 1].value))
             return true;
     return false;
 }
 
 /* Records an error in the base file that our own parser cannot confirm. It applies until that file
  * changes. */
-static bool reject_base_file(struct postgres *postgres, const char *message, size_t len)
+static bool reject_base_file(struct pg_conf *conf, const char *message, size_t len)
 {
-    struct conf_evidence *users = &postgres->rejects.users;
-    const struct conf_survey *survey = postgres->watch.survey;
+    struct conf_evidence *users = &conf->rejects.users;
+    const struct conf_survey *survey = conf->watch.survey;
     if (survey == NULL ||
         (users->blocked[0] != '\0' && users->blocked_digest == survey->base_digest))
         return false;
@@ -81,33 +81,33 @@ static bool reject_base_file(struct postgres *postgres, const char *message, siz
 }
 
 /* PostgreSQL checks only the last value of a parameter. */
-static bool reject_value(struct postgres *postgres, const char *name)
+static bool reject_value(struct pg_conf *conf, const char *name)
 {
-    const struct conf_survey *survey = postgres->watch.survey;
-    const json_t *last_base = json_object_get(postgres->fallback.saved, "base");
+    const struct conf_survey *survey = conf->watch.survey;
+    const json_t *last_base = json_object_get(conf->fallback.saved, "base");
     const char *last = json_string_value(json_object_get(last_base, name));
-    return (survey != NULL && reject_scanned_setting(postgres, &survey->auto_scan, name)) ||
-           reject_own_parameter(postgres, name, false) ||
-           (survey != NULL && reject_scanned_setting(postgres, &survey->base, name)) ||
-           (last != NULL && reject_user_setting(postgres, name, last));
+    return (survey != NULL && reject_scanned_setting(conf, &survey->auto_scan, name)) ||
+           reject_own_parameter(conf, name, false) ||
+           (survey != NULL && reject_scanned_setting(conf, &survey->base, name)) ||
+           (last != NULL && reject_user_setting(conf, name, last));
 }
 
-static bool reject_name(struct postgres *postgres, const char *name)
+static bool reject_name(struct pg_conf *conf, const char *name)
 {
-    const struct conf_survey *survey = postgres->watch.survey;
-    bool found = reject_user_setting(postgres, name, NULL);
-    if (reject_own_parameter(postgres, name, true))
+    const struct conf_survey *survey = conf->watch.survey;
+    bool found = reject_user_setting(conf, name, NULL);
+    if (reject_own_parameter(conf, name, true))
         return true;
     if (found || survey == NULL)
         return found;
     char message[LIMIT_REASON]; /* the name is in a file that only PostgreSQL can read */
     (void)snprintf(message, sizeof(message), "an included file: unrecognized parameter %s", name);
-    return reject_base_file(postgres, message, strlen(message));
+    return reject_base_file(conf, message, strlen(message));
 }
 
 /* ---- error messages and pg_file_settings rows ---- */
 
-static bool reject_file_error(struct postgres *postgres, const char *line)
+static bool reject_file_error(struct pg_conf *conf, const char *line)
 {
     static const char *const errors[] = { "syntax error in file",
                                           "could not open configuration",
@@ -120,20 +120,19 @@ static bool reject_file_error(struct postgres *postgres, const char *line)
         const char *at = strstr(line, *error);
         const char *token = at != NULL ? strstr(at, ", near ") : NULL; /* may be part of a secret */
         if (at != NULL)
-            return reject_base_file(postgres, at,
-                                    token != NULL ? (size_t)(token - at) : strlen(at));
+            return reject_base_file(conf, at, token != NULL ? (size_t)(token - at) : strlen(at));
     }
     return false;
 }
 
 /* 'unrecognized configuration parameter "x" in file …', 'invalid value for parameter "x": …',
  * '… is outside the valid range for parameter "x"' */
-static bool reject_line(struct postgres *postgres, char *line, json_t *seen)
+static bool reject_line(struct pg_conf *conf, char *line, json_t *seen)
 {
     static const char key[] = "parameter \"";
     char *name = strstr(line, key);
     if (name == NULL)
-        return reject_file_error(postgres, line);
+        return reject_file_error(conf, line);
     bool unknown = strstr(line, "unrecognized configuration parameter") != NULL;
     name += strlen(key);
     name[strcspn(name, "\"")] = '\0';
@@ -142,24 +141,24 @@ static bool reject_line(struct postgres *postgres, char *line, json_t *seen)
     if (name[0] == '\0' || json_object_get(seen, name) != NULL)
         return false;
     json_object_set_new_nocheck(seen, name, json_true());
-    return unknown ? reject_name(postgres, name) : reject_value(postgres, name);
+    return unknown ? reject_name(conf, name) : reject_value(conf, name);
 }
 
-bool reject_output(struct postgres *postgres, const char *output)
+bool reject_output(struct pg_conf *conf, const char *output)
 {
     auto_json json_t *seen = json_object();
     bool more = false;
     while (*output != '\0') {
         size_t len = strcspn(output, "\n");
         auto_free char *line = mem_strndup(output, len);
-        more |= reject_line(postgres, line, seen);
+        more |= reject_line(conf, line, seen);
         output += len + (output[len] == '\n');
     }
     return more;
 }
 
 /* False: the other settings apply in spite of this error. */
-static bool reject_row(struct postgres *postgres, const PGresult *rows, int row, json_t *seen)
+static bool reject_row(struct pg_conf *conf, const PGresult *rows, int row, json_t *seen)
 {
     const char *name = PQgetvalue(rows, row, ROW_NAME), *error = PQgetvalue(rows, row, ROW_ERROR);
     const char *owner = PQgetvalue(rows, row, ROW_OWNER);
@@ -168,25 +167,25 @@ static bool reject_row(struct postgres *postgres, const PGresult *rows, int row,
     if (json_object_get(seen, name) != NULL)
         return true;
     if (strcmp(error, "setting could not be applied") == 0)
-        return strcmp(name, "synchronous_standby_names") == 0 && reject_value(postgres, name);
+        return strcmp(name, "synchronous_standby_names") == 0 && reject_value(conf, name);
     if (name[0] != '\0') {
         json_object_set_new_nocheck(seen, name, json_true());
-        (void)reject_name(postgres, name);
+        (void)reject_name(conf, name);
     } else if (strcmp(owner, "base") == 0 ||
                (strcmp(owner, "ours") == 0 && strcmp(error, "syntax error") != 0)) {
         auto_text struct text message = text_new(LIMIT_REASON);
         text_addf(&message, "%s line %s: %s", PQgetvalue(rows, row, ROW_FILE),
                   PQgetvalue(rows, row, ROW_LINE), error);
-        (void)reject_base_file(postgres, text_str(&message), message.len);
+        (void)reject_base_file(conf, text_str(&message), message.len);
     }
     return true;
 }
 
-bool reject_rows(struct postgres *postgres, const PGresult *rows)
+bool reject_rows(struct pg_conf *conf, const PGresult *rows)
 {
     auto_json json_t *seen = json_object();
     bool blocked = false;
     for (int row = 0; PQnfields(rows) >= ROW_COLUMNS && row < PQntuples(rows); row++)
-        blocked |= reject_row(postgres, rows, row, seen);
+        blocked |= reject_row(conf, rows, row, seen);
     return blocked;
 }

@@ -7,7 +7,7 @@
 #include "settings/parameters.h"
 #include "sidecar/postgres/conf/conf.h"
 
-struct postgres;
+struct pg_conf;
 
 struct conf_rejects {
     json_t *ours; /* our rejected parameters: name to replacement value, or to null if omitted */
@@ -25,15 +25,15 @@ void reject_begin(struct conf_rejects *rejects);
 void reject_end(struct conf_rejects *rejects);
 /* Forgets the rejections of our parameters, so that they are tried again. With `users_too`, also
  * those in the user's files. */
-void reject_forget(struct postgres *postgres, bool users_too);
+void reject_forget(struct pg_conf *conf, bool users_too);
 
 /* Parses the output of a postgres process that refused the configuration files. True if it found
  * something new to omit. */
-bool reject_output(struct postgres *postgres, const char *output);
+bool reject_output(struct pg_conf *conf, const char *output);
 /* Rows of pg_file_settings. True: an error keeps a reload from applying our settings. */
-bool reject_rows(struct postgres *postgres, const PGresult *rows);
+bool reject_rows(struct pg_conf *conf, const PGresult *rows);
 
 /* The values that the server has last accepted, by name; borrowed, may be NULL. */
-const json_t *reject_last_valid(const struct postgres *postgres);
-void reject_apply(const struct postgres *postgres, struct parameters *parameters);
-void reject_get_evidence(const struct postgres *postgres, struct conf_evidence *ret_evidence);
+const json_t *reject_last_valid(const struct pg_conf *conf);
+void reject_apply(const struct pg_conf *conf, struct parameters *parameters);
+void reject_get_evidence(const struct pg_conf *conf, struct conf_evidence *ret_evidence);

@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "cluster/alarm_summary.h"
-#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 
 enum { TICK_MS = 4000, TICK_SLACK_MS = 1000, SOON_MS = 50, QUERY_MS = 3000 };
 
@@ -30,14 +30,14 @@ static void add_without_values(struct text *to, const char *lines)
     }
 }
 
-static void add_overrides(struct text *to, const struct postgres *postgres,
+static void add_overrides(struct text *to, const struct pg_conf *conf,
                           const struct parameters *parameters)
 {
-    const struct conf_survey *survey = postgres->watch.survey;
+    const struct conf_survey *survey = conf->watch.survey;
     for (size_t i = 0; i < survey->auto_scan.n; i++) {
         const struct conf_entry *entry = &survey->auto_scan.entry[i];
         const struct conf_entry *ours = conf_scan_find(&survey->ours, entry->name);
-        bool unused = conf_is_recovery_setting(entry->name) && !postgres->role.standby;
+        bool unused = conf_is_recovery_setting(entry->name) && !conf->role.standby;
         if (ours == NULL || unused || conf_scan_find(&survey->auto_scan, entry->name) != entry ||
             strcmp(ours->value, entry->value) == 0 ||
             (ours->value[0] == '\0' && strcmp(entry->name, "synchronous_standby_names") == 0))
@@ -52,31 +52,31 @@ static void add_overrides(struct text *to, const struct postgres *postgres,
     }
 }
 
-static void update_alarm(struct postgres *postgres)
+static void update_alarm(struct pg_conf *conf)
 {
-    struct conf_watch *watch = &postgres->watch;
+    struct conf_watch *watch = &conf->watch;
     auto_text struct text problems = text_new(LIMIT_FILE), message = text_new(ALARM_TEXT_MAX - 1);
     struct parameters parameters;
     const char *name;
     json_t *replacement;
-    postgres_parameters(postgres, !postgres->role.standby, &parameters);
+    conf_parameters(conf, !conf->role.standby, &parameters);
     text_add(&problems, text_str(&watch->survey->problems));
     text_add(&problems, text_str(&watch->errors));
-    add_overrides(&problems, postgres, &parameters);
+    add_overrides(&problems, conf, &parameters);
     parameters_done(&parameters);
-    json_object_foreach (postgres->rejects.ours, name, replacement)
+    json_object_foreach (conf->rejects.ours, name, replacement)
         text_addf(&problems, "postgresql.parameters: %s: rejected by PostgreSQL (%s)\n", name,
                   json_is_null(replacement) ? "skipped" : "keeping the last valid value");
     if (strcmp(text_str(&problems), text_str(&watch->reported)) != 0)
         log_warn_lines("configuration", text_str(&problems));
     text_clear(&watch->reported);
     text_add(&watch->reported, text_str(&problems));
-    if (postgres_version(postgres) != 0)
-        add_without_values(&problems, text_str(postgres->warned));
+    if (pg_server_version(conf->server) != 0)
+        add_without_values(&problems, text_str(conf->warned));
     alarm_summarize(&message, text_str(&problems),
                     "Correct or delete the line in the file; change postgresql.parameters with "
                     "\"pgvigilctl edit-config\" or in the member's own file");
-    alarm_raise(&postgres->alarms, ALARM_SETTING_IGNORED, "%s", text_str(&message));
+    alarm_raise(conf->server->alarms, ALARM_SETTING_IGNORED, "%s", text_str(&message));
 }
 
 /* ---- validation ---- */
@@ -94,9 +94,9 @@ static void record_value(json_t *to, const json_t *former, const PGresult *rows,
                               : json_string(PQgetvalue(rows, row, ROW_VALUE)));
 }
 
-static void record_valid_settings(struct postgres *postgres, const PGresult *rows)
+static void record_valid_settings(struct pg_conf *conf, const PGresult *rows)
 {
-    json_t *saved = postgres->fallback.saved;
+    json_t *saved = conf->fallback.saved;
     auto_json json_t *accepted = json_object(), *base = json_object();
     for (int row = 0; row < PQntuples(rows); row++) {
         const char *name = PQgetvalue(rows, row, ROW_NAME);
@@ -106,34 +106,34 @@ static void record_valid_settings(struct postgres *postgres, const PGresult *row
         if (name[0] == '\0')
             continue;
         if (error)
-            text_addf(&postgres->watch.errors, "%s line %s: invalid value for %s (not applied)\n",
+            text_addf(&conf->watch.errors, "%s line %s: invalid value for %s (not applied)\n",
                       PQgetvalue(rows, row, ROW_FILE), PQgetvalue(rows, row, ROW_LINE), name);
         if (strcmp(owner, "base") == 0)
             record_value(base, json_object_get(saved, "base"), rows, row, error);
         else if (strcmp(owner, "ours") == 0 &&
-                 parameters_find(postgres->parts.settings->parameters, name) != NULL)
-            record_value(accepted, reject_last_valid(postgres), rows, row, error);
+                 parameters_find(conf->server->settings->parameters, name) != NULL)
+            record_value(accepted, reject_last_valid(conf), rows, row, error);
     }
     json_object_set(saved, "accepted", accepted);
-    if (postgres->watch.survey->copy == NULL && !postgres->files_differ)
+    if (conf->watch.survey->copy == NULL && !conf->files_differ)
         json_object_set(saved, "base", base);
-    postgres_probe_now(postgres); /* saves the accepted values */
+    probe_run_now(conf->server->probe); /* saves the accepted values */
 }
 
 static void on_validated(void *arg, const struct session_answer *answer)
 {
-    struct postgres *postgres = arg;
-    struct conf_watch *watch = &postgres->watch;
+    struct pg_conf *conf = arg;
+    struct conf_watch *watch = &conf->watch;
     if (answer->code != ERR_OK || PQnfields(answer->result) <= ROW_PENDING) {
         watch->due = true;
-    } else if (!watch->due && !postgres->writing) { /* else the files have changed meanwhile */
+    } else if (!watch->due && !conf->writing) { /* else the files have changed meanwhile */
         text_clear(&watch->errors);
-        watch->due = reject_rows(postgres, answer->result);
+        watch->due = reject_rows(conf, answer->result);
         if (watch->due)
-            conf_compare(postgres);
+            conf_compare(conf);
         else
-            record_valid_settings(postgres, answer->result);
-        update_alarm(postgres);
+            record_valid_settings(conf, answer->result);
+        update_alarm(conf);
     } else {
         watch->due = true;
     }
@@ -142,57 +142,67 @@ static void on_validated(void *arg, const struct session_answer *answer)
 
 static void on_checkpointed(void *arg, const struct session_answer *answer)
 {
-    struct conf_watch *watch = &((struct postgres *)arg)->watch;
+    struct conf_watch *watch = &((struct pg_conf *)arg)->watch;
     watch->commits_wait |= watch->confirming && answer->code == ERR_OK;
     watch->confirming = false;
     session_close(watch->session);
 }
 
-static void send_query(struct postgres *postgres, const char *sql, session_done_fn *done)
+static void send_query(struct pg_conf *conf, const char *sql, session_done_fn *done)
 {
     const struct session_query query = { .sql = sql,
                                          .deadline =
-                                             mono_add(loop_now(postgres->parts.loop), QUERY_MS),
+                                             mono_add(loop_now(conf->server->loop), QUERY_MS),
                                          .done = done,
-                                         .arg = postgres };
-    session_query(postgres->watch.session, &query);
+                                         .arg = conf };
+    session_query(conf->watch.session, &query);
 }
 
-static void reset_commits_wait(struct conf_watch *watch)
+bool watch_commits_wait(const struct pg_conf *conf)
 {
-    watch->commits_wait = watch->confirming = false;
+    return conf->watch.commits_wait;
+}
+
+void watch_confirm_commits_wait(struct pg_conf *conf)
+{
+    conf->watch.commits_wait = true;
+}
+
+void watch_reset_commits_wait(struct pg_conf *conf)
+{
+    conf->watch.commits_wait = conf->watch.confirming = false;
 }
 
 /* On a standby in strict mode, confirms in advance that the checkpointer has read the placeholder,
  * so that a promotion need not wait for it. */
 static void on_tick(void *arg)
 {
-    struct postgres *postgres = arg;
-    struct conf_watch *watch = &postgres->watch;
-    const struct probe_state *probe = probe_state(postgres->probe);
+    struct pg_conf *conf = arg;
+    struct conf_watch *watch = &conf->watch;
+    const struct probe_state *probe = probe_state(conf->server->probe);
     source_arm_with_slack(watch->timer, TICK_MS, TICK_SLACK_MS);
     watch->may_query = true;
-    conf_compare_user_files(postgres);
-    if (!probe->queryable || postgres->writing)
+    conf_compare_user_files(conf);
+    if (!probe->queryable || conf->writing)
         return;
     if (probe->view.sync_names != SYNC_NAMES_PLACEHOLDER || !probe->view.in_recovery) {
-        reset_commits_wait(watch);
+        watch_reset_commits_wait(conf);
     } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
-               postgres->state == PG_UP) {
+               conf->server->state == PG_UP) {
         watch->confirming = true;
-        send_query(postgres, WATCH_CHECKPOINT_SQL, on_checkpointed);
+        send_query(conf, WATCH_CHECKPOINT_SQL, on_checkpointed);
     }
 }
 
 /* ---- events ---- */
 
-void watch_surveyed(struct postgres *postgres, struct conf_survey *survey)
+void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey)
 {
-    struct conf_watch *watch = &postgres->watch;
+    struct conf_watch *watch = &conf->watch;
     struct names names;
     int any;
     if (watch->survey == NULL || watch->survey->digest != survey->digest) {
-        postgres->checked = false;
+        conf->checked = false;
         watch->due = true;
     }
     conf_survey_free(watch->survey);
@@ -202,48 +212,53 @@ void watch_surveyed(struct postgres *postgres, struct conf_survey *survey)
                        sync_names_parse(sync_lists_member, &names, &any) == SYNC_NAMES_PLACEHOLDER;
     if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
         survey->edited.len > 0)
-        reset_commits_wait(watch);
+        watch_reset_commits_wait(conf);
     if (survey->moment != CONF_RUNNING) {
         watch->commits_wait = placeholder;
         watch->due = true;
         text_clear(&watch->errors);
     }
-    if (survey->moment != CONF_RUNNING || !postgres->writing) /* do not delay a failover */
-        update_alarm(postgres);
+    if (survey->moment != CONF_RUNNING || !conf->writing) /* do not delay a failover */
+        update_alarm(conf);
 }
 
-static void on_compared(struct postgres *postgres, struct conf_survey *survey)
+static void on_compared(struct pg_conf *conf, struct conf_survey *survey)
 {
-    struct conf_watch *watch = &postgres->watch;
-    watch_surveyed(postgres, survey);
-    if (!watch->due || postgres->state != PG_UP || postgres->fallback.saved == NULL ||
+    struct conf_watch *watch = &conf->watch;
+    watch_surveyed(conf, survey);
+    if (!watch->due || conf->server->state != PG_UP || conf->fallback.saved == NULL ||
         session_busy(watch->session) || !watch->may_query)
         return;
     watch->due = watch->may_query = false;
-    send_query(postgres, validate_sql, on_validated);
+    send_query(conf, validate_sql, on_validated);
 }
 
-void watch_reloaded(struct postgres *postgres, bool soon)
+void watch_reloaded(struct pg_conf *conf, bool soon)
 {
-    postgres->watch.due = true;
+    conf->watch.due = true;
     if (soon)
-        source_arm_in(postgres->watch.timer, SOON_MS);
+        source_arm_in(conf->watch.timer, SOON_MS);
 }
 
-void watch_begin(struct postgres *postgres)
+const char *watch_written_value(const struct pg_conf *conf, const char *name)
 {
-    struct conf_watch *watch = &postgres->watch;
+    return conf->watch.survey != NULL ? conf_survey_value(conf->watch.survey, name) : NULL;
+}
+
+void watch_begin(struct pg_conf *conf)
+{
+    struct conf_watch *watch = &conf->watch;
     watch->compared = on_compared;
     watch->errors = text_new(LIMIT_FILE);
     watch->reported = text_new(LIMIT_FILE);
-    watch->session = maintenance_session(postgres, "-c statement_timeout=2500");
-    watch->timer = loop_timer(postgres->parts.loop, on_tick, postgres);
+    watch->session = pg_server_session(conf->server, "-c statement_timeout=2500");
+    watch->timer = loop_timer(conf->server->loop, on_tick, conf);
     source_arm_with_slack(watch->timer, TICK_MS, TICK_SLACK_MS);
 }
 
-void watch_end(struct postgres *postgres)
+void watch_end(struct pg_conf *conf)
 {
-    struct conf_watch *watch = &postgres->watch;
+    struct conf_watch *watch = &conf->watch;
     source_free(watch->timer);
     session_free(watch->session);
     conf_survey_free(watch->survey);

@@ -4,7 +4,7 @@
 #include "sidecar/postgres/conf/conf_survey.h"
 #include "sidecar/postgres/probe/session.h"
 
-struct postgres;
+struct pg_conf;
 
 /* Returns once the checkpointer has completed an iteration of its main loop, and so has processed
  * any earlier reload. The timeout keeps sessions from piling up behind a checkpointer that is
@@ -14,7 +14,7 @@ struct postgres;
 struct conf_watch {
     struct conf_survey *survey; /* from the last write or comparison; NULL: none yet */
     /* Receives the result of conf_compare(), and takes ownership of the survey. */
-    void (*compared)(struct postgres *postgres, struct conf_survey *survey);
+    void (*compared)(struct pg_conf *conf, struct conf_survey *survey);
     struct source *timer;
     struct session *session;
     bool due;             /* the server has not validated the current files */
@@ -27,10 +27,17 @@ struct conf_watch {
     bool confirming; /* a CHECKPOINT that will confirm `commits_wait` is running */
 };
 
-void watch_begin(struct postgres *postgres);
-void watch_end(struct postgres *postgres);
+void watch_begin(struct pg_conf *conf);
+void watch_end(struct pg_conf *conf);
 /* Records a new survey of the files, and takes ownership of it. */
-void watch_surveyed(struct postgres *postgres, struct conf_survey *survey);
+void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey);
 /* Call after a reload was requested. `soon`: validate the files at once, because nothing urgent is
  * in progress. */
-void watch_reloaded(struct postgres *postgres, bool soon);
+void watch_reloaded(struct pg_conf *conf, bool soon);
+
+/* conf_survey_value for the last survey; NULL if there is none. */
+const char *watch_written_value(const struct pg_conf *conf, const char *name);
+/* S2: whether the checkpointer is known to have read the placeholder. */
+bool watch_commits_wait(const struct pg_conf *conf);
+void watch_confirm_commits_wait(struct pg_conf *conf);
+void watch_reset_commits_wait(struct pg_conf *conf);

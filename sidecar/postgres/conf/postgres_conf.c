@@ -8,12 +8,14 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/core/remote.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/conf/conf_write.h"
-#include "sidecar/postgres/context.h"
+#include "sidecar/postgres/conf/upstream_address.h"
+#include "sidecar/postgres/listen_name.h"
 
 struct compare_job {
-    struct postgres *postgres;
+    struct pg_conf *conf;
     struct pg_paths paths;
     struct conf_files files;
     bool users_only; /* started by conf_compare_user_files() */
@@ -36,22 +38,20 @@ static void log_warnings_once(struct text *warned, const char *warnings)
     }
 }
 
-void postgres_parameters(const struct postgres *postgres, bool primary,
-                         struct parameters *ret_parameters)
+void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters *ret_parameters)
 {
-    const struct controldata *control = &postgres->scan.result.control;
+    const struct controldata *control = &conf->found->control;
     struct text warnings = text_new(LIMIT_FILE);
     struct parameter_node node = {
         .primary = primary,
-        .needs_archive = postgres->restore.from_repository,
-        .newest_timeline = restore_watch_newest_timeline(&postgres->restore),
-        .server_version = postgres_version(postgres),
-        .remote = !primary && remote_is_remote_name(postgres->role.upstream)
-                      ? postgres->remote.recovery
-                      : NULL,
-        .last_valid = reject_last_valid(postgres),
+        .needs_archive = conf->archive.from_repository,
+        .newest_timeline = conf->archive.newest_timeline,
+        .server_version = pg_server_version(conf->server),
+        .remote =
+            !primary && remote_is_remote_name(conf->role.upstream) ? conf->remote_recovery : NULL,
+        .last_valid = reject_last_valid(conf),
     };
-    if (postgres->scan.result.control_known)
+    if (conf->found->control_known)
         node.floors = (struct parameter_floors){
             .max_connections = control->max_connections,
             .max_worker_processes = control->max_worker_processes,
@@ -59,60 +59,68 @@ void postgres_parameters(const struct postgres *postgres, bool primary,
             .max_prepared_transactions = control->max_prepared_transactions,
             .max_locks_per_transaction = control->max_locks_per_transaction,
         };
-    parameters_build(postgres->parts.settings, postgres->parts.config, &node, ret_parameters,
+    parameters_build(conf->server->settings, conf->server->config, &node, ret_parameters,
                      &warnings);
-    fallback_apply(postgres, &node, ret_parameters);
-    log_warnings_once(postgres->warned, text_str(&warnings));
+    fallback_apply(conf, &node, ret_parameters);
+    log_warnings_once(conf->warned, text_str(&warnings));
     text_done(&warnings);
-    reject_apply(postgres, ret_parameters);
+    reject_apply(conf, ret_parameters);
 }
 
-bool postgres_reads_archive(const struct postgres *postgres)
+static bool has_restore_command(const struct pg_conf *conf)
 {
-    const struct probe_state *probe = probe_state(postgres->probe);
     struct parameters parameters = { .n = 0 };
-    if (probe->answered)
-        return probe->facts.archive_recovery;
-    postgres_parameters(postgres, false, &parameters);
+    conf_parameters(conf, false, &parameters);
     const char *command = parameters_get(&parameters, "restore_command");
     bool has = command != NULL && command[0] != '\0';
     parameters_done(&parameters);
     return has;
 }
 
+bool conf_reads_archive(const struct pg_conf *conf)
+{
+    const struct probe_state *probe = probe_state(conf->server->probe);
+    return probe->answered ? probe->facts.archive_recovery : has_restore_command(conf);
+}
+
+bool conf_writes_restore_command(const struct pg_conf *conf)
+{
+    return has_restore_command(conf) && !conf->archive.bypassed;
+}
+
 /* S2: in strict mode a standby always has the placeholder, so that the checkpointer has read it
  * long before a promotion. It has no effect during recovery. */
-static bool standby_holds_placeholder(const struct postgres *postgres)
+static bool standby_holds_placeholder(const struct pg_conf *conf)
 {
-    const struct settings *settings = postgres->parts.settings;
+    const struct settings *settings = conf->server->settings;
     return settings->synchronous_mode != SYNC_OFF && settings->synchronous_mode_strict;
 }
 
-void postgres_render_conf(const struct postgres *postgres, struct conf_files *ret_files)
+void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
 {
     struct parameters parameters = { .n = 0 };
-    postgres_parameters(postgres, !postgres->role.standby, &parameters);
-    struct conf_role role = postgres->role;
-    if (role.standby && standby_holds_placeholder(postgres))
+    conf_parameters(conf, !conf->role.standby, &parameters);
+    struct conf_role role = conf->role;
+    if (role.standby && standby_holds_placeholder(conf))
         role.sync_names = SYNC_NAMES_PLACEHOLDER;
     const struct conf_input input = {
-        .config = postgres->parts.config,
-        .settings = postgres->parts.settings,
-        .paths = &postgres->paths,
+        .config = conf->server->config,
+        .settings = conf->server->settings,
+        .paths = &conf->server->paths,
         .parameters = &parameters,
         .role = &role,
-        .hostaddr = upstream_address_list(postgres),
+        .hostaddr = upstream_address_list(conf->upstream_address),
         .remote_slot =
-            json_string_value(json_object_get(postgres->remote.recovery, "primary_slot_name")),
-        .bypass_archive = postgres->restore.bypassed,
-        .slot_feedback = postgres->slot_feedback,
-        .slot_sync = postgres->slot_sync,
-        .server_version = postgres_version(postgres),
+            json_string_value(json_object_get(conf->remote_recovery, "primary_slot_name")),
+        .bypass_archive = conf->archive.bypassed,
+        .slot_feedback = conf->slot_feedback,
+        .slot_sync = conf->slot_sync,
+        .server_version = pg_server_version(conf->server),
     };
     conf_render(&input, ret_files);
-    reject_get_evidence(postgres, &ret_files->evidence);
-    hba_apply(postgres, ret_files);
-    passwords_apply(postgres->passwords, ret_files);
+    reject_get_evidence(conf, &ret_files->evidence);
+    hba_apply(conf, ret_files);
+    conf->fill_pgpass(conf->pgpass_arg, ret_files);
     parameters_done(&parameters);
 }
 
@@ -141,118 +149,87 @@ static void compare_files(void *arg)
 static void on_compared(void *arg)
 {
     struct compare_job *job = arg;
-    struct postgres *postgres = job->postgres;
-    postgres->compare = source_free(postgres->compare);
-    json_object_update(postgres->fallback.saved, job->unmanaged);
-    if (postgres->compare_again || postgres->writing) {
-        postgres->compare_again = false;
+    struct pg_conf *conf = job->conf;
+    conf->compare = source_free(conf->compare);
+    json_object_update(conf->fallback.saved, job->unmanaged);
+    if (conf->compare_again || conf->writing) {
+        conf->compare_again = false;
         free_job(job);
-        conf_compare(postgres);
+        conf_compare(conf);
         return;
     }
     if (job->users_only)
-        job->differs |= postgres->files_differ;
-    if (postgres->files_differ != job->differs)
-        postgres_notify_changed(postgres);
-    postgres->files_differ = job->differs;
-    postgres->watch.compared(postgres, take(job->survey));
+        job->differs |= conf->files_differ;
+    if (conf->files_differ != job->differs)
+        pg_server_changed(conf->server);
+    conf->files_differ = job->differs;
+    conf->watch.compared(conf, take(job->survey));
     free_job(job);
 }
 
 /* Outside strict mode, removes a standby's placeholder that was read from the file or left by an
  * abandoned promotion. */
-static void drop_placeholder(struct postgres *postgres)
+static void drop_placeholder(struct pg_conf *conf)
 {
-    if (postgres->role.standby && postgres->parts.settings->config != NULL &&
-        !standby_holds_placeholder(postgres))
-        postgres->role.sync_names = SYNC_NAMES_EMPTY;
+    if (conf->role.standby && conf->server->settings->config != NULL &&
+        !standby_holds_placeholder(conf))
+        conf->role.sync_names = SYNC_NAMES_EMPTY;
 }
 
 /* Compares only while PostgreSQL is running, because a start writes the files anyway. */
-static void start_comparing(struct postgres *postgres, bool users_only)
+static void start_comparing(struct pg_conf *conf, bool users_only)
 {
-    if (!postgres->role_known || !postgres->scan.result.control_known || postgres->writing ||
-        !postgres->starts.running)
+    if (!conf->role_known || !conf->found->control_known || conf->writing || !conf->server->running)
         return;
-    if (postgres->compare != NULL) {
-        postgres->compare_again |= !users_only;
+    if (conf->compare != NULL) {
+        conf->compare_again |= !users_only;
         return;
     }
-    drop_placeholder(postgres);
+    drop_placeholder(conf);
     struct compare_job *job = mem_struct(struct compare_job);
-    job->postgres = postgres;
-    job->paths = postgres->paths;
+    job->conf = conf;
+    job->paths = conf->server->paths;
     job->users_only = users_only;
-    postgres_render_conf(postgres, &job->files);
-    postgres->compare = loop_work(postgres->parts.loop, compare_files, on_compared, free_job, job);
+    conf_generate(conf, &job->files);
+    conf->compare = loop_work(conf->server->loop, compare_files, on_compared, free_job, job);
 }
 
-void conf_compare(struct postgres *postgres)
+void conf_compare(struct pg_conf *conf)
 {
-    start_comparing(postgres, false);
+    start_comparing(conf, false);
 }
 
-void conf_compare_user_files(struct postgres *postgres)
+void conf_compare_user_files(struct pg_conf *conf)
 {
-    start_comparing(postgres, true);
-}
-
-void postgres_role_changed(struct postgres *postgres)
-{
-    postgres->role_known = true;
-    conf_compare(postgres);
-    postgres_notify_changed(postgres);
+    start_comparing(conf, true);
 }
 
 /* ---- the role ---- */
 
-void postgres_note_sync_names(struct postgres *postgres)
+static void role_changed(struct pg_conf *conf)
 {
-    postgres->sync_names_disk = conf_sync_names_kind(&postgres->role);
-    postgres->sync_names_disk_list = postgres->role.sync_names_list;
-    postgres->sync_names_disk_any =
-        postgres->sync_names_disk == SYNC_NAMES_LIST ? postgres->role.sync_names_any : 0;
-}
-
-/* A running server listens at the address that it was started with, even if the configuration has
- * changed since. */
-static void use_recorded_address(struct postgres *postgres, const struct conf_state *conf)
-{
-    struct pg_paths *paths = &postgres->paths;
-    if (!postgres->starts.running || conf->local_port == 0)
-        return;
-    memcpy(paths->local_host, conf->local_host, sizeof(paths->local_host));
-    paths->port = conf->local_port;
-}
-
-/* While the name in postgresql.listen is not resolved, the address recorded in the file is used. */
-static void use_resolved_address(struct postgres *postgres, const char *recorded)
-{
-    const struct listen_name *listen = &postgres->listen_name;
-    struct pg_paths *paths = &postgres->paths;
-    const char *address = text_is_address(recorded) ? recorded : listen->address;
-    if (address[0] != '\0' && strcmp(paths->local_host, listen->name) == 0)
-        text_copy(paths->local_host, sizeof(paths->local_host), address);
+    conf->role_known = true;
+    conf_compare(conf);
+    pg_server_changed(conf->server);
 }
 
 /* After a restart of the sidecar, recovers the role settings from postgresql.conf. Later calls keep
  * the settings in memory while the server runs. A synchronous_standby_names that pgvigil did not
  * write is reported as foreign until a step writes the file (S2). */
-void conf_load_role_from_disk(struct postgres *postgres)
+void conf_scanned(struct pg_conf *conf)
 {
-    const struct datadir *dir = &postgres->scan.result.dir;
-    struct conf_role *role = &postgres->role;
-    if (dir->dir != DATA_DIR_VALID || postgres->writing)
+    const struct datadir *dir = &conf->found->dir;
+    struct conf_role *role = &conf->role;
+    if (dir->dir != DATA_DIR_VALID || conf->writing)
         return;
-    postgres->sync_names_disk = dir->conf.sync_names_kind;
-    postgres->sync_names_disk_list = dir->conf.sync_names_list;
-    postgres->sync_names_disk_any = dir->conf.sync_names_any;
-    if (postgres->role_known && postgres->starts.running) {
-        conf_compare(postgres);
+    conf->sync_names_disk = dir->conf.sync_names_kind;
+    conf->sync_names_disk_list = dir->conf.sync_names_list;
+    conf->sync_names_disk_any = dir->conf.sync_names_any;
+    if (conf->role_known && conf->server->running) {
+        conf_compare(conf);
         return;
     }
-    use_recorded_address(postgres, &dir->conf);
-    use_resolved_address(postgres, dir->conf.local_host);
+    listen_name_load(conf->listen, &dir->conf);
     *role = (struct conf_role){ .standby = dir->standby_signal,
                                 .sync_names = dir->conf.sync_names_kind,
                                 .sync_names_list = dir->conf.sync_names_list,
@@ -260,21 +237,21 @@ void conf_load_role_from_disk(struct postgres *postgres)
                                 .upstream_port = dir->conf.upstream_port };
     memcpy(role->upstream, dir->conf.upstream, sizeof(role->upstream));
     memcpy(role->upstream_host, dir->conf.upstream_host, sizeof(role->upstream_host));
-    upstream_address_load(postgres, &dir->conf);
-    postgres_role_changed(postgres);
-    probe_run_now(postgres->probe);
+    upstream_address_load(conf->upstream_address, &dir->conf);
+    role_changed(conf);
+    probe_run_now(conf->server->probe);
 }
 
 /* Updates the role settings when the server's recovery state changes, also after a promotion by
  * another program. A primary has no upstream. */
-void conf_update_role(struct postgres *postgres)
+void conf_update_role(struct pg_conf *conf)
 {
-    const struct probe_state *probe = probe_state(postgres->probe);
-    struct conf_role *role = &postgres->role;
-    if (!probe->queryable || !postgres->role_known || role->standby == probe->view.in_recovery)
+    const struct probe_state *probe = probe_state(conf->server->probe);
+    struct conf_role *role = &conf->role;
+    if (!probe->queryable || !conf->role_known || role->standby == probe->view.in_recovery)
         return;
     /* Keep the value that is currently in the file. */
-    role->sync_names = role->standby && standby_holds_placeholder(postgres)
+    role->sync_names = role->standby && standby_holds_placeholder(conf)
                            ? SYNC_NAMES_PLACEHOLDER
                            : conf_sync_names_kind(role);
     role->standby = probe->view.in_recovery;
@@ -283,5 +260,5 @@ void conf_update_role(struct postgres *postgres)
         role->upstream_host[0] = '\0';
         role->cancel_blocking_queries = false;
     }
-    postgres_role_changed(postgres);
+    role_changed(conf);
 }

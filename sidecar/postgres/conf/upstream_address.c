@@ -4,15 +4,25 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "http/http.h"
 #include "sidecar/core/remote.h"
-#include "sidecar/postgres/context.h"
 
 enum {
     RESOLVE_MS = 1000,
     TRY_MS =
         1000, /* a change restarts the WAL receiver, so each address gets this long to connect */
+};
+
+struct upstream_address {
+    const struct pg_server *server;
+    struct http *http;
+    const struct conf_role *role;
+    char host[LIMIT_URL];         /* the name that `list` belongs to */
+    char list[CONF_HOSTADDR_MAX]; /* "10.0.0.1,fd00::1"; "": PostgreSQL resolves the name */
+    struct mono changed_at;
+    struct mono resolve_at; /* when to resolve the members' names again */
 };
 
 void hostaddr_format(const char *resolved, char ret_list[CONF_HOSTADDR_MAX])
@@ -52,45 +62,50 @@ bool hostaddr_same(const char *a, const char *b)
     return contains_all(a, b) && contains_all(b, a);
 }
 
+struct upstream_address *upstream_address_new(const struct pg_server *server, struct http *http,
+                                              const struct conf_role *role)
+{
+    struct upstream_address *address = mem_struct(struct upstream_address);
+    *address = (struct upstream_address){ .server = server, .http = http, .role = role };
+    return address;
+}
+
 static bool follows_member(const struct conf_role *role)
 {
     return role->standby && role->upstream_host[0] != '\0' &&
            !remote_is_remote_name(role->upstream);
 }
 
-const char *upstream_address_list(const struct postgres *postgres)
+const char *upstream_address_list(const struct upstream_address *address)
 {
-    const struct upstream_address *address = &postgres->upstream_address;
     bool applies =
-        follows_member(&postgres->role) && text_equal(address->host, postgres->role.upstream_host);
+        follows_member(address->role) && text_equal(address->host, address->role->upstream_host);
     return applies ? address->list : "";
 }
 
-void upstream_address_load(struct postgres *postgres, const struct conf_state *conf)
+void upstream_address_load(struct upstream_address *address, const struct conf_state *conf)
 {
-    struct upstream_address *address = &postgres->upstream_address;
     memcpy(address->host, conf->upstream_host, sizeof(address->host));
     memcpy(address->list, conf->upstream_hostaddr, sizeof(address->list));
 }
 
 /* The address of a deleted name may be given to another host, so it expires. The delay keeps it
  * through a failover, in which a partly failing DNS can report a name as deleted. */
-static bool has_expired(const struct postgres *postgres, struct mono now)
+static bool has_expired(const struct upstream_address *address, struct mono now)
 {
-    struct mono since = probe_state(postgres->probe)->not_streaming_since;
-    return mono_diff(now, since) > 2 * postgres->parts.settings->ttl_s * 1000;
+    struct mono since = probe_state(address->server->probe)->not_streaming_since;
+    return mono_diff(now, since) > 2 * address->server->settings->ttl_s * 1000;
 }
 
 /* True if the list has changed. */
-static bool update_addresses(struct postgres *postgres, bool unreachable)
+static bool update_addresses(struct upstream_address *address, bool unreachable)
 {
-    struct upstream_address *address = &postgres->upstream_address;
-    const char *host = postgres->role.upstream_host;
-    struct mono now = loop_now(postgres->parts.loop);
-    struct http_addresses found = http_host_addresses(postgres->parts.http, host, unreachable);
+    const char *host = address->role->upstream_host;
+    struct mono now = loop_now(address->server->loop);
+    struct http_addresses found = http_host_addresses(address->http, host, unreachable);
     char list[CONF_HOSTADDR_MAX];
     hostaddr_format(found.list, list);
-    bool known = list[0] != '\0' || (found.deleted && has_expired(postgres, now));
+    bool known = list[0] != '\0' || (found.deleted && has_expired(address, now));
     if (text_equal(address->host, host) && (!known || hostaddr_same(list, address->list)))
         return false;
     (void)text_copy(address->host, sizeof(address->host), host);
@@ -99,35 +114,32 @@ static bool update_addresses(struct postgres *postgres, bool unreachable)
     return true;
 }
 
-void upstream_address_writing(struct postgres *postgres, bool starting)
+void upstream_address_writing(struct upstream_address *address, bool starting)
 {
-    struct upstream_address *address = &postgres->upstream_address;
-    if (!follows_member(&postgres->role))
+    if (!follows_member(address->role))
         address->host[0] = '\0';
-    else if (starting || !text_equal(address->host, postgres->role.upstream_host))
-        (void)update_addresses(postgres, false);
+    else if (starting || !text_equal(address->host, address->role->upstream_host))
+        (void)update_addresses(address, false);
 }
 
 /* The list is kept while the standby streams: DNS caches can alternate between a replaced pod's old
  * and new address. */
-bool upstream_address_probed(struct postgres *postgres)
+bool upstream_address_probed(struct upstream_address *address)
 {
-    const struct probe_state *probe = probe_state(postgres->probe);
-    const struct upstream_address *address = &postgres->upstream_address;
+    const struct probe_state *probe = probe_state(address->server->probe);
     bool streams = probe->queryable && probe->view.streaming;
-    bool has_list = upstream_address_list(postgres)[0] != '\0';
-    bool trying = mono_diff(loop_now(postgres->parts.loop), address->changed_at) < TRY_MS;
-    if (!follows_member(&postgres->role) || postgres->writing || (has_list && (streams || trying)))
+    bool has_list = upstream_address_list(address)[0] != '\0';
+    bool trying = mono_diff(loop_now(address->server->loop), address->changed_at) < TRY_MS;
+    if (!follows_member(address->role) || (has_list && (streams || trying)))
         return false;
-    bool changed = update_addresses(postgres, !streams);
+    bool changed = update_addresses(address, !streams);
     if (changed && address->list[0] != '\0')
         log_info("dns: upstream %s is at %s", address->host, address->list);
     return changed;
 }
 
-void upstream_address_resolve_members(struct postgres *postgres, const struct view *view)
+void upstream_address_resolve_members(struct upstream_address *address, const struct view *view)
 {
-    struct upstream_address *address = &postgres->upstream_address;
     if (mono_before(view->now, address->resolve_at))
         return;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
@@ -136,7 +148,7 @@ void upstream_address_resolve_members(struct postgres *postgres, const struct vi
         const struct member *member = &view->dcs.peers[i].member;
         if (text_equal(member->name, view->self) || !conf_parse_url(member->conn_url, host, &port))
             continue;
-        (void)http_host_addresses(postgres->parts.http, host, false);
+        (void)http_host_addresses(address->http, host, false);
         address->resolve_at = mono_add(view->now, RESOLVE_MS);
     }
 }

@@ -1,6 +1,8 @@
 /* A scan classifies the data directory, locates PostgreSQL's programs, runs pg_controldata and
  * reads the timeline history. While PostgreSQL is down, it is repeated every few seconds, because
  * an administrator may have repaired the directory. */
+#include "sidecar/postgres/datadir/scan.h"
+
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -10,13 +12,27 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_saved.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/programs.h"
 
 enum { RESCAN_MS = 5000, RETRY_MS = 500, CONTROL_MS = 10000 };
 
+struct datadir_scan {
+    struct datadir_scan_spec spec;
+    struct scan_state state;
+    struct scan_result partial; /* partial result of the running scan, hidden from decisions */
+    bool wanted;
+    bool running;
+    bool scanned; /* a scan has completed since the sidecar started */
+    struct source *work;
+    struct tool_call *tool;
+    struct source *timer; /* repeats the scan while PostgreSQL is down */
+
+    bool wal_read, fork_checked;
+    lsn_t wal_verified_to, ends_by, continues_at;
+};
+
 struct scan_job {
-    struct postgres *postgres;
+    struct datadir_scan *scan;
     struct pg_paths paths;
     struct datadir dir;
     uint32_t tli;
@@ -28,14 +44,14 @@ struct scan_job {
 };
 
 static void start_scan(void *arg);
-static void finish_scan(struct postgres *postgres);
-static void locate_programs(struct postgres *postgres);
+static void finish_scan(struct datadir_scan *scan);
+static void locate_programs(struct datadir_scan *scan);
 
-static struct scan_job *new_job(struct postgres *postgres)
+static struct scan_job *new_job(struct datadir_scan *scan)
 {
     struct scan_job *job = mem_struct(struct scan_job);
-    job->postgres = postgres;
-    job->paths = postgres->paths;
+    job->scan = scan;
+    job->paths = scan->spec.server->paths;
     return job;
 }
 
@@ -58,48 +74,48 @@ static void read_history(void *arg)
 static void on_history(void *arg)
 {
     struct scan_job *job = arg;
-    struct datadir_scan *scan = &job->postgres->scan;
+    struct datadir_scan *scan = job->scan;
     scan->work = source_free(scan->work);
     if (job->code == ERR_OK)
         scan->partial.timeline = job->timeline;
     else
         log_debug("could not read the timeline history: %s", job->err.text);
-    finish_scan(job->postgres);
+    finish_scan(job->scan);
     free_job(job);
 }
 
-static void load_history(struct postgres *postgres)
+static void load_history(struct datadir_scan *scan)
 {
-    struct scan_job *job = new_job(postgres);
-    job->tli = controldata_timeline(&postgres->scan.partial.control);
-    if (postgres->scan.partial.dir.staged)
-        text_copy(job->paths.data, sizeof(job->paths.data), postgres->paths.staging_data);
-    postgres->scan.work = loop_work(postgres->parts.loop, read_history, on_history, free_job, job);
+    struct scan_job *job = new_job(scan);
+    job->tli = controldata_timeline(&scan->partial.control);
+    if (scan->partial.dir.staged)
+        text_copy(job->paths.data, sizeof(job->paths.data), scan->spec.server->paths.staging_data);
+    scan->work = loop_work(scan->spec.server->loop, read_history, on_history, free_job, job);
 }
 
 /* ---- pg_controldata ---- */
 
 /* pg_controldata ran but could not read the file, which is corrupt or of another PostgreSQL
  * version. */
-static void set_control_file_error(struct postgres *postgres, const char *why)
+static void set_control_file_error(struct datadir_scan *scan, const char *why)
 {
-    struct datadir *dir = &postgres->scan.partial.dir;
-    snprintf(postgres->scan.last_error, sizeof(postgres->scan.last_error), "%.500s", why);
+    struct datadir *dir = &scan->partial.dir;
+    snprintf(scan->state.last_error, sizeof(scan->state.last_error), "%.500s", why);
     if (dir->dir == DATA_DIR_VALID) {
         dir->dir = DATA_DIR_BROKEN;
-        snprintf(dir->error, sizeof(dir->error), "%.200s: %.300s", postgres->paths.data, why);
+        snprintf(dir->error, sizeof(dir->error), "%.200s: %.300s", scan->spec.server->paths.data,
+                 why);
     }
 }
 
 /* Logs why a program could not be run: the guard does not hold the lock (G3), or the program is
  * missing or timed out. An unreachable guard is reported by a rule instead. */
-static void log_program_not_run(struct postgres *postgres, const struct tool_result *result,
+static void log_program_not_run(struct datadir_scan *scan, const struct tool_result *result,
                                 const char *why)
 {
-    struct datadir_scan *scan = &postgres->scan;
-    const char *bin_dir = postgres->parts.config->postgresql.bin_dir;
-    bool locked_out = !guard_client_status(postgres->parts.guard)->lock_held;
-    char text[sizeof(scan->last_error)];
+    const char *bin_dir = scan->spec.server->config->postgresql.bin_dir;
+    bool locked_out = !guard_client_status(scan->spec.server->guard)->lock_held;
+    char text[sizeof(scan->state.last_error)];
     if (result->code == ERR_REFUSED && locked_out)
         snprintf(text, sizeof(text),
                  "another guard or its child holds the lock on this data directory; only "
@@ -109,19 +125,18 @@ static void log_program_not_run(struct postgres *postgres, const struct tool_res
     else
         snprintf(text, sizeof(text), "%.250s (postgresql.bin_dir is %.200s)", why,
                  bin_dir != NULL ? bin_dir : "not set");
-    if (strcmp(text, scan->last_error) != 0)
+    if (strcmp(text, scan->state.last_error) != 0)
         log_error("%s; retrying", text);
-    memcpy(scan->last_error, text, sizeof(text));
+    memcpy(scan->state.last_error, text, sizeof(text));
 }
 
 /* Ends the scan without a result, and schedules a retry. */
-static void abort_scan(struct postgres *postgres)
+static void abort_scan(struct datadir_scan *scan)
 {
-    struct datadir_scan *scan = &postgres->scan;
-    scan->dir_known = false;
+    scan->state.dir_known = false;
     scan->running = false;
     source_arm_in(scan->timer, RETRY_MS);
-    postgres_notify_changed(postgres);
+    pg_server_changed(scan->spec.server);
 }
 
 /* The program failed or could not be executed; the guard itself is fine. */
@@ -132,8 +147,7 @@ static bool is_program_failure(const struct tool_result *result)
 
 static void on_controldata(void *arg, const struct tool_result *result)
 {
-    struct postgres *postgres = arg;
-    struct datadir_scan *scan = &postgres->scan;
+    struct datadir_scan *scan = arg;
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_check_result(result, "pg_controldata", &err);
     bool ran = result->code == ERR_OK && result->exit_code != 127;
@@ -146,91 +160,93 @@ static void on_controldata(void *arg, const struct tool_result *result)
     scan->partial.control_known = code == ERR_OK;
     /* The programs may have been replaced since they were looked up. */
     if (code != ERR_OK && !scan->partial.programs_located && is_program_failure(result)) {
-        locate_programs(postgres);
+        locate_programs(scan);
         return;
     }
     if (code != ERR_OK && !ran) {
         if (result->code != ERR_UNREACHABLE)
-            log_program_not_run(postgres, result, err.text);
-        abort_scan(postgres);
+            log_program_not_run(scan, result, err.text);
+        abort_scan(scan);
         return;
     }
-    scan->last_error[0] = '\0';
+    scan->state.last_error[0] = '\0';
     if (code == ERR_OK) {
-        load_history(postgres);
+        load_history(scan);
         return;
     }
-    set_control_file_error(postgres, err.text);
-    finish_scan(postgres);
+    set_control_file_error(scan, err.text);
+    finish_scan(scan);
 }
 
-static void run_controldata(struct postgres *postgres)
+static void run_controldata(struct datadir_scan *scan)
 {
-    bool staged = postgres->scan.partial.dir.staged;
-    const char *const args[] = { staged ? postgres->paths.staging_data : postgres->paths.data,
+    bool staged = scan->partial.dir.staged;
+    const char *const args[] = { staged ? scan->spec.server->paths.staging_data
+                                        : scan->spec.server->paths.data,
                                  NULL };
     const struct tool_spec spec = {
         .program = "pg_controldata",
         .args = args,
-        .deadline = mono_add(loop_now(postgres->parts.loop), CONTROL_MS),
+        .deadline = mono_add(loop_now(scan->spec.server->loop), CONTROL_MS),
         .done = on_controldata,
-        .arg = postgres,
+        .arg = scan,
     };
-    postgres->scan.tool = tools_run(postgres->tools, &spec);
+    scan->tool = tools_run(scan->spec.server->tools, &spec);
 }
 
 /* ---- the programs ---- */
 
 /* The version is checked first, because another major version's pg_controldata would report the
  * directory as corrupt. */
-static void check_programs(struct postgres *postgres)
+static void check_programs(struct datadir_scan *scan)
 {
-    struct scan_result *result = &postgres->scan.partial;
+    struct scan_result *result = &scan->partial;
     struct err err = { .code = ERR_OK };
     if (result->dir.dir == DATA_DIR_STAGED ||
-        programs_check(postgres, result->dir.major, "the data directory", &err) == ERR_OK) {
-        run_controldata(postgres);
+        programs_check(scan->spec.server, result->dir.major, "the data directory", &err) ==
+            ERR_OK) {
+        run_controldata(scan);
         return;
     }
     result->wrong_version = true;
     result->dir.dir = DATA_DIR_BROKEN;
     text_copy(result->dir.error, sizeof(result->dir.error), err.text);
-    postgres->scan.last_error[0] = '\0';
-    finish_scan(postgres);
+    scan->state.last_error[0] = '\0';
+    finish_scan(scan);
 }
 
 static void on_programs_located(void *arg, const struct tool_result *result)
 {
-    struct postgres *postgres = arg;
-    struct datadir_scan *scan = &postgres->scan;
+    struct datadir_scan *scan = arg;
     struct err err = { .code = ERR_OK };
-    enum err_code code = programs_store_lookup(postgres, result, scan->partial.dir.major, &err);
+    enum err_code code =
+        programs_store_lookup(scan->spec.server, result, scan->partial.dir.major, &err);
     scan->tool = tool_call_free(scan->tool);
     if (code == ERR_OK) {
-        check_programs(postgres);
+        check_programs(scan);
         return;
     }
     if (result->code != ERR_UNREACHABLE)
-        log_program_not_run(postgres, result, err.text);
+        log_program_not_run(scan, result, err.text);
     if (is_program_failure(result))
-        postgres->binary_version = 0;
+        tools_set_version(scan->spec.server->tools, 0);
     /* The usual cause is a bin_dir that names the version of the previous image. */
     if (is_program_failure(result) && scan->partial.dir.major != 0)
-        alarm_raise(&postgres->alarms, ALARM_VERSION_MISMATCH,
+        alarm_raise(scan->spec.server->alarms, ALARM_VERSION_MISMATCH,
                     "the data directory needs PostgreSQL %d, which cannot be run: %s. Restore the "
                     "image (helm rollback) or packages, or correct postgresql.bin_dir",
-                    scan->partial.dir.major, scan->last_error);
-    abort_scan(postgres);
+                    scan->partial.dir.major, scan->state.last_error);
+    abort_scan(scan);
 }
 
-static void locate_programs(struct postgres *postgres)
+static void locate_programs(struct datadir_scan *scan)
 {
-    struct tool_spec spec = programs_lookup(postgres);
-    spec.deadline = mono_add(loop_now(postgres->parts.loop), CONTROL_MS);
+    struct tool_spec spec = programs_lookup(scan->spec.server);
+    spec.deadline = mono_add(loop_now(scan->spec.server->loop), CONTROL_MS);
     spec.done = on_programs_located;
-    spec.arg = postgres;
-    postgres->scan.partial.programs_located = true;
-    postgres->scan.tool = tools_run(postgres->tools, &spec);
+    spec.arg = scan;
+    scan->partial.programs_located = true;
+    scan->tool = tools_run(scan->spec.server->tools, &spec);
 }
 
 /* ---- the directory ---- */
@@ -248,103 +264,154 @@ static void inspect_directory(void *arg)
 static void on_directory_inspected(void *arg)
 {
     struct scan_job *job = arg;
-    struct postgres *postgres = job->postgres;
-    struct datadir_scan *scan = &postgres->scan;
+    struct datadir_scan *scan = job->scan;
     scan->work = source_free(scan->work);
     scan->partial = (struct scan_result){ .dir = job->dir };
-    free(scan->config);
-    scan->config = take(job->config);
-    fallback_loaded(postgres, job->saved);
+    free(scan->state.config);
+    scan->state.config = take(job->config);
+    scan->spec.inspected(scan->spec.arg, job->saved);
     free_job(job);
     if (scan->partial.dir.dir != DATA_DIR_VALID && scan->partial.dir.dir != DATA_DIR_STAGED)
-        finish_scan(postgres);
-    else if (programs_match_version(postgres, scan->partial.dir.major))
-        check_programs(postgres);
+        finish_scan(scan);
+    else if (programs_match_version(scan->spec.server, scan->partial.dir.major))
+        check_programs(scan);
     else
-        locate_programs(postgres);
+        locate_programs(scan);
 }
 
 static void start_scan(void *arg)
 {
-    struct postgres *postgres = arg;
-    struct datadir_scan *scan = &postgres->scan;
+    struct datadir_scan *scan = arg;
     if (scan->running)
         return;
     /* Postpone a periodic scan. The guard runs one program at a time, and pg_rewind can take longer
      * than the timeout of pg_controldata. */
-    if (!scan->wanted && tools_busy(postgres->tools)) {
+    if (!scan->wanted && tools_busy(scan->spec.server->tools)) {
         source_arm_in(scan->timer, RESCAN_MS);
         return;
     }
     scan->wanted = false;
     scan->running = true;
-    scan->work = loop_work(postgres->parts.loop, inspect_directory, on_directory_inspected,
-                           free_job, new_job(postgres));
+    scan->work = loop_work(scan->spec.server->loop, inspect_directory, on_directory_inspected,
+                           free_job, new_job(scan));
 }
 
-static void update_restore_alarm(struct postgres *postgres, const char *evidence)
+static void update_restore_alarm(struct datadir_scan *scan, const char *evidence)
 {
     if (evidence == NULL)
-        alarm_clear(&postgres->alarms, ALARM_MANUAL_RESTORE);
+        alarm_clear(scan->spec.server->alarms, ALARM_MANUAL_RESTORE);
     else
-        alarm_raise(&postgres->alarms, ALARM_MANUAL_RESTORE,
+        alarm_raise(scan->spec.server->alarms, ALARM_MANUAL_RESTORE,
                     "the data directory was restored by hand (it has %s) and is left untouched. To "
                     "go back in time, restore into a new cluster with bootstrap.method: restore "
                     "(docs/restore.md). To discard it and rejoin, run \"pgvigilctl reinit %s\"",
-                    evidence, postgres->parts.config->name);
+                    evidence, scan->spec.server->config->name);
 }
 
-static void finish_scan(struct postgres *postgres)
+static void finish_scan(struct datadir_scan *scan)
 {
-    struct datadir_scan *scan = &postgres->scan;
-    const struct datadir *dir = &scan->result.dir;
+    const struct datadir *dir = &scan->state.result.dir;
     scan->running = false;
     if (scan->wanted) {
-        start_scan(postgres);
+        start_scan(scan);
         return;
     }
-    scan->result = scan->partial;
-    update_restore_alarm(postgres, dir->manual_restore);
-    if (!scan->dir_known && dir->dir == DATA_DIR_BROKEN)
+    scan->state.result = scan->partial;
+    update_restore_alarm(scan, dir->manual_restore);
+    if (!scan->state.dir_known && dir->dir == DATA_DIR_BROKEN)
         log_error("cannot start PostgreSQL on this data directory: %s", dir->error);
     if (!scan->scanned && dir->dir == DATA_DIR_VALID &&
-        text_equal(postgres->parts.config->bootstrap.method, "restore"))
+        text_equal(scan->spec.server->config->bootstrap.method, "restore"))
         log_info("restore: skipped, because this member has data; a restore never replaces data");
     scan->scanned = true;
-    scan->dir_known = true;
-    postgres->pending_round = 0; /* the minimum parameter values in pg_control may have changed */
-    conf_load_role_from_disk(postgres);
-    if (postgres->state == PG_DOWN)
+    scan->state.dir_known = true;
+    scan->spec.finished(scan->spec.arg);
+    if (scan->spec.server->state == PG_DOWN)
         source_arm_in(scan->timer, RESCAN_MS);
-    postgres_notify_changed(postgres);
+    pg_server_changed(scan->spec.server);
 }
 
-void datadir_scan_init(struct postgres *postgres)
+struct datadir_scan *datadir_scan_new(const struct datadir_scan_spec *spec)
 {
-    postgres->scan.timer = loop_timer(postgres->parts.loop, start_scan, postgres);
-    datadir_rescan(postgres);
+    struct datadir_scan *scan = mem_struct(struct datadir_scan);
+    scan->spec = *spec;
+    scan->timer = loop_timer(spec->server->loop, start_scan, scan);
+    return scan;
 }
 
-void datadir_scan_done(struct postgres *postgres)
+void datadir_scan_free(struct datadir_scan *scan)
 {
-    source_free(postgres->scan.work);
-    source_free(postgres->scan.timer);
-    tool_call_free(postgres->scan.tool);
-    free(postgres->scan.config);
+    source_free(scan->work);
+    source_free(scan->timer);
+    tool_call_free(scan->tool);
+    free(scan->state.config);
+    free(scan);
 }
 
-void datadir_rescan(struct postgres *postgres)
+void datadir_rescan(struct datadir_scan *scan)
 {
-    postgres->scan.dir_known = false;
-    postgres->scan.wanted = true;
-    if (!postgres->scan.running)
-        source_arm_in(postgres->scan.timer, 0);
+    if (!scan->spec.server->paths_valid)
+        return;
+    scan->state.dir_known = false;
+    scan->wanted = true;
+    if (!scan->running)
+        source_arm_in(scan->timer, 0);
 }
 
-void postgres_data_changed(struct postgres *postgres)
+void datadir_changed(struct datadir_scan *scan)
 {
-    postgres->wal_read = postgres->fork_checked = false;
-    if (postgres->paths_valid)
-        datadir_rescan(postgres);
-    postgres_notify_changed(postgres);
+    datadir_forget_wal(scan);
+    datadir_rescan(scan);
+    pg_server_changed(scan->spec.server);
+}
+
+/* ---- results ---- */
+
+void datadir_note_wal(struct datadir_scan *scan, lsn_t verified_to)
+{
+    scan->wal_read = true;
+    scan->wal_verified_to = verified_to;
+    pg_server_changed(scan->spec.server);
+}
+
+void datadir_note_fork(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at)
+{
+    scan->fork_checked = true;
+    scan->ends_by = ends_by;
+    scan->continues_at = continues_at;
+    pg_server_changed(scan->spec.server);
+}
+
+void datadir_forget_wal(struct datadir_scan *scan)
+{
+    scan->wal_read = scan->fork_checked = false;
+}
+
+const struct scan_state *datadir_scan_state(const struct datadir_scan *scan)
+{
+    return &scan->state;
+}
+
+void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
+{
+    pg->dir = scan->state.dir_known ? scan->state.result.dir.dir : DATA_DIR_UNKNOWN;
+    if (!scan->spec.server->paths_valid)
+        pg->dir = DATA_DIR_BROKEN;
+    pg->wrong_version = scan->state.dir_known && scan->state.result.wrong_version;
+    pg->in_recovery = scan->state.result.dir.standby_signal;
+    if (!scan->state.dir_known || !scan->state.result.control_known)
+        return;
+    pg->system_id = scan->state.result.control.system_id;
+    pg->timeline = scan->state.result.timeline;
+    pg->position = controldata_position(&scan->state.result.control);
+    pg->clean_stop = controldata_clean(&scan->state.result.control);
+    pg->was_primary = scan_result_was_primary(&scan->state.result);
+    pg->rewinding = scan->state.result.dir.rewinding;
+    pg->restoring = scan->state.result.dir.restoring;
+    pg->wal_read = scan->wal_read;
+    pg->wal_verified_to = scan->wal_read ? scan->wal_verified_to : LSN_NONE;
+    pg->fork_checked = scan->fork_checked;
+    pg->ends_by = scan->fork_checked ? scan->ends_by : LSN_NONE;
+    pg->continues_at = scan->fork_checked ? scan->continues_at : LSN_NONE;
+    pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

@@ -1,10 +1,11 @@
 #pragma once
 /* Scans the data directory while no postmaster is running, and once when the sidecar starts beside
- * a running one. Private to the sources under sidecar/postgres. */
+ * a running one. */
 #include "sidecar/postgres/datadir/controldata.h"
 #include "sidecar/postgres/datadir/datadir.h"
+#include "sidecar/postgres/server.h"
 
-struct postgres;
+struct datadir_scan;
 
 /* The result of one scan. */
 struct scan_result {
@@ -16,19 +17,11 @@ struct scan_result {
     struct timeline timeline; /* history at the control file's position; tli 0: not known */
 };
 
-struct datadir_scan {
-    bool wanted;
-    bool running;
-    unsigned round; /* unused */
-    struct source *work;
-    struct tool_call *tool;
-    struct source *timer; /* repeats the scan while PostgreSQL is down */
-    bool dir_known;
-    bool scanned;               /* a scan has completed since the sidecar started */
-    struct scan_result result;  /* the result of the last completed scan */
-    struct scan_result partial; /* partial result of the running scan, hidden from decisions */
-    char last_error[512];       /* why pg_control could not be read, or "" */
-    char *config;               /* the data directory's copy of etcd's /config, or NULL */
+struct scan_state {
+    bool dir_known;            /* `result` is current */
+    struct scan_result result; /* the result of the last completed scan */
+    char last_error[512];      /* why pg_control could not be read, or "" */
+    char *config;              /* the data directory's copy of etcd's /config, or NULL */
 };
 
 /* Returns whether the data directory last ran as a primary. */
@@ -45,7 +38,28 @@ static inline bool scan_result_in_backup(const struct scan_result *found)
     return found->dir.backup_label || (found->control_known && found->control.in_backup);
 }
 
-void datadir_scan_init(struct postgres *postgres);
-void datadir_scan_done(struct postgres *postgres);
-/* invalidates the last result and starts a new scan */
-void datadir_rescan(struct postgres *postgres);
+struct datadir_scan_spec {
+    const struct pg_server *server;
+    /* Gets the result of conf_saved_read(), which is borrowed and may be NULL. */
+    void (*inspected)(void *arg, json_t *saved);
+    loop_fn *finished; /* there is a new result */
+    void *arg;
+};
+
+/* The first scan begins with datadir_rescan. */
+struct datadir_scan *datadir_scan_new(const struct datadir_scan_spec *spec);
+void datadir_scan_free(struct datadir_scan *scan);
+/* Updated in place. */
+const struct scan_state *datadir_scan_state(const struct datadir_scan *scan);
+/* Fills the view of a stopped server. */
+void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg);
+
+/* Invalidates the last result and starts a new scan. */
+void datadir_rescan(struct datadir_scan *scan);
+/* Call after changing the data while the server is down. Rescans, and forgets the WAL checks. */
+void datadir_changed(struct datadir_scan *scan);
+
+/* These keep the results of the WAL checks on a stopped server; see pg_view. */
+void datadir_note_wal(struct datadir_scan *scan, lsn_t verified_to);
+void datadir_note_fork(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at);
+void datadir_forget_wal(struct datadir_scan *scan);

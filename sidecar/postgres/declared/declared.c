@@ -4,7 +4,6 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/declared/file.h"
 #include "sidecar/postgres/declared/pass.h"
 
@@ -18,7 +17,7 @@ enum {
 };
 
 struct declared {
-    struct postgres *postgres;
+    const struct pg_server *server;
     bool active;
     bool finished;
     bool forced;       /* the next load reads the files even if they are unchanged */
@@ -38,7 +37,7 @@ struct load {
 
 static struct loop *loop_of(const struct declared *declared)
 {
-    return declared->postgres->parts.loop;
+    return declared->server->loop;
 }
 
 static int64_t retry_delay_ms(const struct declared *declared)
@@ -62,13 +61,13 @@ static void finish_pass(struct declared *declared, const char *revision)
 {
     declared->finished = true;
     (void)text_copy(declared->revision, sizeof(declared->revision), revision);
-    postgres_notify_changed(declared->postgres);
+    pg_server_changed(declared->server);
 }
 
 static void on_pass_done(void *arg, size_t failures, const char *first)
 {
     struct declared *declared = arg;
-    struct alarms *alarms = &declared->postgres->alarms;
+    struct alarms *alarms = declared->server->alarms;
     if (failures == 0) {
         alarm_clear(alarms, ALARM_RECONCILE_FAILED);
         declared->attempts = 0;
@@ -89,7 +88,7 @@ static void report_unreadable(struct declared *declared)
     retry_later(declared);
     if (err->code == ERR_NOT_FOUND && declared->attempts < MISSING_ATTEMPTS)
         return;
-    alarm_raise(&declared->postgres->alarms, ALARM_RECONCILE_FAILED,
+    alarm_raise(declared->server->alarms, ALARM_RECONCILE_FAILED,
                 "cannot use pgvigil.roles_file: %s. Roles and databases stay as they are until the "
                 "file is corrected",
                 err->text);
@@ -98,7 +97,7 @@ static void report_unreadable(struct declared *declared)
 
 static void begin_pass(struct declared *declared, struct declared_file *file)
 {
-    struct postgres *postgres = declared->postgres;
+    const struct pg_server *server = declared->server;
     if (declared->file == NULL || !json_equal(declared->file->stamps, file->stamps))
         declared->attempts = 0;
     declared_file_free(declared->file);
@@ -111,9 +110,9 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
     }
     declared->pass = pass_new(&(struct pass_spec){
         .loop = loop_of(declared),
-        .host = postgres->paths.local_host,
-        .port = &postgres->paths.port,
-        .config = &postgres->parts.config,
+        .host = server->paths.local_host,
+        .port = &server->paths.port,
+        .config = &server->config,
         .declared = file->spec,
         .bootstrap = file->bootstrap,
         .log_failures = declared->attempts == 1,
@@ -150,13 +149,13 @@ static void on_loaded(void *arg)
 static void on_timer(void *arg)
 {
     struct declared *declared = arg;
-    const struct postgres *postgres = declared->postgres;
+    const struct pg_server *server = declared->server;
     bool due = declared->forced || declared->file == NULL ||
                !mono_before(loop_now(loop_of(declared)), declared->retry_at);
     declared->forced = false;
     struct load *load = mem_struct(struct load);
     load->declared = declared;
-    load->file = declared_file_new(postgres->parts.config, postgres->paths.post_bootstrap,
+    load->file = declared_file_new(server->config, server->paths.post_bootstrap,
                                    due ? NULL : declared->file->stamps);
     declared->work = loop_work(loop_of(declared), load_work, on_loaded, load_free, load);
 }
@@ -169,12 +168,12 @@ static void deactivate(struct declared *declared)
     declared->work = source_free(declared->work);
     declared->pass = pass_free(declared->pass);
     source_disarm(declared->timer);
-    alarm_clear(&declared->postgres->alarms, ALARM_RECONCILE_FAILED);
+    alarm_clear(declared->server->alarms, ALARM_RECONCILE_FAILED);
 }
 
 static bool is_configured(const struct declared *declared)
 {
-    return declared->postgres->parts.config->roles_file != NULL;
+    return declared->server->config->roles_file != NULL;
 }
 
 void declared_update(struct declared *declared, const struct view *view)
@@ -211,14 +210,14 @@ void declared_fill_facts(const struct declared *declared, struct pg_facts *facts
 {
     (void)text_copy(facts->roles_revision, sizeof(facts->roles_revision), declared->revision);
     (void)text_copy(facts->roles_error, sizeof(facts->roles_error),
-                    declared->postgres->alarms.message[ALARM_RECONCILE_FAILED]);
+                    declared->server->alarms->message[ALARM_RECONCILE_FAILED]);
     text_make_printable(facts->roles_error);
 }
 
-struct declared *declared_new(struct postgres *postgres)
+struct declared *declared_new(const struct pg_server *server)
 {
     struct declared *declared = mem_struct(struct declared);
-    declared->postgres = postgres;
+    declared->server = server;
     declared->retry_at = MONO_NEVER;
     declared->timer = loop_timer(loop_of(declared), on_timer, declared);
     return declared;

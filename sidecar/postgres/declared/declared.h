@@ -5,13 +5,12 @@
  * the option, no timer runs.
  *
  * While active, it cycles through three states: waiting, loading the file, and running a pass. */
-#include "sidecar/core/view.h"
 #include "sidecar/postgres/probe/facts.h"
+#include "sidecar/postgres/server.h"
 
-struct postgres;
 struct declared;
 
-struct declared *declared_new(struct postgres *postgres);
+struct declared *declared_new(const struct pg_server *server);
 struct declared *declared_free(struct declared *declared);
 
 /* Call in each cycle. Abandons a running pass if this member is no longer the primary. */

@@ -7,10 +7,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/core/password_rotation.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/passwords/accepted.h"
 #include "sidecar/postgres/passwords/own_roles.h"
-#include "sidecar/postgres/passwords/passwords_internal.h"
 #include "sidecar/postgres/passwords/role_password.h"
 
 enum {
@@ -22,12 +20,80 @@ enum {
     SQL_MAX = 1 << 14,
 };
 
+enum { SUPERUSER = 0, ROLES = 3 }; /* indexes for passwords_login() */
+
+struct role_state {
+    /* Use the configured password although it is not known to work yet. */
+    bool try_new;
+    bool reported;             /* the mismatch was logged */
+    bool set;                  /* the last statement set the password */
+    struct mono differs_since; /* when this primary first saw a mismatch; 0: none */
+};
+
+struct passwords {
+    const struct pg_server *server;
+    struct pg_conf *conf;
+    struct session *session;
+    struct accepted *accepted;
+    struct role_state roles[ROLES];
+    bool leads;
+    bool new_data;            /* this sidecar has initialized or restored the data */
+    struct mono due;          /* time of the next comparison; MONO_NEVER: none is needed */
+    struct mono pending_from; /* when the configuration last changed */
+    struct mono stalled_from; /* when the standby last streamed or switched passwords */
+    unsigned failed_writes;   /* consecutive failures */
+    char last_error[ERR_TEXT_MAX];
+};
+
+/* Returns login number `at`; NULL if it has no password, or is the same role as an earlier
+ * login. */
+static const struct config_login *passwords_login(const struct passwords *passwords, size_t at)
+{
+    const struct config_postgresql *pg = &passwords->server->config->postgresql;
+    const struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication,
+                                                       &pg->rewind };
+    if (logins[at]->username == NULL || logins[at]->password == NULL)
+        return NULL;
+    for (size_t i = 0; i < at; i++)
+        if (logins[i]->password != NULL && text_equal(logins[i]->username, logins[at]->username))
+            return NULL;
+    return logins[at];
+}
+
+/* Returns the last accepted password if the configured one differs from it, otherwise NULL. */
+static const char *passwords_previous(const struct passwords *passwords,
+                                      const struct config_login *login)
+{
+    if (login == NULL || login->username == NULL || login->password == NULL)
+        return NULL;
+    const char *accepted = accepted_password(passwords->accepted, login->username);
+    return text_equal(accepted, login->password) ? NULL : accepted;
+}
+
 static struct mono now_of(const struct passwords *passwords)
 {
-    return loop_now(passwords->pg->parts.loop);
+    return loop_now(passwords->server->loop);
 }
 
 /* ---- the password used to connect to other members ---- */
+
+/* Puts the passwords that are expected to work into the password file. */
+static void fill_pgpass(const void *arg, struct conf_files *files)
+{
+    const struct passwords *passwords = arg;
+    struct config_postgresql pg = passwords->server->config->postgresql;
+    struct config_login *const logins[ROLES] = { &pg.superuser, &pg.replication, &pg.rewind };
+    for (size_t at = 0; at < ROLES; at++) {
+        const struct config_login *login = passwords_login(passwords, at);
+        const char *previous = passwords_previous(passwords, login);
+        if (previous == NULL || passwords->roles[at].try_new)
+            continue;
+        for (size_t i = 0; i < ROLES; i++)
+            if (text_equal(logins[i]->username, login->username))
+                logins[i]->password = (char *)(uintptr_t)previous;
+    }
+    conf_render_pgpass(&pg, passwords->server->settings->standby.active, files);
+}
 
 static bool mentions_role(const char *output, const struct config_login *login)
 {
@@ -54,14 +120,14 @@ static void switch_passwords(struct passwords *passwords, const char *output)
         switched = true;
     }
     if (switched)
-        conf_compare(passwords->pg);
+        conf_compare(passwords->conf);
 }
 
 void passwords_tool_exited(struct passwords *passwords, const char *output)
 {
     /* libpq appends this text to SQLSTATE 28P01. A running standby switches in
      * switch_if_not_streaming() instead. */
-    if (passwords->pg->state == PG_DOWN && output != NULL &&
+    if (passwords->server->state == PG_DOWN && output != NULL &&
         strstr(output, "password retrieved from file") != NULL)
         switch_passwords(passwords, output);
 }
@@ -99,7 +165,7 @@ static void query(struct passwords *passwords, const char *sql, session_done_fn 
 /* One row per role, in order: its verifier, and whether it exists and can do its job. */
 static void add_read_sql(const struct passwords *passwords, struct text *sql)
 {
-    const struct config_postgresql *pg = &passwords->pg->parts.config->postgresql;
+    const struct config_postgresql *pg = &passwords->server->config->postgresql;
     text_add(
         sql,
         "SELECT a.rolpassword, a.oid IS NOT NULL AND (NOT r.rewinds OR"
@@ -172,7 +238,7 @@ static void accept_password(struct passwords *passwords, size_t at, const char *
     accepted_put(passwords->accepted, login->username, login->password, stored);
     passwords->roles[at] = (struct role_state){ .try_new = false };
     if (rotated)
-        conf_compare(passwords->pg);
+        conf_compare(passwords->conf);
 }
 
 static void report_mismatch(struct passwords *passwords, size_t at, enum password_action action)
@@ -209,7 +275,7 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
     if (passwords->leads && login->password_file != NULL) {
         schedule_check(passwords, RECHECK_MS);
         if (!usable && !passwords->roles[at].set)
-            own_role_add_sql(sql, &passwords->pg->parts.config->postgresql, login->username);
+            own_role_add_sql(sql, &passwords->server->config->postgresql, login->username);
     }
     enum password_action action = decide_password_action(passwords, at, stored);
     switch (action) {
@@ -255,7 +321,7 @@ static void count_failed_write(struct passwords *passwords, const char *cause)
 {
     if (++passwords->failed_writes >= 2)
         alarm_raise(
-            &passwords->pg->alarms, ALARM_PASSWORD_FAILED,
+            passwords->server->alarms, ALARM_PASSWORD_FAILED,
             "could not set the passwords of pgvigil's roles: %s. They stay as they are; correct "
             "the cause, or restore the previous password. It is retried automatically",
             cause);
@@ -265,7 +331,7 @@ static void forget_failures(struct passwords *passwords)
 {
     passwords->last_error[0] = '\0';
     passwords->failed_writes = 0;
-    alarm_clear(&passwords->pg->alarms, ALARM_PASSWORD_FAILED);
+    alarm_clear(passwords->server->alarms, ALARM_PASSWORD_FAILED);
 }
 
 /* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
@@ -326,9 +392,8 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
 
 /* ---- setup and cleanup ---- */
 
-void passwords_update_config(struct postgres *postgres, struct config *config)
+void passwords_update_config(struct passwords *passwords, struct config *config)
 {
-    struct passwords *passwords = postgres->passwords;
     struct config_postgresql *pg = &config->postgresql;
     struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication, &pg->rewind };
     for (size_t at = 0; at < ROLES; at++) {
@@ -354,14 +419,16 @@ void passwords_forget(struct passwords *passwords)
     restart_check(passwords, 0);
 }
 
-struct passwords *passwords_new(struct postgres *postgres)
+struct passwords *passwords_new(const struct pg_server *server, struct pg_conf *conf)
 {
     struct passwords *passwords = mem_struct(struct passwords);
-    passwords->pg = postgres;
+    passwords->server = server;
+    passwords->conf = conf;
     /* Its commits do not wait for a standby (session_settings.c), which may need the new password
      * to connect. */
-    passwords->session = maintenance_session(postgres, "-c statement_timeout=4000");
-    passwords->accepted = accepted_new(postgres->parts.loop, postgres->paths.state_dir);
+    passwords->session = pg_server_session(server, "-c statement_timeout=4000");
+    passwords->accepted = accepted_new(server->loop, server->paths.state_dir);
+    conf_set_pgpass(conf, fill_pgpass, passwords);
     return passwords;
 }
 

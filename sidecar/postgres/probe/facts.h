@@ -53,6 +53,16 @@ struct pg_slot_fact {
 
 enum archive_mode { ARCHIVE_OFF, ARCHIVE_ON, ARCHIVE_ALWAYS };
 
+/* What the steps, and a failed start, have to report. */
+struct pg_activity {
+    /* The member state to publish while a step works without a postmaster, else UNKNOWN. */
+    enum member_state state;
+    char progress[LIMIT_REASON];
+    int clone_percent;
+    char last_error[512];       /* error of the last failed step or start; cleared on success */
+    struct mono no_space_until; /* until then, the view reports no disk space for a clone */
+};
+
 struct pg_facts {
     /* The time of the last response from this postmaster, for stall detection; MONO_NEVER: none
      * yet. The errors "too many connections" and "starting up" count as responses. */

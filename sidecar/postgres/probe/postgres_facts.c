@@ -10,19 +10,20 @@
 
 static bool answers_queries(const struct postgres *postgres)
 {
-    return postgres->state == PG_UP ||
-           (postgres->unmanaged.running && probe_state(postgres->probe)->queryable);
+    return postgres->server.state == PG_UP || (unmanaged_running(postgres->unmanaged) &&
+                                               probe_state(postgres->server.probe)->queryable);
 }
 
 static enum member_state member_state_of(const struct postgres *postgres)
 {
-    if (postgres->activity != MEMBER_STATE_UNKNOWN)
-        return postgres->activity;
-    switch (postgres->state) {
+    if (postgres->activity.state != MEMBER_STATE_UNKNOWN)
+        return postgres->activity.state;
+    switch (postgres->server.state) {
     case PG_UP:
         return MEMBER_RUNNING;
     case PG_STARTING:
-        return postgres->starts.answered && probe_state(postgres->probe)->stale
+        return postmaster_starts(postgres->postmaster)->answered &&
+                       probe_state(postgres->server.probe)->stale
                    ? MEMBER_STATE_UNKNOWN
                    : MEMBER_STARTING;
     case PG_STOPPING:
@@ -30,14 +31,15 @@ static enum member_state member_state_of(const struct postgres *postgres)
     case PG_DOWN:
         break;
     }
-    if (postgres->unmanaged.running)
+    if (unmanaged_running(postgres->unmanaged))
         return answers_queries(postgres) ? MEMBER_RUNNING : MEMBER_STARTING;
-    if (postgres->starts.failures > 0)
+    if (postmaster_starts(postgres->postmaster)->failures > 0)
         return MEMBER_START_FAILED;
-    if (postgres->parts.settings->pause) /* an immediate shutdown looks like a crash */
+    if (postgres->server.settings->pause) /* an immediate shutdown looks like a crash */
         return MEMBER_STOPPED;
-    if (postgres->scan.result.control_known && !controldata_clean(&postgres->scan.result.control) &&
-        postgres->starts.answered)
+    const struct scan_result *found = &datadir_scan_state(postgres->scan)->result;
+    if (found->control_known && !controldata_clean(&found->control) &&
+        postmaster_starts(postgres->postmaster)->answered)
         return MEMBER_CRASHED;
     return MEMBER_STOPPED;
 }
@@ -45,14 +47,15 @@ static enum member_state member_state_of(const struct postgres *postgres)
 static enum member_role member_role_of(const struct postgres *postgres,
                                        const struct probe_state *probe)
 {
-    const struct datadir_scan *scan = &postgres->scan;
-    bool standby = postgres->state == PG_UP ? probe->view.in_recovery : postgres->role.standby;
-    if (postgres->state != PG_DOWN && standby && postgres->remote.leads)
+    const struct scan_state *scan = datadir_scan_state(postgres->scan);
+    bool standby = postgres->server.state == PG_UP ? probe->view.in_recovery
+                                                   : conf_role(postgres->conf)->standby;
+    if (postgres->server.state != PG_DOWN && standby && remote_watch_leads(postgres->remote))
         return MEMBER_ROLE_STANDBY_LEADER;
     if (answers_queries(postgres))
         return probe->view.in_recovery ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
-    if (postgres->state != PG_DOWN)
-        return postgres->role.standby ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
+    if (postgres->server.state != PG_DOWN)
+        return conf_role(postgres->conf)->standby ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
     /* Other members may bootstrap a new cluster if this one reports "uninitialized", so a directory
      * that is unusable or not yet scanned must not be reported as such. */
     enum data_dir dir = scan->dir_known ? scan->result.dir.dir : DATA_DIR_UNKNOWN;
@@ -86,7 +89,7 @@ static void add_pending(struct postgres *postgres, const struct probe_setting *s
                         const char *wanted)
 {
     struct pg_pending *pending =
-        list_append(postgres->pending, postgres->n_pending, postgres->pending_capacity);
+        list_append(postgres->pending.item, postgres->pending.n, postgres->pending.capacity);
     *pending = (struct pg_pending){ .name = "" };
     text_copy(pending->name, sizeof(pending->name), setting->name);
     text_copy(pending->old_value, sizeof(pending->old_value), setting->value);
@@ -98,13 +101,13 @@ static void add_pending(struct postgres *postgres, const struct probe_setting *s
 static void find_pending_restart(struct postgres *postgres, const struct probe_state *probe)
 {
     struct parameters parameters = { .n = 0 };
-    if (postgres->pending_round == probe->settings_round &&
-        postgres->pending_settings == postgres->parts.settings)
+    if (postgres->pending.round == probe->settings_round &&
+        postgres->pending.settings == postgres->server.settings)
         return;
-    postgres->pending_round = probe->settings_round;
-    postgres->pending_settings = postgres->parts.settings;
-    postgres->n_pending = 0;
-    postgres_parameters(postgres, !probe->view.in_recovery, &parameters);
+    postgres->pending.round = probe->settings_round;
+    postgres->pending.settings = postgres->server.settings;
+    postgres->pending.n = 0;
+    conf_parameters(postgres->conf, !probe->view.in_recovery, &parameters);
     for (size_t i = 0; i < probe->n_settings; i++) {
         const struct probe_setting *setting = &probe->settings[i];
         if (!probe->view.in_recovery && strcmp(setting->name, "hot_standby") == 0)
@@ -132,7 +135,7 @@ static bool is_raised_standby_minimum(const struct pg_pending *pending)
 bool postgres_replay_held(const struct postgres *postgres)
 {
     const struct pg_facts *facts = &postgres->facts;
-    if (postgres->state != PG_UP || !facts->in_recovery || !facts->paused)
+    if (postgres->server.state != PG_UP || !facts->in_recovery || !facts->paused)
         return false;
     for (size_t i = 0; i < facts->n_pending; i++)
         if (is_raised_standby_minimum(&facts->pending[i]))
@@ -147,19 +150,20 @@ static void fill_pending(struct postgres *postgres, const struct probe_state *pr
     if (!probe->queryable || probe->settings_round == 0)
         return;
     find_pending_restart(postgres, probe);
-    facts->n_pending = postgres->n_pending;
-    facts->hide_pending = postgres->parts.config->restapi.authenticate_config;
-    facts->pending = postgres->pending;
+    facts->n_pending = postgres->pending.n;
+    facts->hide_pending = postgres->server.config->restapi.authenticate_config;
+    facts->pending = postgres->pending.item;
 }
 
 static const char *current_error(const struct postgres *postgres)
 {
-    const struct datadir_scan *scan = &postgres->scan;
-    if (postgres->state == PG_DOWN && scan->dir_known && scan->result.dir.dir == DATA_DIR_BROKEN)
+    const struct scan_state *scan = datadir_scan_state(postgres->scan);
+    if (postgres->server.state == PG_DOWN && scan->dir_known &&
+        scan->result.dir.dir == DATA_DIR_BROKEN)
         return scan->result.dir.error;
-    if (postgres->last_error[0] != '\0')
-        return postgres->last_error;
-    return postgres->state == PG_DOWN ? scan->last_error : "";
+    if (postgres->activity.last_error[0] != '\0')
+        return postgres->activity.last_error;
+    return postgres->server.state == PG_DOWN ? scan->last_error : "";
 }
 
 /* Refusing connections is part of a normal start. Any other error of the probe raises
@@ -168,8 +172,8 @@ static void report_slow_start(const struct postgres *postgres, const struct prob
                               struct pg_facts *facts)
 {
     enum { STARTING_MINUTES = 5 };
-    int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), postgres->state_since);
-    if (facts->last_error[0] != '\0' || postgres->state != PG_STARTING || probe->stale ||
+    int64_t for_ms = mono_diff(loop_now(postgres->server.loop), postgres->server.state_since);
+    if (facts->last_error[0] != '\0' || postgres->server.state != PG_STARTING || probe->stale ||
         for_ms < STARTING_MINUTES * INT64_C(60000))
         return;
     snprintf(facts->last_error, sizeof(facts->last_error),
@@ -196,8 +200,8 @@ static void report_not_streaming(const struct postgres *postgres, const struct p
                                  struct pg_facts *facts)
 {
     enum { NOT_STREAMING_MS = 15000 };
-    const struct conf_role *role = &postgres->role;
-    int64_t for_ms = mono_diff(loop_now(postgres->parts.loop), probe->not_streaming_since);
+    const struct conf_role *role = conf_role(postgres->conf);
+    int64_t for_ms = mono_diff(loop_now(postgres->server.loop), probe->not_streaming_since);
     bool standby = facts->queryable && probe->view.in_recovery && role->upstream_host[0] != '\0';
     if (facts->last_error[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS ||
         !probe->view.wal_exhausted)
@@ -210,16 +214,16 @@ static void report_not_streaming(const struct postgres *postgres, const struct p
 
 void facts_fill(struct postgres *postgres)
 {
-    const struct probe_state *probe = probe_state(postgres->probe);
+    const struct probe_state *probe = probe_state(postgres->server.probe);
     struct pg_facts *facts = &postgres->facts;
     *facts = probe->facts;
     facts->answered_at = probe->answered_at;
     facts->queryable = probe->queryable && answers_queries(postgres);
-    facts->unmonitored =
-        postgres->state == PG_STARTING && (probe->answered || probe->stale) && !probe->view.crashed;
+    facts->unmonitored = postgres->server.state == PG_STARTING &&
+                         (probe->answered || probe->stale) && !probe->view.crashed;
     facts->state = member_state_of(postgres);
     facts->role = member_role_of(postgres, probe);
-    facts->clone_percent = postgres->clone_percent;
+    facts->clone_percent = postgres->activity.clone_percent;
     declared_fill_facts(postgres->declared, facts);
     fill_pending(postgres, probe);
     text_copy(facts->last_error, sizeof(facts->last_error), current_error(postgres));
@@ -227,5 +231,5 @@ void facts_fill(struct postgres *postgres)
     report_replay_paused(postgres,
                          facts); /* first, because a paused standby does not request WAL */
     report_not_streaming(postgres, probe, facts);
-    text_copy(facts->progress, sizeof(facts->progress), postgres->progress);
+    text_copy(facts->progress, sizeof(facts->progress), postgres->activity.progress);
 }

@@ -1,16 +1,12 @@
 #pragma once
 /* Checks the upstream of a standby that does not stream: whether it accepts the standby's
- * connection, and whether it still has the WAL that the standby needs next. Private to the sources
- * under sidecar/postgres. */
-#include <stdbool.h>
+ * connection, and whether it still has the WAL that the standby needs next. */
+#include "sidecar/postgres/conf/pg_conf.h"
 
-#include "base/instant.h"
-#include "cluster/lsn.h"
-#include "sidecar/core/view_pg.h"
-
-struct postgres;
-
+/* Initialize the first two fields, and zero the rest. */
 struct upstream {
+    const struct pg_server *server;
+    const struct pg_conf *conf;
     struct tool_call *tool;
     struct source *work;
     struct mono checked_at; /* start of the last check; 0: the next one is due at once */
@@ -30,7 +26,7 @@ struct upstream {
  * interval. */
 bool upstream_must_recheck(const struct upstream *upstream, bool archive);
 /* Call after each probe round. Starts a check if the standby is `stuck` and one is due. */
-void upstream_check_if_stuck(struct postgres *postgres, bool stuck);
+void upstream_check_if_stuck(struct upstream *upstream, bool stuck);
 /* Cancels the check and discards its results, when the upstream has changed or they are
  * obsolete. */
-void upstream_reset(struct postgres *postgres);
+void upstream_reset(struct upstream *upstream);

@@ -5,23 +5,38 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/core/archive_end.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/options.h"
 
 enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 30000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
 
-static void finish_check(struct postgres *postgres, bool advanced, int64_t pause_ms)
+struct drain {
+    const struct pg_server *server;
+    const struct scan_result *found;
+    struct tool_call *tool;
+    struct drain_view seen;
+    struct mono not_before;
+    uint64_t system_id;
+    uint32_t tli;
+    lsn_t position;
+    struct mono moved_at, advanced_at;
+    bool searching;
+    struct archive_end search;
+    unsigned timeouts; /* fetches that took too long; each doubles the limit */
+};
+
+static void finish_check(struct drain *drain, bool advanced, int64_t pause_ms)
 {
-    struct drain *drain = &postgres->drain;
-    struct mono now = loop_now(postgres->parts.loop);
+    struct mono now = loop_now(drain->server->loop);
     drain->tool = tool_call_free(drain->tool);
     drain->not_before = mono_add(now, pause_ms);
     if (advanced)
         drain->advanced_at = now;
-    postgres_notify_changed(postgres);
+    pg_server_changed(drain->server);
 }
 
 /* ---- the remote ---- */
@@ -72,8 +87,7 @@ static enum remote_answer read_answer(struct drain *drain, char *line)
 
 static void on_remote_answers(void *arg, const struct tool_result *result)
 {
-    struct postgres *postgres = arg;
-    struct drain *drain = &postgres->drain;
+    struct drain *drain = arg;
     enum remote_answer best = REMOTE_UNASKED;
     const char *at = result->code == ERR_OK && result->exit_code == 0 ? result->output : "";
     log_debug("promotion: the remote replied: %s", result->output);
@@ -87,14 +101,14 @@ static void on_remote_answers(void *arg, const struct tool_result *result)
     }
     bool changed = best != drain->seen.remote;
     drain->seen.remote = best;
-    finish_check(postgres, changed, changed ? 0 : RETRY_MS);
+    finish_check(drain, changed, changed ? 0 : RETRY_MS);
 }
 
 /* Each host is queried separately: after a demotion none is a primary, and any may have the latest
  * WAL. */
-static void query_remote_hosts(struct postgres *postgres, struct mono now)
+static void query_remote_hosts(struct drain *drain, struct mono now)
 {
-    const struct standby_cluster *standby = &postgres->parts.settings->standby;
+    const struct standby_cluster *standby = &drain->server->settings->standby;
     struct arguments arguments = { .n = 0 };
     arguments_add(&arguments, "-c");
     arguments_add(&arguments, "%s", identify_script);
@@ -102,22 +116,22 @@ static void query_remote_hosts(struct postgres *postgres, struct mono now)
     for (size_t i = 0; i == 0 || i < standby->hosts.n; i++) {
         auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
         const struct conf_target target = {
-            .login = &postgres->parts.config->postgresql.replication,
+            .login = &drain->server->config->postgresql.replication,
             .host = standby->hosts.n > 0 ? standby->hosts.item[i] : standby->host,
             .port = (int)standby->port,
             .application_name = "pgvigil_reach",
-            .version = postgres_version(postgres),
+            .version = pg_server_version(drain->server),
             .walsender = true,
         };
-        postgres_conninfo(postgres, REMOTE_NAME, &target, &conninfo);
+        pg_server_conninfo(drain->server, REMOTE_NAME, &target, &conninfo);
         arguments_add(&arguments, "%s", text_str(&conninfo));
     }
-    postgres->drain.tool =
-        tools_run(postgres->tools, &(struct tool_spec){ .program = "/bin/sh",
-                                                        .args = (const char *const *)arguments.item,
-                                                        .deadline = mono_add(now, QUERY_TIMEOUT_MS),
-                                                        .done = on_remote_answers,
-                                                        .arg = postgres });
+    drain->tool = tools_run(drain->server->tools,
+                            &(struct tool_spec){ .program = "/bin/sh",
+                                                 .args = (const char *const *)arguments.item,
+                                                 .deadline = mono_add(now, QUERY_TIMEOUT_MS),
+                                                 .done = on_remote_answers,
+                                                 .arg = drain });
     arguments_done(&arguments);
 }
 
@@ -162,8 +176,7 @@ static struct fetch read_fetch(const struct tool_result *result)
  * progress. */
 static void on_fetched(void *arg, const struct tool_result *result)
 {
-    struct postgres *postgres = arg;
-    struct drain *drain = &postgres->drain;
+    struct drain *drain = arg;
     const struct fetch fetch = read_fetch(result);
     char name[WAL_NAME_MAX];
     log_debug("promotion: fetching %s: %s", archive_end_file(&drain->search, name), result->output);
@@ -174,7 +187,7 @@ static void on_fetched(void *arg, const struct tool_result *result)
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching)
         drain->seen.archive = verdict;
-    finish_check(postgres, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
+    finish_check(drain, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
 }
 
 static const char *placeholder_value(char letter, const char *name)
@@ -205,24 +218,23 @@ static void expand_command(const char *command, const char *name, struct text *t
     }
 }
 
-static void fetch_next(struct postgres *postgres, const struct view *view)
+static void fetch_next(struct drain *drain, const struct view *view)
 {
-    struct drain *drain = &postgres->drain;
     auto_text struct text command = text_new(LIMIT_FILE);
     char name[WAL_NAME_MAX];
     if (!drain->searching)
         drain->search = (struct archive_end){
             .timeline = view->pg.timeline,
             .position = view->pg.position,
-            .segment_size = postgres->scan.result.control.segment_size,
+            .segment_size = drain->found->control.segment_size,
             .remote_confirmed = drain->seen.remote == REMOTE_IS_STANDBY,
             .streams = view->pg.streaming,
         };
     drain->searching = true;
     text_add(&command, "PGVIGIL_FETCH=");
-    expand_command(postgres->parts.settings->standby.restore_command,
+    expand_command(drain->server->settings->standby.restore_command,
                    archive_end_file(&drain->search, name), &command);
-    const char *const args[] = { "-c", fetch_script, postgres->paths.data, name, NULL };
+    const char *const args[] = { "-c", fetch_script, drain->server->paths.data, name, NULL };
     const char *const env[] = { text_str(&command), NULL };
     const struct tool_spec spec = {
         .program = "/bin/sh",
@@ -231,9 +243,9 @@ static void fetch_next(struct postgres *postgres, const struct view *view)
         .inherits = true,
         .deadline = mono_add(view->now, (int64_t)FETCH_MS << drain->timeouts),
         .done = on_fetched,
-        .arg = postgres,
+        .arg = drain,
     };
-    drain->tool = tools_run(postgres->tools, &spec);
+    drain->tool = tools_run(drain->server->tools, &spec);
 }
 
 /* ---- the cycle ---- */
@@ -265,22 +277,21 @@ static void track_position(struct drain *drain, const struct view *view)
     drain->moved_at = drain->advanced_at = view->now;
 }
 
-static void continue_checks(struct postgres *postgres, const struct view *view)
+static void continue_checks(struct drain *drain, const struct view *view)
 {
-    const struct drain_view *seen = &postgres->drain.seen;
+    const struct drain_view *seen = &drain->seen;
     bool answered = seen->remote == REMOTE_IS_PRIMARY || seen->remote == REMOTE_IS_STANDBY;
     if (!promotion_has_remote_wal(view)) {
-        postgres->drain.searching = false;
+        drain->searching = false;
         if (!answered)
-            query_remote_hosts(postgres, view->now);
-    } else if (view->policy.remote_archive && postgres->scan.result.control_known) {
-        fetch_next(postgres, view);
+            query_remote_hosts(drain, view->now);
+    } else if (view->policy.remote_archive && drain->found->control_known) {
+        fetch_next(drain, view);
     }
 }
 
-void drain_update(struct postgres *postgres, struct view *view)
+void drain_update(struct drain *drain, struct view *view)
 {
-    struct drain *drain = &postgres->drain;
     track_position(drain, view);
     bool waits = view->policy.promoting && remote_self_leads(view);
     /* The guard runs one command at a time and a reload needs it. The reload may also change
@@ -296,7 +307,20 @@ void drain_update(struct postgres *postgres, struct view *view)
     view->drain = drain->seen;
     view->drain.idle_ms = mono_diff(view->now, drain->moved_at);
     view->drain.stalled_ms = mono_diff(view->now, drain->advanced_at);
-    if (drain->tool == NULL && !view->pg.pending_reload && !tools_busy(postgres->tools) &&
+    if (drain->tool == NULL && !view->pg.pending_reload && !tools_busy(drain->server->tools) &&
         !mono_before(view->now, drain->not_before))
-        continue_checks(postgres, view);
+        continue_checks(drain, view);
+}
+
+struct drain *drain_new(const struct pg_server *server, const struct scan_result *found)
+{
+    struct drain *drain = mem_struct(struct drain);
+    *drain = (struct drain){ .server = server, .found = found };
+    return drain;
+}
+
+void drain_free(struct drain *drain)
+{
+    tool_call_free(drain->tool);
+    free(drain);
 }

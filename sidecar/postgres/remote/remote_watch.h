@@ -1,22 +1,15 @@
 #pragma once
-/* Tracks the remote primary of a standby cluster. Private to the sources under sidecar/postgres. */
-#include <jansson.h>
+/* Tracks the remote primary of a standby cluster. */
+#include "sidecar/postgres/probe/upstream.h"
 
-#include "sidecar/core/view.h"
+struct remote_watch;
 
-struct postgres;
-
-struct remote_watch {
-    bool leads;       /* the role is standby_leader, until the promotion is complete */
-    json_t *recovery; /* standby_cluster's recovery parameters; kept until promotion */
-    struct tool_call *tool;
-    struct mono queried_at;
-    struct remote_view partial, result;
-};
+struct remote_watch *remote_watch_new(const struct pg_server *server, struct pg_conf *conf,
+                                      struct upstream *upstream, const struct scan_result *found);
+void remote_watch_free(struct remote_watch *watch);
 
 /* Call once per cycle, after view->pg is filled. Sets view->remote and view->drain. If the local
  * server cannot continue replication, queries the remote for its timeline history. */
-void remote_watch_update(struct postgres *postgres, struct view *view);
-/* Call when the settings have changed. */
-void remote_watch_settings(struct postgres *postgres);
-void remote_watch_end(struct postgres *postgres);
+void remote_watch_update(struct remote_watch *watch, struct view *view);
+/* True while the role is standby_leader, until the promotion is complete. */
+bool remote_watch_leads(const struct remote_watch *watch);

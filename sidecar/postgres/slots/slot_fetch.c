@@ -6,8 +6,7 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
-#include "sidecar/postgres/context.h"
-#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/slots/slots.h"
 #include "json/json.h"
 
 #define ANCHOR SLOT_RESERVED_PREFIX "seed"
@@ -15,7 +14,7 @@
 enum { ASK_MS = 5000, QUERY_MS = 12000, REPLAY_MS = 10000, READY_MS = 3000, POLL_MS = 100 };
 
 struct slot_fetch {
-    struct postgres *pg;
+    const struct pg_server *server;
     struct slot_fetch_spec spec;
     struct tool_call *tool;
     struct source *timer, *work;
@@ -40,7 +39,7 @@ struct slot_fetch {
 
 static const struct pg_facts *facts_of(const struct slot_fetch *fetch)
 {
-    return &probe_state(fetch->pg->probe)->facts;
+    return &probe_state(fetch->server->probe)->facts;
 }
 
 static void fail(struct slot_fetch *fetch, const char *why)
@@ -57,7 +56,7 @@ static void query(struct slot_fetch *fetch, struct session *session, const char 
         .sql = sql,
         .messages = fetch->messages,
         .n_messages = sizeof(fetch->messages) / sizeof(fetch->messages[0]),
-        .deadline = mono_add(loop_now(fetch->pg->parts.loop), QUERY_MS),
+        .deadline = mono_add(loop_now(fetch->server->loop), QUERY_MS),
         .done = done,
         .arg = fetch,
     };
@@ -73,16 +72,16 @@ static void on_timer(void *arg)
 static void begin_wait(struct slot_fetch *fetch, void (*tick)(struct slot_fetch *), int64_t ms)
 {
     fetch->tick = tick;
-    fetch->until = mono_add(loop_now(fetch->pg->parts.loop), ms);
+    fetch->until = mono_add(loop_now(fetch->server->loop), ms);
     source_arm_in(fetch->timer, 0);
 }
 
 /* Schedules another poll. Returns false if the wait has timed out. */
 static bool poll_again(struct slot_fetch *fetch)
 {
-    if (!mono_before(loop_now(fetch->pg->parts.loop), fetch->until))
+    if (!mono_before(loop_now(fetch->server->loop), fetch->until))
         return false;
-    probe_run_now(fetch->pg->probe);
+    probe_run_now(fetch->server->probe);
     source_arm_in(fetch->timer, POLL_MS);
     return true;
 }
@@ -224,8 +223,8 @@ static void save_snapshot(struct slot_fetch *fetch)
     job->seed = fetch->spec.seed;
     text_copy(job->slot, sizeof(job->slot), fetch->spec.slot.name);
     text_copy(job->directory, sizeof(job->directory),
-              job->seed ? fetch->pg->paths.data : fetch->pg->paths.state_dir);
-    fetch->work = loop_work(fetch->pg->parts.loop, write_snapshot, on_snapshot, free, job);
+              job->seed ? fetch->server->paths.data : fetch->server->paths.state_dir);
+    fetch->work = loop_work(fetch->server->loop, write_snapshot, on_snapshot, free, job);
 }
 
 /* ---- the copy ---- */
@@ -379,9 +378,8 @@ static void fail_no_address(struct slot_fetch *fetch)
 
 static void query_primary(struct slot_fetch *fetch, const char *host, int port)
 {
-    struct postgres *postgres = fetch->pg;
-    const struct config_postgresql *pg = &postgres->parts.config->postgresql;
-    struct arguments arguments = { .n = 0 };
+    const struct pg_server *server = fetch->server;
+    const struct config_postgresql *pg = &server->config->postgresql;
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text sql = text_new(4096);
     const struct conf_target target = {
@@ -391,32 +389,25 @@ static void query_primary(struct slot_fetch *fetch, const char *host, int port)
         .port = port,
         .database = pg->database,
         .application_name = "pgvigil_upstream",
-        .version = postgres_version(postgres),
+        .version = pg_server_version(server),
     };
-    conf_conninfo(&postgres->paths, &target, &conninfo);
+    conf_conninfo(&server->paths, &target, &conninfo);
     build_primary_query(fetch, &sql);
-    arguments_add_psql_query(&arguments, text_str(&conninfo), text_str(&sql));
-    const struct tool_spec spec = {
-        .program = "psql",
-        .args = (const char *const *)arguments.item,
-        .deadline = mono_add(loop_now(postgres->parts.loop), ASK_MS),
-        .done = on_primary_result,
-        .arg = fetch,
-    };
-    fetch->tool = tools_run(postgres->tools, &spec);
-    arguments_done(&arguments);
+    fetch->tool = pg_server_psql(server, text_str(&conninfo), text_str(&sql), ASK_MS,
+                                 on_primary_result, fetch);
 }
 
-struct slot_fetch *slot_fetch_start(struct postgres *postgres, const struct slot_fetch_spec *spec)
+struct slot_fetch *slot_fetch_start(const struct pg_server *server,
+                                    const struct slot_fetch_spec *spec)
 {
     struct slot_fetch *fetch = mem_struct(struct slot_fetch);
     char host[LIMIT_URL];
     int port;
-    fetch->pg = postgres;
+    fetch->server = server;
     fetch->spec = *spec;
-    fetch->timer = loop_timer(postgres->parts.loop, on_timer, fetch);
-    fetch->session = maintenance_session(postgres, "-c statement_timeout=10000");
-    fetch->anchor = maintenance_session_to(postgres, NULL, true, NULL);
+    fetch->timer = loop_timer(server->loop, on_timer, fetch);
+    fetch->session = pg_server_session(server, "-c statement_timeout=10000");
+    fetch->anchor = pg_server_session_to(server, NULL, true, NULL);
     if (conf_parse_url(spec->conn_url, host, &port))
         query_primary(fetch, host, port);
     else

@@ -9,9 +9,9 @@
  * horizon, which an idle consumer never does. The anchor lowers that horizon. This is safe because
  * the primary's slot has protected the older catalog rows all along. */
 #include "settings/slots.h"
+#include "sidecar/postgres/server.h"
 #include "sidecar/postgres/slots/slot_files.h"
 
-struct postgres;
 struct slot_fetch;
 
 /* Called once, from the loop, and may free the fetch. `file` is set for a successful copy. */
@@ -26,5 +26,6 @@ struct slot_fetch_spec {
     void *arg;
 };
 
-struct slot_fetch *slot_fetch_start(struct postgres *postgres, const struct slot_fetch_spec *spec);
+struct slot_fetch *slot_fetch_start(const struct pg_server *server,
+                                    const struct slot_fetch_spec *spec);
 struct slot_fetch *slot_fetch_free(struct slot_fetch *fetch);

@@ -7,7 +7,6 @@
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/slots/slot_fetch.h"
 #include "sidecar/postgres/slots/slot_sql.h"
 
@@ -57,7 +56,7 @@ struct lane {
 };
 
 struct slot_runner {
-    struct postgres *pg;
+    const struct pg_server *server;
     struct lane physical, logical;
     struct slot_fetch *fetch; /* in the logical lane */
     struct slot_files files;
@@ -69,7 +68,7 @@ struct slot_runner {
 
 static struct mono now_of(const struct slot_runner *runner)
 {
-    return loop_now(runner->pg->parts.loop);
+    return loop_now(runner->server->loop);
 }
 
 /* ---- task states ---- */
@@ -124,9 +123,9 @@ static void end_batch(struct lane *lane, const char *error)
         }
     }
     if (!advances)
-        probe_run_now(runner->pg->probe);
+        probe_run_now(runner->server->probe);
     if (!advances || lane->backlog)
-        postgres_notify_changed(runner->pg);
+        pg_server_changed(runner->server);
 }
 
 static void forget_finished(struct task_states *states, struct mono now)
@@ -165,7 +164,7 @@ static size_t count_failing(const struct task_states *states, struct mono now,
 
 static void update_alarm_and_prune(struct slot_runner *runner, struct mono now)
 {
-    struct alarms *alarms = &runner->pg->alarms;
+    struct alarms *alarms = runner->server->alarms;
     const struct task_state *first = NULL;
     size_t n = count_failing(&runner->others, now, &first);
     n += count_failing(&runner->advances, now, &first);
@@ -254,10 +253,10 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     bool slow = needs_decoding(task);
     slot_sql_add(&sql, &lane->batch, facts);
     if (task->slot.logical)
-        lane->session = maintenance_session_to(lane->runner->pg, slow ? task->slot.database : NULL,
-                                               task->action == SLOT_ENABLE_FAILOVER,
-                                               slow ? "-c statement_timeout=600000"
-                                                    : "-c statement_timeout=2500");
+        lane->session = pg_server_session_to(
+            lane->runner->server, slow ? task->slot.database : NULL,
+            task->action == SLOT_ENABLE_FAILOVER,
+            slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500");
     send_sql(lane, text_str(&sql),
              task->action == SLOT_ENABLE_FAILOVER ? on_disconnected : on_answered);
 }
@@ -321,7 +320,7 @@ static void begin_fetch(struct slot_runner *runner, const struct view *view)
         .done = on_fetched,
         .arg = runner,
     };
-    runner->fetch = slot_fetch_start(runner->pg, &spec);
+    runner->fetch = slot_fetch_start(runner->server, &spec);
 }
 
 bool slot_runner_wants_restart(const struct slot_runner *runner)
@@ -479,12 +478,12 @@ void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
     update_alarm_and_prune(runner, now);
 }
 
-struct slot_runner *slot_runner_new(struct postgres *postgres)
+struct slot_runner *slot_runner_new(const struct pg_server *server)
 {
     struct slot_runner *runner = mem_struct(struct slot_runner);
-    runner->pg = postgres;
+    runner->server = server;
     runner->physical.runner = runner->logical.runner = runner;
-    runner->physical.session = maintenance_session(postgres, "-c statement_timeout=2500");
+    runner->physical.session = pg_server_session(server, "-c statement_timeout=2500");
     return runner;
 }
 

@@ -3,13 +3,13 @@
  * slots have separate lanes (one connection each), because creating or advancing a logical slot can
  * take minutes. A task that fails is retried with a growing delay, and raises ALARM_SLOT_FAILING if
  * its slot is permanent. */
+#include "sidecar/postgres/server.h"
 #include "sidecar/postgres/slots/rules/slot_rules.h"
 #include "sidecar/postgres/slots/slot_files.h"
 
-struct postgres;
 struct slot_runner;
 
-struct slot_runner *slot_runner_new(struct postgres *postgres);
+struct slot_runner *slot_runner_new(const struct pg_server *server);
 struct slot_runner *slot_runner_free(struct slot_runner *runner);
 
 /* Call in every cycle, with all tasks that remain to be done. */

@@ -4,7 +4,6 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_runner.h"
@@ -14,10 +13,13 @@
 enum { AWAIT_CLONES_MS = 30000 };
 
 struct slot_upkeep {
-    struct postgres *pg;
+    const struct pg_server *server;
+    struct pg_conf *conf;
+    struct slots *members;
     struct slot_runner *runner;
     struct slots *managed;
     struct slot_specs specs;
+    struct slot_parameters parameters;
     int64_t status_revision;
     int64_t postmaster_start_us;
     struct status status; /* as last read from /status or POST /failsafe */
@@ -29,19 +31,22 @@ struct slot_upkeep {
 
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
 {
-    const struct settings *settings = upkeep->pg->parts.settings;
+    const struct settings *settings = upkeep->server->settings;
     slot_specs_read(settings->slots, &upkeep->specs, NULL);
     slot_runner_retry(upkeep->runner);
 }
 
-struct slot_upkeep *slot_upkeep_new(struct postgres *postgres)
+struct slot_upkeep *slot_upkeep_new(const struct pg_server *server, struct pg_conf *conf,
+                                    struct slots *members)
 {
     struct slot_upkeep *upkeep = mem_struct(struct slot_upkeep);
     char path[LIMIT_PATH];
-    upkeep->pg = postgres;
-    upkeep->runner = slot_runner_new(postgres);
-    upkeep->managed = slots_new(postgres->parts.loop,
-                                path_join(path, postgres->paths.state_dir, "permanent_slots"));
+    upkeep->server = server;
+    upkeep->conf = conf;
+    upkeep->members = members;
+    upkeep->runner = slot_runner_new(server);
+    upkeep->managed =
+        slots_new(server->loop, path_join(path, server->paths.state_dir, "permanent_slots"));
     slot_upkeep_settings_changed(upkeep);
     return upkeep;
 }
@@ -82,7 +87,7 @@ void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct statu
 
 static void track_slots(struct slot_upkeep *upkeep, const struct slot_input *input)
 {
-    const struct slot_records records = { upkeep->pg->slots, upkeep->managed, &upkeep->seen };
+    const struct slot_records records = { upkeep->members, upkeep->managed, &upkeep->seen };
     enum slot_role role = slot_role_of(input);
     slot_tracking_update(&records, input);
     if (role != SLOT_ROLE_NONE)
@@ -91,37 +96,37 @@ static void track_slots(struct slot_upkeep *upkeep, const struct slot_input *inp
         slots_save(records.members);
 }
 
-static void update_parameters(struct postgres *postgres, const struct slot_input *input)
+static void update_parameters(struct slot_upkeep *upkeep, const struct slot_input *input)
 {
     struct slot_parameters wanted = slot_rules_parameters(input);
-    wanted.sync = wanted.sync && postgres_version(postgres) >= 170000;
-    if (wanted.feedback == postgres->slot_feedback && wanted.sync == postgres->slot_sync)
+    wanted.sync = wanted.sync && pg_server_version(upkeep->server) >= 170000;
+    if (wanted.feedback == upkeep->parameters.feedback && wanted.sync == upkeep->parameters.sync)
         return;
-    postgres->slot_feedback = wanted.feedback;
-    postgres->slot_sync = wanted.sync;
-    conf_compare(postgres);
+    upkeep->parameters = wanted;
+    conf_set_slot_parameters(upkeep->conf, wanted.feedback, wanted.sync);
+    conf_compare(upkeep->conf);
 }
 
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
 {
-    struct postgres *postgres = upkeep->pg;
-    const struct settings *settings = postgres->parts.settings;
+    const struct pg_server *server = upkeep->server;
+    const struct settings *settings = server->settings;
     const struct slot_input input = {
         .view = view,
-        .facts = &probe_state(postgres->probe)->facts,
-        .queryable = probe_state(postgres->probe)->queryable,
+        .facts = &probe_state(server->probe)->facts,
+        .queryable = probe_state(server->probe)->queryable,
         .specs = &upkeep->specs,
         .entries = settings->slots,
         .ignored = settings->ignore_slots,
         .status = &upkeep->status,
         .seen = &upkeep->seen,
         .acknowledged = upkeep->acknowledged,
-        .members = postgres->slots,
+        .members = upkeep->members,
         .managed = upkeep->managed,
         .ttl_s = settings->member_slots_ttl_s,
         .use_slots = settings->use_slots,
         .standby_cluster = settings->standby.active,
-        .wal_logical = upkeep->pg->parts.settings->wal_logical,
+        .wal_logical = upkeep->server->settings->wal_logical,
         .config_known = view->dcs.loaded && view->dcs.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };
@@ -129,16 +134,16 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         slot_runner_retry(upkeep->runner);
     upkeep->postmaster_start_us = input.facts->postmaster_start_us;
     track_slots(upkeep, &input);
-    update_parameters(postgres, &input);
+    update_parameters(upkeep, &input);
     slot_rules_plan(&input, &upkeep->tasks);
     slot_runner_run(upkeep->runner, &input, &upkeep->tasks);
     if (upkeep->specs.excess > 0)
         alarm_raise(
-            &postgres->alarms, ALARM_SLOT_FAILING,
+            server->alarms, ALARM_SLOT_FAILING,
             "the setting \"slots\" has more than %d entries, so the last %zu are not created "
             "and would not survive a failover. Remove entries with \"pgvigilctl edit-config\"",
             LIMIT_PERMANENT_SLOTS, upkeep->specs.excess);
-    if (postgres->slot_sync && view->pg.state == PG_UP && view->pg.in_recovery &&
+    if (upkeep->parameters.sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_stop_sync(upkeep->runner);
     if (slot_role_of(&input) == SLOT_ROLE_LEADER && settings->config != NULL)

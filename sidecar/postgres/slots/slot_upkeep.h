@@ -4,13 +4,15 @@
 #include <jansson.h>
 
 #include "cluster/status.h"
-#include "sidecar/core/view.h"
+#include "sidecar/postgres/conf/pg_conf.h"
 #include "sidecar/postgres/slots/slot_files.h"
+#include "sidecar/postgres/slots/slots.h"
 
-struct postgres;
 struct slot_upkeep;
 
-struct slot_upkeep *slot_upkeep_new(struct postgres *postgres);
+/* `members` are the member slots. */
+struct slot_upkeep *slot_upkeep_new(const struct pg_server *server, struct pg_conf *conf,
+                                    struct slots *members);
 struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep);
 void slot_upkeep_settings_changed(struct slot_upkeep *upkeep);
 

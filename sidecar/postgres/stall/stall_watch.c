@@ -6,7 +6,6 @@
 #include "base/mem.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/stall_tracker.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/stall/connect_check.h"
 #include "sidecar/postgres/stall/disk_check.h"
 
@@ -27,7 +26,8 @@ static const char fsync_sql[] =
     "SELECT pg_create_physical_replication_slot('pgvigil_test_' || pg_backend_pid(), false, true)";
 
 struct stall_watch {
-    struct postgres *pg;
+    const struct pg_server *server;
+    const struct conf_role *role;
     struct source *tick;
     struct connect_check connect;
     struct disk_check disk;
@@ -53,7 +53,7 @@ struct stall_watch {
 
 static struct mono current_time(const struct stall_watch *watch)
 {
-    return loop_now(watch->pg->parts.loop);
+    return loop_now(watch->server->loop);
 }
 
 static void send_query(struct stall_watch *watch, struct session *session, const char *sql,
@@ -69,8 +69,8 @@ static void send_query(struct stall_watch *watch, struct session *session, const
 
 static bool is_probe_unanswered(const struct stall_watch *watch)
 {
-    struct mono answered_at = probe_state(watch->pg->probe)->answered_at;
-    struct mono since = answered_at.ms == MONO_NEVER.ms ? watch->pg->state_since : answered_at;
+    struct mono answered_at = probe_state(watch->server->probe)->answered_at;
+    struct mono since = answered_at.ms == MONO_NEVER.ms ? watch->server->state_since : answered_at;
     return mono_diff(current_time(watch), since) > SILENT_MS;
 }
 
@@ -93,12 +93,12 @@ static void test_commit(struct stall_watch *watch)
 {
     struct stall_run *run = &watch->run;
     struct mono now = current_time(watch);
-    const struct probe_state *probe = probe_state(watch->pg->probe);
-    bool standby = probe->answered ? probe->view.in_recovery : watch->pg->role.standby;
+    const struct probe_state *probe = probe_state(watch->server->probe);
+    bool standby = probe->answered ? probe->view.in_recovery : watch->role->standby;
     bool waits = mono_true_for(run->tracker.io_since, now, watch->policy.ttl_ms / 4);
     bool silent = is_probe_unanswered(watch);
     run->committed &= run->tracker.last.io_waits;
-    if (standby || watch->pg->state == PG_STOPPING || mono_before(now, run->commit_at))
+    if (standby || watch->server->state == PG_STOPPING || mono_before(now, run->commit_at))
         return;
     if (silent)
         mono_track_since(&run->facts.wal_since, true, now);
@@ -122,14 +122,14 @@ static void on_synced(void *arg, const struct session_answer *answer)
     if (answer->code != ERR_TIMEOUT)
         watch->run.facts.fsync_since = (struct mono){ 0 };
     session_close(watch->fsync);
-    postgres_notify_changed(watch->pg);
+    pg_server_changed(watch->server);
 }
 
 static void on_disk_checked(void *arg, bool passed)
 {
     struct stall_watch *watch = arg;
     struct mono now = current_time(watch);
-    bool due = watch->pg->state == PG_UP && !mono_before(now, watch->run.fsync_at);
+    bool due = watch->server->state == PG_UP && !mono_before(now, watch->run.fsync_at);
     if (!passed || !(watch->verifies || due) || session_busy(watch->fsync))
         return;
     watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
@@ -144,7 +144,7 @@ static bool suspects_disk_stall(const struct stall_watch *watch)
     int64_t after_ms = watch->policy.ttl_ms / 4;
     return run->facts.fsync_since.ms != 0 || mono_true_for(run->tracker.io_since, now, after_ms) ||
            mono_true_for(run->tracker.sync_since, now, after_ms) ||
-           (watch->pg->state != PG_UP && mono_diff(now, watch->pg->state_since) > after_ms);
+           (watch->server->state != PG_UP && mono_diff(now, watch->server->state_since) > after_ms);
 }
 
 static void test_disk(struct stall_watch *watch)
@@ -168,13 +168,13 @@ static void test_connect(struct stall_watch *watch)
     if (queued && mono_before(now, watch->run.connect_at))
         return;
     watch->run.connect_at = mono_add(now, stall_test_interval_ms(&watch->policy));
-    connect_check_begin(&watch->connect, watch->pg->parts.loop, &watch->pg->paths);
+    connect_check_begin(&watch->connect, watch->server->loop, &watch->server->paths);
 }
 
 static void take_sample(struct stall_watch *watch)
 {
     struct stall_run *run = &watch->run;
-    const struct probe_state *probe = probe_state(watch->pg->probe);
+    const struct probe_state *probe = probe_state(watch->server->probe);
     if (!probe->answered || probe->viewed_at.ms == run->sampled_at.ms) {
         /* After an error, for example during a shutdown, the last sample no longer counts. */
         bool refused = !probe->answered || mono_before(probe->viewed_at, probe->answered_at);
@@ -219,12 +219,12 @@ static void on_tick(void *arg)
 {
     struct stall_watch *watch = arg;
     if (has_outstanding_test(watch))
-        postgres_notify_changed(watch->pg);
+        pg_server_changed(watch->server);
 }
 
 void stall_watch_probed(struct stall_watch *watch)
 {
-    const struct guard_status *guard = guard_client_status(watch->pg->parts.guard);
+    const struct guard_status *guard = guard_client_status(watch->server->guard);
     apply_guard_status(watch, guard);
     if (guard->child != GUARD_CHILD_RUNNING || watch->policy.ttl_ms == 0)
         return;
@@ -269,17 +269,17 @@ void stall_watch_update(struct stall_watch *watch, struct view *view)
         view->pg.stall.stalled_at = facts->stalled_at = view->now;
 }
 
-struct stall_watch *stall_watch_new(struct postgres *postgres)
+struct stall_watch *stall_watch_new(const struct pg_server *server, const struct conf_role *role)
 {
     struct stall_watch *watch = mem_struct(struct stall_watch);
-    watch->pg = postgres;
-    watch->tick = loop_timer(postgres->parts.loop, on_tick, watch);
-    watch->commit = maintenance_session(postgres, "");
-    watch->fsync = maintenance_session(postgres, "");
-    watch->disk = (struct disk_check){ .loop = postgres->parts.loop,
-                                       .paths = &postgres->paths,
-                                       .done = on_disk_checked,
-                                       .arg = watch };
+    watch->server = server;
+    watch->role = role;
+    watch->tick = loop_timer(server->loop, on_tick, watch);
+    watch->commit = pg_server_session(server, "");
+    watch->fsync = pg_server_session(server, "");
+    watch->disk = (struct disk_check){
+        .loop = server->loop, .paths = &server->paths, .done = on_disk_checked, .arg = watch
+    };
     return watch;
 }
 

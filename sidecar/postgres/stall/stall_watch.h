@@ -1,12 +1,11 @@
 #pragma once
 /* Collects the facts for stall detection (H1). A healthy server costs one test connection every 0.3
  * ttl. Test writes and test commits are made only when the probe's samples suggest a stall. */
-#include "sidecar/core/view.h"
+#include "sidecar/postgres/server.h"
 
-struct postgres;
 struct stall_watch;
 
-struct stall_watch *stall_watch_new(struct postgres *postgres);
+struct stall_watch *stall_watch_new(const struct pg_server *server, const struct conf_role *role);
 struct stall_watch *stall_watch_free(struct stall_watch *watch);
 
 /* Call after each probe round. */

@@ -1,19 +1,19 @@
 #include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/datadir/manual_restore.h"
 
 #include <assert.h>
-#include <signal.h>
 #include <stdarg.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/datadir.h"
-#include "sidecar/postgres/steps/op_ticket.h"
+#include "sidecar/postgres/datadir/manual_restore.h"
+#include "sidecar/postgres/passwords/passwords.h"
+#include "sidecar/postgres/steps/options.h"
 
 /* ---- completion ---- */
 
@@ -47,91 +47,149 @@ void op_finish(struct pg_op *op, enum err_code code, const struct err *err)
         op_fail_with(op, code, err);
 }
 
+void op_finish_query(struct pg_op *op, const struct session_answer *answer)
+{
+    op_finish(op, answer->code, answer->err);
+}
+
+void op_finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    datadir_changed(op->scan);
+    op_finish(op, code, err);
+}
+
+/* ---- state and progress ---- */
+
+struct op_state {
+    struct op_state *next;
+    const char *name;
+    max_align_t bytes[];
+};
+
+void *op_state_named(struct pg_op *op, const char *name, size_t size)
+{
+    for (struct op_state *state = op->states; state != NULL; state = state->next)
+        if (strcmp(state->name, name) == 0)
+            return state->bytes;
+    struct op_state *state = mem_new(sizeof(*state) + size);
+    state->next = op->states;
+    state->name = name;
+    op->states = state;
+    return state->bytes;
+}
+
+void op_set_activity(struct pg_op *op, enum member_state state)
+{
+    op->activity->state = state;
+    if (state == MEMBER_STATE_UNKNOWN)
+        op_set_progress(op, "", -1);
+    pg_server_changed(op->server);
+}
+
+void op_set_progress(struct pg_op *op, const char *line, int percent)
+{
+    text_copy(op->activity->progress, sizeof(op->activity->progress), line);
+    op->activity->clone_percent = percent;
+}
+
+void op_set_last_error(struct pg_op *op, const char *text)
+{
+    text_copy(op->activity->last_error, sizeof(op->activity->last_error), text);
+}
+
 int64_t op_elapsed_ms(const struct pg_op *op)
 {
-    return mono_diff(loop_now(op->pg->parts.loop), op->began);
+    return mono_diff(loop_now(op->server->loop), op->began);
 }
 
 bool op_deadline_passed(const struct pg_op *op)
 {
-    return !mono_before(loop_now(op->pg->parts.loop), op->deadline);
+    return !mono_before(loop_now(op->server->loop), op->deadline);
+}
+
+/* G3: a guard holds the lock until it exits, and a disconnected guard may have exited. */
+static bool lock_is_ours(const struct pg_op *op)
+{
+    return op_guard(op)->connected && op_guard(op)->lock_held;
 }
 
 /* ---- the thread pool ---- */
 
-struct op_job *op_job_new(struct pg_op *op)
+struct op_task {
+    struct pg_op *op; /* may be used only on the loop thread */
+    struct pg_paths paths;
+    bool no_server;
+    bool refuse_manual_restore; /* fail if the directory was restored by hand */
+    op_work_fn *work;           /* NULL: `work_on` is called */
+    op_job_fn *work_on;
+    void *job;
+    loop_fn *drop;
+    op_after_fn *after;
+    enum err_code code;
+    struct err err;
+};
+
+static void free_task(void *arg)
 {
-    struct op_job *job = mem_struct(struct op_job);
-    job->op = op;
-    job->paths = op->pg->paths;
-    job->no_server = op_guard(op)->child == GUARD_CHILD_NONE && op_guard(op)->lock_held;
-    job->refuse_manual_restore =
-        job->no_server && op->writes && !op->reinit && op->step.kind != STEP_BASE_BACKUP &&
-        op->step.kind != STEP_INITDB && op->step.kind != STEP_INSTALL_NEW_CLUSTER;
-    return job;
+    struct op_task *task = arg;
+    if (task->drop != NULL)
+        task->drop(task->job);
+    free(task);
 }
 
-static void free_job(void *arg)
+static void run_task(void *arg)
 {
-    struct op_job *job = arg;
-    conf_files_done(&job->files);
-    slot_files_done(&job->slot_files);
-    conf_survey_free(job->survey);
-    if (job->text != NULL)
-        explicit_bzero(job->text, strlen(job->text));
-    free(job->text);
-    free(job->recovery);
-    free(job->trust);
-    free(job);
+    struct op_task *task = arg;
+    task->code = task->no_server ? datadir_check_unused(&task->paths, &task->err) : ERR_OK;
+    if (task->code == ERR_OK && task->refuse_manual_restore)
+        task->code = manual_restore_check(&task->paths, &task->err);
+    if (task->code == ERR_OK)
+        task->code = task->work != NULL ? task->work(&task->paths, &task->err)
+                                        : task->work_on(&task->paths, task->job, &task->err);
 }
 
-static void run_job(void *arg)
+static void on_task_done(void *arg)
 {
-    struct op_job *job = arg;
-    job->code = job->no_server ? datadir_check_unused(&job->paths, &job->err) : ERR_OK;
-    if (job->code == ERR_OK && job->refuse_manual_restore)
-        job->code = manual_restore_check(&job->paths, &job->err);
-    if (job->code == ERR_OK)
-        job->code = job->work(job, &job->err);
-}
-
-static void apply_conf_survey(struct postgres *postgres, struct conf_survey *survey)
-{
-    if (survey->edited.len > 0)
-        log_warn("configuration: postgresql.conf was edited and has been generated again; the "
-                 "edited file is kept as %s/" CONF_EDITED "*. Use \"pgvigilctl edit-config\" or "
-                 "postgresql.base.conf instead",
-                 postgres->paths.conf_dir);
-    watch_surveyed(postgres, survey);
-}
-
-static void on_job_done(void *arg)
-{
-    struct op_job *job = arg;
-    struct pg_op *op = job->op;
+    struct op_task *task = arg;
+    struct pg_op *op = task->op;
     op->work = source_free(op->work);
-    op->flag = job->flag;
-    memcpy(op->name, job->name, sizeof(op->name));
-    if (job->survey != NULL)
-        apply_conf_survey(op->pg, take(job->survey));
-    op->after_work(op, job->code, &job->err);
-    free_job(job);
+    op->job = task->job;
+    task->after(op, task->code, &task->err);
+    op->job = NULL;
+    free_task(task);
 }
 
-static enum err_code fail_without_lock(struct op_job *job, struct err *err)
+static enum err_code fail_without_lock(const struct pg_paths *paths, struct err *err)
 {
     return err_set(err, ERR_UNREACHABLE,
                    "cannot modify %s: lost the connection to the guard that held its lock",
-                   job->paths.data);
+                   paths->data);
 }
 
-void op_work(struct pg_op *op, struct op_job *job,
-             enum err_code (*work)(struct op_job *job, struct err *err), op_after_fn *after)
+static void start_task(struct pg_op *op, const struct op_task *spec)
 {
+    struct op_task *task = mem_struct(struct op_task);
     assert(op->work == NULL);
-    job->work = op->writes && !lock_is_ours(op) ? fail_without_lock : work;
-    op->after_work = after;
-    op->work = loop_work(op->pg->parts.loop, run_job, on_job_done, free_job, job);
+    *task = *spec;
+    task->op = op;
+    task->paths = op->server->paths;
+    task->no_server = op_no_server(op);
+    task->refuse_manual_restore =
+        task->no_server && op->writes && !op->reinit && op->step.kind != STEP_BASE_BACKUP &&
+        op->step.kind != STEP_INITDB && op->step.kind != STEP_INSTALL_NEW_CLUSTER;
+    if (op->writes && !lock_is_ours(op))
+        task->work = fail_without_lock;
+    op->work = loop_work(op->server->loop, run_task, on_task_done, free_task, task);
+}
+
+void op_work(struct pg_op *op, op_work_fn *work, op_after_fn *after)
+{
+    start_task(op, &(struct op_task){ .work = work, .after = after });
+}
+
+void op_work_on(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work, op_after_fn *after)
+{
+    start_task(op, &(struct op_task){ .work_on = work, .job = job, .drop = drop, .after = after });
 }
 
 /* ---- tools ---- */
@@ -148,7 +206,7 @@ static void on_tool_done(void *arg, const struct tool_result *result)
     struct pg_op *op = arg;
     struct tool_call *ended = op->tool;
     op->tool = NULL; /* `after` may run another one */
-    passwords_tool_exited(op->pg->passwords, result->output);
+    passwords_tool_exited(op->passwords, result->output);
     op->tool_done(op, result);
     tool_call_free(ended);
 }
@@ -162,7 +220,7 @@ static void run_tool(struct pg_op *op, struct tool_spec spec, op_line_fn *line, 
     spec.line = on_tool_line;
     spec.done = on_tool_done;
     spec.arg = op;
-    op->tool = tools_run(op->pg->tools, &spec);
+    op->tool = tools_run(op->server->tools, &spec);
 }
 
 void op_tool(struct pg_op *op, const char *program, const char *const *args, const char *const *env,
@@ -180,31 +238,76 @@ void op_command(struct pg_op *op, const char *program, const char *const *args,
     run_tool(op, spec, line, after);
 }
 
+void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo)
+{
+    target.host = op->host;
+    target.port = op->port;
+    pg_server_conninfo(op->server, op->step.name, &target, ret_conninfo);
+}
+
+void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_tool_fn *after)
+{
+    struct arguments arguments = { .n = 0 };
+    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
+    op_conninfo(op, target, &conninfo);
+    arguments_add_psql_query(&arguments, text_str(&conninfo), sql);
+    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after);
+    arguments_done(&arguments);
+}
+
 /* ---- the guard ---- */
+
+/* A guard request cannot be cancelled, so its ticket outlives the operation. `op` is then NULL. */
+struct op_ticket {
+    struct pg_op *op;
+    op_after_fn *after;
+};
+
+static void on_guard(void *arg, enum err_code code, const struct err *err)
+{
+    struct op_ticket *ticket = arg;
+    struct pg_op *op = ticket->op;
+    op_after_fn *after = ticket->after;
+    free(ticket);
+    if (op == NULL)
+        return;
+    op->ticket = NULL;
+    after(op, code, err);
+}
+
+static struct op_ticket *new_ticket(struct pg_op *op, op_after_fn *after)
+{
+    struct op_ticket *ticket = mem_struct(struct op_ticket);
+    assert(op->ticket == NULL);
+    ticket->op = op;
+    ticket->after = after;
+    op->ticket = ticket;
+    return ticket;
+}
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after)
 {
-    guard_signal(op->pg->parts.guard, signum, on_guard, new_ticket(op, after));
+    guard_signal(op->server->guard, signum, on_guard, new_ticket(op, after));
 }
 
 void op_kill(struct pg_op *op, op_after_fn *after)
 {
-    guard_kill(op->pg->parts.guard, on_guard, new_ticket(op, after));
+    guard_kill(op->server->guard, on_guard, new_ticket(op, after));
 }
 
 void op_report_handed_over(struct pg_op *op, op_after_fn *after)
 {
-    guard_handed_over(op->pg->parts.guard, on_guard, new_ticket(op, after));
+    guard_handed_over(op->server->guard, on_guard, new_ticket(op, after));
 }
 
 void op_suspend_fencing(struct pg_op *op, op_after_fn *after)
 {
-    guard_suspend_deadline(op->pg->parts.guard, op->cookie, on_guard, new_ticket(op, after));
+    guard_suspend_deadline(op->server->guard, op->cookie, on_guard, new_ticket(op, after));
 }
 
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after)
 {
-    guard_start(op->pg->parts.guard, start, on_guard, new_ticket(op, after));
+    guard_start(op->server->guard, start, on_guard, new_ticket(op, after));
 }
 
 /* ---- queries ---- */
@@ -221,7 +324,7 @@ static void send_admin_query(struct pg_op *op, struct session_query query, op_an
     query.deadline = op->deadline;
     query.done = on_answer;
     query.arg = op;
-    session_query(op->steps->admin, &query);
+    session_query(op->admin, &query);
 }
 
 void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int columns,
@@ -257,7 +360,7 @@ void op_probe_commit(struct pg_op *op, op_answer_fn *after)
         .done = on_probe_answer,
         .arg = op,
     };
-    session_query(op->steps->probe, &query);
+    session_query(op->commit, &query);
 }
 
 /* ---- delays ---- */
@@ -275,6 +378,71 @@ void op_run_after(struct pg_op *op, int64_t ms, op_fn *fn)
 {
     op->tick = fn;
     if (op->timer == NULL)
-        op->timer = loop_timer(op->pg->parts.loop, on_tick, op);
-    source_arm_at(op->timer, mono_min(mono_add(loop_now(op->pg->parts.loop), ms), op->deadline));
+        op->timer = loop_timer(op->server->loop, on_tick, op);
+    source_arm_at(op->timer, mono_min(mono_add(loop_now(op->server->loop), ms), op->deadline));
+}
+
+/* ---- beginning and end ---- */
+
+/* The guard's status decides, not `code`. The status arrives before the response, and an older
+ * guard responds with the result of a program. */
+static void after_lock(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (lock_is_ours(op))
+        op->begin(op);
+    else
+        op_fail(op, code != ERR_OK ? code : ERR_REFUSED, "cannot modify %s: %s",
+                op->server->paths.data,
+                err->text[0] != '\0' ? err->text : "the guard does not hold its lock");
+}
+
+static void lock_and_begin(struct pg_op *op)
+{
+    if (op->writes && !lock_is_ours(op))
+        guard_hold_lock(op->server->guard, on_guard, new_ticket(op, after_lock));
+    else
+        op->begin(op);
+}
+
+static void on_finish(void *arg)
+{
+    struct pg_op *op = arg;
+    if (op->code == ERR_OK)
+        op_set_last_error(op, "");
+    else if (!op->step.optional)
+        op_set_last_error(op, op->err.text);
+    op->done(op->arg, op->code, &op->err);
+}
+
+void op_begin(struct pg_op *op, const struct step_call *call, op_fn *begin)
+{
+    op->memory = call->memory;
+    op->began = loop_now(op->server->loop);
+    op->deadline = call->deadline;
+    op->done = call->done;
+    op->arg = call->arg;
+    op->begin = begin;
+    op->finish = loop_defer(op->server->loop, on_finish, op);
+    op_run_after(op, 0, lock_and_begin); /* not at once, because the step may finish at once */
+}
+
+void op_free(struct pg_op *op)
+{
+    if (op->cleanup != NULL)
+        op->cleanup(op);
+    if (op->ticket != NULL)
+        op->ticket->op = NULL;
+    source_free(op->finish);
+    source_free(op->timer);
+    source_free(op->work);
+    tool_call_free(op->tool);
+    if (session_busy(op->admin))
+        session_close(op->admin);
+    session_close(op->commit);
+    op_set_activity(op, MEMBER_STATE_UNKNOWN);
+    for (struct op_state *state = op->states, *next; state != NULL; state = next) {
+        next = state->next;
+        free(state);
+    }
+    free(op);
 }

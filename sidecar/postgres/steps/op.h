@@ -3,76 +3,34 @@
  * programs, guard requests, queries and delays. At most one of each kind runs at a time, and
  * freeing the operation cancels them. Private to the implementations of steps. */
 #include "sidecar/core/step_op.h"
-#include "sidecar/postgres/conf/conf_write.h"
-#include "sidecar/postgres/context.h"
-#include "sidecar/postgres/datadir/populate.h"
-#include "sidecar/postgres/probe/session.h"
-#include "sidecar/postgres/steps/step_list.h"
-#include "sidecar/postgres/steps/steps_postgres.h"
+#include "sidecar/postgres/conf/pg_conf.h"
 
-struct op_ticket;
+struct pg_op;
 
+typedef void op_fn(struct pg_op *op);
 typedef void op_after_fn(struct pg_op *op, enum err_code code, const struct err *err);
 typedef void op_answer_fn(struct pg_op *op, const struct session_answer *answer);
 typedef void op_tool_fn(struct pg_op *op, const struct tool_result *result);
 typedef void op_line_fn(struct pg_op *op, const char *line);
 
-/* The data of a thread pool job. It holds copies, because a job must not access the loop's
- * state. */
-struct op_job {
-    struct pg_op *op; /* may be used only on the loop thread */
-    struct pg_paths paths;
-    struct conf_files files;
-    struct conf_survey *survey; /* output of conf_write; passed to conf_watch.h afterwards */
-    struct slot_files slot_files;
-    enum conf_signal signal;
-    bool starting;
-    bool no_server;             /* the guard holds PGDATA's lock and has no child */
-    bool refuse_manual_restore; /* fail if the directory was restored by hand */
-    bool flag;                  /* a result whose meaning depends on the job */
-    enum populate_mode by;      /* how the data directory will be populated */
-    char *text;                 /* heap; owned by the job */
-    char *recovery;             /* heap; recovery settings for a new cluster */
-    char name[LIMIT_NAME];      /* like `flag`, copied to the operation after the work */
-    char *trust;                /* heap: see bootstrap_trust_line */
-    uint64_t number;
-    struct controldata control;
-    enum err_code code;
-    struct err err;
-    enum err_code (*work)(struct op_job *job, struct err *err);
-};
-
-struct steps_postgres {
-    struct postgres *postgres;
-    struct session *admin;    /* superuser, for one operation at a time */
-    struct session *probe;    /* for the probe commits of S2 */
-    struct source *keepalive; /* timer that keeps the admin session connected */
-    struct pg_op *op;         /* the running operation; a plan runs one step at a time */
-};
-
 struct pg_op {
     struct step_op base; /* must be first: the owner frees the operation through it */
     struct steps_postgres *steps;
-    struct postgres *pg;
+
+    /* What every step may use. One that needs more gets it as an argument (step_list.h). */
+    const struct pg_server *server;
+    struct pg_conf *conf;
+    struct datadir_scan *scan;
+    const struct scan_result *found; /* by the last scan */
+    struct passwords *passwords;
+    struct pg_activity *activity;
+    struct session *admin;  /* superuser */
+    struct session *commit; /* for the probe commits of S2 */
+
     struct step step;
     struct plan_memory *memory;
     struct mono began, deadline;
-    bool writes; /* it modifies PGDATA or the staging directory, so it needs the lock (G3) */
-    step_done_fn *done;
-    void *arg;
-    enum err_code code;
-    struct err err;
-
-    struct source *finish;
-    struct source *timer;
-    op_fn *tick;
-    struct source *work;
-    op_after_fn *after_work;
-    struct tool_call *tool;
-    op_tool_fn *tool_done;
-    op_line_fn *tool_line;
-    struct op_ticket *ticket;
-    op_answer_fn *answered, *probe_answered;
+    bool writes;    /* it modifies PGDATA or the staging directory, so it needs the lock (G3) */
     op_fn *cleanup; /* called when the operation is freed; may be NULL */
 
     /* Copied from the view when the operation starts. */
@@ -87,25 +45,34 @@ struct pg_op {
     bool reinit;           /* an administrator has requested a reinit */
     bool from_leader;      /* that reinit must use pg_basebackup from the leader */
     struct guard_cookie cookie;
-    struct slot_plan slots;
-    size_t index;          /* step-specific counter, such as the method being tried */
-    enum populate_mode by; /* the way of populating that the data directory was prepared for */
-    bool flag;
-    char name[LIMIT_NAME];
-    struct conf_role previous_role; /* the role to restore if writing the files fails */
-    enum conf_signal signal;
-    bool starting;
-    op_after_fn *checked;      /* continuation of pg_write_checked */
-    op_fn *rewrite, *verified; /* continuations of pg_verify_reload */
-    unsigned rewrites;
-    char loaded_at[LIMIT_NAME]; /* RELOAD: PG_LOAD_TIME before the signal; "": not known */
-    op_fn *after_version;       /* continuation of pg_ensure_version and pg_match_source_version */
-    int source_major;
-    bool old_source; /* see pg_retry_older_source */
-    op_fn *restored; /* continuation of restore_run */
-    unsigned checks;
-    int64_t round_ms, rounds_ms; /* CHECKPOINT: duration of the last one, and of all so far */
+
+    /* Set by op.c. */
+    step_done_fn *done;
+    void *arg;
+    enum err_code code;
+    struct err err;
+    struct op_state *states;
+    struct source *finish;
+    struct source *timer;
+    op_fn *begin, *tick;
+    struct source *work;
+    void *job;
+    struct tool_call *tool;
+    op_tool_fn *tool_done;
+    op_line_fn *tool_line;
+    struct op_ticket *ticket;
+    op_answer_fn *answered, *probe_answered;
 };
+
+/* Calls `begin` from the loop, once the guard holds the lock if the step needs it. */
+void op_begin(struct pg_op *op, const struct step_call *call, op_fn *begin);
+/* Cancels whatever is running. */
+void op_free(struct pg_op *op);
+
+/* The operation's instance of `type`, a struct in which a step keeps its state between callbacks.
+ * It starts zeroed, and lives as long as the operation. */
+#define op_state(op, type) ((type *)op_state_named(op, #type, sizeof(type)))
+void *op_state_named(struct pg_op *op, const char *name, size_t size);
 
 /* These end the operation. The owner is notified from the loop, and `op` must not be used
  * afterwards. */
@@ -115,10 +82,21 @@ void op_fail(struct pg_op *op, enum err_code code, const char *format, ...)
 /* keeps the text of `err` */
 void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err);
 op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
+op_answer_fn op_finish_query;
+op_after_fn op_finish_and_rescan; /* after a change of the data directory */
 
-struct op_job *op_job_new(struct pg_op *op); /* pass the job to op_work, which frees it */
-void op_work(struct pg_op *op, struct op_job *job,
-             enum err_code (*work)(struct op_job *job, struct err *err), op_after_fn *after);
+/* These publish what the step is doing, until it ends. */
+void op_set_activity(struct pg_op *op, enum member_state state);
+void op_set_progress(struct pg_op *op, const char *line, int percent);
+void op_set_last_error(struct pg_op *op, const char *text);
+
+/* These run `work` in the thread pool, where it must not access the loop's state. `paths` is a copy.
+ * `job` holds the other inputs and the results: `after` finds it in op->job, and `drop` then frees
+ * it. That also happens if the operation was freed in the meantime. */
+typedef enum err_code op_work_fn(const struct pg_paths *paths, struct err *err);
+typedef enum err_code op_job_fn(const struct pg_paths *paths, void *job, struct err *err);
+void op_work(struct pg_op *op, op_work_fn *work, op_after_fn *after);
+void op_work_on(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work, op_after_fn *after);
 
 /* Runs a program until the operation's deadline. `args` and `env` are NULL-terminated. */
 void op_tool(struct pg_op *op, const char *program, const char *const *args, const char *const *env,
@@ -127,6 +105,11 @@ void op_tool(struct pg_op *op, const char *program, const char *const *args, con
  * commands and initdb. */
 void op_command(struct pg_op *op, const char *program, const char *const *args,
                 const char *const *env, op_line_fn *line, op_tool_fn *after);
+
+/* pg_server_conninfo for member step.name, whose address replaces that in `target`. */
+void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo);
+/* Runs `sql` on that member. */
+void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_tool_fn *after);
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
@@ -151,40 +134,11 @@ int64_t op_elapsed_ms(const struct pg_op *op);
 
 static inline const struct guard_status *op_guard(const struct pg_op *op)
 {
-    return guard_client_status(op->pg->parts.guard);
+    return guard_client_status(op->server->guard);
 }
 
-/* step_conf.c: writes the configuration files for postgres->role. */
-void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after);
-/* Like pg_write_files, and validates the files with `postgres -C`. Rejected parameters are left
- * out, and the files are written again. */
-void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after);
-/* Handles the result of pg_write_files or pg_write_checked. On an error, restores the previous
- * role, fails the operation and returns false. */
-bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err);
-
-/* step_verify.c: calls then() once the reload is in effect. If an error in the files blocks the
- * reload, rewrite() (may be NULL) writes them without the cause and reloads again. */
-#define PG_LOAD_TIME "extract(epoch FROM pg_conf_load_time())"
-void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then);
-
-/* step_program.c: the postmaster's arguments, including the program. The caller frees the
- * strings. */
-struct argv {
-    size_t n;
-    char *item[LIMIT_ARGV + 1];
-};
-/* Calls then() once the version of PostgreSQL's programs is known. The version determines which
- * parameters the files may contain. */
-void pg_ensure_version(struct pg_op *op, op_fn *then);
-/* pg_match_source_version selects the programs of the major version that member step.name runs and
- * calls then(), or fails if they are not installed. `output` is psql's output for PG_SHOW_VERSION
- * on that member. If it has no version, nothing is checked. */
-#define PG_SHOW_VERSION "SHOW server_version_num"
-void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then);
-/* A server before version 17 rejects the session settings of later versions. Returns true, at most
- * once, if the caller should retry with a connection string for pg_source_version. */
-bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result);
-int pg_source_version(const struct pg_op *op);
-void pg_make_argv(const struct pg_op *op, bool primary, struct argv *ret_argv);
-void add_arg(struct argv *argv, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* True if the guard holds PGDATA's lock and has no child. */
+static inline bool op_no_server(const struct pg_op *op)
+{
+    return op_guard(op)->child == GUARD_CHILD_NONE && op_guard(op)->lock_held;
+}

@@ -7,26 +7,35 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/spool.h"
 
 enum { START_WITHIN_MS = 5000, COMMAND_MS = 10000 };
 
+struct archiving {
+    char name[WAL_NAME_MAX]; /* the file that is being archived; "": none */
+};
+
 static void archive_next_file(struct pg_op *op);
 
-static enum err_code save_to_spool(struct op_job *job, struct err *err)
+static const char *current_file(struct pg_op *op)
 {
+    return op_state(op, struct archiving)->name;
+}
+
+static enum err_code save_to_spool(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const char *redo_file = arg;
     char wal[LIMIT_PATH];
-    return spool_save(&job->paths, path_join(wal, job->paths.data, "pg_wal"), NULL, job->name, err);
+    return spool_save(paths, path_join(wal, paths->data, "pg_wal"), NULL, redo_file, err);
 }
 
 static void spool_remaining_files(struct pg_op *op)
 {
-    const struct scan_result *found = &op->pg->scan.result;
-    struct op_job *job = op_job_new(op);
-    if (found->control_known)
-        controldata_redo_file(&found->control, job->name);
-    op_work(op, job, save_to_spool, op_finish);
+    char *redo_file = mem_new(WAL_NAME_MAX);
+    if (op->found->control_known)
+        controldata_redo_file(&op->found->control, redo_file);
+    op_work_on(op, redo_file, free, save_to_spool, op_finish);
 }
 
 static void after_archive_command(struct pg_op *op, const struct tool_result *result)
@@ -35,11 +44,11 @@ static void after_archive_command(struct pg_op *op, const struct tool_result *re
     op->deadline = MONO_NEVER;
     if (tool_check_result(result, "archive_command", &err) != ERR_OK) {
         log_warn("archive: could not archive %s: %s; keeping the unarchived files for a retry",
-                 op->name, err.text);
+                 current_file(op), err.text);
         spool_remaining_files(op);
         return;
     }
-    log_info("archive: archived %s", op->name);
+    log_info("archive: archived %s", current_file(op));
     archive_next_file(op);
 }
 
@@ -48,19 +57,20 @@ static void run_archive_command(struct pg_op *op, const char *command)
     char path[LIMIT_PATH];
     auto_text struct text script = text_new(LIMIT_FILE);
     text_add(&script, "cd \"$0\" && ");
-    archive_shell_command(command, path_join(path, "pg_wal", op->name), op->name, &script);
-    const char *const args[] = { "-c", text_str(&script), op->pg->paths.data, NULL };
-    op->deadline = mono_add(loop_now(op->pg->parts.loop), COMMAND_MS);
+    archive_shell_command(command, path_join(path, "pg_wal", current_file(op)), current_file(op),
+                          &script);
+    const char *const args[] = { "-c", text_str(&script), op->server->paths.data, NULL };
+    op->deadline = mono_add(loop_now(op->server->loop), COMMAND_MS);
     op_command(op, "/bin/sh", args, NULL, NULL, after_archive_command);
 }
 
 /* Such a segment is not in the cluster's history, and in the archive it would make the old timeline
  * appear to continue. */
-static bool is_past_fork(const struct pg_op *op)
+static bool is_past_fork(struct pg_op *op)
 {
-    uint64_t size = op->pg->scan.result.control.segment_size;
+    uint64_t size = op->found->control.segment_size;
     struct wal_file file;
-    return op->step.lsn != LSN_NONE && wal_file_parse(op->name, size, &file) &&
+    return op->step.lsn != LSN_NONE && wal_file_parse(current_file(op), size, &file) &&
            file.segment * size >= op->step.lsn;
 }
 
@@ -71,12 +81,13 @@ static void after_next_file_found(struct pg_op *op, enum err_code code, const st
         op_finish(op, code, err);
         return;
     }
-    if (op->name[0] == '\0') {
-        spool_remaining_files(
-            op); /* fails if none was found because archive_status cannot be read */
+    *op_state(op, struct archiving) = *(struct archiving *)op->job;
+    if (current_file(op)[0] == '\0') {
+        /* This fails if none was found because archive_status cannot be read. */
+        spool_remaining_files(op);
         return;
     }
-    postgres_parameters(op->pg, true, &parameters);
+    conf_parameters(op->conf, true, &parameters);
     const char *command = parameters_get(&parameters, "archive_command");
     if (command != NULL && command[0] != '\0' && op_elapsed_ms(op) < START_WITHIN_MS &&
         !is_past_fork(op))
@@ -87,27 +98,29 @@ static void after_next_file_found(struct pg_op *op, enum err_code code, const st
 }
 
 /* Marks job->name as archived and replaces it with the next file. */
-static enum err_code mark_done_and_find_next(struct op_job *job, struct err *err)
+static enum err_code mark_done_and_find_next(const struct pg_paths *paths, void *arg,
+                                             struct err *err)
 {
+    struct archiving *job = arg;
     char wal[LIMIT_PATH];
     struct spool_scan scan;
-    enum err_code code = wal_mark_done(path_join(wal, job->paths.data, "pg_wal"), job->name, err);
-    spool_scan(&job->paths, &(struct spool_query){ .tli = 0 }, &scan);
+    enum err_code code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), job->name, err);
+    spool_scan(paths, &(struct spool_query){ .tli = 0 }, &scan);
     (void)text_copy(job->name, sizeof(job->name), scan.oldest_ready);
     return code;
 }
 
 static void archive_next_file(struct pg_op *op)
 {
-    struct op_job *job = op_job_new(op);
-    memcpy(job->name, op->name, sizeof(job->name));
-    op_work(op, job, mark_done_and_find_next, after_next_file_found);
+    struct archiving *job = mem_struct(struct archiving);
+    *job = *op_state(op, struct archiving);
+    op_work_on(op, job, free, mark_done_and_find_next, after_next_file_found);
 }
 
 /* Another cluster's WAL, or a half-copied segment, must not reach the archive. */
 void pg_archive_wal(struct pg_op *op)
 {
-    const struct datadir_scan *scan = &op->pg->scan;
+    const struct scan_state *scan = datadir_scan_state(op->scan);
     if (!scan->dir_known && op_elapsed_ms(op) < COMMAND_MS)
         op_run_after(op, 10, pg_archive_wal);
     else if (!scan->dir_known)

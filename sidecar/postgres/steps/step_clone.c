@@ -9,11 +9,13 @@
 #include "base/text.h"
 #include "settings/methods.h"
 #include "sidecar/postgres/conf/conf_inherited.h"
+#include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
+#include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/staging.h"
-#include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 
@@ -25,6 +27,19 @@ static const char *const refused[] = { "pgdata", "format",   "wal-method", "xlog
                                        "port",   "username", "password",   "help",
                                        NULL };
 
+struct clone {
+    size_t method;         /* index of the method that is being tried */
+    enum populate_mode by; /* the way of populating that the data directory was prepared for */
+    bool slot_available;   /* this member's slot exists on the source, and is not in use */
+    bool *clear_orphans;   /* see pg_base_backup */
+    struct err failure;    /* of the last method, while its leftovers are dealt with */
+};
+
+static struct clone *clone_of(struct pg_op *op)
+{
+    return op_state(op, struct clone);
+}
+
 static void begin_method(struct pg_op *op);
 static void run_method(struct pg_op *op);
 static void query_source_version(struct pg_op *op);
@@ -33,25 +48,25 @@ static void query_source_version(struct pg_op *op);
 
 static const struct text_list *method_names(const struct pg_op *op)
 {
-    return op->remote ? &op->pg->parts.settings->standby.create_replica_methods
-                      : &op->pg->parts.config->postgresql.create_replica_methods;
+    return op->remote ? &op->server->settings->standby.create_replica_methods
+                      : &op->server->config->postgresql.create_replica_methods;
 }
 
-/* Returns the method at op->index. Past the end of the list, its name is NULL. */
-static struct method current_method(const struct pg_op *op)
+/* Returns the method that is being tried. Past the end of the list, its name is NULL. */
+static struct method current_method(struct pg_op *op)
 {
-    const struct config *config = op->pg->parts.config;
+    size_t index = clone_of(op)->method;
+    const struct config *config = op->server->config;
     const struct text_list *names = method_names(op);
     if (op->from_leader || names->n == 0)
-        return op->index == 0 ? method_for_replica(config, "basebackup") : (struct method){ 0 };
-    return op->index < names->n ? method_for_replica(config, names->item[op->index])
-                                : (struct method){ 0 };
+        return index == 0 ? method_for_replica(config, "basebackup") : (struct method){ 0 };
+    return index < names->n ? method_for_replica(config, names->item[index]) : (struct method){ 0 };
 }
 
 /* Skips the methods that need a source, if there is none. False: no method is left. */
 static bool find_usable_method(struct pg_op *op)
 {
-    for (; current_method(op).name != NULL; op->index++)
+    for (; current_method(op).name != NULL; clone_of(op)->method++)
         if (op->host[0] != '\0' || current_method(op).no_leader)
             return true;
     return false;
@@ -66,43 +81,37 @@ static enum populate_mode populate_mode_of(struct method method)
 
 /* ---- after a failure ---- */
 
-static enum err_code remove_failed_clone(struct op_job *job, struct err *err)
-{
-    return populate_remove_leftovers(&job->paths, err);
-}
-
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         log_warn("clone: %s", err->text);
-    postgres_data_changed(op->pg);
-    op_fail_with(op, op->code, &op->err);
+    datadir_changed(op->scan);
+    op_fail_with(op, clone_of(op)->failure.code, &clone_of(op)->failure);
 }
 
 /* The last method's leftovers are removed even with keep_data, or it could fail on them forever. */
 static void try_next_method(struct pg_op *op, const struct err *failure)
 {
-    op->index++;
+    clone_of(op)->method++;
     if (find_usable_method(op)) {
         log_warn("%s; trying the next method", failure->text);
         begin_method(op);
         return;
     }
-    op->err = *failure;
-    op->code = failure->code;
-    op_work(op, op_job_new(op), remove_failed_clone, after_cleanup);
+    clone_of(op)->failure = *failure;
+    op_work(op, populate_remove_leftovers, after_cleanup);
 }
 
 /* pg_basebackup found existing files in a tablespace directory. It has written to none of them, so
  * none may be cleaned up. */
-static enum err_code keep_tablespaces(struct op_job *job, struct err *err)
+static enum err_code keep_tablespaces(const struct pg_paths *paths, struct err *err)
 {
-    return staging_record_tablespaces(&job->paths, "", err);
+    return staging_record_tablespaces(paths, "", err);
 }
 
 static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct err failure = op->err;
+    const struct err failure = clone_of(op)->failure;
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
@@ -111,36 +120,44 @@ static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const s
 
 /* ---- after a success ---- */
 
-static enum err_code install_clone(struct op_job *job, struct err *err)
+struct install_job {
+    char *hba;    /* a clone of the remote: see inherited_clean_files; otherwise NULL */
+    bool no_data; /* result: the method did not create a data directory */
+};
+
+static void drop_install_job(void *arg)
 {
-    job->flag = populate_result_path(&job->paths) == NULL;
-    if (job->flag)
-        return err_set(err, ERR_INVALID, "clone: the method did not create a data directory in %s",
-                       job->paths.data);
-    enum err_code code = file_remove(job->paths.post_bootstrap, err);
-    if (code == ERR_OK)
-        code = file_remove(job->paths.rewinding, err);
-    if (code == ERR_OK && job->text != NULL)
-        code = inherited_clean_files(populate_result_path(&job->paths), job->text, err);
-    if (code == ERR_OK)
-        code = manual_restore_reset_to_standby(populate_result_path(&job->paths), err);
-    if (code == ERR_OK)
-        code = populate_finish_clone(&job->paths, err);
-    return code == ERR_OK ? rewind_obstacles_restore(&job->paths, err) : code;
+    struct install_job *job = arg;
+    free(job->hba);
+    free(job);
 }
 
-static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
+static enum err_code install_clone(const struct pg_paths *paths, void *arg, struct err *err)
 {
-    postgres_data_changed(op->pg);
-    op_finish(op, code, err);
+    struct install_job *job = arg;
+    job->no_data = populate_result_path(paths) == NULL;
+    if (job->no_data)
+        return err_set(err, ERR_INVALID, "clone: the method did not create a data directory in %s",
+                       paths->data);
+    enum err_code code = file_remove(paths->post_bootstrap, err);
+    if (code == ERR_OK)
+        code = file_remove(paths->rewinding, err);
+    if (code == ERR_OK && job->hba != NULL)
+        code = inherited_clean_files(populate_result_path(paths), job->hba, err);
+    if (code == ERR_OK)
+        code = manual_restore_reset_to_standby(populate_result_path(paths), err);
+    if (code == ERR_OK)
+        code = populate_finish_clone(paths, err);
+    return code == ERR_OK ? rewind_obstacles_restore(paths, err) : code;
 }
 
 static void after_install(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK && op->flag)
+    const struct install_job *job = op->job;
+    if (code != ERR_OK && job->no_data)
         try_next_method(op, err);
     else
-        finish_and_rescan(op, code, err);
+        op_finish_and_rescan(op, code, err);
 }
 
 /* ---- running a method ---- */
@@ -151,8 +168,8 @@ static void on_output_line(struct pg_op *op, const char *line)
     int percent = -1;
     const char *open = strchr(line, '(');
     if (open == NULL || sscanf(open, "(%d%%)", &percent) != 1)
-        percent = op->pg->clone_percent;
-    postgres_set_progress(op->pg, line, percent);
+        percent = op->activity->clone_percent;
+    op_set_progress(op, line, percent);
     if (percent < 0)
         log_info("clone: %s", line);
 }
@@ -164,66 +181,63 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
     enum err_code code = basebackup ? tool_check_result(result, "clone", &err)
                                     : command_check_result(result, "clone", &err);
     if (code == ERR_OK) {
-        struct op_job *job = op_job_new(op);
+        struct install_job *job = mem_struct(struct install_job);
         if (op->remote)
-            job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
-        op_work(op, job, install_clone, after_install);
+            job->hba = inherited_hba(&op->server->config->bootstrap.pg_hba);
+        op_work_on(op, job, drop_install_job, install_clone, after_install);
     } else if (basebackup && strstr(result->output, "is not empty") != NULL) {
         err_wrap(
             &err,
             "files of an earlier data directory are in the way; run \"pgvigilctl reinit %s --force\"",
-            op->pg->parts.config->name);
-        op->err = err;
-        op_work(op, op_job_new(op), keep_tablespaces, after_tablespaces_kept);
+            op->server->config->name);
+        clone_of(op)->failure = err;
+        op_work(op, keep_tablespaces, after_tablespaces_kept);
     } else {
         try_next_method(op, &err);
     }
 }
 
 /* Tools never use a member's name as application_name (S7). */
-static void add_source_conninfo(const struct pg_op *op, const struct config_login *login,
-                                const char *database, struct text *conninfo)
+static struct conf_target source_target(const struct pg_op *op, const struct config_login *login,
+                                        const char *database)
 {
-    const struct conf_target source = {
+    return (struct conf_target){
         .login = login,
-        .superuser = login == &op->pg->parts.config->postgresql.superuser,
-        .host = op->host,
-        .port = op->port,
+        .superuser = login == &op->server->config->postgresql.superuser,
         .database = database,
         .application_name = "pgvigil_clone",
         .long_transfer = true,
-        .version = postgres_version(op->pg),
+        .version = pg_server_version(op->server),
     };
-    postgres_conninfo(op->pg, op->step.name, &source, conninfo);
 }
 
 /* A slot of this member's name on the remote would belong to a member of the remote's own
  * cluster. */
 static void source_slot(const struct pg_op *op, char ret_slot[LIMIT_NAME])
 {
-    const char *slot = op->pg->parts.settings->standby.primary_slot_name;
+    const char *slot = op->server->settings->standby.primary_slot_name;
     if (op->remote)
         (void)text_copy(ret_slot, LIMIT_NAME, slot != NULL ? slot : "");
     else
-        member_slot_name(op->pg->parts.config->name, ret_slot);
+        member_slot_name(op->server->config->name, ret_slot);
 }
 
 static void run_base_backup(struct pg_op *op)
 {
-    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    const struct config_postgresql *pg = &op->server->config->postgresql;
     struct arguments arguments = { .n = 0 };
     char slot[LIMIT_NAME];
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
-    add_source_conninfo(op, &pg->replication, NULL, &conninfo);
+    op_conninfo(op, source_target(op, &pg->replication, NULL), &conninfo);
     source_slot(op, slot);
-    arguments_add(&arguments, "--pgdata=%s", op->pg->paths.staging_data);
+    arguments_add(&arguments, "--pgdata=%s", op->server->paths.staging_data);
     arguments_add(&arguments, "--dbname=%s", text_str(&conninfo));
     arguments_add(&arguments, "--wal-method=stream");
     arguments_add(&arguments, "--checkpoint=%s", small ? "fast" : "spread");
     arguments_add(&arguments, "--no-password");
     arguments_add(&arguments, "--progress");
-    if (op->pg->parts.settings->use_slots && op->flag) /* the slot is available on the source */
+    if (op->server->settings->use_slots && clone_of(op)->slot_available)
         arguments_add(&arguments, "--slot=%s", slot);
     arguments_add_options(&arguments, pg->basebackup, refused);
     op_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
@@ -245,24 +259,26 @@ static void after_tablespaces_recorded(struct pg_op *op, enum err_code code, con
         run_base_backup(op);
 }
 
-static enum err_code record_tablespaces(struct op_job *job, struct err *err)
+static enum err_code record_tablespaces(const struct pg_paths *paths, void *folders,
+                                        struct err *err)
 {
-    return staging_record_tablespaces(&job->paths, job->text, err);
+    return staging_record_tablespaces(paths, folders, err);
 }
 
-static enum err_code move_orphans_and_record_tablespaces(struct op_job *job, struct err *err)
+static enum err_code move_orphans_and_record_tablespaces(const struct pg_paths *paths,
+                                                         void *folders, struct err *err)
 {
-    auto_free char *folders = mem_strdup(job->text);
-    char *rest = folders;
+    auto_free char *copy = mem_strdup(folders);
+    char *rest = copy;
     enum err_code code = ERR_OK;
     for (char *line; code == ERR_OK && (line = strtok_r(NULL, "\n", &rest)) != NULL;) {
         char *slash = strrchr(line, '/');
         if (slash == NULL)
             continue;
         *slash = '\0';
-        code = orphan_move_tablespace(&job->paths, line, slash + 1, err);
+        code = orphan_move_tablespace(paths, line, slash + 1, err);
     }
-    return code == ERR_OK ? record_tablespaces(job, err) : code;
+    return code == ERR_OK ? record_tablespaces(paths, folders, err) : code;
 }
 
 /* Returns the location to which --tablespace-mapping=OLD=NEW maps `location`. */
@@ -287,7 +303,8 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
     struct err err = { .code = ERR_OK };
     struct arguments options = { .n = 0 };
     struct text folders = text_new(LIMIT_FILE);
-    struct op_job *job = op_job_new(op);
+    struct clone *clone = clone_of(op);
+    clone->slot_available = false;
     if (result->cut)
         (void)err_set(&err, ERR_LIMIT, "their locations take more than %d kB",
                       LIMIT_PROCESS_OUTPUT >> 10);
@@ -296,31 +313,29 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
         log_warn("clone: could not list the tablespaces: %s; if the clone fails, remove "
                  "its tablespace files manually",
                  err.text);
-    arguments_add_options(&options, op->pg->parts.config->postgresql.basebackup, all);
+    arguments_add_options(&options, op->server->config->postgresql.basebackup, all);
     for (const char *line = result->output; known && *line != '\0';) {
         char location[LIMIT_PATH];
         size_t len = strcspn(line, "\n");
         (void)snprintf(location, sizeof(location), "%.*s", (int)len, line);
-        job->flag = job->flag || strcmp(location, slot_is_free) == 0;
+        clone->slot_available |= strcmp(location, slot_is_free) == 0;
         if (location[0] == '/' && len < sizeof(location))
             text_addf(&folders, "%s/PG_%d_\n", mapped_location(&options, location),
-                      postgres_version(op->pg) / 10000);
+                      pg_server_version(op->server) / 10000);
         line += len + (line[len] == '\n');
     }
     arguments_done(&options);
-    job->text = text_take(&folders);
-    op_work(op, job,
-            op->pg->clear_orphans ? move_orphans_and_record_tablespaces : record_tablespaces,
-            after_tablespaces_recorded);
-    op->pg->clear_orphans = false;
+    op_work_on(op, text_take(&folders), free,
+               *clone->clear_orphans ? move_orphans_and_record_tablespaces : record_tablespaces,
+               after_tablespaces_recorded);
+    *clone->clear_orphans = false;
 }
 
 static void query_tablespaces_and_slot(struct pg_op *op)
 {
-    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
-    struct arguments arguments = { .n = 0 };
+    const struct config_postgresql *pg = &op->server->config->postgresql;
+    const struct config_login *login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser;
     char slot[LIMIT_NAME];
-    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text sql = text_new(1024);
     source_slot(op, slot);
     text_addf(&sql,
@@ -328,11 +343,7 @@ static void query_tablespaces_and_slot(struct pg_op *op)
               " SELECT '%s' FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
               " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
               slot_is_free, slot);
-    add_source_conninfo(op, pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
-                        pg->database, &conninfo);
-    arguments_add_psql_query(&arguments, text_str(&conninfo), text_str(&sql));
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_query);
-    arguments_done(&arguments);
+    op_psql(op, source_target(op, login, pg->database), text_str(&sql), after_source_query);
 }
 
 /* Runs a user's own replica method, with the arguments that Patroni passes. */
@@ -342,21 +353,22 @@ static void run_command(struct pg_op *op, const struct method *method)
                                             "datadir", "connstring", NULL };
     static const char *const reserved_no_params[] = { "command",   "no_params", "no_leader",
                                                       "no_master", "keep_data", NULL };
-    const struct config *config = op->pg->parts.config;
+    const struct config *config = op->server->config;
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     if (op->host[0] != '\0')
-        add_source_conninfo(op, &config->postgresql.replication, config->postgresql.database,
-                            &conninfo);
-    text_addf(&passfile, "PGPASSFILE=%s", op->pg->paths.pgpass);
+        op_conninfo(op,
+                    source_target(op, &config->postgresql.replication, config->postgresql.database),
+                    &conninfo);
+    text_addf(&passfile, "PGPASSFILE=%s", op->server->paths.pgpass);
     const char *const env[] = { text_str(&passfile), NULL };
     arguments_add_shell(&arguments, method->command != NULL ? method->command : method->name,
                         method->name);
     if (!method->no_params) {
         arguments_add(&arguments, "--scope=%s", config->scope);
         arguments_add(&arguments, "--role=replica");
-        arguments_add(&arguments, "--datadir=%s", op->pg->paths.data);
+        arguments_add(&arguments, "--datadir=%s", op->server->paths.data);
         arguments_add(&arguments, "--connstring=%s", text_str(&conninfo));
     }
     arguments_add_section(&arguments, method->section,
@@ -369,7 +381,7 @@ static void run_command(struct pg_op *op, const struct method *method)
 static void run_method(struct pg_op *op)
 {
     const struct method method = current_method(op);
-    if (method.name == NULL || populate_mode_of(method) != op->by) {
+    if (method.name == NULL || populate_mode_of(method) != clone_of(op)->by) {
         op_fail(op, ERR_CANCELLED, "create_replica_methods has changed during the clone");
         return;
     }
@@ -395,10 +407,23 @@ static void run_method(struct pg_op *op)
 
 /* ---- preparation ---- */
 
-static enum err_code prepare_clone(struct op_job *job, struct err *err)
+struct prepare_job {
+    enum populate_mode by;
+    struct conf_files files;
+};
+
+static void drop_prepare_job(void *arg)
 {
-    enum err_code code = populate_begin(&job->paths, job->by, err);
-    return code == ERR_OK ? conf_write_pgpass(&job->paths, &job->files, err) : code;
+    struct prepare_job *job = arg;
+    conf_files_done(&job->files);
+    free(job);
+}
+
+static enum err_code prepare_clone(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const struct prepare_job *job = arg;
+    enum err_code code = populate_begin(paths, job->by, err);
+    return code == ERR_OK ? conf_write_pgpass(paths, &job->files, err) : code;
 }
 
 /* A failed query is not an error here, because a user's own method may not need the source. */
@@ -412,20 +437,13 @@ static void after_source_version(struct pg_op *op, const struct tool_result *res
 
 static void query_source_version(struct pg_op *op)
 {
-    struct arguments arguments = { .n = 0 };
-    auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     const struct conf_target source = {
-        .login = &op->pg->parts.config->postgresql.replication,
-        .host = op->host,
-        .port = op->port,
+        .login = &op->server->config->postgresql.replication,
         .application_name = "pgvigil_reach",
         .version = pg_source_version(op),
         .walsender = true,
     };
-    postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
-    arguments_add_psql_query(&arguments, text_str(&conninfo), PG_SHOW_VERSION);
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_source_version);
-    arguments_done(&arguments);
+    op_psql(op, source, PG_SHOW_VERSION, after_source_version);
 }
 
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
@@ -440,15 +458,16 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 
 static void begin_method(struct pg_op *op)
 {
-    struct op_job *job = op_job_new(op);
-    job->by = op->by = populate_mode_of(current_method(op));
-    postgres_set_activity(op->pg, MEMBER_CREATING_REPLICA);
-    postgres_render_conf(op->pg, &job->files);
-    op_work(op, job, prepare_clone, after_prepare);
+    struct prepare_job *job = mem_struct(struct prepare_job);
+    job->by = clone_of(op)->by = populate_mode_of(current_method(op));
+    op_set_activity(op, MEMBER_CREATING_REPLICA);
+    conf_generate(op->conf, &job->files);
+    op_work_on(op, job, drop_prepare_job, prepare_clone, after_prepare);
 }
 
-void pg_base_backup(struct pg_op *op)
+void pg_base_backup(struct pg_op *op, bool *clear_orphans)
 {
+    clone_of(op)->clear_orphans = clear_orphans;
     if (find_usable_method(op))
         pg_ensure_version(op, begin_method); /* the connection string depends on the version */
     else if (op->step.name[0] != '\0')
@@ -459,15 +478,28 @@ void pg_base_backup(struct pg_op *op)
 
 /* ---- REMOVE_DATA ---- */
 
-static enum err_code remove_data(struct op_job *job, struct err *err)
+struct remove_job {
+    enum populate_mode by; /* how the data directory will be populated */
+    char *waldir;          /* may be NULL */
+    uint64_t system_id;
+};
+
+static void drop_remove_job(void *arg)
 {
+    struct remove_job *job = arg;
+    free(job->waldir);
+    free(job);
+}
+
+static enum err_code remove_data(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const struct remove_job *job = arg;
     bool kept = false;
-    enum err_code code =
-        populate_discard_data(&job->paths, job->by == POPULATE_BY_DELTA, &kept, err);
+    enum err_code code = populate_discard_data(paths, job->by == POPULATE_BY_DELTA, &kept, err);
     if (code == ERR_OK && kept)
-        log_info("keeping the files in %s for a replica method with keep_data", job->paths.data);
-    return code == ERR_OK && !kept && job->text != NULL
-               ? orphan_clear_wal(&job->paths, job->text, job->number, err)
+        log_info("keeping the files in %s for a replica method with keep_data", paths->data);
+    return code == ERR_OK && !kept && job->waldir != NULL
+               ? orphan_clear_wal(paths, job->waldir, job->system_id, err)
                : code;
 }
 
@@ -477,7 +509,7 @@ static char *configured_waldir(const struct pg_op *op)
     static const char option[] = "--waldir=";
     struct arguments options = { .n = 0 };
     const char *waldir = NULL;
-    arguments_add_options(&options, op->pg->parts.config->postgresql.basebackup, refused);
+    arguments_add_options(&options, op->server->config->postgresql.basebackup, refused);
     for (size_t i = 0; i < options.n; i++)
         if (text_starts_with(options.item[i], option))
             waldir = options.item[i] + strlen(option);
@@ -486,20 +518,20 @@ static char *configured_waldir(const struct pg_op *op)
     return copy;
 }
 
-void pg_remove_data(struct pg_op *op)
+void pg_remove_data(struct pg_op *op, bool *clear_orphans)
 {
     if (op_guard(op)->child != GUARD_CHILD_NONE) {
         op_fail(op, ERR_CONFLICT, "cannot remove the data directory while PostgreSQL is running");
         return;
     }
-    struct op_job *job = op_job_new(op);
+    struct remove_job *job = mem_struct(struct remove_job);
     /* Only a reinit honors keep_data. The remove_data_directory_on_* settings always remove the
      * files. */
     job->by = op->reinit ? populate_mode_of(current_method(op)) : POPULATE_BY_TOOL;
     log_warn("%s data directory %s", job->by == POPULATE_BY_DELTA ? "replacing" : "removing",
-             op->pg->paths.data);
-    job->text = configured_waldir(op);
-    job->number = op->system_id;
-    op->pg->clear_orphans = op->pg->scan.result.dir.dir != DATA_DIR_VALID;
-    op_work(op, job, remove_data, finish_and_rescan);
+             op->server->paths.data);
+    job->waldir = configured_waldir(op);
+    job->system_id = op->system_id;
+    *clear_orphans = op->found->dir.dir != DATA_DIR_VALID;
+    op_work_on(op, job, drop_remove_job, remove_data, op_finish_and_rescan);
 }

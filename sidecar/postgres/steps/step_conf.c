@@ -1,4 +1,6 @@
 /* Steps that write PostgreSQL's configuration files and reload the server. */
+#include "sidecar/postgres/steps/step_conf.h"
+
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,109 +9,147 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/conf/conf_reject.h"
+#include "sidecar/postgres/conf/conf_watch.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/steps/step_verify.h"
 #include "sidecar/postgres/steps/write_lock.h"
 
 /* ---- writing ---- */
 
-static enum err_code write_files(struct op_job *job, struct err *err)
+struct write_job {
+    struct conf_files files;
+    struct slot_files slot_files;
+    enum conf_signal signal;
+    bool starting, exclusive;
+    op_after_fn *after;
+    struct conf_survey *survey; /* result */
+};
+
+static void drop_write_job(void *arg)
 {
+    struct write_job *job = arg;
+    conf_files_done(&job->files);
+    slot_files_done(&job->slot_files);
+    conf_survey_free(job->survey);
+    free(job);
+}
+
+static void on_written(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    struct write_job *job = op->job;
+    conf_surveyed(op->conf, take(job->survey));
+    job->after(op, code, err);
+}
+
+static void end_write(struct pg_op *op)
+{
+    conf_end_write(op->conf, op->work != NULL, op->code != ERR_OK);
+}
+
+void pg_begin_write(struct pg_op *op)
+{
+    conf_begin_write(op->conf);
+    op->cleanup = end_write;
+}
+
+static enum err_code write_files(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct write_job *job = arg;
     const struct conf_write write = {
-        .paths = &job->paths,
+        .paths = paths,
         .files = &job->files,
         .signal = job->signal,
         .starting = job->starting,
-        .exclusive = job->starting && job->no_server,
+        .exclusive = job->exclusive,
         .ret_survey = &job->survey,
     };
     auto_close int lock_fd = -1;
-    enum err_code code = write_lock_acquire(&job->paths, &lock_fd, err);
+    enum err_code code = write_lock_acquire(paths, &lock_fd, err);
     if (code == ERR_OK)
-        code = slot_files_write(job->paths.data, job->paths.state_dir, &job->slot_files, err);
+        code = slot_files_write(paths->data, paths->state_dir, &job->slot_files, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
-void pg_write_files(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after)
+static void start_write(struct pg_op *op, struct write_request request, op_after_fn *after)
 {
-    struct op_job *job = op_job_new(op);
-    op->pg->writing = true; /* until the operation is freed */
-    upstream_address_writing(op->pg, starting);
-    postgres_render_conf(op->pg, &job->files);
-    hba_writing(op->pg, &job->files);
-    if (starting)
-        fallback_starting(op->pg);
-    if (starting && signal == CONF_SIGNAL_STANDBY)
-        slot_upkeep_take_files(op->pg->slot_upkeep, &job->slot_files);
-    job->signal = signal;
-    job->starting = starting;
-    op_work(op, job, write_files, after);
+    struct write_job *job = mem_struct(struct write_job);
+    pg_begin_write(op);
+    conf_prepare_write(op->conf, request.starting, &job->files);
+    if (request.slots != NULL)
+        slot_upkeep_take_files(request.slots, &job->slot_files);
+    job->signal = request.signal;
+    job->starting = request.starting;
+    job->exclusive = request.starting && op_no_server(op);
+    job->after = after;
+    op_work_on(op, job, drop_write_job, write_files, on_written);
 }
 
 /* ---- validation with postgres -C ---- */
 
 enum { CHECKS_MAX = 8 };
 
+struct checked_write {
+    struct write_request request;
+    op_after_fn *after;
+    unsigned attempts;
+};
+
 static void write_and_validate(struct pg_op *op);
 
 static void after_validation(struct pg_op *op, const struct tool_result *result)
 {
+    const struct checked_write *write = op_state(op, struct checked_write);
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_check_result(result, "postgres -C", &err);
-    if (code != ERR_OK && result->code == ERR_OK && op->checks < CHECKS_MAX &&
-        reject_output(op->pg, result->output)) {
+    if (code != ERR_OK && result->code == ERR_OK && write->attempts < CHECKS_MAX &&
+        reject_output(op->conf, result->output)) {
         write_and_validate(op);
         return;
     }
     /* A failed check does not prevent a start. PostgreSQL reports any remaining error itself. */
     if (code != ERR_OK)
         log_warn("%s", err.text);
-    op->pg->checked = code == ERR_OK;
-    op->checked(op, ERR_OK, NULL);
+    conf_set_validated(op->conf, code == ERR_OK);
+    write->after(op, ERR_OK, NULL);
 }
 
 /* "-C" reads everything that a start would read, and prints one parameter. */
 static void validate_files(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    struct argv argv = { .n = 0 };
+    struct arguments argv = { .n = 0 };
     /* Settings that have not changed are not validated again, which saves time in a failover. */
-    if (code != ERR_OK || op->pg->checked) {
-        op->checked(op, code, err);
+    if (code != ERR_OK || conf_validated(op->conf)) {
+        op_state(op, struct checked_write)->after(op, code, err);
         return;
     }
-    pg_make_argv(op, !op->pg->role.standby, &argv);
+    pg_make_argv(op, !conf_role(op->conf)->standby, &argv);
     char **args = argv.item + (strcmp(argv.item[0], "/usr/bin/env") == 0 ? 2 : 1);
     if (argv.n + 2 <= LIMIT_ARGV) {
         argv.item[argv.n++] = mem_strdup("-C");
         argv.item[argv.n++] = mem_strdup("data_directory");
     }
     op_tool(op, "postgres", (const char *const *)args, NULL, NULL, after_validation);
-    for (size_t i = 0; i < argv.n; i++)
-        free(argv.item[i]);
+    arguments_done(&argv);
 }
 
 static void write_and_validate(struct pg_op *op)
 {
-    op->checks++;
-    pg_write_files(op, op->signal, op->starting, validate_files);
+    struct checked_write *write = op_state(op, struct checked_write);
+    write->attempts++;
+    start_write(op, write->request, validate_files);
 }
 
-void pg_write_checked(struct pg_op *op, enum conf_signal signal, bool starting, op_after_fn *after)
+void pg_write_checked(struct pg_op *op, struct write_request request, op_after_fn *after)
 {
-    op->signal = signal;
-    op->starting = starting;
-    op->checked = after;
+    *op_state(op, struct checked_write) = (struct checked_write){ request, after };
     write_and_validate(op);
 }
 
 /* ---- write, then reload ---- */
 
-static void after_sessions_terminated(struct pg_op *op, const struct session_answer *answer)
-{
-    if (answer->code == ERR_OK)
-        op_done(op);
-    else
-        op_fail_with(op, answer->code, answer->err);
-}
+static const struct write_request for_reload = { .signal = CONF_SIGNAL_KEEP };
 
 /* A startup process that is already waiting for a session does not read the new delay until that
  * session ends. If it is waiting, terminate every client that is in a transaction. */
@@ -122,20 +162,20 @@ static void terminate_blocking_sessions(struct pg_op *op)
         " AND application_name NOT LIKE 'pgvigil%' AND EXISTS"
         " (SELECT FROM pg_stat_get_activity(NULL) AS s WHERE s.backend_type = 'startup'"
         " AND (s.wait_event LIKE 'RecoveryConflict%' OR s.wait_event_type IN ('Lock', 'BufferPin')))",
-        SESSION_ROW, 1, after_sessions_terminated);
+        SESSION_ROW, 1, op_finish_query);
 }
 
 static void after_write(struct pg_op *op, enum err_code code, const struct err *err);
 
 static void write_and_reload(struct pg_op *op)
 {
-    pg_write_files(op, CONF_SIGNAL_KEEP, false, after_write);
+    start_write(op, for_reload, after_write);
 }
 
 static void after_reload_verified(struct pg_op *op)
 {
-    probe_refresh_settings(op->pg->probe);
-    watch_reloaded(op->pg, op->step.kind == STEP_RELOAD);
+    probe_refresh_settings(op->server->probe);
+    watch_reloaded(op->conf, op->step.kind == STEP_RELOAD);
     if (op->step.kind == STEP_END_REPLAY_BLOCKERS)
         terminate_blocking_sessions(op);
     else
@@ -148,28 +188,23 @@ static void after_signal(struct pg_op *op, enum err_code code, const struct err 
         op_fail_with(op, code, err);
         return;
     }
-    op->pg->reload_due = false;
+    conf_set_reload_due(op->conf, false);
     pg_verify_reload(op, op->writes ? write_and_reload : NULL, after_reload_verified);
 }
 
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK) {
-        op->pg->role = op->previous_role;
+    conf_written(op->conf, code == ERR_OK);
+    if (code != ERR_OK)
         op_fail_with(op, code, err);
-        return false;
-    }
-    op->pg->role_known = true;
-    op->pg->files_differ = false;
-    postgres_note_sync_names(op->pg);
-    return true;
+    return code == ERR_OK;
 }
 
 static void after_write(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (!op_files_written(op, code, err))
         return;
-    op->pg->reload_due = true; /* until SIGHUP has been sent */
+    conf_set_reload_due(op->conf, true); /* until SIGHUP has been sent */
     if (op->step.kind == STEP_WRITE_CONF)
         op_done(op); /* STEP_RELOAD follows as a separate step */
     else
@@ -180,8 +215,8 @@ static void after_write(struct pg_op *op, enum err_code code, const struct err *
  * lost. */
 static bool may_write(struct pg_op *op)
 {
-    op->previous_role = op->pg->role;
-    if (op->pg->role_known)
+    conf_remember_role(op->conf);
+    if (conf_role_known(op->conf))
         return true;
     op_fail(op, ERR_CONFLICT, "the configuration files have not been read yet");
     return false;
@@ -190,47 +225,51 @@ static bool may_write(struct pg_op *op)
 /* S2: synchronous_standby_names is on disk before the reload. */
 void pg_set_sync_names(struct pg_op *op)
 {
+    struct conf_role role = *conf_role(op->conf);
     if (!may_write(op))
         return;
-    if (op->pg->role.sync_names != SYNC_NAMES_PLACEHOLDER)
-        op->pg->role.sync_names_former = op->pg->role.sync_names_list;
-    op->pg->role.sync_names = op->step.sync_names;
-    op->pg->role.sync_names_list = op->step.names;
-    op->pg->role.sync_names_any = op->step.any;
+    if (role.sync_names != SYNC_NAMES_PLACEHOLDER)
+        role.sync_names_former = role.sync_names_list;
+    role.sync_names = op->step.sync_names;
+    role.sync_names_list = op->step.names;
+    role.sync_names_any = op->step.any;
+    conf_set_role(op->conf, &role);
     write_and_reload(op);
 }
 
 /* Changes primary_conninfo with a reload, not a restart. Without step.name, the standby gets no
  * upstream. */
-void pg_follow(struct pg_op *op)
+void pg_follow(struct pg_op *op, struct upstream *upstream)
 {
-    struct conf_role *role = &op->pg->role;
+    struct conf_role role = *conf_role(op->conf);
     if (!may_write(op))
         return;
     if (op->host[0] == '\0' && op->step.name[0] != '\0' && !op->remote) {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    memcpy(role->upstream, op->step.name, sizeof(role->upstream));
-    memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
-    role->upstream_port = op->port;
-    role->cancel_blocking_queries = false;
-    role->sync_names = SYNC_NAMES_EMPTY; /* may be left from an abandoned promotion */
-    probe_reset_streaming(op->pg->probe);
-    upstream_reset(op->pg);
-    if (op->pg->state == PG_UP)
+    memcpy(role.upstream, op->step.name, sizeof(role.upstream));
+    memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));
+    role.upstream_port = op->port;
+    role.cancel_blocking_queries = false;
+    role.sync_names = SYNC_NAMES_EMPTY; /* may be left from an abandoned promotion */
+    conf_set_role(op->conf, &role);
+    probe_reset_streaming(op->server->probe);
+    upstream_reset(upstream);
+    if (op->server->state == PG_UP)
         write_and_reload(op);
     else /* no session can verify the reload */
-        pg_write_checked(op, CONF_SIGNAL_KEEP, false, after_write);
+        pg_write_checked(op, for_reload, after_write);
 }
 
-static enum err_code write_files_unsynced(struct op_job *job, struct err *err)
+static enum err_code write_files_unsynced(const struct pg_paths *paths, void *arg, struct err *err)
 {
-    const struct conf_write write = { .paths = &job->paths,
+    struct write_job *job = arg;
+    const struct conf_write write = { .paths = paths,
                                       .files = &job->files,
                                       .ret_survey = &job->survey };
     auto_close int lock_fd = -1;
-    enum err_code code = write_lock_acquire(&job->paths, &lock_fd, err);
+    enum err_code code = write_lock_acquire(paths, &lock_fd, err);
     return code == ERR_OK ? conf_write_unsynced(&write, err) : code;
 }
 
@@ -238,7 +277,7 @@ static enum err_code write_files_unsynced(struct op_job *job, struct err *err)
  * file write. */
 static void after_replay_checked(struct pg_op *op, const struct session_answer *answer)
 {
-    struct op_job *job;
+    struct conf_role role = *conf_role(op->conf);
     if (answer->code != ERR_OK) {
         op_fail_with(op, answer->code, answer->err);
         return;
@@ -247,11 +286,13 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
         op_done(op);
         return;
     }
-    op->pg->role.cancel_blocking_queries = true;
-    op->pg->writing = true;
-    job = op_job_new(op);
-    postgres_render_conf(op->pg, &job->files);
-    op_work(op, job, write_files_unsynced, after_write);
+    role.cancel_blocking_queries = true;
+    conf_set_role(op->conf, &role);
+    pg_begin_write(op);
+    struct write_job *job = mem_struct(struct write_job);
+    job->after = after_write;
+    conf_generate(op->conf, &job->files);
+    op_work_on(op, job, drop_write_job, write_files_unsynced, on_written);
 }
 
 /* Ends the sessions that block replay, by reloading with max_standby_*_delay = 0. A role change or
@@ -266,28 +307,23 @@ void pg_end_replay_blockers(struct pg_op *op)
 static void write_conf(struct pg_op *op)
 {
     if (may_write(op))
-        pg_write_checked(op, CONF_SIGNAL_KEEP, false, after_write);
+        pg_write_checked(op, for_reload, after_write);
 }
 
 void pg_write_conf(struct pg_op *op)
 {
-    if (postgres_version(op->pg) == 0) /* the server may be refusing the sidecar's sessions */
+    if (pg_server_version(op->server) == 0) /* the server may be refusing the sidecar's sessions */
         pg_ensure_version(op, write_conf);
     else
         write_conf(op);
 }
 
-static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
+static void signal_reload(struct pg_op *op)
 {
-    if (answer->code == ERR_OK)
-        session_copy_column(answer->result, 0, op->loaded_at, sizeof(op->loaded_at));
     op_signal(op, SIGHUP, after_signal);
 }
 
 void pg_reload(struct pg_op *op)
 {
-    if (op->pg->state == PG_UP)
-        op_query(op, "SELECT " PG_LOAD_TIME, SESSION_ROW, 1, after_load_time_read);
-    else
-        op_signal(op, SIGHUP, after_signal);
+    pg_note_load_time(op, signal_reload);
 }

@@ -3,32 +3,37 @@
  * point, and it can follow without crash recovery and pg_rewind. STEP_TRIM_WAL removes such WAL
  * from a standby that has not replayed it, so that the standby can follow. */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/core/fact.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/wal_files.h"
+
+struct fork_job {
+    struct controldata control;
+    lsn_t fork;
+};
 
 /* If the latest checkpoint is on an earlier timeline, crash recovery would not start on the
  * timeline that was read, so the absence of a record proves nothing. */
 static void record_search_result(struct pg_op *op, enum fact has_record)
 {
-    const struct controldata *control = &op->pg->scan.result.control;
+    const struct controldata *control = &op->found->control;
     bool ends =
         has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
     char position[LSN_TEXT_MAX];
     if (ends)
         log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
                  lsn_format(op->step.lsn, position));
-    op->pg->fork_checked = true;
-    op->pg->ends_by = ends ? op->step.lsn : LSN_NONE;
-    op->pg->continues_at = has_record == FACT_TRUE ? op->step.lsn : LSN_NONE;
-    postgres_notify_changed(op->pg);
+    datadir_note_fork(op->scan, ends ? op->step.lsn : LSN_NONE,
+                      has_record == FACT_TRUE ? op->step.lsn : LSN_NONE);
 }
 
 static void record_timeout(struct pg_op *op)
@@ -64,8 +69,8 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
     }
     arguments_add(&arguments, "--quiet");
     arguments_add(&arguments, "--limit=1");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->pg->paths.data);
-    arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->pg->scan.result.control));
+    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
+    arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->found->control));
     arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
     arguments_done(&arguments);
@@ -73,13 +78,14 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
 
 /* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment,
  * because the latest one lies before it. pg_waldump would wait 5 s for the file. */
-static enum err_code find_fork_segment(struct op_job *job, struct err *err)
+static enum err_code find_fork_segment(const struct pg_paths *paths, void *arg, struct err *err)
 {
+    const struct fork_job *job = arg;
     char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];
     const struct controldata *control = &job->control;
     const struct wal_file fork = { controldata_timeline(control),
-                                   job->number / control->segment_size };
-    wal_remove_blank(path_join(wal, job->paths.data, "pg_wal"), control->segment_size,
+                                   job->fork / control->segment_size };
+    wal_remove_blank(path_join(wal, paths->data, "pg_wal"), control->segment_size,
                      controldata_position(control));
     if (access(path_join(path, wal, wal_file_name(fork, control->segment_size, name)), F_OK) == 0)
         return ERR_OK;
@@ -89,44 +95,45 @@ static enum err_code find_fork_segment(struct op_job *job, struct err *err)
     return err_set(err, absent ? ERR_NOT_FOUND : ERR_SYSTEM, "could not open %s", path);
 }
 
-static struct op_job *job_at_fork(struct pg_op *op)
+static struct fork_job *job_at_fork(const struct pg_op *op)
 {
-    struct op_job *job = op_job_new(op);
-    job->control = op->pg->scan.result.control;
-    job->number = op->step.lsn;
+    struct fork_job *job = mem_struct(struct fork_job);
+    job->control = op->found->control;
+    job->fork = op->step.lsn;
     return job;
 }
 
 void pg_check_wal_past_fork(struct pg_op *op)
 {
     op->cleanup = record_timeout;
-    if (op_guard(op)->child != GUARD_CHILD_NONE || !op->pg->scan.result.control_known) {
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !op->found->control_known) {
         record_search_result(op, FACT_UNKNOWN);
         op_done(op);
         return;
     }
-    op_work(op, job_at_fork(op), find_fork_segment, read_from_fork);
+    op_work_on(op, job_at_fork(op), free, find_fork_segment, read_from_fork);
 }
 
-static enum err_code trim_wal_at_fork(struct op_job *job, struct err *err)
+static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, struct err *err)
 {
-    enum err_code code = datadir_check_unused(&job->paths, err);
+    const struct fork_job *job = arg;
+    enum err_code code = datadir_check_unused(paths, err);
     if (code != ERR_OK)
         return code;
-    return wal_trim(&job->paths, controldata_timeline(&job->control), job->control.segment_size,
-                    job->number, err);
+    return wal_trim(paths, controldata_timeline(&job->control), job->control.segment_size,
+                    job->fork, err);
 }
 
 static void rescan_data_dir(struct pg_op *op)
 {
-    postgres_data_changed(op->pg);
+    datadir_changed(op->scan);
 }
 
 /* Recovery advances the minimum recovery point before it writes a page, so none is newer than the
  * fork. */
 void pg_trim_wal(struct pg_op *op)
 {
-    const struct datadir_scan *scan = &op->pg->scan;
+    const struct scan_state *scan = datadir_scan_state(op->scan);
     char position[LSN_TEXT_MAX];
     if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known ||
         !scan->result.control_known || scan_result_in_backup(&scan->result) ||
@@ -138,5 +145,5 @@ void pg_trim_wal(struct pg_op *op)
     log_info("WAL: discarding what this standby has received past the leader's fork at %s",
              lsn_format(op->step.lsn, position));
     op->cleanup = rescan_data_dir;
-    op_work(op, job_at_fork(op), trim_wal_at_fork, op_finish);
+    op_work_on(op, job_at_fork(op), free, trim_wal_at_fork, op_finish);
 }

@@ -9,10 +9,12 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "settings/methods.h"
+#include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/datadir/populate.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/steps/step_restore.h"
 #include "sidecar/postgres/version.h"
 #include "json/json.h"
@@ -27,15 +29,32 @@ static const char *pwfile_path(char *buffer, const struct pg_paths *paths)
 
 /* ---- completion ---- */
 
+/* The strings may be NULL. */
+struct complete_job {
+    char *hba;      /* lines for pg_hba.conf */
+    char *recovery; /* recovery settings */
+    char *trust;    /* see bootstrap_trust_line */
+    bool keep_recovery_conf, restored;
+};
+
+static void drop_complete_job(void *arg)
+{
+    struct complete_job *job = arg;
+    free(job->hba);
+    free(job->recovery);
+    free(job->trust);
+    free(job);
+}
+
 /* As in Patroni, bootstrap.pg_hba is appended to initdb's lines, whereas postgresql.pg_hba replaces
  * the file. */
-static enum err_code append_pg_hba(struct op_job *job, const char *data, struct err *err)
+static enum err_code append_pg_hba(const char *lines, const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
     path_join(path, data, "pg_hba.conf");
     enum err_code code = file_read(path, &text, err);
-    text_add(&text, job->text);
+    text_add(&text, lines);
     if (text.overflow)
         return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
     return code == ERR_OK || code == ERR_NOT_FOUND /* a backup from Debian has no pg_hba.conf */
@@ -45,13 +64,14 @@ static enum err_code append_pg_hba(struct op_job *job, const char *data, struct 
 
 /* As in Patroni, recovery_conf is written before the first start. It goes into
  * postgresql.auto.conf, which PostgreSQL reads last. */
-static enum err_code write_recovery_settings(struct op_job *job, const char *data, struct err *err)
+static enum err_code write_recovery_settings(const char *settings, const char *data,
+                                             struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
     path_join(path, data, "postgresql.auto.conf");
     enum err_code code = file_read(path, &text, err);
-    text_add(&text, job->recovery);
+    text_add(&text, settings);
     if (text.overflow)
         return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
@@ -70,37 +90,38 @@ static enum err_code convert_standby_signal(const char *data, struct err *err)
     return dir_rename(standby, path_join(recovery, data, "recovery.signal"), err);
 }
 
-static enum err_code remove_failed_bootstrap(struct op_job *job, struct err *err)
+static enum err_code remove_failed_bootstrap(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = file_remove(pwfile_path(path, &job->paths), err);
-    return code == ERR_OK ? populate_remove_leftovers(&job->paths, err) : code;
+    enum err_code code = file_remove(pwfile_path(path, paths), err);
+    return code == ERR_OK ? populate_remove_leftovers(paths, err) : code;
 }
 
-static enum err_code complete_data_dir(struct op_job *job, struct err *err)
+static enum err_code complete_data_dir(const struct pg_paths *paths, void *arg, struct err *err)
 {
+    const struct complete_job *job = arg;
     char path[LIMIT_PATH];
-    const char *data = populate_result_path(&job->paths);
+    const char *data = populate_result_path(paths);
     if (data == NULL) {
-        (void)remove_failed_bootstrap(job, NULL);
+        (void)remove_failed_bootstrap(paths, NULL);
         return err_set(err, ERR_INVALID, "bootstrap did not create a data directory in %s",
-                       job->paths.data);
+                       paths->data);
     }
-    enum err_code code = file_remove(pwfile_path(path, &job->paths), err);
-    if (code == ERR_OK && job->text != NULL)
-        code = append_pg_hba(job, data, err);
+    enum err_code code = file_remove(pwfile_path(path, paths), err);
+    if (code == ERR_OK && job->hba != NULL)
+        code = append_pg_hba(job->hba, data, err);
     if (code == ERR_OK && job->recovery != NULL)
-        code = write_recovery_settings(job, data, err);
-    if (code == ERR_OK && job->number != 0)
+        code = write_recovery_settings(job->recovery, data, err);
+    if (code == ERR_OK && job->keep_recovery_conf)
         code = convert_standby_signal(data, err);
     if (code == ERR_OK) /* a restored backup has its source cluster's dynamic configuration */
         code = file_remove(path_join(path, data, DATADIR_DYNAMIC), err);
     if (code == ERR_OK) /* a restored database does not need post_bootstrap */
-        code = job->flag ? file_remove(job->paths.post_bootstrap, err)
-                         : file_replace(job->paths.post_bootstrap, "", 0, 0600, err);
+        code = job->restored ? file_remove(paths->post_bootstrap, err)
+                             : file_replace(paths->post_bootstrap, "", 0, 0600, err);
     if (code == ERR_OK)
-        code = bootstrap_trust_begin(&job->paths, job->trust, err);
-    return code == ERR_OK ? populate_finish_bootstrap(&job->paths, err) : code;
+        code = bootstrap_trust_begin(paths, job->trust, err);
+    return code == ERR_OK ? populate_finish_bootstrap(paths, err) : code;
 }
 
 static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
@@ -109,7 +130,7 @@ static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct
         op_fail_with(op, code, err);
         return;
     }
-    postgres_data_changed(op->pg);
+    datadir_changed(op->scan);
     op_done(op);
 }
 
@@ -156,17 +177,17 @@ static char *recovery_settings(const json_t *wanted)
 
 static void finish_bootstrap(struct pg_op *op)
 {
-    struct op_job *job = op_job_new(op);
-    const struct config *config = op->pg->parts.config;
+    struct complete_job *job = mem_struct(struct complete_job);
+    const struct config *config = op->server->config;
     const json_t *section = method_for_bootstrap(config).section;
-    job->number = method_flag(section, "keep_existing_recovery_conf");
+    job->keep_recovery_conf = method_flag(section, "keep_existing_recovery_conf");
     if (runs_command(&config->bootstrap))
-        job->trust = bootstrap_trust_line(&op->pg->paths, &config->postgresql.superuser);
-    job->flag = restore_is_method(&op->pg->parts.config->bootstrap);
+        job->trust = bootstrap_trust_line(&op->server->paths, &config->postgresql.superuser);
+    job->restored = restore_is_method(&op->server->config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
-    if (op->pg->parts.settings->pg_hba.n == 0)
-        job->text = initial_hba_lines(&op->pg->parts.config->bootstrap.pg_hba);
-    op_work(op, job, complete_data_dir, finish_and_rescan);
+    if (op->server->settings->pg_hba.n == 0)
+        job->hba = initial_hba_lines(&op->server->config->bootstrap.pg_hba);
+    op_work_on(op, job, drop_complete_job, complete_data_dir, finish_and_rescan);
 }
 
 /* ---- initdb ---- */
@@ -177,11 +198,11 @@ static void after_initdb(struct pg_op *op, const struct tool_result *result)
     enum err_code code = tool_check_result(result, "initdb", &err);
     if (code == ERR_OK)
         finish_bootstrap(op);
-    else if (result->exit_code == 1 && op->pg->parts.config->bootstrap.initdb != NULL)
+    else if (result->exit_code == 1 && op->server->config->bootstrap.initdb != NULL)
         op_fail(op, code,
                 "%.330s. If an option is the cause, correct bootstrap.initdb (Helm: "
                 "postgresql.initdb) for PostgreSQL %d, or remove it to use that version's defaults",
-                err.text, version_major(op->pg->binary_version));
+                err.text, version_major(tools_version(op->server->tools)));
     else
         op_fail_with(op, code, &err);
 }
@@ -191,7 +212,7 @@ static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 {
     arguments_add(arguments, "--data-checksums");
     arguments_add(arguments, "--encoding=UTF8");
-    if (version_major(op->pg->binary_version) >= 17)
+    if (version_major(tools_version(op->server->tools)) >= 17)
         arguments_add(arguments, "--locale-provider=builtin");
     arguments_add(arguments, "--locale=C.UTF-8");
 }
@@ -200,12 +221,12 @@ static void run_initdb(struct pg_op *op)
 {
     char path[LIMIT_PATH];
     struct arguments arguments = { .n = 0 };
-    const struct config *config = op->pg->parts.config;
+    const struct config *config = op->server->config;
     bool password = config->postgresql.superuser.password != NULL;
-    arguments_add(&arguments, "--pgdata=%s", op->pg->paths.staging_data);
+    arguments_add(&arguments, "--pgdata=%s", op->server->paths.staging_data);
     arguments_add(&arguments, "--username=%s", config->postgresql.superuser.username);
     if (password) {
-        arguments_add(&arguments, "--pwfile=%s", pwfile_path(path, &op->pg->paths));
+        arguments_add(&arguments, "--pwfile=%s", pwfile_path(path, &op->server->paths));
         arguments_add(&arguments, "--auth=scram-sha-256");
     }
     if (config->bootstrap.initdb != NULL)
@@ -219,21 +240,26 @@ static void run_initdb(struct pg_op *op)
 
 /* ---- a user's bootstrap command, as in Patroni ---- */
 
+struct bootstrap_command {
+    struct err failure; /* kept while its leftovers are removed */
+};
+
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    const struct err *failure = &op_state(op, struct bootstrap_command)->failure;
     if (code != ERR_OK)
         log_warn("bootstrap: %s", err->text);
-    postgres_data_changed(op->pg);
-    op_fail_with(op, op->code, &op->err);
+    datadir_changed(op->scan);
+    op_fail_with(op, failure->code, failure);
 }
 
 static void after_command(struct pg_op *op, const struct tool_result *result)
 {
-    op->code = command_check_result(result, "bootstrap command", &op->err);
-    if (op->code == ERR_OK)
+    struct err *failure = &op_state(op, struct bootstrap_command)->failure;
+    if (command_check_result(result, "bootstrap command", failure) == ERR_OK)
         finish_bootstrap(op);
     else
-        op_work(op, op_job_new(op), remove_failed_bootstrap, after_cleanup);
+        op_work(op, remove_failed_bootstrap, after_cleanup);
 }
 
 static void on_output_line(struct pg_op *op, const char *line)
@@ -251,11 +277,11 @@ static void run_command(struct pg_op *op, const struct method *method)
     struct arguments arguments = { .n = 0 };
     arguments_add_shell(&arguments, method->command, "bootstrap");
     if (!method->no_params) {
-        arguments_add(&arguments, "--scope=%s", op->pg->parts.config->scope);
-        arguments_add(&arguments, "--datadir=%s", op->pg->paths.data);
+        arguments_add(&arguments, "--scope=%s", op->server->config->scope);
+        arguments_add(&arguments, "--datadir=%s", op->server->paths.data);
     }
     arguments_add_section(&arguments, method->section, reserved);
-    postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
+    op_set_activity(op, MEMBER_CUSTOM_BOOTSTRAP);
     op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
                after_command);
     arguments_done(&arguments);
@@ -263,35 +289,54 @@ static void run_command(struct pg_op *op, const struct method *method)
 
 /* ---- preparation ---- */
 
-static enum err_code prepare_bootstrap(struct op_job *job, struct err *err)
+struct prepare_job {
+    enum populate_mode by;
+    struct conf_files files;
+    char *password; /* the superuser's; may be NULL */
+    bool exists;    /* result: a new cluster is already there */
+};
+
+static void drop_prepare_job(void *arg)
 {
+    struct prepare_job *job = arg;
+    conf_files_done(&job->files);
+    if (job->password != NULL)
+        explicit_bzero(job->password, strlen(job->password));
+    free(job->password);
+    free(job);
+}
+
+static enum err_code prepare_bootstrap(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct prepare_job *job = arg;
     char path[LIMIT_PATH];
     /* Reuse a cluster that was created before a crash. Another run would only change the system
      * ID. */
-    job->flag = populate_pending_bootstrap(&job->paths) != NULL;
-    if (job->flag)
+    job->exists = populate_pending_bootstrap(paths) != NULL;
+    if (job->exists)
         return ERR_OK;
-    enum err_code code = populate_begin(&job->paths, job->by, err);
+    enum err_code code = populate_begin(paths, job->by, err);
     if (code == ERR_OK)
-        code = conf_write_pgpass(&job->paths, &job->files, err);
-    if (code == ERR_OK && job->text != NULL)
+        code = conf_write_pgpass(paths, &job->files, err);
+    if (code == ERR_OK && job->password != NULL)
         code =
-            file_replace(pwfile_path(path, &job->paths), job->text, strlen(job->text), 0600, err);
+            file_replace(pwfile_path(path, paths), job->password, strlen(job->password), 0600, err);
     return code;
 }
 
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct config_bootstrap *bootstrap = &op->pg->parts.config->bootstrap;
-    const struct method method = method_for_bootstrap(op->pg->parts.config);
+    const struct config_bootstrap *bootstrap = &op->server->config->bootstrap;
+    const struct method method = method_for_bootstrap(op->server->config);
+    const struct prepare_job *job = op->job;
     char path[LIMIT_PATH];
     bool custom = is_custom_method(bootstrap);
     if (code != ERR_OK)
         op_fail_with(op, code, err);
-    else if (op->flag)
+    else if (job->exists)
         op_done(op);
     else if (restore_is_method(bootstrap))
-        restore_run(op, pwfile_path(path, &op->pg->paths), finish_bootstrap);
+        restore_run(op, pwfile_path(path, &op->server->paths), finish_bootstrap);
     else if (custom && method.command == NULL)
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
     else if (custom)
@@ -302,14 +347,13 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 
 static void begin_bootstrap(struct pg_op *op)
 {
-    const char *password = op->pg->parts.config->postgresql.superuser.password;
-    struct op_job *job = op_job_new(op);
-    postgres_set_activity(op->pg, MEMBER_INITDB);
-    postgres_render_conf(op->pg, &job->files);
-    job->text = mem_strdup(password);
-    job->by =
-        runs_command(&op->pg->parts.config->bootstrap) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
-    op_work(op, job, prepare_bootstrap, after_prepare);
+    const char *password = op->server->config->postgresql.superuser.password;
+    struct prepare_job *job = mem_struct(struct prepare_job);
+    op_set_activity(op, MEMBER_INITDB);
+    conf_generate(op->conf, &job->files);
+    job->password = mem_strdup(password);
+    job->by = runs_command(&op->server->config->bootstrap) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
+    op_work_on(op, job, drop_prepare_job, prepare_bootstrap, after_prepare);
 }
 
 void pg_initdb(struct pg_op *op)
@@ -319,12 +363,7 @@ void pg_initdb(struct pg_op *op)
 
 /* ---- INSTALL_NEW_CLUSTER ---- */
 
-static enum err_code install_new_cluster(struct op_job *job, struct err *err)
-{
-    return populate_install_bootstrap(&job->paths, err);
-}
-
 void pg_install_new_cluster(struct pg_op *op)
 {
-    op_work(op, op_job_new(op), install_new_cluster, finish_and_rescan);
+    op_work(op, populate_install_bootstrap, finish_and_rescan);
 }

@@ -3,9 +3,11 @@
 #include <stdlib.h>
 
 #include "base/clean.h"
+#include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
 
 static void identify_leader(struct pg_op *op);
 
@@ -36,24 +38,28 @@ static void identify_leader(struct pg_op *op)
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     const struct conf_target leader = {
-        .login = &op->pg->parts.config->postgresql.replication,
-        .host = op->host,
-        .port = op->port,
+        .login = &op->server->config->postgresql.replication,
         .application_name = "pgvigil_reach",
         .version = pg_source_version(op),
         .walsender = true,
         .primary = !op->source_recovers,
     };
-    postgres_conninfo(op->pg, op->step.name, &leader, &conninfo);
+    op_conninfo(op, leader, &conninfo);
     arguments_add_psql_query(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
     arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_identify);
     arguments_done(&arguments);
 }
 
-static enum err_code write_pgpass(struct op_job *job, struct err *err)
+static enum err_code write_pgpass(const struct pg_paths *paths, void *files, struct err *err)
 {
-    return conf_write_pgpass(&job->paths, &job->files, err);
+    return conf_write_pgpass(paths, files, err);
+}
+
+static void drop_files(void *arg)
+{
+    conf_files_done(arg);
+    free(arg);
 }
 
 static void after_pgpass_written(struct pg_op *op, enum err_code code, const struct err *err)
@@ -70,7 +76,7 @@ void pg_reach_leader(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    struct op_job *job = op_job_new(op);
-    postgres_render_conf(op->pg, &job->files);
-    op_work(op, job, write_pgpass, after_pgpass_written);
+    struct conf_files *files = mem_struct(struct conf_files);
+    conf_generate(op->conf, files);
+    op_work_on(op, files, drop_files, write_pgpass, after_pgpass_written);
 }

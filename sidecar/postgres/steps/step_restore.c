@@ -10,6 +10,10 @@
  * duration. */
 enum { PAUSE_FACTOR = 4, PAUSE_MIN_MS = 10000, PAUSE_MAX_MS = 900000 };
 
+struct restore {
+    op_fn *restored;
+};
+
 static const char error_prefix[] = "error: ";
 
 static const json_t *restore_section(const struct config_bootstrap *bootstrap)
@@ -27,7 +31,7 @@ bool restore_is_method(const struct config_bootstrap *bootstrap)
 
 static void fail_with_last_error(struct pg_op *op)
 {
-    op_fail(op, ERR_SYSTEM, "%s", op->pg->last_error);
+    op_fail(op, ERR_SYSTEM, "%s", op->activity->last_error);
 }
 
 /* The cause is reported at once, as the alarm operation-failed. */
@@ -39,8 +43,8 @@ static void fail_after_backoff(struct pg_op *op, const char *cause, size_t len)
     pause_ms = pause_ms > PAUSE_MAX_MS ? PAUSE_MAX_MS : pause_ms;
     (void)err_set(&err, ERR_SYSTEM, "restore failed: %.*s", (int)len, cause);
     log_error("%s; retrying in %lld s", err.text, (long long)(pause_ms / 1000));
-    postgres_set_last_error(op->pg, err.text);
-    postgres_set_activity(op->pg, MEMBER_STATE_UNKNOWN);
+    op_set_last_error(op, err.text);
+    op_set_activity(op, MEMBER_STATE_UNKNOWN);
     op_run_after(op, pause_ms, fail_with_last_error);
 }
 
@@ -53,8 +57,8 @@ static void on_output_line(struct pg_op *op, const char *line)
     log_info("restore: %s", line);
     if (!text_starts_with(line, "restoring ") && !text_starts_with(line, "replaying "))
         return;
-    postgres_set_progress(op->pg, line, -1);
-    postgres_notify_changed(op->pg);
+    op_set_progress(op, line, -1);
+    pg_server_changed(op->server);
 }
 
 static const char *last_line(const char *output)
@@ -72,7 +76,7 @@ static void after_program(struct pg_op *op, const struct tool_result *result)
     struct err err = { .code = ERR_OK };
     const char *line = last_line(result->output);
     if (tool_check_result(result, "pgvigil-restore", &err) == ERR_OK) {
-        op->restored(op);
+        op_state(op, struct restore)->restored(op);
         return;
     }
     if (text_starts_with(line, error_prefix))
@@ -116,18 +120,18 @@ static enum err_code add_key(struct arguments *arguments, const char *key, const
 /* Later options replace earlier ones. */
 static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 {
-    const struct config *config = op->pg->parts.config;
+    const struct config *config = op->server->config;
     struct parameters parameters = { .n = 0 };
-    postgres_parameters(op->pg, true, &parameters);
+    conf_parameters(op->conf, true, &parameters);
     const char *preload = parameters_get(&parameters, "shared_preload_libraries");
     if (preload != NULL && preload[0] != '\0')
         arguments_add(arguments, "--preload=%s", preload);
     parameters_done(&parameters);
-    arguments_add(arguments, "--datadir=%s", op->pg->paths.staging_data);
+    arguments_add(arguments, "--datadir=%s", op->server->paths.staging_data);
     arguments_add(arguments, "--user=%s", config->postgresql.superuser.username);
     arguments_add(arguments, "--stanza=%s", config->scope);
-    if (tools_bin_dir(op->pg->tools)[0] != '\0')
-        arguments_add(arguments, "--bin-dir=%s", tools_bin_dir(op->pg->tools));
+    if (tools_bin_dir(op->server->tools)[0] != '\0')
+        arguments_add(arguments, "--bin-dir=%s", tools_bin_dir(op->server->tools));
     if (!config->backup.enabled)
         return;
     arguments_add(arguments, "--bin=%s", config->backup.bin);
@@ -138,14 +142,14 @@ static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 
 void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
 {
-    const struct config *config = op->pg->parts.config;
+    const struct config *config = op->server->config;
     const json_t *section = restore_section(&config->bootstrap);
     const char *program = json_string_value(json_object_get(section, "program"));
     struct arguments arguments = { .n = 0 };
     struct err err = { .code = ERR_OK };
     const char *key;
     json_t *value;
-    op->restored = restored;
+    op_state(op, struct restore)->restored = restored;
     arguments_add_shell(&arguments, "", "restore");
     arguments_add(&arguments, "%s", program != NULL ? program : "pgvigil-restore");
     arguments_add(&arguments, "restore");
@@ -156,7 +160,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
         if (add_key(&arguments, key, value, &err) != ERR_OK)
             break;
     }
-    postgres_set_activity(op->pg, MEMBER_CUSTOM_BOOTSTRAP);
+    op_set_activity(op, MEMBER_CUSTOM_BOOTSTRAP);
     if (err.code != ERR_OK)
         fail_after_backoff(op, err.text, strlen(err.text));
     else

@@ -1,21 +1,30 @@
 /* Runs pg_rewind, so that a diverged data directory can follow the leader again. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
+#include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_inherited.h"
+#include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/steps/write_lock.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 
-enum { AS_REWIND_ROLE, AS_SUPERUSER }; /* op->index */
+struct rewind {
+    bool as_superuser; /* the source has refused the rewind role */
+    /* The result of pg_rewind, kept while the data directory is cleaned up. */
+    enum err_code code;
+    struct err err;
+};
 
 static void write_files(struct pg_op *op);
 
@@ -44,44 +53,58 @@ static lsn_t parse_fork_lsn(const char *output)
     return found && lsn_parse(text, &fork) ? fork : LSN_NONE;
 }
 
+struct cleanup_job {
+    uint64_t segment_size;
+    lsn_t fork;
+    char *hba; /* after a rewind from the remote: see inherited_clean_files; otherwise NULL */
+};
+
+static void drop_cleanup_job(void *arg)
+{
+    struct cleanup_job *job = arg;
+    free(job->hba);
+    free(job);
+}
+
 /* pg_rewind keeps the WAL from the last common checkpoint record on, but replay starts at its redo
  * point. */
-static enum err_code restore_wal(const struct op_job *job, struct err *err)
+static enum err_code restore_wal(const struct pg_paths *paths, const struct cleanup_job *job,
+                                 struct err *err)
 {
-    lsn_t start = LSN_NONE, fork = job->number;
-    if (wal_backup_start(&job->paths, &start, NULL) != ERR_OK)
+    lsn_t start = LSN_NONE, fork = job->fork;
+    if (wal_backup_start(paths, &start, NULL) != ERR_OK)
         fork = LSN_NONE; /* nothing was rewound */
-    return wal_pin_restore(&job->paths, job->control.segment_size, start, fork, err);
+    return wal_pin_restore(paths, job->segment_size, start, fork, err);
 }
 
 /* If pg_rewind only ran crash recovery, it did so without fsync. The control file then shows a
  * clean shutdown, so writes lost in a power failure would never be replayed. The file system is
  * therefore synced here. */
-static enum err_code clean_up_after_rewind(struct op_job *job, struct err *err)
+static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
+    const struct cleanup_job *job = arg;
     char wal[LIMIT_PATH];
-    enum err_code code = rewind_obstacles_restore(&job->paths, err);
+    enum err_code code = rewind_obstacles_restore(paths, err);
     if (code == ERR_OK)
-        code = restore_wal(job, err);
+        code = restore_wal(paths, job, err);
     /* pg_rewind copies the source's .ready files, which the source archives. */
     if (code == ERR_OK)
-        code = wal_mark_done(path_join(wal, job->paths.data, "pg_wal"), NULL, err);
-    if (code == ERR_OK && job->text != NULL)
-        code = inherited_clean_files(job->paths.data, job->text, err);
+        code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), NULL, err);
+    if (code == ERR_OK && job->hba != NULL)
+        code = inherited_clean_files(paths->data, job->hba, err);
     if (code == ERR_OK)
-        code = dir_sync_filesystem(job->paths.data, err);
-    return code == ERR_OK ? file_remove(job->paths.rewinding, err) : code;
+        code = dir_sync_filesystem(paths->data, err);
+    return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
 }
 
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    postgres_data_changed(op->pg);
-    if (op->code != ERR_OK)
-        op_fail(op, op->code, "%s", op->err.text);
-    else if (code != ERR_OK)
-        op_fail_with(op, code, err);
+    const struct rewind *rewind = op_state(op, struct rewind);
+    datadir_changed(op->scan);
+    if (rewind->code != ERR_OK)
+        op_fail(op, rewind->code, "%s", rewind->err.text);
     else
-        op_done(op);
+        op_finish(op, code, err);
 }
 
 static void retry_rewind(struct pg_op *op, enum err_code code, const struct err *err)
@@ -98,45 +121,47 @@ static bool switch_to_superuser(struct pg_op *op, const char *output)
     bool denied =
         strstr(output, "permission denied for") != NULL ||
         (strstr(output, "connection to server") != NULL && strstr(output, "FATAL") != NULL);
-    if (!denied || op->index == AS_SUPERUSER ||
-        op->pg->parts.config->postgresql.rewind.username == NULL)
+    if (!denied || op_state(op, struct rewind)->as_superuser ||
+        op->server->config->postgresql.rewind.username == NULL)
         return false;
     log_warn("pg_rewind: the source refused the rewind role; retrying as the superuser");
-    op->index = AS_SUPERUSER;
+    op_state(op, struct rewind)->as_superuser = true;
     return true;
 }
 
 static void after_rewind(struct pg_op *op, const struct tool_result *result)
 {
+    struct rewind *rewind = op_state(op, struct rewind);
     struct err err = { .code = ERR_OK };
-    op->code = tool_check_result(result, "pg_rewind", &err);
-    if (op->code != ERR_OK && is_connection_failure(result->output))
-        err.code = op->code = ERR_UNREACHABLE;
-    op->err = err;
+    rewind->code = tool_check_result(result, "pg_rewind", &err);
+    if (rewind->code != ERR_OK && is_connection_failure(result->output))
+        err.code = rewind->code = ERR_UNREACHABLE;
+    rewind->err = err;
     bool touched =
         strstr(result->output, point_of_no_return) != NULL &&
         strstr(result->output, "could not fetch file list") == NULL; /* it has only read so far */
     /* With any other error code, the guard did not start pg_rewind. */
     bool interrupted = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
-    if (op->code != ERR_OK && (touched || interrupted)) {
-        postgres_data_changed(op->pg);
-        op_fail(op, op->code, "%s", err.text);
+    if (rewind->code != ERR_OK && (touched || interrupted)) {
+        datadir_changed(op->scan);
+        op_fail(op, rewind->code, "%s", err.text);
         return;
     }
-    bool again = op->code != ERR_OK && (switch_to_superuser(op, result->output) ||
-                                        fallback_after_recovery(op->pg, result->output));
-    struct op_job *job = op_job_new(op);
-    job->control = op->pg->scan.result.control;
-    job->number = parse_fork_lsn(result->output);
-    if (op->remote && op->code == ERR_OK)
-        job->text = inherited_hba(&op->pg->parts.config->bootstrap.pg_hba);
-    op_work(op, job, clean_up_after_rewind, again ? retry_rewind : after_cleanup);
+    bool again = rewind->code != ERR_OK && (switch_to_superuser(op, result->output) ||
+                                            fallback_after_recovery(op->conf, result->output));
+    struct cleanup_job *job = mem_struct(struct cleanup_job);
+    job->segment_size = op->found->control.segment_size;
+    job->fork = parse_fork_lsn(result->output);
+    if (op->remote && rewind->code == ERR_OK)
+        job->hba = inherited_hba(&op->server->config->bootstrap.pg_hba);
+    op_work_on(op, job, drop_cleanup_job, clean_up_after_rewind,
+               again ? retry_rewind : after_cleanup);
 }
 
 static void on_output_line(struct pg_op *op, const char *line)
 {
     log_info("%s", line);
-    postgres_set_progress(op->pg, line, -1);
+    op_set_progress(op, line, -1);
 }
 
 /* The superuser's options are often meant for the local server alone. The source must be verified
@@ -153,58 +178,68 @@ static struct config_login remote_superuser(const struct config_postgresql *pg)
 
 static void run_rewind(struct pg_op *op)
 {
-    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
-    bool superuser = pg->rewind.username == NULL || op->index == AS_SUPERUSER;
+    const struct config_postgresql *pg = &op->server->config->postgresql;
+    bool superuser = pg->rewind.username == NULL || op_state(op, struct rewind)->as_superuser;
     struct arguments arguments = { .n = 0 };
-    struct parameters parameters = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     const struct config_login login = superuser ? remote_superuser(pg) : pg->rewind;
     const struct conf_target source = {
         .login = &login,
         .superuser = superuser,
-        .host = op->host,
-        .port = op->port,
         .database = pg->database,
         .application_name = "pgvigil_rewind",
         .long_transfer = true,
-        .version = postgres_version(op->pg),
+        .version = pg_server_version(op->server),
     };
-    postgres_conninfo(op->pg, op->step.name, &source, &conninfo);
-    postgres_parameters(op->pg, false, &parameters);
-    arguments_add(&arguments, "--target-pgdata=%s", op->pg->paths.data);
+    op_conninfo(op, source, &conninfo);
+    arguments_add(&arguments, "--target-pgdata=%s", op->server->paths.data);
     arguments_add(&arguments, "--source-server=%s", text_str(&conninfo));
-    if (strcmp(op->pg->paths.conf_dir, op->pg->paths.data) != 0)
-        arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->paths.conf_dir);
+    if (strcmp(op->server->paths.conf_dir, op->server->paths.data) != 0)
+        arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
     /* Crash recovery would add a checkpoint record to a standby's WAL, and so make it diverge. */
     if (!op->step.recovers)
         arguments_add(&arguments, "--no-ensure-shutdown");
-    const char *restore = parameters_get(&parameters, "restore_command");
-    if (restore != NULL && restore[0] != '\0' && !op->pg->restore.bypassed)
+    if (conf_writes_restore_command(op->conf))
         arguments_add(&arguments, "--restore-target-wal");
     op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
             after_rewind);
     arguments_done(&arguments);
-    parameters_done(&parameters);
 }
 
-static enum err_code write_for_recovery(struct op_job *job, struct err *err)
+struct recovery_job {
+    struct conf_files files;
+    uint64_t segment_size;
+    bool no_server;
+    struct conf_survey *survey; /* result */
+};
+
+static void drop_recovery_job(void *arg)
 {
+    struct recovery_job *job = arg;
+    conf_files_done(&job->files);
+    conf_survey_free(job->survey);
+    free(job);
+}
+
+static enum err_code write_for_recovery(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct recovery_job *job = arg;
     const struct conf_write write = {
-        .paths = &job->paths,
+        .paths = paths,
         .files = &job->files,
         .signal = CONF_SIGNAL_NONE,
         .starting = true,
         .exclusive = job->no_server,
         .ret_survey = &job->survey,
     };
-    if (file_exists(job->paths.rewinding))
+    if (file_exists(paths->rewinding))
         return err_set(err, ERR_CONFLICT,
                        "an interrupted pg_rewind cannot be continued; clone this member again "
                        "with \"pgvigilctl reinit\"");
     auto_close int lock_fd = -1;
-    enum err_code code = write_lock_acquire(&job->paths, &lock_fd, err);
+    enum err_code code = write_lock_acquire(paths, &lock_fd, err);
     if (code == ERR_OK)
-        code = wal_pin_restore(&job->paths, job->control.segment_size, LSN_NONE, UINT64_MAX, err);
+        code = wal_pin_restore(paths, job->segment_size, LSN_NONE, UINT64_MAX, err);
     return code == ERR_OK ? conf_write(&write, err) : code;
 }
 
@@ -215,31 +250,34 @@ static enum err_code write_for_recovery(struct op_job *job, struct err *err)
  * An interrupted pg_rewind is never run again. It recovers without fsync and then replaces the WAL
  * that a second run would read. Near its end it also writes a backup_label, which a second crash
  * recovery would misuse. */
-static enum err_code prepare_rewind(struct op_job *job, struct err *err)
+static enum err_code prepare_rewind(const struct pg_paths *paths, void *job, struct err *err)
 {
     static const char content[] = "pg_rewind\n";
-    enum err_code code = write_for_recovery(job, err);
+    enum err_code code = write_for_recovery(paths, job, err);
     if (code == ERR_OK)
-        code = rewind_obstacles_remove(&job->paths, err);
+        code = rewind_obstacles_remove(paths, err);
     if (code == ERR_OK)
-        wal_pin(&job->paths);
-    return code == ERR_OK ? file_replace(job->paths.rewinding, content, strlen(content), 0600, err)
+        wal_pin(paths);
+    return code == ERR_OK ? file_replace(paths->rewinding, content, strlen(content), 0600, err)
                           : code;
 }
 
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    struct recovery_job *job = op->job;
+    conf_surveyed(op->conf, take(job->survey));
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
         run_rewind(op);
 }
 
-static struct op_job *job_with_files(struct pg_op *op)
+static struct recovery_job *job_with_files(struct pg_op *op)
 {
-    struct op_job *job = op_job_new(op);
-    job->control = op->pg->scan.result.control;
-    postgres_render_conf(op->pg, &job->files);
+    struct recovery_job *job = mem_struct(struct recovery_job);
+    job->no_server = op_no_server(op);
+    job->segment_size = op->found->control.segment_size;
+    conf_generate(op->conf, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
     struct text conf = text_new(CONF_FILE_MAX);
     text_add(&conf, job->files.conf);
@@ -251,7 +289,7 @@ static struct op_job *job_with_files(struct pg_op *op)
 
 static void write_files(struct pg_op *op)
 {
-    op_work(op, job_with_files(op), prepare_rewind, after_prepare);
+    op_work_on(op, job_with_files(op), drop_recovery_job, prepare_rewind, after_prepare);
 }
 
 void pg_rewind(struct pg_op *op)
@@ -279,14 +317,16 @@ static void after_recovery(struct pg_op *op, const struct tool_result *result)
  * time. */
 static void run_recovery(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    struct recovery_job *job = op->job;
     struct arguments arguments = { .n = 0 };
+    conf_surveyed(op->conf, take(job->survey));
     if (code != ERR_OK) {
         op_fail_with(op, code, err);
         return;
     }
     arguments_add(&arguments, "--single");
-    arguments_add(&arguments, "-D%s", op->pg->paths.data);
-    arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->pg->paths.conf_dir);
+    arguments_add(&arguments, "-D%s", op->server->paths.data);
+    arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
     arguments_add(&arguments, "template1");
     op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
             after_recovery);
@@ -295,13 +335,13 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
 
 static void rescan_data_dir(struct pg_op *op)
 {
-    postgres_data_changed(op->pg);
+    datadir_changed(op->scan);
 }
 
 static void prepare_recovery(struct pg_op *op)
 {
     op->cleanup = rescan_data_dir;
-    op_work(op, job_with_files(op), write_for_recovery, run_recovery);
+    op_work_on(op, job_with_files(op), drop_recovery_job, write_for_recovery, run_recovery);
 }
 
 void pg_recover(struct pg_op *op)

@@ -3,33 +3,31 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/passwords/own_roles.h"
+#include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/probe/session_settings.h"
-#include "sidecar/postgres/steps/op.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/script_error.h"
+#include "sidecar/postgres/steps/step_list.h"
+
+struct role_creation {
+    bool trusted; /* pg_hba.conf has the temporary line of bootstrap_trust.h */
+};
 
 /* Only the SCRAM verifier is sent, so the password appears in no statement and no log. */
 static void add_role(const struct pg_op *op, struct text *sql, const struct config_login *login)
 {
-    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    const struct config_postgresql *pg = &op->server->config->postgresql;
     if (login->username == NULL || text_equal(login->username, pg->superuser.username))
         return;
     own_role_add_sql(sql, pg, login->username);
     if (login->password != NULL)
-        (void)role_password_add_sql(sql, op->steps->admin, login->username, login->password, NULL);
-}
-
-static void after_roles_created(struct pg_op *op, const struct session_answer *answer)
-{
-    if (answer->code == ERR_OK)
-        op_done(op);
-    else
-        op_fail_with(op, answer->code, answer->err);
+        (void)role_password_add_sql(sql, op->admin, login->username, login->password, NULL);
 }
 
 static void reload_hba(struct pg_op *op, enum err_code code, const struct err *err)
@@ -37,18 +35,13 @@ static void reload_hba(struct pg_op *op, enum err_code code, const struct err *e
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
-        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, after_roles_created);
-}
-
-static enum err_code remove_trust_line(struct op_job *job, struct err *err)
-{
-    return bootstrap_trust_end(&job->paths, err);
+        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, op_finish_query);
 }
 
 static void after_password_set(struct pg_op *op, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
-        op_work(op, op_job_new(op), remove_trust_line, reload_hba);
+        op_work(op, bootstrap_trust_end, reload_hba);
     else
         op_fail_with(op, answer->code, answer->err);
 }
@@ -60,29 +53,31 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
         op_fail_with(op, answer->code, answer->err);
         return;
     }
-    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    const struct config_postgresql *pg = &op->server->config->postgresql;
+    bool trusted = op_state(op, struct role_creation)->trusted;
     auto_text struct text sql = text_new(1 << 14);
-    passwords_forget(op->pg->passwords);
+    passwords_forget(op->passwords);
     add_role(op, &sql, &pg->replication);
     if (!text_equal(pg->rewind.username, pg->replication.username))
         add_role(op, &sql, &pg->rewind);
-    if (op->flag && pg->superuser.password != NULL)
-        (void)role_password_add_sql(&sql, op->steps->admin, pg->superuser.username,
-                                    pg->superuser.password, NULL);
+    if (trusted && pg->superuser.password != NULL)
+        (void)role_password_add_sql(&sql, op->admin, pg->superuser.username, pg->superuser.password,
+                                    NULL);
     text_add(&sql, "SELECT 1");
-    op_query(op, text_str(&sql), SESSION_ANY, 0,
-             op->flag ? after_password_set : after_roles_created);
+    op_query(op, text_str(&sql), SESSION_ANY, 0, trusted ? after_password_set : op_finish_query);
 }
 
-static enum err_code check_trust_line(struct op_job *job, struct err *err)
+static enum err_code check_trust_line(const struct pg_paths *paths, void *arg, struct err *err)
 {
+    bool *trusted = arg;
     (void)err;
-    job->flag = bootstrap_trust_is_on(&job->paths);
+    *trusted = bootstrap_trust_is_on(paths);
     return ERR_OK;
 }
 
 static void connect_for_roles(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    op_state(op, struct role_creation)->trusted = *(bool *)op->job;
     if (code != ERR_OK)
         op_fail_with(op, code, err);
     else
@@ -91,35 +86,36 @@ static void connect_for_roles(struct pg_op *op, enum err_code code, const struct
 
 void pg_create_roles(struct pg_op *op)
 {
-    op_work(op, op_job_new(op), check_trust_line, connect_for_roles);
+    op_work_on(op, mem_struct(bool), free, check_trust_line, connect_for_roles);
 }
 
 /* STEP_POST_BOOTSTRAP. A marker file records that the command is due. It is therefore repeated only
  * until it succeeds, and never runs on data that existed before the cluster. */
 
+struct post_bootstrap {
+    const struct declared *declared;
+};
+
 static void after_marker_removed(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    alarm_clear(&op->pg->alarms, ALARM_BOOTSTRAP_FAILED);
-    if (code == ERR_OK)
-        op_done(op);
-    else
-        op_fail_with(op, code, err);
+    alarm_clear(op->server->alarms, ALARM_BOOTSTRAP_FAILED);
+    op_finish(op, code, err);
 }
 
-static enum err_code remove_marker(struct op_job *job, struct err *err)
+static enum err_code remove_marker(const struct pg_paths *paths, struct err *err)
 {
-    return file_remove(job->paths.post_bootstrap, err);
+    return file_remove(paths->post_bootstrap, err);
 }
 
 static void report_failure(struct pg_op *op, const struct tool_result *result)
 {
-    const struct config_postgresql *pg = &op->pg->parts.config->postgresql;
+    const struct config_postgresql *pg = &op->server->config->postgresql;
     const char *const secrets[] = { pg->superuser.password, pg->replication.password,
                                     pg->rewind.password };
     auto_text struct text line = text_new(ALARM_TEXT_MAX / 2);
     script_error(result->output, secrets, sizeof(secrets) / sizeof(secrets[0]), &line);
     alarm_raise(
-        &op->pg->alarms, ALARM_BOOTSTRAP_FAILED,
+        op->server->alarms, ALARM_BOOTSTRAP_FAILED,
         "post_bootstrap failed: %s (exit status %d). Standbys cannot join until it succeeds. Correct the script (Helm: postgresql.initSQL); it is retried automatically",
         text_str(&line), result->exit_code);
     op_fail(op, ERR_SYSTEM, "post_bootstrap: %s (exit status %d)", text_str(&line),
@@ -133,34 +129,35 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
     else if (result->exit_code != 0)
         report_failure(op, result);
     else
-        op_work(op, op_job_new(op), remove_marker, after_marker_removed);
+        op_work(op, remove_marker, after_marker_removed);
 }
 
 static void run_command(struct pg_op *op)
 {
-    if (declared_pending(op->pg->declared)) { /* the script may use the declared roles */
+    /* The script may use the declared roles. */
+    if (declared_pending(op_state(op, struct post_bootstrap)->declared)) {
         op_run_after(op, 50, run_command);
         return;
     }
-    const struct config *config = op->pg->parts.config;
+    const struct config *config = op->server->config;
     struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     text_add(&options, "PGOPTIONS=");
-    session_settings(SESSION_SCRIPT, postgres_version(op->pg), &options);
+    session_settings(SESSION_SCRIPT, pg_server_version(op->server), &options);
     const char *env[] = { NULL, text_str(&options), NULL };
     const struct conf_target target = {
         .login = &config->postgresql.superuser,
-        .host = listen_name_host(op->pg),
-        .port = op->pg->paths.port,
+        .host = conf_local_host(op->conf),
+        .port = op->server->paths.port,
         .database = config->postgresql.database,
         .application_name = "pgvigil_bootstrap",
         .no_session_options = true,
-        .version = postgres_version(op->pg),
+        .version = pg_server_version(op->server),
     };
-    conf_conninfo(&op->pg->paths, &target, &conninfo);
-    text_addf(&passfile, "PGPASSFILE=%s", op->pg->paths.pgpass);
+    conf_conninfo(&op->server->paths, &target, &conninfo);
+    text_addf(&passfile, "PGPASSFILE=%s", op->server->paths.pgpass);
     env[0] = text_str(&passfile);
     arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));
@@ -168,26 +165,29 @@ static void run_command(struct pg_op *op)
     arguments_done(&arguments);
 }
 
-static enum err_code check_marker(struct op_job *job, struct err *err)
+static enum err_code check_marker(const struct pg_paths *paths, void *arg, struct err *err)
 {
+    bool *due = arg;
     (void)err;
-    job->flag = file_exists(job->paths.post_bootstrap);
+    *due = file_exists(paths->post_bootstrap);
     return ERR_OK;
 }
 
 static void after_marker_checked(struct pg_op *op, enum err_code code, const struct err *err)
 {
+    const bool *due = op->job;
     if (code != ERR_OK)
         op_fail_with(op, code, err);
-    else if (!op->flag)
+    else if (!*due)
         after_marker_removed(op, ERR_OK, NULL);
-    else if (op->pg->parts.config->bootstrap.post_bootstrap == NULL)
-        op_work(op, op_job_new(op), remove_marker, after_marker_removed);
+    else if (op->server->config->bootstrap.post_bootstrap == NULL)
+        op_work(op, remove_marker, after_marker_removed);
     else
         run_command(op);
 }
 
-void pg_post_bootstrap(struct pg_op *op)
+void pg_post_bootstrap(struct pg_op *op, const struct declared *declared)
 {
-    op_work(op, op_job_new(op), check_marker, after_marker_checked);
+    op_state(op, struct post_bootstrap)->declared = declared;
+    op_work_on(op, mem_struct(bool), free, check_marker, after_marker_checked);
 }

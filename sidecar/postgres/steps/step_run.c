@@ -7,19 +7,27 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/conf/conf_fallback.h"
+#include "sidecar/postgres/processes.h"
+#include "sidecar/postgres/steps/step_conf.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/version.h"
 
 enum { POLL_MS = 10, INERT_POLL_MS = 4, RETRY_MS = 50 };
 
 /* ---- start ---- */
 
+struct start {
+    struct write_request request;
+};
+
 static void send_start(struct pg_op *op);
 
 static void after_start(struct pg_op *op, enum err_code code, const struct err *err)
 {
     /* The guard is running a short program, such as pg_controldata. Retry when it has finished. */
-    if (code == ERR_REFUSED && tools_busy(op->pg->tools) && !op_deadline_passed(op)) {
+    if (code == ERR_REFUSED && tools_busy(op->server->tools) && !op_deadline_passed(op)) {
         op_run_after(op, RETRY_MS, send_start);
         return;
     }
@@ -27,32 +35,31 @@ static void after_start(struct pg_op *op, enum err_code code, const struct err *
         op_fail_with(op, code, err);
         return;
     }
-    op->pg->reload_due = false;
+    conf_set_reload_due(op->conf, false);
     op_done(op);
 }
 
 static void send_start(struct pg_op *op)
 {
     bool primary = op->step.kind == STEP_START_PRIMARY;
-    struct argv argv = { .n = 0 };
+    struct arguments argv = { .n = 0 };
     pg_make_argv(op, primary, &argv);
     /* No client may connect to the server, or promote it, before its recovery ends. */
-    if (op->signal == CONF_SIGNAL_RECOVERY) {
-        add_arg(&argv, "--hot_standby=off");
-        add_arg(&argv, "--recovery_target_action=promote");
+    if (op_state(op, struct start)->request.signal == CONF_SIGNAL_RECOVERY) {
+        arguments_add(&argv, "--hot_standby=off");
+        arguments_add(&argv, "--recovery_target_action=promote");
     }
     const char *env[TOOLS_ENV_MAX + 1];
-    env[tools_environment(op->pg->tools, env)] = NULL;
+    env[tools_environment(op->server->tools, env)] = NULL;
     const struct guard_start start = {
         .argv = (const char *const *)argv.item,
         .env = env,
-        .cwd = op->pg->paths.parent,
+        .cwd = op->server->paths.parent,
         .primary = primary,
         .cookie = primary ? op->cookie : (struct guard_cookie){ 0 },
     };
     op_start(op, &start, after_start);
-    for (size_t i = 0; i < argv.n; i++)
-        free(argv.item[i]);
+    arguments_done(&argv);
 }
 
 static void after_files_written(struct pg_op *op, enum err_code code, const struct err *err)
@@ -65,27 +72,30 @@ static enum conf_signal signal_file_for(const struct pg_op *op)
 {
     if (op->step.kind != STEP_START_PRIMARY)
         return CONF_SIGNAL_STANDBY;
-    return op->pg->scan.result.dir.restoring ? CONF_SIGNAL_RECOVERY : CONF_SIGNAL_NONE;
+    return op->found->dir.restoring ? CONF_SIGNAL_RECOVERY : CONF_SIGNAL_NONE;
 }
 
 static void write_files(struct pg_op *op)
 {
-    (void)pg_paths_set_address(op->pg->parts.config, &op->pg->paths); /* already validated */
-    listen_name_resolve(op->pg, true);
-    pg_write_checked(op, signal_file_for(op), true, after_files_written);
+    struct write_request *request = &op_state(op, struct start)->request;
+    request->signal = signal_file_for(op);
+    request->starting = true;
+    conf_choose_address(op->conf);
+    pg_write_checked(op, *request, after_files_written);
 }
 
 /* Synchronous mode refuses minor releases that may ignore synchronous_standby_names just after a
  * start. */
 static void check_version_and_write(struct pg_op *op)
 {
-    int version = op->pg->binary_version;
-    bool synchronous = op->pg->parts.settings->synchronous_mode != SYNC_OFF;
+    int version = tools_version(op->server->tools);
+    bool synchronous = op->server->settings->synchronous_mode != SYNC_OFF;
     if (version == 0 || !synchronous || version_has_sync_startup_fix(version)) {
         write_files(op);
         return;
     }
-    op->pg->binary_version = 0; /* look it up again, since the administrator may upgrade it */
+    tools_set_version(op->server->tools,
+                      0); /* look it up again, since the administrator may upgrade it */
     op_fail(op, ERR_REFUSED,
             "PostgreSQL %d.%d may acknowledge commits before it applies "
             "synchronous_standby_names; update it to a release of May 2025 or later, "
@@ -96,8 +106,8 @@ static void check_version_and_write(struct pg_op *op)
 /* Waits for a current scan of the data directory, which a clone or rewind may just have changed. */
 static void wait_for_scan(struct pg_op *op)
 {
-    const struct datadir_scan *scan = &op->pg->scan;
-    if (!scan->dir_known || op->pg->fallback.failed) {
+    const struct scan_state *scan = datadir_scan_state(op->scan);
+    if (!scan->dir_known || fallback_awaits_cause(op->conf)) {
         op_run_after(op, POLL_MS, wait_for_scan);
         return;
     }
@@ -111,7 +121,7 @@ static void wait_for_scan(struct pg_op *op)
         op_fail(op, ERR_INVALID,
                 "pg_rewind was interrupted and has left %s unusable; clone this member "
                 "again with \"pgvigilctl reinit\"",
-                op->pg->paths.data);
+                op->server->paths.data);
         return;
     }
     pg_ensure_version(op, check_version_and_write);
@@ -119,10 +129,10 @@ static void wait_for_scan(struct pg_op *op)
 
 static bool may_start(struct pg_op *op)
 {
-    op->previous_role = op->pg->role;
+    conf_remember_role(op->conf);
     if (op_guard(op)->child == GUARD_CHILD_NONE) {
         /* keeps a scan from replacing the new role with the one on disk */
-        op->pg->writing = true;
+        pg_begin_write(op);
         return true;
     }
     op_fail(op, ERR_CONFLICT, "PostgreSQL is already running");
@@ -132,26 +142,27 @@ static bool may_start(struct pg_op *op)
 /* S2: a standby runs with an empty synchronous_standby_names. If there is no member to follow, the
  * previous upstream's address is kept, so that the standby can get its WAL if that member
  * returns. */
-void pg_start_standby(struct pg_op *op)
+void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
 {
-    struct conf_role *role = &op->pg->role;
+    struct conf_role role = *conf_role(op->conf);
     if (!may_start(op))
         return;
-    role->standby = true;
-    role->sync_names = SYNC_NAMES_EMPTY;
-    role->sync_names_list = (struct names){ .n = 0 };
-    role->cancel_blocking_queries = false;
+    role.standby = true;
+    role.sync_names = SYNC_NAMES_EMPTY;
+    role.sync_names_list = (struct names){ .n = 0 };
+    role.cancel_blocking_queries = false;
     if (op->host[0] != '\0' || op->remote) {
-        memcpy(role->upstream, op->step.name, sizeof(role->upstream));
-        memcpy(role->upstream_host, op->host, sizeof(role->upstream_host));
-        role->upstream_port = op->port;
+        memcpy(role.upstream, op->step.name, sizeof(role.upstream));
+        memcpy(role.upstream_host, op->host, sizeof(role.upstream_host));
+        role.upstream_port = op->port;
     } else if (op->step.name[0] != '\0') {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
-        *role = op->previous_role;
         return;
     } else if (op->nostream) {
-        role->upstream[0] = role->upstream_host[0] = '\0';
+        role.upstream[0] = role.upstream_host[0] = '\0';
     }
+    conf_set_role(op->conf, &role);
+    op_state(op, struct start)->request.slots = slots;
     wait_for_scan(op);
 }
 
@@ -160,19 +171,25 @@ void pg_start_primary(struct pg_op *op)
 {
     if (!may_start(op))
         return;
-    op->pg->role = (struct conf_role){ .sync_names = op->step.sync_names,
-                                       .sync_names_list = op->step.names,
-                                       .sync_names_any = op->step.any };
+    struct conf_role role = { .sync_names = op->step.sync_names,
+                              .sync_names_list = op->step.names,
+                              .sync_names_any = op->step.any };
     if (op->step.sync_names == SYNC_NAMES_EMPTY && op->step.names.n > 0)
-        op->pg->role.sync_names = SYNC_NAMES_LIST;
+        role.sync_names = SYNC_NAMES_LIST;
+    conf_set_role(op->conf, &role);
     wait_for_scan(op);
 }
 
 /* ---- stop ---- */
 
-static bool is_shut_down(const struct pg_op *op)
+struct stop {
+    struct postmaster *postmaster;
+};
+
+static bool is_shut_down(struct pg_op *op)
 {
-    return op->step.until_no_commits && op->pg->shutdown_at != LSN_NONE;
+    const struct postmaster *postmaster = op_state(op, struct stop)->postmaster;
+    return op->step.until_no_commits && postmaster_starts(postmaster)->shutdown_at != LSN_NONE;
 }
 
 /* G1: the server counts as stopped only when the guard reports it, or the shutdown checkpoint is
@@ -188,7 +205,7 @@ static void wait_until_stopped(struct pg_op *op)
     if (op->step.urgent)
         pg_expedite_stop(op);
     if (op->step.until_no_commits && op->step.kind == STEP_STOP_FAST)
-        pg_watch_shutdown(op);
+        pg_watch_shutdown(op, op_state(op, struct stop)->postmaster);
     op_run_after(op, op->step.until_no_commits ? INERT_POLL_MS : POLL_MS, wait_until_stopped);
 }
 
@@ -212,11 +229,12 @@ static bool finish_if_nothing_to_stop(struct pg_op *op)
     return true;
 }
 
-void pg_stop_fast(struct pg_op *op)
+void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster)
 {
+    op_state(op, struct stop)->postmaster = postmaster;
     if (finish_if_nothing_to_stop(op))
         return;
-    postgres_note_stop_requested(op->pg);
+    postmaster_note_stop_requested(postmaster);
     op_signal(op, SIGINT, after_stop);
 }
 
@@ -230,8 +248,9 @@ static void after_kill(struct pg_op *op, enum err_code code, const struct err *e
 
 /* The request is sent even if nothing seems to be running. The guard handles requests in order, so
  * its response also covers an earlier start request that is still unanswered (I1, G1). */
-void pg_kill_tree(struct pg_op *op)
+void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster)
 {
+    op_state(op, struct stop)->postmaster = postmaster;
     if (!op_guard(op)->connected) {
         op_fail(op, ERR_UNREACHABLE, "the guard is not connected");
         return;
@@ -241,8 +260,35 @@ void pg_kill_tree(struct pg_op *op)
         return;
     }
     if (op_guard(op)->child != GUARD_CHILD_NONE)
-        postgres_note_stop_requested(op->pg);
+        postmaster_note_stop_requested(postmaster);
     op_kill(op, after_kill);
+}
+
+struct unmanaged_stop {
+    struct unmanaged *unmanaged;
+};
+
+static void after_unmanaged_stop(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    if (tool_check_result(result, "stopping the server that was started by hand", &err) != ERR_OK) {
+        op_fail_with(op, err.code, &err);
+        return;
+    }
+    if (result->output[0] != '\0')
+        datadir_changed(op->scan);
+    unmanaged_set_running(op_state(op, struct unmanaged_stop)->unmanaged, false);
+    op_done(op);
+}
+
+void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged)
+{
+    const char *const args[] = { "-c", STOP_POSTMASTER, op->server->paths.data, NULL };
+    op_state(op, struct unmanaged_stop)->unmanaged = unmanaged;
+    if (op_guard(op)->child != GUARD_CHILD_NONE)
+        op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
+    else
+        op_tool(op, "/bin/sh", args, NULL, NULL, after_unmanaged_stop);
 }
 
 void pg_hand_over(struct pg_op *op)

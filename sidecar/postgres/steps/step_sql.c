@@ -6,22 +6,20 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/core/checkpoint.h"
-#include "sidecar/postgres/steps/op.h"
+#include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/reserved_timelines.h"
 
 enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_POLLS = 40 };
 
-static void finish_with_answer(struct pg_op *op, const struct session_answer *answer)
-{
-    if (answer->code == ERR_OK)
-        op_done(op);
-    else
-        op_fail_with(op, answer->code, answer->err);
-}
-
 /* ---- promotion ---- */
+
+struct promotion {
+    unsigned polls;
+    bool woken; /* the startup process was sent a reload */
+};
 
 /* Clients are waiting for the promotion, so it is polled at a short interval. If it takes long,
  * STEP_AWAIT_PRIMARY continues the wait. */
@@ -29,7 +27,7 @@ static void poll_recovery_state(struct pg_op *op);
 
 static void finish_promotion(struct pg_op *op)
 {
-    probe_run_now(op->pg->probe);
+    probe_run_now(op->server->probe);
     op_done(op);
 }
 
@@ -45,13 +43,14 @@ static void after_reload(struct pg_op *op, enum err_code code, const struct err 
  * 17; up to 190 ms was measured). A reload wakes it. */
 static void after_recovery_polled(struct pg_op *op, const struct session_answer *answer)
 {
+    struct promotion *promotion = op_state(op, struct promotion);
     bool answered = answer->code == ERR_OK;
     bool recovers = answered && strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0;
     bool sleeps = answered && strcmp(PQgetvalue(answer->result, 0, 1), "t") == 0;
-    if (!recovers || ++op->index >= PROMOTE_POLLS) {
+    if (!recovers || ++promotion->polls >= PROMOTE_POLLS) {
         finish_promotion(op);
-    } else if (sleeps && !op->flag) {
-        op->flag = true;
+    } else if (sleeps && !promotion->woken) {
+        promotion->woken = true;
         op_signal(op, SIGHUP, after_reload);
     } else {
         op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
@@ -82,10 +81,14 @@ static void request_promotion(struct pg_op *op)
              SESSION_ROW, 1, after_promotion_requested);
 }
 
-static enum err_code reserve_timelines(struct op_job *job, struct err *err)
+struct reserve_job {
+    uint32_t own, foreign;
+};
+
+static enum err_code reserve_timelines(const struct pg_paths *paths, void *arg, struct err *err)
 {
-    return timelines_reserve(job->paths.data, (uint32_t)(job->number >> 32), (uint32_t)job->number,
-                             err);
+    const struct reserve_job *job = arg;
+    return timelines_reserve(paths->data, job->own, job->foreign, err);
 }
 
 /* Promote even after a failure: a primary that cannot archive is better than none, and raises an
@@ -97,30 +100,36 @@ static void after_reserving(struct pg_op *op, enum err_code code, const struct e
     request_promotion(op);
 }
 
-void pg_promote(struct pg_op *op)
+void pg_promote(struct pg_op *op, const struct archiver *archiver)
 {
-    uint32_t own = probe_state(op->pg->probe)->view.timeline.tli;
-    const struct archive_ledger *ledger = archiver_known_ledger(op->pg->archiver);
+    uint32_t own = probe_state(op->server->probe)->view.timeline.tli;
+    const struct archive_ledger *ledger = archiver_known_ledger(archiver);
     uint32_t foreign = ledger != NULL ? ledger->foreign : 0;
     if (own == 0 || foreign <= own) {
         request_promotion(op);
         return;
     }
-    struct op_job *job = op_job_new(op);
-    job->number = (uint64_t)own << 32 | foreign;
-    op_work(op, job, reserve_timelines, after_reserving);
+    struct reserve_job *job = mem_struct(struct reserve_job);
+    *job = (struct reserve_job){ own, foreign };
+    op_work_on(op, job, free, reserve_timelines, after_reserving);
 }
+
+struct checkpoints {
+    unsigned n;
+    int64_t last_ms, total_ms;
+};
 
 static void after_checkpoint(struct pg_op *op, const struct session_answer *answer)
 {
-    int64_t previous_ms = op->round_ms;
-    op->round_ms = op_elapsed_ms(op) - op->rounds_ms;
-    op->rounds_ms += op->round_ms;
+    struct checkpoints *done = op_state(op, struct checkpoints);
+    int64_t previous_ms = done->last_ms;
+    done->last_ms = op_elapsed_ms(op) - done->total_ms;
+    done->total_ms += done->last_ms;
     if (answer->code == ERR_OK && op->step.urgent &&
-        checkpoint_should_repeat(++op->checks, previous_ms, op->round_ms))
+        checkpoint_should_repeat(++done->n, previous_ms, done->last_ms))
         pg_checkpoint(op);
     else
-        finish_with_answer(op, answer);
+        op_finish_query(op, answer);
 }
 
 void pg_checkpoint(struct pg_op *op)
@@ -131,10 +140,14 @@ void pg_checkpoint(struct pg_op *op)
 /* S2: verifies that a probe commit completes without waiting. */
 void pg_verify_commit_completes(struct pg_op *op)
 {
-    op_probe_commit(op, finish_with_answer);
+    op_probe_commit(op, op_finish_query);
 }
 
 /* ---- S2: verifying that a commit waits ---- */
+
+struct commit_wait {
+    bool terminated; /* the backend of the probe commit */
+};
 
 static void poll_commit_wait(struct pg_op *op);
 static void after_probe_commit_returned(struct pg_op *op, const struct session_answer *answer);
@@ -149,9 +162,8 @@ static void after_probe_terminated(struct pg_op *op, const struct session_answer
 static void terminate_probe(struct pg_op *op)
 {
     char sql[80];
-    op->flag = true;
-    snprintf(sql, sizeof(sql), "SELECT pg_terminate_backend(%d)",
-             session_backend_pid(op->steps->probe));
+    op_state(op, struct commit_wait)->terminated = true;
+    snprintf(sql, sizeof(sql), "SELECT pg_terminate_backend(%d)", session_backend_pid(op->commit));
     op_query(op, sql, SESSION_ANY, 0, after_probe_terminated);
 }
 
@@ -173,8 +185,8 @@ static void after_commit_wait_polled(struct pg_op *op, const struct session_answ
 static void poll_commit_wait(struct pg_op *op)
 {
     char sql[256];
-    int pid = session_backend_pid(op->steps->probe);
-    bool asked = session_busy(op->steps->probe);
+    int pid = session_backend_pid(op->commit);
+    bool asked = session_busy(op->commit);
     if (!asked)
         op_probe_commit(op, after_probe_commit_returned);
     if (!asked || pid == 0) {
@@ -194,7 +206,7 @@ static void poll_commit_wait(struct pg_op *op)
 static void after_probe_commit_returned(struct pg_op *op, const struct session_answer *answer)
 {
     /* An error is expected after terminate_probe. After a success, the next poll commits again. */
-    if (!op->flag && answer->code != ERR_OK)
+    if (!op_state(op, struct commit_wait)->terminated && answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
 }
 
@@ -236,7 +248,7 @@ static void after_sync_standbys_polled(struct pg_op *op, const struct session_an
     else if (strtol(PQgetvalue(answer->result, 0, 0), NULL, 10) >=
              sync_names_rule(&op->step.names, op->step.any).needed)
         op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY, 0,
-                 finish_with_answer);
+                 op_finish_query);
     else
         op_run_after(op, PROBE_POLL_MS, poll_sync_standbys);
 }
@@ -256,13 +268,19 @@ void pg_wake_waiters(struct pg_op *op)
 
 /* ---- member slots ---- */
 
+struct slot_change {
+    struct slots *slots;
+    struct slot_plan plan;
+};
+
 static void after_slots_changed(struct pg_op *op, const struct session_answer *answer)
 {
+    const struct slot_change *change = op_state(op, struct slot_change);
     if (answer->code == ERR_OK)
-        for (size_t i = 0; i < op->slots.n_drop; i++)
-            slots_forget(op->pg->slots, op->slots.drop[i]);
-    probe_run_now(op->pg->probe);
-    finish_with_answer(op, answer);
+        for (size_t i = 0; i < change->plan.n_drop; i++)
+            slots_forget(change->slots, change->plan.drop[i]);
+    probe_run_now(op->server->probe);
+    op_finish_query(op, answer);
 }
 
 static void add_create_slot_sql(struct text *sql, const char *slot)
@@ -286,6 +304,7 @@ static void add_drop_slot_sql(struct text *sql, const char *slot)
 static void after_slots_recorded(void *arg, enum err_code code, const struct err *err)
 {
     struct pg_op *op = arg;
+    const struct slot_change *change = op_state(op, struct slot_change);
     auto_text struct text sql = text_new(1 << 14);
     op->cleanup = NULL;
     if (code != ERR_OK) {
@@ -293,22 +312,32 @@ static void after_slots_recorded(void *arg, enum err_code code, const struct err
         return;
     }
     text_add(&sql, "SELECT 1;");
-    for (size_t i = 0; i < op->slots.n_create; i++)
-        add_create_slot_sql(&sql, op->slots.create[i]);
-    for (size_t i = 0; i < op->slots.n_drop; i++)
-        add_drop_slot_sql(&sql, op->slots.drop[i]);
+    for (size_t i = 0; i < change->plan.n_create; i++)
+        add_create_slot_sql(&sql, change->plan.create[i]);
+    for (size_t i = 0; i < change->plan.n_drop; i++)
+        add_drop_slot_sql(&sql, change->plan.drop[i]);
     op_query(op, text_str(&sql), SESSION_ANY, 0, after_slots_changed);
 }
 
 static void cancel_slot_recording(struct pg_op *op)
 {
-    slots_cancel(op->pg->slots);
+    const struct slot_change *change = op_state(op, struct slot_change);
+    slots_cancel(change->slots);
+}
+
+void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now)
+{
+    struct slot_change *change = op_state(op, struct slot_change);
+    change->slots = slots;
+    slots_plan(slots, now, &probe_state(op->server->probe)->facts,
+               op->server->settings->member_slots_ttl_s, &change->plan);
 }
 
 /* A slot is recorded as pgvigil's before it is created. An unrecorded slot would retain WAL
  * forever. */
 void pg_slots(struct pg_op *op)
 {
+    const struct slot_change *change = op_state(op, struct slot_change);
     op->cleanup = cancel_slot_recording;
-    slots_save_plan(op->pg->slots, &op->slots, after_slots_recorded, op);
+    slots_save_plan(change->slots, &change->plan, after_slots_recorded, op);
 }

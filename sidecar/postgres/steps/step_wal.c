@@ -1,24 +1,20 @@
 /* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
  * checkpoint, so the WAL that a crash left after it must be read. pg_waldump follows the records as
  * recovery does, and fails if they end before the given position. */
-#include "base/log.h"
-#include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/steps/options.h"
-#include "sidecar/postgres/storage/wal_files.h"
+#include <stdlib.h>
 
-static void record_verified_lsn(struct pg_op *op, lsn_t verified_to)
-{
-    op->pg->wal_read = true;
-    op->pg->wal_verified_to = verified_to;
-    postgres_notify_changed(op->pg);
-}
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/postgres/datadir/files.h"
+#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 /* A read that timed out proves nothing, and is not repeated. */
 static void record_timeout(struct pg_op *op)
 {
     if (op_deadline_passed(op))
-        record_verified_lsn(op, LSN_NONE);
+        datadir_note_wal(op->scan, LSN_NONE);
 }
 
 static void after_waldump(struct pg_op *op, const struct tool_result *result)
@@ -38,27 +34,28 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
         log_warn("WAL: could not verify that it reaches the cluster's confirmed position "
                  "%s: %s",
                  lsn_format(op->confirmed, position), err.text);
-    record_verified_lsn(op, code == ERR_OK ? op->confirmed : LSN_NONE);
+    datadir_note_wal(op->scan, code == ERR_OK ? op->confirmed : LSN_NONE);
     op_done(op);
 }
 
-static enum err_code remove_blank_segments(struct op_job *job, struct err *err)
+static enum err_code remove_blank_segments(const struct pg_paths *paths, void *arg, struct err *err)
 {
+    const struct controldata *control = arg;
     char wal[LIMIT_PATH];
     (void)err;
-    wal_remove_blank(path_join(wal, job->paths.data, "pg_wal"), job->control.segment_size,
-                     controldata_position(&job->control));
+    wal_remove_blank(path_join(wal, paths->data, "pg_wal"), control->segment_size,
+                     controldata_position(control));
     return ERR_OK;
 }
 
 static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct controldata *control = &op->pg->scan.result.control;
+    const struct controldata *control = &op->found->control;
     struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
     (void)code, (void)err;
     arguments_add(&arguments, "--quiet");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->pg->paths.data);
+    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
     arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
     arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
@@ -68,7 +65,7 @@ static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct
 
 void pg_read_wal(struct pg_op *op)
 {
-    const struct datadir_scan *scan = &op->pg->scan;
+    const struct scan_state *scan = datadir_scan_state(op->scan);
     const struct controldata *control = &scan->result.control;
     op->cleanup = record_timeout;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->result.control_known) {
@@ -80,11 +77,11 @@ void pg_read_wal(struct pg_op *op)
     /* With a checkpoint on an earlier timeline, the files of two timelines would have to be
      * read. */
     if (control->checkpoint_tli != controldata_timeline(control) || op->confirmed < control->redo) {
-        record_verified_lsn(op, LSN_NONE);
+        datadir_note_wal(op->scan, LSN_NONE);
         op_done(op);
         return;
     }
-    struct op_job *job = op_job_new(op);
-    job->control = *control;
-    op_work(op, job, remove_blank_segments, read_to_confirmed);
+    struct controldata *copy = mem_struct(struct controldata);
+    *copy = *control;
+    op_work_on(op, copy, free, remove_blank_segments, read_to_confirmed);
 }

@@ -4,14 +4,13 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/spool.h"
 
 enum { QUERY_MS = 65000 }; /* a little more than the session's statement_timeout */
 
 struct archive_push {
-    struct postgres *pg;
+    const struct pg_server *server;
     struct session *session;
     struct source *work;
     push_done_fn *done;
@@ -42,7 +41,7 @@ static void query(struct archive_push *push, const char *sql, int columns, sessi
                                      .sql = sql,
                                      .shape = columns > 0 ? SESSION_ROW : SESSION_ANY,
                                      .columns = columns,
-                                     .deadline = mono_add(loop_now(push->pg->parts.loop), QUERY_MS),
+                                     .deadline = mono_add(loop_now(push->server->loop), QUERY_MS),
                                      .done = done,
                                      .arg = push });
 }
@@ -80,7 +79,7 @@ static void run_archive_command(struct archive_push *push)
     auto_text struct text script = text_new(LIMIT_FILE);
     auto_text struct text sql = text_new(LIMIT_HTTP_BODY);
     if (push->spooled)
-        spool_shell_path(&push->pg->paths, push->name, &script, &path);
+        spool_shell_path(&push->server->paths, push->name, &script, &path);
     else
         text_addf(&path, "pg_wal/%s", push->name);
     if (push->present && push->archive_command[0] != '\0') {
@@ -138,10 +137,10 @@ static void on_settings(void *arg, const struct session_answer *answer)
     struct locate_job *job = mem_struct(struct locate_job);
     job->push = push;
     job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
-    job->always = probe_state(push->pg->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
-    path_join(job->wal, push->pg->paths.data, "pg_wal");
+    job->always = probe_state(push->server->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
+    path_join(job->wal, push->server->paths.data, "pg_wal");
     memcpy(job->name, push->name, sizeof(job->name));
-    push->work = loop_work(push->pg->parts.loop, locate_file, on_located, free, job);
+    push->work = loop_work(push->server->loop, locate_file, on_located, free, job);
 }
 
 void archive_push(struct archive_push *push, const char *name, bool spooled)
@@ -154,12 +153,11 @@ void archive_push(struct archive_push *push, const char *name, bool spooled)
           3, on_settings);
 }
 
-struct archive_push *archive_push_new(struct postgres *postgres, push_done_fn *done, void *arg)
+struct archive_push *archive_push_new(const struct pg_server *server, push_done_fn *done, void *arg)
 {
     struct archive_push *push = mem_struct(struct archive_push);
-    *push = (struct archive_push){ .pg = postgres, .done = done, .arg = arg };
-    push->session =
-        maintenance_session(postgres, "-c statement_timeout=60000 -c log_min_messages=log");
+    *push = (struct archive_push){ .server = server, .done = done, .arg = arg };
+    push->session = pg_server_session(server, "-c statement_timeout=60000 -c log_min_messages=log");
     return push;
 }
 

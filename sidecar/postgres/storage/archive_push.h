@@ -7,7 +7,8 @@
  * and the command refuses to overwrite it; that is done only for archive_library. */
 #include <stdbool.h>
 
-struct postgres;
+#include "sidecar/postgres/server.h"
+
 struct archive_push;
 
 enum push_result {
@@ -18,7 +19,8 @@ enum push_result {
 };
 typedef void push_done_fn(void *arg, enum push_result result);
 
-struct archive_push *archive_push_new(struct postgres *postgres, push_done_fn *done, void *arg);
+struct archive_push *archive_push_new(const struct pg_server *server, push_done_fn *done,
+                                      void *arg);
 void archive_push_free(struct archive_push *push);
 /* Starts archiving a file from the spool, or from pg_wal if `spooled` is false. Only one push may
  * run at a time. */

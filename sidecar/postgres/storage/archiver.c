@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/core/remote.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/archive_push.h"
 #include "sidecar/postgres/storage/spool.h"
@@ -36,7 +35,8 @@ struct scan_job {
 };
 
 struct archiver {
-    struct postgres *pg;
+    const struct pg_server *server;
+    const struct scan_result *found;
     struct archive_push *push;
     struct source *work;
     struct spool_scan scan;
@@ -64,19 +64,19 @@ struct archiver {
 
 static const struct probe_state *probe_of(const struct archiver *archiver)
 {
-    return probe_state(archiver->pg->probe);
+    return probe_state(archiver->server->probe);
 }
 
 static struct mono now_of(const struct archiver *archiver)
 {
-    return loop_now(archiver->pg->parts.loop);
+    return loop_now(archiver->server->loop);
 }
 
 /* archive_ignore_before, as a file. Timeline 0 if it is not set. */
 static struct wal_file ignored_before(const struct archiver *archiver)
 {
     struct wal_file file = { .tli = 0 };
-    const char *name = archiver->pg->parts.settings->archive_ignore_before;
+    const char *name = archiver->server->settings->archive_ignore_before;
     if (name != NULL)
         (void)wal_file_parse(name, archiver->segment_size, &file);
     return file;
@@ -91,7 +91,7 @@ static void update_gap_alarm(struct archiver *archiver)
     if (!archiver->leads || ledger->n == 0)
         archiver->inherited_failure = PUSH_DONE;
     if (archiver->leads && ledger->untracked != 0) {
-        alarm_raise(&archiver->pg->alarms, ALARM_ARCHIVE_GAP,
+        alarm_raise(archiver->server->alarms, ALARM_ARCHIVE_GAP,
                     "too many primaries have left WAL unarchived to keep track of it, so "
                     "point-in-time recovery may stop on timeline %u or earlier. Repair archiving, "
                     "take a new base backup and run \"pgvigilctl edit-config -s "
@@ -100,13 +100,13 @@ static void update_gap_alarm(struct archiver *archiver)
         return;
     }
     if (archiver->inherited_failure == PUSH_DONE) {
-        alarm_clear(&archiver->pg->alarms, ALARM_ARCHIVE_GAP);
+        alarm_clear(archiver->server->alarms, ALARM_ARCHIVE_GAP);
         return;
     }
     wal_file_name(ledger_next_pending(ledger, (struct wal_file){ 0 }), archiver->segment_size,
                   first);
     alarm_raise(
-        &archiver->pg->alarms, ALARM_ARCHIVE_GAP,
+        archiver->server->alarms, ALARM_ARCHIVE_GAP,
         "%" PRIu64 " WAL files of a former primary, starting at %s, are not known to be in the "
         "archive; point-in-time recovery may stop there. %s, or take a new base backup and run "
         "\"pgvigilctl edit-config -s archive_ignore_before=%08X.history\"",
@@ -121,7 +121,7 @@ static void update_backlog_alarm(struct archiver *archiver)
 {
     const struct spool_scan *scan = &archiver->scan;
     const struct pg_facts *facts = &probe_of(archiver)->facts;
-    struct alarms *alarms = &archiver->pg->alarms;
+    struct alarms *alarms = archiver->server->alarms;
     char spool[LIMIT_PATH];
     if (scan->spooled == 0)
         archiver->spool_fails = false;
@@ -139,8 +139,8 @@ static void update_backlog_alarm(struct archiver *archiver)
             alarms, ALARM_ARCHIVE_FAILING,
             "could not archive %u WAL files from this member's time as primary; they are kept in "
             "%s/%s and retried. Check archive_command and the server log",
-            scan->spooled, pg_paths_outside_data(&archiver->pg->paths),
-            spool_name(&archiver->pg->paths, spool));
+            scan->spooled, pg_paths_outside_data(&archiver->server->paths),
+            spool_name(&archiver->server->paths, spool));
     else
         alarm_clear(alarms, ALARM_ARCHIVE_FAILING);
 }
@@ -197,7 +197,7 @@ static void on_pushed(void *arg, enum push_result result)
     else
         archiver->retry_at = mono_add(now_of(archiver), RETRY_MS);
     archiver->scan_at = now_of(archiver);
-    postgres_notify_changed(archiver->pg);
+    pg_server_changed(archiver->server);
 }
 
 static bool former_primary_is_busy(const struct archiver *archiver)
@@ -214,7 +214,7 @@ static void push_next(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
     bool inherits = archiver->leads && archiver->ledger.n > 0 && !former_primary_is_busy(archiver);
-    if (archiver->pushing || archiver->spooled_done || archiver->pg->state != PG_UP ||
+    if (archiver->pushing || archiver->spooled_done || archiver->server->state != PG_UP ||
         mono_before(now_of(archiver), archiver->retry_at) ||
         (!inherits && archiver->scan.spooled == 0))
         return;
@@ -299,7 +299,7 @@ static void on_scanned(void *arg)
         archiver->scan_at = now_of(archiver);
     if (before != archiver->ledger.next + archiver->report.next ||
         !mono_before(now_of(archiver), archiver->scan_at))
-        postgres_notify_changed(archiver->pg);
+        pg_server_changed(archiver->server);
 }
 
 static void start_scan(struct archiver *archiver, const struct view *view)
@@ -308,7 +308,7 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     bool idle = view->pg.state == PG_UP && mode == ARCHIVE_OFF;
     struct scan_job *job = mem_struct(struct scan_job);
     job->archiver = archiver;
-    job->paths = archiver->pg->paths;
+    job->paths = archiver->server->paths;
     job->query = (struct spool_query){ archiver->segment_size, archiver->written_to.tli };
     memcpy(job->query.after, archiver->spooled, WAL_NAME_MAX);
     if (archiver->spooled_done)
@@ -320,12 +320,12 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     if (streams && !archiver->received_marked)
         job->received = view->pg.position / archiver->segment_size;
     archiver->received_marked = streams;
-    controldata_redo_file(&archiver->pg->scan.result.control, job->redo);
+    controldata_redo_file(&archiver->found->control, job->redo);
     if (archiver->leads && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
     archiver->scan_at = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
-    archiver->work = loop_work(archiver->pg->parts.loop, run_scan, on_scanned, free, job);
+    archiver->work = loop_work(archiver->server->loop, run_scan, on_scanned, free, job);
 }
 
 /* ---- the cycle ---- */
@@ -338,8 +338,7 @@ static void record_demotion(struct archiver *archiver, const struct view *view)
     const struct pg_view *pg = &view->pg;
     if (pg->state != PG_DOWN || !pg->was_primary || pg->rewinding ||
         pg->system_id != view->dcs.initialize ||
-        !wal_file_parse(archiver->pg->scan.result.dir.newest_segment, archiver->segment_size,
-                        &end) ||
+        !wal_file_parse(archiver->found->dir.newest_segment, archiver->segment_size, &end) ||
         end.tli != pg->timeline.tli)
         return;
     end.segment++;
@@ -374,7 +373,7 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys)
 {
-    const struct scan_result *found = &archiver->pg->scan.result;
+    const struct scan_result *found = archiver->found;
     bool up = view->pg.state == PG_UP;
     if (found->control_known)
         archiver->segment_size = found->control.segment_size;
@@ -423,7 +422,7 @@ void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
     if (!archiver->leads || archiver->ledger.foreign == tli)
         return;
     archiver->ledger.foreign = tli;
-    postgres_notify_changed(archiver->pg);
+    pg_server_changed(archiver->server);
 }
 
 const struct archive_report *archiver_report(const struct archiver *archiver)
@@ -451,11 +450,12 @@ bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn)
     return archiver->keys_known && (archiver->leads || archiver->follows);
 }
 
-struct archiver *archiver_new(struct postgres *postgres)
+struct archiver *archiver_new(const struct pg_server *server, const struct scan_result *found)
 {
     struct archiver *archiver = mem_struct(struct archiver);
-    archiver->pg = postgres;
-    archiver->push = archive_push_new(postgres, on_pushed, archiver);
+    archiver->server = server;
+    archiver->found = found;
+    archiver->push = archive_push_new(server, on_pushed, archiver);
     return archiver;
 }
 

@@ -5,9 +5,8 @@
  * that earlier primaries left. A former primary archives its own remaining files and reports its
  * progress. */
 #include "cluster/archive.h"
-#include "sidecar/core/view.h"
+#include "sidecar/postgres/datadir/scan.h"
 
-struct postgres;
 struct archiver;
 
 /* The archive keys as last seen in etcd. */
@@ -17,7 +16,7 @@ struct archive_keys {
     struct archive_report reports[LIMIT_MEMBERS];
 };
 
-struct archiver *archiver_new(struct postgres *postgres);
+struct archiver *archiver_new(const struct pg_server *server, const struct scan_result *found);
 void archiver_free(struct archiver *archiver);
 
 /* Once per cycle. */

@@ -8,7 +8,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/option.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
@@ -18,7 +17,10 @@ static const uint64_t low_space_bytes = UINT64_C(4)
                                         << 30; /* WAL can fill this much between two idle checks */
 
 struct retention {
-    struct postgres *pg;
+    const struct pg_server *server;
+    const struct pg_conf *conf;
+    const struct slots *members;
+    const struct archiver *archiver;
     struct session *session;
     struct source *timer, *work;
     struct mono next_change_at; /* earliest time for the next change of the archive slot */
@@ -39,15 +41,15 @@ static void on_executed(void *arg, const struct session_answer *answer)
     struct retention *retention = arg;
     if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57P")) {
         log_warn("could not change a replication slot: %s", answer->err->text);
-        retention->next_change_at = mono_add(loop_now(retention->pg->parts.loop), 10 * RETRY_MS);
+        retention->next_change_at = mono_add(loop_now(retention->server->loop), 10 * RETRY_MS);
     }
     session_close(retention->session);
-    probe_run_now(retention->pg->probe);
+    probe_run_now(retention->server->probe);
 }
 
 static void execute(struct retention *retention, const char *sql)
 {
-    struct mono now = loop_now(retention->pg->parts.loop);
+    struct mono now = loop_now(retention->server->loop);
     retention->next_change_at = mono_add(now, RETRY_MS);
     session_query(retention->session, &(struct session_query){ .sql = sql,
                                                                .deadline = mono_add(now, QUERY_MS),
@@ -82,7 +84,7 @@ static void maintain_archive_slot(struct retention *retention, const struct pg_f
     auto_text struct text sql = text_new(256);
     char position[LSN_TEXT_MAX];
     lsn_t needed;
-    if (!archiver_oldest_needed_lsn(retention->pg->archiver, &needed))
+    if (!archiver_oldest_needed_lsn(retention->archiver, &needed))
         return;
     if (slot != NULL && (needed == LSN_NONE || slot->restart_lsn == LSN_NONE))
         text_add(&sql, "SELECT pg_drop_replication_slot('" ARCHIVE_SLOT "')");
@@ -96,11 +98,11 @@ static void maintain_archive_slot(struct retention *retention, const struct pg_f
         execute(retention, text_str(&sql));
 }
 
-static uint64_t wal_keep_size(const struct postgres *postgres)
+static uint64_t wal_keep_size(const struct pg_conf *conf)
 {
     struct parameters parameters = { .n = 0 };
     int64_t mb = 0;
-    postgres_parameters(postgres, true, &parameters);
+    conf_parameters(conf, true, &parameters);
     const char *value = parameters_get(&parameters, "wal_keep_size");
     if (value != NULL)
         (void)option_parse_unit(value, "MB", &mb);
@@ -116,11 +118,11 @@ static void check_slot(struct retention *retention, const struct slot_usage *slo
     if (space_slot_pressure(wal, slot->retained, 0) == SLOT_FINE) /* avoids reading wal_keep_size */
         return;
     if (*keep_size == UINT64_MAX)
-        *keep_size = wal_keep_size(retention->pg);
+        *keep_size = wal_keep_size(retention->conf);
     enum slot_pressure pressure = space_slot_pressure(wal, slot->retained, *keep_size);
     if (pressure != SLOT_FINE)
         alarm_raise(
-            &retention->pg->alarms, ALARM_SLOT_RETENTION,
+            retention->server->alarms, ALARM_SLOT_RETENTION,
             "replication slot %s retains %" PRIu64 " MB of WAL, and %" PRIu64 " MB are free. %s",
             slot->name, slot->retained >> 20, wal.free >> 20,
             !ours
@@ -144,7 +146,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
     for (size_t i = 0; i < facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &facts->slots[i];
         struct slot_usage *usage = &retention->usage.slots[retention->usage.n_slots++];
-        bool member = slot->physical && slots_is_managed(retention->pg->slots, slot->name);
+        bool member = slot->physical && slots_is_managed(retention->members, slot->name);
         bool ours = member || strcmp(slot->name, ARCHIVE_SLOT) == 0;
         bool reserves = slot->restart_lsn != LSN_NONE;
         memcpy(usage->name, slot->name, sizeof(usage->name));
@@ -159,7 +161,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
 static void check_space(struct retention *retention)
 {
     const struct storage_usage *usage = &retention->usage;
-    struct alarms *alarms = &retention->pg->alarms;
+    struct alarms *alarms = retention->server->alarms;
     bool was_low = alarm_active(alarms, ALARM_DISK_LOW);
     bool data_low = space_is_low(usage->data, was_low);
     struct volume volume = data_low ? usage->data : usage->wal;
@@ -168,7 +170,7 @@ static void check_space(struct retention *retention)
                     "the volume of %s%s has %" PRIu64 " of %" PRIu64
                     " MB free, and PostgreSQL stops when it is full. "
                     "Enlarge it or free space%s; never delete files in pg_wal",
-                    retention->pg->paths.data, data_low ? "" : "/pg_wal", volume.free >> 20,
+                    retention->server->paths.data, data_low ? "" : "/pg_wal", volume.free >> 20,
                     volume.size >> 20,
                     usage->set_aside > 0 ? " (old data directories are kept as *" ASIDE_INFIX "*)"
                                          : "");
@@ -189,17 +191,17 @@ static void on_measured(void *arg)
 {
     auto_free struct measure_job *job = arg;
     struct retention *retention = job->retention;
-    struct postgres *postgres = retention->pg;
-    const struct pg_facts *facts = &probe_state(postgres->probe)->facts;
-    bool up = postgres->state == PG_UP;
+    const struct pg_server *server = retention->server;
+    const struct pg_facts *facts = &probe_state(server->probe)->facts;
+    bool up = server->state == PG_UP;
     retention->work = source_free(retention->work);
     retention->usage =
         (struct storage_usage){ .data = job->data, .wal = job->wal, .set_aside = job->set_aside };
     check_space(retention);
-    alarm_clear(&postgres->alarms, ALARM_SLOT_RETENTION);
+    alarm_clear(server->alarms, ALARM_SLOT_RETENTION);
     if (up && check_slots(retention, facts) && job->wal.free < low_space_bytes) {
-        probe_run_now(postgres->probe);
-        postgres_notify_changed(postgres);
+        probe_run_now(server->probe);
+        pg_server_changed(server);
         source_arm_in(retention->timer, URGENT_MS);
     } else if (up && job->wal.free < low_space_bytes / 4) {
         source_arm_with_slack(retention->timer, URGENT_MS, 2 * URGENT_MS);
@@ -207,7 +209,7 @@ static void on_measured(void *arg)
         source_arm_with_slack(retention->timer, IDLE_MS, SLACK_MS);
     }
     if (up && !session_busy(retention->session) &&
-        !mono_before(loop_now(postgres->parts.loop), retention->next_change_at))
+        !mono_before(loop_now(server->loop), retention->next_change_at))
         maintain_archive_slot(retention, facts);
 }
 
@@ -216,17 +218,21 @@ static void on_timer(void *arg)
     struct retention *retention = arg;
     struct measure_job *job = mem_struct(struct measure_job);
     job->retention = retention;
-    job->paths = retention->pg->paths;
-    retention->work = loop_work(retention->pg->parts.loop, measure_volumes, on_measured, free, job);
+    job->paths = retention->server->paths;
+    retention->work = loop_work(retention->server->loop, measure_volumes, on_measured, free, job);
 }
 
-struct retention *retention_new(struct postgres *postgres)
+struct retention *retention_new(const struct pg_server *server, const struct pg_conf *conf,
+                                const struct slots *members, const struct archiver *archiver)
 {
     struct retention *retention = mem_struct(struct retention);
-    retention->pg = postgres;
-    retention->session = maintenance_session(postgres, NULL);
-    retention->timer = loop_timer(postgres->parts.loop, on_timer, retention);
-    if (postgres->paths_valid)
+    retention->server = server;
+    retention->conf = conf;
+    retention->members = members;
+    retention->archiver = archiver;
+    retention->session = pg_server_session(server, NULL);
+    retention->timer = loop_timer(server->loop, on_timer, retention);
+    if (server->paths_valid)
         source_arm_in(retention->timer, 0);
     return retention;
 }

@@ -2,14 +2,17 @@
 /* Watches free space, and limits the WAL that pgvigil's own replication slots retain. Users' slots
  * only raise an alarm, which is why this does not use max_slot_wal_keep_size. */
 #include "sidecar/core/space.h"
+#include "sidecar/postgres/conf/pg_conf.h"
+#include "sidecar/postgres/slots/slots.h"
+#include "sidecar/postgres/storage/archiver.h"
 
 /* On a standby, retains the WAL that the primary has not archived. */
 #define ARCHIVE_SLOT "pgvigil_archive"
 
-struct postgres;
 struct retention;
 
-struct retention *retention_new(struct postgres *postgres);
+struct retention *retention_new(const struct pg_server *server, const struct pg_conf *conf,
+                                const struct slots *members, const struct archiver *archiver);
 void retention_free(struct retention *retention);
 /* The last measurement. The field archive_pending is not set. */
 const struct storage_usage *retention_usage(const struct retention *retention);

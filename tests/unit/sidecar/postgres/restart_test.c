@@ -70,17 +70,17 @@ static void listen_elsewhere(void)
 /* A server is asked where it was started, by the next sidecar as well; a new one where it is told to listen. */
 START_TEST(test_another_address)
 {
-    int port = node.postgres->paths.port;
+    int port = node.postgres->server.paths.port;
     listen_elsewhere();
     ck_assert_int_eq(do_step(STEP_WRITE_CONF), ERR_OK);
     pg_node_leave(&node);
     pg_node_open(&node, loop, settings);
     await(pg_node_is_up, "taken over");
-    ck_assert_int_eq(node.postgres->paths.port, port);
+    ck_assert_int_eq(node.postgres->server.paths.port, port);
     stop();
     ck_assert_int_eq(do_step(STEP_START_PRIMARY), ERR_OK);
     await(pg_node_is_up, "started elsewhere");
-    ck_assert_int_ne(node.postgres->paths.port, port);
+    ck_assert_int_ne(node.postgres->server.paths.port, port);
     ck_assert_int_eq(do_step(STEP_CHECKPOINT), ERR_OK);
 }
 END_TEST
@@ -89,7 +89,7 @@ END_TEST
 START_TEST(test_updated_programs)
 {
     stop();
-    node.postgres->binary_version = 170004;
+    tools_set_version(node.postgres->server.tools, 170004);
     ck_assert_int_eq(do_step(STEP_START_PRIMARY), ERR_REFUSED);
     ck_assert_msg(strstr(node.err.text, "PostgreSQL 17.4") != NULL, "%s", node.err.text);
     enum err_code code = do_step(STEP_START_PRIMARY);
@@ -121,7 +121,7 @@ START_TEST(test_slow_start_raises_no_alarm)
         bin_dir);
     ck_assert_int_eq(
         file_replace(path_join(path, bin, "postgres"), script, strlen(script), 0700, NULL), ERR_OK);
-    tools_set_bin_dir(node.postgres->tools, bin);
+    tools_set_bin_dir(node.postgres->server.tools, bin);
     struct mono began = clock_mono();
     ck_assert_msg(do_step(STEP_START_STANDBY) == ERR_OK, "%s", node.err.text);
     ck_assert(pg_node_wait(&node, is_up_or_alarmed, NULL, 3 * PATIENCE_MS));

@@ -9,6 +9,7 @@
 #include "../../../support/pg_node.h"
 #include "base/clean.h"
 #include "base/log.h"
+#include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
@@ -42,14 +43,15 @@ static void step(enum step_kind kind)
 
 static bool is_saved(struct pg_node *self, void *arg)
 {
-    const struct fallback *fallback = &self->postgres->fallback;
+    const struct fallback *fallback = &self->postgres->conf->fallback;
     return pg_node_is_up(self, arg) && fallback->saving == NULL &&
            json_equal(fallback->saved, fallback->on_disk);
 }
 
 static bool has_outcome(struct pg_node *self, void *arg)
 {
-    return is_saved(self, arg) || (pg_node_is_down(self, arg) && !self->postgres->fallback.failed);
+    return is_saved(self, arg) ||
+           (pg_node_is_down(self, arg) && !self->postgres->conf->fallback.failed);
 }
 
 static bool hba_alarm(struct pg_node *self, void *arg)
@@ -59,7 +61,7 @@ static bool hba_alarm(struct pg_node *self, void *arg)
 
 static bool hba_verified(struct pg_node *self, void *arg)
 {
-    return pg_node_is_up(self, arg) && self->postgres->hba.verified;
+    return pg_node_is_up(self, arg) && self->postgres->conf->hba.verified;
 }
 
 /* A new sidecar, so that only what is on disk counts. */
@@ -173,8 +175,8 @@ START_TEST(without_saved_copy)
     }
     if (_i < 2)
         stop();
-    ck_assert_int_eq(unlink(path_join(path, node.postgres->paths.data, CONF_SAVED_FILE)), 0);
-    path_join(path, node.postgres->paths.state_dir, CONF_SAVED_FILE);
+    ck_assert_int_eq(unlink(path_join(path, node.postgres->server.paths.data, CONF_SAVED_FILE)), 0);
+    path_join(path, node.postgres->server.paths.state_dir, CONF_SAVED_FILE);
     ck_assert_int_eq(file_replace(path, "{", 1, 0600, NULL), ERR_OK);
     reopen(PARAMETERS(TYPO));
     if (_i == 2)
@@ -193,7 +195,7 @@ START_TEST(opens_the_fallback_of_an_earlier_release)
         "{\"parameters\":{},\"started\":true,\"fallback\":{\"scope\":3,\"rejected\":{" TYPO
         ",\"work_mem\":\"7MB\"},\"reason\":\"FATAL: could not access file "
         "\\\"pg_stat_statement\\\"\"}}";
-    path_join(path, node.postgres->paths.state_dir, CONF_SAVED_FILE);
+    path_join(path, node.postgres->server.paths.state_dir, CONF_SAVED_FILE);
     pg_node_leave(&node);
     ck_assert_int_eq(file_replace(path, saved, strlen(saved), 0600, NULL), ERR_OK);
     pg_node_open(&node, loop, PARAMETERS("\"work_mem\":\"7MB\"," TYPO));

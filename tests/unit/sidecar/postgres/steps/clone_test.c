@@ -13,7 +13,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/context.h"
 #include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 

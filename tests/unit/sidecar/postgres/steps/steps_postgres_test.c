@@ -314,7 +314,7 @@ static void begin_anew(void)
     a.postgres->upstream.wal_missing = true;
     look(&a);
     ck_assert(a.view.pg.wal_missing);
-    a.postgres->starts.child--;
+    ((struct start_history *)(uintptr_t)postmaster_starts(a.postgres->postmaster))->child--;
     postgres_guard_changed(a.postgres);
     look(&a);
     ck_assert(!a.view.pg.wal_missing);
@@ -419,8 +419,8 @@ static void add_blank_segments(const struct pg_node *node)
 {
     for (int i = 0; i < 200; i++) {
         char path[2 * LIMIT_PATH];
-        (void)snprintf(path, sizeof(path), "%s/pg_wal/%08X00000001%08X", node->postgres->paths.data,
-                       node->view.pg.timeline.tli, i);
+        (void)snprintf(path, sizeof(path), "%s/pg_wal/%08X00000001%08X",
+                       node->postgres->server.paths.data, node->view.pg.timeline.tli, i);
         ck_assert_int_eq(file_replace(path, "", 0, 0600, NULL), ERR_OK);
         ck_assert_int_eq(truncate(path, 16 << 20), 0);
     }

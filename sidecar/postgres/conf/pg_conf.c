@@ -1,0 +1,260 @@
+#include "sidecar/postgres/conf/pg_conf.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/core/remote.h"
+#include "sidecar/postgres/conf/conf_internal.h"
+#include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/conf/upstream_address.h"
+#include "sidecar/postgres/listen_name.h"
+
+/* ---- the remote of a standby cluster ---- */
+
+/* Nothing changes once standby_cluster is removed: the files that a promotion writes must still
+ * have restore_command, or the rest of the archive is lost. */
+static void update_remote_recovery(struct pg_conf *conf)
+{
+    const struct standby_cluster *standby = &conf->server->settings->standby;
+    if (!standby->active)
+        return;
+    json_decref(conf->remote_recovery);
+    conf->remote_recovery = json_pack(
+        "{s:s*,s:s*,s:s*,s:s*}", "restore_command", standby->restore_command,
+        "archive_cleanup_command", standby->archive_cleanup_command, "recovery_min_apply_delay",
+        standby->recovery_min_apply_delay, "primary_slot_name", standby->primary_slot_name);
+}
+
+bool conf_follow_remote(struct pg_conf *conf)
+{
+    const struct standby_cluster *standby = &conf->server->settings->standby;
+    struct conf_role *role = &conf->role;
+    if (!standby->active || conf->writing || !remote_is_remote_name(role->upstream) ||
+        (strcmp(role->upstream_host, standby->host) == 0 && role->upstream_port == standby->port))
+        return false;
+    memcpy(role->upstream_host, standby->host, sizeof(role->upstream_host));
+    role->upstream_port = (int)standby->port;
+    return true;
+}
+
+/* ---- setup and cleanup ---- */
+
+static void on_address_moved(void *arg)
+{
+    conf_compare(arg);
+}
+
+struct pg_conf *pg_conf_new(struct pg_server *server, struct datadir_scan *scan, struct http *http)
+{
+    struct pg_conf *conf = mem_struct(struct pg_conf);
+    conf->server = server;
+    conf->scan = scan;
+    conf->found = &datadir_scan_state(scan)->result;
+    conf->warned = mem_struct(struct text);
+    *conf->warned = text_new(LIMIT_FILE);
+    conf->listen = listen_name_new(server, on_address_moved, conf);
+    conf->upstream_address = upstream_address_new(server, http, &conf->role);
+    update_remote_recovery(conf);
+    fallback_begin(conf);
+    hba_begin(conf);
+    reject_begin(&conf->rejects);
+    watch_begin(conf);
+    return conf;
+}
+
+void pg_conf_free(struct pg_conf *conf)
+{
+    listen_name_free(conf->listen);
+    free(conf->upstream_address);
+    json_decref(conf->remote_recovery);
+    source_free(conf->compare);
+    fallback_end(conf);
+    hba_end(conf);
+    watch_end(conf);
+    reject_end(&conf->rejects);
+    text_done(conf->warned);
+    free(conf->warned);
+    free(conf);
+}
+
+/* ---- inputs and state ---- */
+
+const struct conf_role *conf_role(const struct pg_conf *conf)
+{
+    return &conf->role;
+}
+
+bool conf_role_known(const struct pg_conf *conf)
+{
+    return conf->role_known;
+}
+
+const char *conf_local_host(const struct pg_conf *conf)
+{
+    return listen_name_host(conf->listen);
+}
+
+void conf_set_archive(struct pg_conf *conf, struct conf_archive archive)
+{
+    conf->archive = archive;
+}
+
+void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync)
+{
+    conf->slot_feedback = feedback;
+    conf->slot_sync = sync;
+}
+
+void conf_set_pgpass(struct pg_conf *conf, conf_pgpass_fn *fill, const void *arg)
+{
+    conf->fill_pgpass = fill;
+    conf->pgpass_arg = arg;
+}
+
+bool conf_busy(const struct pg_conf *conf)
+{
+    return conf->compare != NULL || conf->writing;
+}
+
+void conf_set_reload_due(struct pg_conf *conf, bool due)
+{
+    conf->reload_due = due;
+}
+
+/* ---- events ---- */
+
+static void reconfigure(struct pg_conf *conf)
+{
+    hba_retry(conf);
+    fallback_update_alarm(conf);
+    reject_forget(conf, false);
+    conf_compare(conf);
+    probe_refresh_settings(conf->server->probe);
+}
+
+void conf_settings_changed(struct pg_conf *conf)
+{
+    update_remote_recovery(conf);
+    reconfigure(conf);
+}
+
+void conf_config_changed(struct pg_conf *conf)
+{
+    reject_forget(conf, true);
+    /* The administrator may have edited a file so that the sidecar can connect again. */
+    if (conf->server->state == PG_STARTING)
+        conf->reload_due = true;
+    reconfigure(conf);
+}
+
+void conf_probed(struct pg_conf *conf)
+{
+    conf_update_role(conf);
+    fallback_probed(conf);
+    hba_probed(conf);
+    if (!conf->writing && upstream_address_probed(conf->upstream_address))
+        conf_compare(conf);
+}
+
+/* A reload needs no session. Any reply shows that the postmaster has installed its SIGHUP
+ * handler. */
+static bool can_reload(const struct pg_conf *conf)
+{
+    bool replied = probe_state(conf->server->probe)->answered_at.ms != MONO_NEVER.ms;
+    return conf->server->state == PG_UP ||
+           (conf->server->state == PG_STARTING && conf->role_known && replied);
+}
+
+void conf_fill_view(struct pg_conf *conf, struct view *view)
+{
+    struct pg_view *pg = &view->pg;
+    pg->fallback_due = conf->fallback.due;
+    pg->sync_names_disk = conf->sync_names_disk;
+    pg->sync_names_disk_list = conf->sync_names_disk_list;
+    pg->sync_names_disk_any = conf->sync_names_disk_any;
+    pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
+    if (pg->in_recovery)
+        text_copy(pg->upstream, sizeof(pg->upstream), conf->role.upstream);
+    upstream_address_resolve_members(conf->upstream_address, view);
+}
+
+/* ---- a change by a step ---- */
+
+void conf_remember_role(struct pg_conf *conf)
+{
+    conf->previous_role = conf->role;
+}
+
+void conf_set_role(struct pg_conf *conf, const struct conf_role *role)
+{
+    conf->role = *role;
+}
+
+void conf_begin_write(struct pg_conf *conf)
+{
+    conf->writing = true;
+}
+
+void conf_choose_address(struct pg_conf *conf)
+{
+    listen_name_starting(conf->listen);
+}
+
+void conf_prepare_write(struct pg_conf *conf, bool starting, struct conf_files *ret_files)
+{
+    upstream_address_writing(conf->upstream_address, starting);
+    conf_generate(conf, ret_files);
+    hba_writing(conf, ret_files);
+    if (starting)
+        fallback_starting(conf);
+}
+
+void conf_surveyed(struct pg_conf *conf, struct conf_survey *survey)
+{
+    if (survey == NULL)
+        return;
+    if (survey->edited.len > 0)
+        log_warn("configuration: postgresql.conf was edited and has been generated again; the "
+                 "edited file is kept as %s/" CONF_EDITED "*. Use \"pgvigilctl edit-config\" or "
+                 "postgresql.base.conf instead",
+                 conf->server->paths.conf_dir);
+    watch_surveyed(conf, survey);
+}
+
+bool conf_validated(const struct pg_conf *conf)
+{
+    return conf->checked;
+}
+
+void conf_set_validated(struct pg_conf *conf, bool validated)
+{
+    conf->checked = validated;
+}
+
+void conf_written(struct pg_conf *conf, bool succeeded)
+{
+    if (!succeeded) {
+        conf->role = conf->previous_role;
+        return;
+    }
+    conf->role_known = true;
+    conf->files_differ = false;
+    conf->sync_names_disk = conf_sync_names_kind(&conf->role);
+    conf->sync_names_disk_list = conf->role.sync_names_list;
+    conf->sync_names_disk_any =
+        conf->sync_names_disk == SYNC_NAMES_LIST ? conf->role.sync_names_any : 0;
+}
+
+void conf_end_write(struct pg_conf *conf, bool unfinished, bool failed)
+{
+    conf->writing = false;
+    /* The step timed out while still writing, so it is not known what the files will contain. */
+    if (unfinished)
+        conf->role = conf->previous_role;
+    /* A scan that finished during the write was not applied, so scan again. */
+    if (unfinished || failed)
+        datadir_changed(conf->scan);
+    conf_compare(conf);
+}

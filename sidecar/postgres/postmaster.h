@@ -1,0 +1,35 @@
+#pragma once
+/* Follows the postmasters that the guard starts, and derives the state in struct pg_server from the
+ * guard's status and the probe. Counts failed starts, and raises probe-failing. */
+#include "sidecar/postgres/conf/pg_conf.h"
+
+struct postmaster;
+
+struct start_history {
+    struct mono guard_since;
+    uint64_t child;
+    bool answered;       /* the current postmaster has answered a query */
+    bool stop_requested; /* the sidecar has asked it to stop */
+    lsn_t shutdown_at;   /* LSN of its finished shutdown checkpoint; see pg_view */
+    unsigned failures;   /* consecutive failed starts */
+};
+
+/* Everything is borrowed. */
+struct postmaster_spec {
+    struct pg_server *server;
+    struct pg_conf *conf;
+    struct datadir_scan *scan;
+    struct pg_activity *activity; /* gets the error of a failed start */
+    loop_fn *replaced;            /* the guard has started a new child, or is itself new */
+    void *arg;
+};
+
+/* Release the result with free(). */
+struct postmaster *postmaster_new(const struct postmaster_spec *spec);
+const struct start_history *postmaster_starts(const struct postmaster *postmaster);
+
+/* Applies the guard's latest status. `unmanaged`: another server runs, which is probed instead. */
+void postmaster_refresh(struct postmaster *postmaster, bool unmanaged);
+void postmaster_probed(struct postmaster *postmaster);
+void postmaster_note_stop_requested(struct postmaster *postmaster);
+void postmaster_note_shutdown(struct postmaster *postmaster, lsn_t checkpoint);

@@ -1,0 +1,65 @@
+#include "sidecar/postgres/server.h"
+
+#include "sidecar/postgres/steps/options.h"
+
+void pg_server_changed(const struct pg_server *server)
+{
+    source_trigger(server->stale);
+}
+
+int pg_server_version(const struct pg_server *server)
+{
+    int running = probe_state(server->probe)->facts.server_version;
+    int installed = tools_version(server->tools);
+    /* The server that ran last may have been another version. */
+    if (server->state == PG_DOWN && installed != 0)
+        return installed;
+    return running != 0 ? running : installed;
+}
+
+struct session *pg_server_session_to(const struct pg_server *server, const char *database,
+                                     bool replication, const char *settings)
+{
+    const struct session_options options = {
+        .host = server->paths.local_host,
+        .port = &server->paths.port,
+        .config = &server->config,
+        .database = database,
+        .application_name = "pgvigil_sweep",
+        .settings = settings,
+        .replication = replication,
+    };
+    return session_new(server->loop, &options, NULL, NULL);
+}
+
+struct session *pg_server_session(const struct pg_server *server, const char *settings)
+{
+    return pg_server_session_to(server, NULL, false, settings);
+}
+
+void pg_server_conninfo(const struct pg_server *server, const char *peer,
+                        const struct conf_target *target, struct text *ret_conninfo)
+{
+    struct conf_target adapted = *target;
+    struct config_login login;
+    if (server->settings->standby.active)
+        conf_use_remote(&server->config->postgresql, peer, &adapted, &login);
+    conf_conninfo(&server->paths, &adapted, ret_conninfo);
+}
+
+struct tool_call *pg_server_psql(const struct pg_server *server, const char *conninfo,
+                                 const char *sql, int64_t timeout_ms, tool_done_fn *done, void *arg)
+{
+    struct arguments arguments = { .n = 0 };
+    arguments_add_psql_query(&arguments, conninfo, sql);
+    const struct tool_spec spec = {
+        .program = "psql",
+        .args = (const char *const *)arguments.item,
+        .deadline = mono_add(loop_now(server->loop), timeout_ms),
+        .done = done,
+        .arg = arg,
+    };
+    struct tool_call *call = tools_run(server->tools, &spec);
+    arguments_done(&arguments);
+    return call;
+}

@@ -1,0 +1,21 @@
+#pragma once
+/* Writes the configuration files for the current role, for the steps that start or reload the
+ * server. Call conf_remember_role first. */
+#include "sidecar/postgres/conf/conf_write.h"
+#include "sidecar/postgres/slots/slot_upkeep.h"
+#include "sidecar/postgres/steps/op.h"
+
+struct write_request {
+    enum conf_signal signal;
+    bool starting;
+    struct slot_upkeep *slots; /* its staged slot files are installed too; may be NULL */
+};
+
+/* conf_begin_write, until the operation is freed. */
+void pg_begin_write(struct pg_op *op);
+/* Writes the files and validates them with `postgres -C`. Rejected parameters are left out, and the
+ * files are written again. */
+void pg_write_checked(struct pg_op *op, struct write_request request, op_after_fn *after);
+/* Handles the result of a write. On an error, restores the previous role, fails the operation and
+ * returns false. */
+bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err);
