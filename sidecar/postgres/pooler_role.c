@@ -43,17 +43,6 @@ struct pooler_role {
     struct mono retry_at;
 };
 
-static void query(struct pooler_role *role, const char *sql, session_done_fn *done)
-{
-    const struct session_query query = {
-        .sql = sql,
-        .deadline = mono_add(loop_now(role->server->loop), QUERY_MS),
-        .done = done,
-        .arg = role,
-    };
-    session_query(role->session, &query);
-}
-
 static void finish_setup(struct pooler_role *role, const char *failure)
 {
     role->ready = failure == NULL;
@@ -89,7 +78,7 @@ static void on_connected(void *arg, const struct session_answer *answer)
     auto_free char *literal = session_quote_literal(verifier);
     auto_text struct text sql = text_new(LIMIT_FILE);
     text_addf(&sql, "%s%s", setup_sql, literal);
-    query(role, text_str(&sql), on_setup_done);
+    session_run(role->session, text_str(&sql), QUERY_MS, on_setup_done, role);
 }
 
 void pooler_role_update(struct pooler_role *role, const struct view *view)
@@ -104,7 +93,7 @@ void pooler_role_update(struct pooler_role *role, const struct view *view)
     }
     if (wanted != NULL && !role->ready && !session_busy(role->session) &&
         !view_just_promoted(view) && !mono_before(view->now, role->retry_at))
-        query(role, "SELECT 1", on_connected);
+        session_run(role->session, "SELECT 1", QUERY_MS, on_connected, role);
 }
 
 bool pooler_role_ready(const struct pooler_role *role)

@@ -17,24 +17,20 @@ int pg_server_version(const struct pg_server *server)
     return running != 0 ? running : installed;
 }
 
-struct session *pg_server_session_to(const struct pg_server *server, const char *database,
-                                     bool replication, const char *settings)
+struct session *pg_server_session_with(const struct pg_server *server,
+                                       struct session_options options)
 {
-    const struct session_options options = {
-        .host = server->paths.local_host,
-        .port = &server->paths.port,
-        .config = &server->config,
-        .database = database,
-        .application_name = "pgvigil_sweep",
-        .settings = settings,
-        .replication = replication,
-    };
+    options.host = server->paths.local_host;
+    options.port = &server->paths.port;
+    options.config = &server->config;
+    if (options.application_name == NULL)
+        options.application_name = "pgvigil_sweep";
     return session_new(server->loop, &options, NULL, NULL);
 }
 
 struct session *pg_server_session(const struct pg_server *server, const char *settings)
 {
-    return pg_server_session_to(server, NULL, false, settings);
+    return pg_server_session_with(server, (struct session_options){ .settings = settings });
 }
 
 void pg_server_conninfo(const struct pg_server *server, const char *peer,

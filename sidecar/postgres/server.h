@@ -33,11 +33,12 @@ void pg_server_changed(const struct pg_server *server);
 /* Returns the version of the running server, else that of its programs; 0 if neither is known. */
 int pg_server_version(const struct pg_server *server);
 
-/* These create sessions for background work outside plans. The arguments are as in
- * session_options. */
+/* session_new for this server, which supplies the address and the login in `options`. Without an
+ * application_name, it is a session for background work. */
+struct session *pg_server_session_with(const struct pg_server *server,
+                                       struct session_options options);
+/* A session for background work. `settings` is as in session_options. */
 struct session *pg_server_session(const struct pg_server *server, const char *settings);
-struct session *pg_server_session_to(const struct pg_server *server, const char *database,
-                                     bool replication, const char *settings);
 
 /* conf_conninfo for a connection to member `peer`, or to the remote of a standby cluster. */
 void pg_server_conninfo(const struct pg_server *server, const char *peer,

@@ -134,22 +134,16 @@ void hba_probed(struct pg_conf *conf)
     if (hba->verified || hba->rejected || !(probe->queryable || probe->stale) ||
         !files_are_loaded(conf) || session_busy(hba->session) || mono_before(now, hba->not_before))
         return;
-    const struct session_query query = {
-        .sql = check_sql, .deadline = mono_add(now, CHECK_MS), .done = on_checked, .arg = conf
-    };
-    session_query(hba->session, &query);
+    session_run(hba->session, check_sql, CHECK_MS, on_checked, conf);
 }
 
 void hba_begin(struct pg_conf *conf)
 {
     const struct session_options options = {
-        .host = conf->server->paths.local_host,
-        .port = &conf->server->paths.port,
-        .config = &conf->server->config,
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500",
     };
-    conf->hba.session = session_new(conf->server->loop, &options, NULL, NULL);
+    conf->hba.session = pg_server_session_with(conf->server, options);
 }
 
 void hba_end(struct pg_conf *conf)

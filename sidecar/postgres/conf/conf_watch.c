@@ -148,16 +148,6 @@ static void on_checkpointed(void *arg, const struct session_answer *answer)
     session_close(watch->session);
 }
 
-static void send_query(struct pg_conf *conf, const char *sql, session_done_fn *done)
-{
-    const struct session_query query = { .sql = sql,
-                                         .deadline =
-                                             mono_add(loop_now(conf->server->loop), QUERY_MS),
-                                         .done = done,
-                                         .arg = conf };
-    session_query(conf->watch.session, &query);
-}
-
 bool watch_commits_wait(const struct pg_conf *conf)
 {
     return conf->watch.commits_wait;
@@ -190,7 +180,7 @@ static void on_tick(void *arg)
     } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
                conf->server->state == PG_UP) {
         watch->confirming = true;
-        send_query(conf, WATCH_CHECKPOINT_SQL, on_checkpointed);
+        session_run(watch->session, WATCH_CHECKPOINT_SQL, QUERY_MS, on_checkpointed, conf);
     }
 }
 
@@ -230,7 +220,7 @@ static void on_compared(struct pg_conf *conf, struct conf_survey *survey)
         session_busy(watch->session) || !watch->may_query)
         return;
     watch->due = watch->may_query = false;
-    send_query(conf, validate_sql, on_validated);
+    session_run(watch->session, validate_sql, QUERY_MS, on_validated, conf);
 }
 
 void watch_reloaded(struct pg_conf *conf, bool soon)

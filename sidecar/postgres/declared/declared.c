@@ -97,7 +97,6 @@ static void report_unreadable(struct declared *declared)
 
 static void begin_pass(struct declared *declared, struct declared_file *file)
 {
-    const struct pg_server *server = declared->server;
     if (declared->file == NULL || !json_equal(declared->file->stamps, file->stamps))
         declared->attempts = 0;
     declared_file_free(declared->file);
@@ -109,10 +108,7 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
         return;
     }
     declared->pass = pass_new(&(struct pass_spec){
-        .loop = loop_of(declared),
-        .host = server->paths.local_host,
-        .port = &server->paths.port,
-        .config = &server->config,
+        .server = declared->server,
         .declared = file->spec,
         .bootstrap = file->bootstrap,
         .log_failures = declared->attempts == 1,

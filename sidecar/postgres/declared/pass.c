@@ -136,12 +136,7 @@ static void apply_change(struct pass *pass, const json_t *state)
     else if (pass->changes++ == MAX_CHANGES)
         fail_task(pass, "the change had no effect", "look for another program that reverts it");
     else
-        session_query(pass->session, &(struct session_query){
-                                         .sql = text_str(&sql),
-                                         .deadline = mono_add(loop_now(pass->spec.loop), CHANGE_MS),
-                                         .done = on_changed,
-                                         .arg = pass,
-                                     });
+        session_run(pass->session, text_str(&sql), CHANGE_MS, on_changed, pass);
 }
 
 static void on_state(void *arg, const struct session_answer *answer)
@@ -163,14 +158,15 @@ static void query_state(struct pass *pass)
 {
     auto_text struct text sql = text_new(SQL_MAX);
     declared_sql_query_state(current_task(pass), &sql);
-    session_query(pass->session, &(struct session_query){
-                                     .sql = text_str(&sql),
-                                     .shape = SESSION_ROW,
-                                     .columns = 1,
-                                     .deadline = mono_add(loop_now(pass->spec.loop), OBSERVE_MS),
-                                     .done = on_state,
-                                     .arg = pass,
-                                 });
+    session_query(pass->session,
+                  &(struct session_query){
+                      .sql = text_str(&sql),
+                      .shape = SESSION_ROW,
+                      .columns = 1,
+                      .deadline = mono_add(loop_now(pass->spec.server->loop), OBSERVE_MS),
+                      .done = on_state,
+                      .arg = pass,
+                  });
 }
 
 /* One connection at a time: an open one would keep its database from serving as a template. */
@@ -178,14 +174,11 @@ static void use_database(struct pass *pass, const char *database)
 {
     if (pass->session != NULL && text_equal(pass->database, database))
         return;
-    const struct session_options options = { .host = pass->spec.host,
-                                             .port = pass->spec.port,
-                                             .config = pass->spec.config,
-                                             .database = database,
+    const struct session_options options = { .database = database,
                                              .application_name = "pgvigil_roles",
                                              .settings = settings };
     session_free(pass->session);
-    pass->session = session_new(pass->spec.loop, &options, NULL, NULL);
+    pass->session = pg_server_session_with(pass->spec.server, options);
     pass->database = database;
 }
 
@@ -219,7 +212,7 @@ struct pass *pass_new(const struct pass_spec *spec)
     pass->spec = *spec;
     pass->skipped = mem_array(spec->declared->n + 1, sizeof(bool));
     pass->first_failures = text_new(ALARM_TEXT_MAX - 128);
-    pass->next = loop_defer(spec->loop, on_next, pass);
+    pass->next = loop_defer(spec->server->loop, on_next, pass);
     source_trigger(pass->next);
     return pass;
 }

@@ -3,7 +3,7 @@
  * queried and changed until it matches the declaration, so a pass can be abandoned at any point and
  * repeated on any primary. */
 #include "sidecar/postgres/declared/spec.h"
-#include "sidecar/postgres/probe/session.h"
+#include "sidecar/postgres/server.h"
 
 struct pass;
 
@@ -12,10 +12,7 @@ typedef void pass_done_fn(void *arg, size_t failures, const char *first);
 
 /* Everything is borrowed. */
 struct pass_spec {
-    struct loop *loop;
-    const char *host;
-    const int *port;
-    const struct config *const *config;
+    const struct pg_server *server;
     const struct declared_spec *declared;
     bool bootstrap;
     bool log_failures;

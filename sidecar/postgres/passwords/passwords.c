@@ -153,15 +153,6 @@ static void schedule_check(struct passwords *passwords, int64_t ms)
         passwords->due = at;
 }
 
-static void query(struct passwords *passwords, const char *sql, session_done_fn *done)
-{
-    const struct session_query query = { .sql = sql,
-                                         .deadline = mono_add(now_of(passwords), QUERY_MS),
-                                         .done = done,
-                                         .arg = passwords };
-    session_query(passwords->session, &query);
-}
-
 /* One row per role, in order: its verifier, and whether it exists and can do its job. */
 static void add_read_sql(const struct passwords *passwords, struct text *sql)
 {
@@ -352,7 +343,7 @@ static void handle_rows(struct passwords *passwords, const struct session_answer
     } else if (sql.len > 0) {
         /* Same transaction, so it returns the verifiers that we set. */
         add_read_sql(passwords, &sql);
-        query(passwords, text_str(&sql), after_write);
+        session_run(passwords->session, text_str(&sql), QUERY_MS, after_write, passwords);
     } else {
         forget_failures(passwords);
         if (mono_diff(passwords->due, now_of(passwords)) > SOON_MS)
@@ -387,7 +378,7 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
         return;
     auto_text struct text sql = text_new(SQL_MAX);
     add_read_sql(passwords, &sql);
-    query(passwords, text_str(&sql), on_rows);
+    session_run(passwords->session, text_str(&sql), QUERY_MS, on_rows, passwords);
 }
 
 /* ---- setup and cleanup ---- */

@@ -600,6 +600,14 @@ void session_query(struct session *session, const struct session_query *query)
     source_trigger(session->begin);
 }
 
+void session_run(struct session *session, const char *sql, int64_t timeout_ms,
+                 session_done_fn *done, void *arg)
+{
+    struct mono deadline = mono_add(loop_now(session->loop), timeout_ms);
+    session_query(session, &(struct session_query){
+                               .sql = sql, .deadline = deadline, .done = done, .arg = arg });
+}
+
 /* ---- strings ---- */
 
 char *session_scram_verifier(const struct session *session, const char *user, const char *password)

@@ -79,6 +79,9 @@ struct session *session_free(struct session *session);
 
 /* The session must not be busy. */
 void session_query(struct session *session, const struct session_query *query);
+/* session_query for a result of any shape, with a deadline from now. */
+void session_run(struct session *session, const char *sql, int64_t timeout_ms,
+                 session_done_fn *done, void *arg);
 bool session_busy(const struct session *session);
 /* Closes the connection and drops a running query without calling `done`. The server continues the
  * query until it notices. */

@@ -407,7 +407,7 @@ struct slot_fetch *slot_fetch_start(const struct pg_server *server,
     fetch->spec = *spec;
     fetch->timer = loop_timer(server->loop, on_timer, fetch);
     fetch->session = pg_server_session(server, "-c statement_timeout=10000");
-    fetch->anchor = pg_server_session_to(server, NULL, true, NULL);
+    fetch->anchor = pg_server_session_with(server, (struct session_options){ .replication = true });
     if (conf_parse_url(spec->conn_url, host, &port))
         query_primary(fetch, host, port);
     else

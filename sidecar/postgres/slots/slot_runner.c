@@ -205,13 +205,7 @@ static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 {
     bool slow = lane == &lane->runner->logical && needs_decoding(first_task(lane));
     lane->used_at = now_of(lane->runner);
-    const struct session_query query = {
-        .sql = sql,
-        .deadline = mono_add(lane->used_at, slow ? SLOW_MS + QUICK_MS : QUICK_MS),
-        .done = done,
-        .arg = lane,
-    };
-    session_query(lane->session, &query);
+    session_run(lane->session, sql, slow ? SLOW_MS + QUICK_MS : QUICK_MS, done, lane);
 }
 
 /* A connection that stays in a slot's database would block DROP DATABASE. */
@@ -252,11 +246,13 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     const struct slot_task *task = first_task(lane);
     bool slow = needs_decoding(task);
     slot_sql_add(&sql, &lane->batch, facts);
+    const struct session_options options = {
+        .database = slow ? task->slot.database : NULL,
+        .replication = task->action == SLOT_ENABLE_FAILOVER,
+        .settings = slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500",
+    };
     if (task->slot.logical)
-        lane->session = pg_server_session_to(
-            lane->runner->server, slow ? task->slot.database : NULL,
-            task->action == SLOT_ENABLE_FAILOVER,
-            slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500");
+        lane->session = pg_server_session_with(lane->runner->server, options);
     send_sql(lane, text_str(&sql),
              task->action == SLOT_ENABLE_FAILOVER ? on_disconnected : on_answered);
 }

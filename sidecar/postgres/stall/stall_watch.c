@@ -56,17 +56,6 @@ static struct mono current_time(const struct stall_watch *watch)
     return loop_now(watch->server->loop);
 }
 
-static void send_query(struct stall_watch *watch, struct session *session, const char *sql,
-                       session_done_fn *done)
-{
-    const struct session_query query = { .sql = sql,
-                                         .deadline =
-                                             mono_add(current_time(watch), QUERY_TIMEOUT_MS),
-                                         .done = done,
-                                         .arg = watch };
-    session_query(session, &query);
-}
-
 static bool is_probe_unanswered(const struct stall_watch *watch)
 {
     struct mono answered_at = probe_state(watch->server->probe)->answered_at;
@@ -106,7 +95,7 @@ static void test_commit(struct stall_watch *watch)
     if (!useful || session_busy(watch->commit))
         return;
     run->committed = true;
-    send_query(watch, watch->commit, commit_sql, on_committed);
+    session_run(watch->commit, commit_sql, QUERY_TIMEOUT_MS, on_committed, watch);
 }
 
 /* ---- test writes ---- */
@@ -134,7 +123,7 @@ static void on_disk_checked(void *arg, bool passed)
         return;
     watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
     mono_track_since(&watch->run.facts.fsync_since, true, current_time(watch));
-    send_query(watch, watch->fsync, fsync_sql, on_synced);
+    session_run(watch->fsync, fsync_sql, QUERY_TIMEOUT_MS, on_synced, watch);
 }
 
 static bool suspects_disk_stall(const struct stall_watch *watch)

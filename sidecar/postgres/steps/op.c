@@ -39,12 +39,17 @@ void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err)
     op_fail(op, code, "%s", err != NULL && err->text[0] != '\0' ? err->text : err_code_name(code));
 }
 
+bool op_failed(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    if (code != ERR_OK)
+        op_fail_with(op, code, err);
+    return code != ERR_OK;
+}
+
 void op_finish(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code == ERR_OK)
+    if (!op_failed(op, code, err))
         op_done(op);
-    else
-        op_fail_with(op, code, err);
 }
 
 void op_finish_query(struct pg_op *op, const struct session_answer *answer)

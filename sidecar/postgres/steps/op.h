@@ -81,6 +81,8 @@ void op_fail(struct pg_op *op, enum err_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* keeps the text of `err` */
 void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err);
+/* op_fail_with, unless `code` is ERR_OK. Returns whether the operation has failed. */
+bool op_failed(struct pg_op *op, enum err_code code, const struct err *err);
 op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
 op_answer_fn op_finish_query;
 op_after_fn op_finish_and_rescan; /* after a change of the data directory */

@@ -77,10 +77,8 @@ static bool is_past_fork(struct pg_op *op)
 static void after_next_file_found(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct parameters parameters = { .n = 0 };
-    if (code != ERR_OK) {
-        op_finish(op, code, err);
+    if (op_failed(op, code, err))
         return;
-    }
     *op_state(op, struct archiving) = *(struct archiving *)op->job;
     if (current_file(op)[0] == '\0') {
         /* This fails if none was found because archive_status cannot be read. */

@@ -112,9 +112,7 @@ static enum err_code keep_tablespaces(const struct pg_paths *paths, struct err *
 static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct err failure = clone_of(op)->failure;
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         try_next_method(op, &failure);
 }
 
@@ -253,9 +251,7 @@ static const char slot_is_free[] = "slot";
 
 static void after_tablespaces_recorded(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         run_base_backup(op);
 }
 

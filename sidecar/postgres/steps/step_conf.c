@@ -184,10 +184,8 @@ static void after_reload_verified(struct pg_op *op)
 
 static void after_signal(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK) {
-        op_fail_with(op, code, err);
+    if (op_failed(op, code, err))
         return;
-    }
     conf_set_reload_due(op->conf, false);
     pg_verify_reload(op, op->writes ? write_and_reload : NULL, after_reload_verified);
 }
@@ -195,9 +193,7 @@ static void after_signal(struct pg_op *op, enum err_code code, const struct err 
 bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     conf_written(op->conf, code == ERR_OK);
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    return code == ERR_OK;
+    return !op_failed(op, code, err);
 }
 
 static void after_write(struct pg_op *op, enum err_code code, const struct err *err)
@@ -278,10 +274,8 @@ static enum err_code write_files_unsynced(const struct pg_paths *paths, void *ar
 static void after_replay_checked(struct pg_op *op, const struct session_answer *answer)
 {
     struct conf_role role = *conf_role(op->conf);
-    if (answer->code != ERR_OK) {
-        op_fail_with(op, answer->code, answer->err);
+    if (op_failed(op, answer->code, answer->err))
         return;
-    }
     if (strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0) {
         op_done(op);
         return;

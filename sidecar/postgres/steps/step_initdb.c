@@ -126,12 +126,8 @@ static enum err_code complete_data_dir(const struct pg_paths *paths, void *arg, 
 
 static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK) {
-        op_fail_with(op, code, err);
-        return;
-    }
-    datadir_changed(op->scan);
-    op_done(op);
+    if (!op_failed(op, code, err))
+        op_finish_and_rescan(op, ERR_OK, NULL);
 }
 
 /* Without configured lines, password logins are allowed from any address, including for

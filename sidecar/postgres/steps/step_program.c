@@ -47,9 +47,7 @@ static bool store_programs(struct pg_op *op, const struct tool_result *result, i
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = programs_store_lookup(op->server, result, major, &err);
-    if (code != ERR_OK)
-        op_fail_with(op, code, &err);
-    return code == ERR_OK;
+    return !op_failed(op, code, &err);
 }
 
 static void after_programs_located(struct pg_op *op, const struct tool_result *result)

@@ -64,9 +64,7 @@ static void drop_files(void *arg)
 
 static void after_pgpass_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         pg_ensure_version(op, identify_leader);
 }
 

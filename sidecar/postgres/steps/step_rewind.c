@@ -109,9 +109,7 @@ static void after_cleanup(struct pg_op *op, enum err_code code, const struct err
 
 static void retry_rewind(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         write_files(op);
 }
 
@@ -266,9 +264,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 {
     struct recovery_job *job = op->job;
     conf_surveyed(op->conf, take(job->survey));
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         run_rewind(op);
 }
 
@@ -320,10 +316,8 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
     struct recovery_job *job = op->job;
     struct arguments arguments = { .n = 0 };
     conf_surveyed(op->conf, take(job->survey));
-    if (code != ERR_OK) {
-        op_fail_with(op, code, err);
+    if (op_failed(op, code, err))
         return;
-    }
     arguments_add(&arguments, "--single");
     arguments_add(&arguments, "-D%s", op->server->paths.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);

@@ -32,27 +32,21 @@ static void add_role(const struct pg_op *op, struct text *sql, const struct conf
 
 static void reload_hba(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, op_finish_query);
 }
 
 static void after_password_set(struct pg_op *op, const struct session_answer *answer)
 {
-    if (answer->code == ERR_OK)
+    if (!op_failed(op, answer->code, answer->err))
         op_work(op, bootstrap_trust_end, reload_hba);
-    else
-        op_fail_with(op, answer->code, answer->err);
 }
 
 /* Runs once connected, so that the verifiers use the server's SCRAM iteration count. */
 static void create_roles(struct pg_op *op, const struct session_answer *answer)
 {
-    if (answer->code != ERR_OK) {
-        op_fail_with(op, answer->code, answer->err);
+    if (op_failed(op, answer->code, answer->err))
         return;
-    }
     const struct config_postgresql *pg = &op->server->config->postgresql;
     bool trusted = op_state(op, struct role_creation)->trusted;
     auto_text struct text sql = text_new(1 << 14);
@@ -78,9 +72,7 @@ static enum err_code check_trust_line(const struct pg_paths *paths, void *arg, s
 static void connect_for_roles(struct pg_op *op, enum err_code code, const struct err *err)
 {
     op_state(op, struct role_creation)->trusted = *(bool *)op->job;
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         op_query(op, "SELECT 1", SESSION_ROW, 1, create_roles);
 }
 

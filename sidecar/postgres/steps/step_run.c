@@ -31,10 +31,8 @@ static void after_start(struct pg_op *op, enum err_code code, const struct err *
         op_run_after(op, RETRY_MS, send_start);
         return;
     }
-    if (code != ERR_OK) {
-        op_fail_with(op, code, err);
+    if (op_failed(op, code, err))
         return;
-    }
     conf_set_reload_due(op->conf, false);
     op_done(op);
 }
@@ -240,9 +238,7 @@ void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster)
 
 static void after_kill(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (code != ERR_OK)
-        op_fail_with(op, code, err);
-    else
+    if (!op_failed(op, code, err))
         wait_until_stopped(op);
 }
 

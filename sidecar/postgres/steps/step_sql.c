@@ -68,10 +68,8 @@ static void poll_recovery_state(struct pg_op *op)
 
 static void after_promotion_requested(struct pg_op *op, const struct session_answer *answer)
 {
-    if (answer->code != ERR_OK) {
-        op_fail_with(op, answer->code, answer->err);
+    if (op_failed(op, answer->code, answer->err))
         return;
-    }
     op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
 }
 
@@ -169,10 +167,8 @@ static void terminate_probe(struct pg_op *op)
 
 static void after_commit_wait_polled(struct pg_op *op, const struct session_answer *answer)
 {
-    if (answer->code != ERR_OK) {
-        op_fail_with(op, answer->code, answer->err);
+    if (op_failed(op, answer->code, answer->err))
         return;
-    }
     bool waits = strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0;
     bool no_sync_standby = strcmp(PQgetvalue(answer->result, 0, 1), "0") == 0;
     if (waits && no_sync_standby)
@@ -220,10 +216,8 @@ void pg_verify_commit_waits(struct pg_op *op)
 static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *answer)
 {
     lsn_t flush = LSN_NONE;
-    if (answer->code != ERR_OK) {
-        op_fail_with(op, answer->code, answer->err);
+    if (op_failed(op, answer->code, answer->err))
         return;
-    }
     if (!lsn_parse(PQgetvalue(answer->result, 0, 0), &flush)) {
         op_fail(op, ERR_PROTOCOL, "no flush position");
         return;
@@ -307,10 +301,8 @@ static void after_slots_recorded(void *arg, enum err_code code, const struct err
     const struct slot_change *change = op_state(op, struct slot_change);
     auto_text struct text sql = text_new(1 << 14);
     op->cleanup = NULL;
-    if (code != ERR_OK) {
-        op_fail_with(op, code, err);
+    if (op_failed(op, code, err))
         return;
-    }
     text_add(&sql, "SELECT 1;");
     for (size_t i = 0; i < change->plan.n_create; i++)
         add_create_slot_sql(&sql, change->plan.create[i]);

@@ -45,32 +45,22 @@ static void keep_connected(void *arg)
         session_close(admin);
         return;
     }
-    if (session_backend_pid(admin) != 0)
-        return;
-    const struct session_query query = {
-        .sql = "SELECT 1",
-        .deadline = mono_add(loop_now(steps->postgres->server.loop), ADMIN_CONNECT_MS),
-        .done = on_admin_connected,
-        .arg = steps,
-    };
-    session_query(admin, &query);
+    if (session_backend_pid(admin) == 0)
+        session_run(admin, "SELECT 1", ADMIN_CONNECT_MS, on_admin_connected, steps);
 }
 
 struct steps_postgres *steps_postgres_new(struct postgres *postgres)
 {
     struct steps_postgres *steps = mem_struct(struct steps_postgres);
     struct session_options options = {
-        .host = postgres->server.paths.local_host,
-        .port = &postgres->server.paths.port,
-        .config = &postgres->server.config,
         .application_name = "pgvigil_steps",
         .settings = "-c lock_timeout=5000",
     };
     steps->postgres = postgres;
-    steps->admin = session_new(postgres->server.loop, &options, NULL, NULL);
+    steps->admin = pg_server_session_with(&postgres->server, options);
     options.application_name = "pgvigil_probe";
     options.settings = "-c synchronous_commit=on";
-    steps->commit = session_new(postgres->server.loop, &options, NULL, NULL);
+    steps->commit = pg_server_session_with(&postgres->server, options);
     steps->keepalive = loop_timer(postgres->server.loop, keep_connected, steps);
     source_arm_with_slack(steps->keepalive, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
     return steps;

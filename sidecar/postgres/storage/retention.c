@@ -49,12 +49,8 @@ static void on_executed(void *arg, const struct session_answer *answer)
 
 static void execute(struct retention *retention, const char *sql)
 {
-    struct mono now = loop_now(retention->server->loop);
-    retention->next_change_at = mono_add(now, RETRY_MS);
-    session_query(retention->session, &(struct session_query){ .sql = sql,
-                                                               .deadline = mono_add(now, QUERY_MS),
-                                                               .done = on_executed,
-                                                               .arg = retention });
+    retention->next_change_at = mono_add(loop_now(retention->server->loop), RETRY_MS);
+    session_run(retention->session, sql, QUERY_MS, on_executed, retention);
 }
 
 /* Drops and recreates the slot, so that it stops retaining WAL; the checkpoint then frees the
