@@ -245,7 +245,7 @@ $(addprefix $(BUILD)/pgvigil-,sidecar controller backup pooler): $(BUILD)/pgvigi
 	$(call LINK)
 
 # Static, because it runs in PostgreSQL's image. Sanitizers need dynamic linking.
-$(BUILD)/pgvigil-restore: $(call objects,restore/main.c) $(call library,restore sidecar pgvigil)
+$(BUILD)/pgvigil-restore: $(call objects,restore/main.c) $(call library,restore pgvigil)
 	$(if $(V),,@echo '  LINK    $@')
 	$(Q)$(CC) $(if $(SANITIZE_LIBS),$(LINK_FLAGS),-static $(LDFLAGS)) -o $@ $^ $(filter -L% -ljansson,$(PACKAGE_LIBS)) -lm
 

@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "postgres/files.h"
 #include "restore/progress.h"
-#include "sidecar/postgres/conf/conf.h"
-#include "sidecar/postgres/conf/conf_saved.h"
-#include "sidecar/postgres/datadir/files.h"
 
 static enum err_code write_filtered(const char *data, const char *name, const char *conf,
                                     struct err *err)

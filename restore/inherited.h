@@ -3,7 +3,7 @@
  * source's archive, peers or machine must not reach the new cluster. */
 #include "base/err.h"
 #include "base/text.h"
-#include "sidecar/postgres/conf/conf_inherited.h"
+#include "postgres/inherited.h"
 
 /* Before recovery: cleans the data directory and takes postgresql.auto.conf out of it, which would
  * override the private server's configuration. */

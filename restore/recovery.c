@@ -7,10 +7,10 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "restore/inherited.h"
 #include "restore/progress.h"
 #include "restore/survey.h"
-#include "sidecar/postgres/datadir/files.h"
 
 enum err_code recovery_add_window(const struct recovery *recovery, const char *end, struct err *err)
 {

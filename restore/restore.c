@@ -5,13 +5,13 @@
 #include <sys/stat.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "cluster/restored.h"
 #include "restore/commands.h"
 #include "restore/history_file.h"
 #include "restore/inherited.h"
 #include "restore/progress.h"
 #include "restore/recovery.h"
-#include "sidecar/postgres/datadir/files.h"
 
 /* ---- preliminary checks ---------------------------------------------------------------------- */
 

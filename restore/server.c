@@ -7,10 +7,10 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/file.h"
+#include "postgres/controldata.h"
+#include "postgres/session_settings.h"
 #include "restore/progress.h"
-#include "sidecar/postgres/datadir/controldata.h"
-#include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/probe/session_settings.h"
 
 enum { SPARE_PREPARED = 100 }; /* the source may have raised its limit after the backup */
 

@@ -7,11 +7,11 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "restore/commands.h"
 #include "restore/progress.h"
 #include "restore/recovery.h"
 #include "restore/result.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 enum { SHOWN_LINES = 100 };

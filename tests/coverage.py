@@ -20,7 +20,8 @@ FLOORS = {"sidecar/core": 100, "sidecar/postgres/slots/rules": 100,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,
           "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 45, "sidecar/postgres/storage": 28, "ctl/doctor": 54}
 # Folders that share one floor.
-COUNTED_WITH = {"sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
+COUNTED_WITH = {"lib/postgres": "sidecar/postgres",
+                "sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
                 **{f"sidecar/{part}": "sidecar" for part in ("backup", "config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"
                    for part in ("conf", "datadir", "declared", "probe", "remote", "slots", "steps")}}

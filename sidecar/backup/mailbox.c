@@ -3,10 +3,10 @@
 #include <sys/stat.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "cluster/backup.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 enum { POLL_MS = 500, SLACK_MS = 700, REQUEST_POLL_MS = 50 };

@@ -6,11 +6,11 @@
 #include <sys/stat.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/url.h"
 #include "http/certificate.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 /* ---- the certificate ---- */

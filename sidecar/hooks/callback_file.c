@@ -7,7 +7,6 @@
 
 #include "base/clean.h"
 #include "base/file.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 #define CALLBACK_FILE "callbacks.json"

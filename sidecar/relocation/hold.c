@@ -5,13 +5,13 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "http/own_address.h"
 #include "sidecar/api/details.h"
 #include "sidecar/etcd_member/peer_status.h"
 #include "sidecar/guard_client/guard_client_identity.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/relocation/address_record.h"
 #include "sidecar/relocation/detach.h"
 #include "sidecar/relocation/former.h"

@@ -1,8 +1,8 @@
 #include "sidecar/relocation/json_file.h"
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/limits.h"
-#include "sidecar/postgres/datadir/files.h"
 
 json_t *json_file_read(const char *dir, const char *name)
 {

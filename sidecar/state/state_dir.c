@@ -12,11 +12,11 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/data_dir.h"
 #include "sidecar/guard_client/guard_client_identity.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/state/state_dir_fallback.h"
 #include "sidecar/state/state_owner.h"

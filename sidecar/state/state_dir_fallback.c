@@ -7,11 +7,11 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "settings/data_dir.h"
 #include "sidecar/guard_client/guard_client_identity.h"
-#include "sidecar/postgres/datadir/files.h"
 
 enum { CANDIDATES = 3 };
 

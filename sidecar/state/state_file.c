@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 /* One read or write for the thread pool. A running job outlives state_file_free. */

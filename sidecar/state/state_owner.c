@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "sidecar/guard_client/guard_client_identity.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 

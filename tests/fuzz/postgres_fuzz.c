@@ -7,7 +7,7 @@
 #include "cluster/history.h"
 #include "cluster/lsn.h"
 #include "cluster/timeline.h"
-#include "sidecar/postgres/datadir/controldata.h"
+#include "postgres/controldata.h"
 #include "json/json.h"
 
 enum { FUZZ_TIMELINE = 9 };

@@ -9,10 +9,10 @@
 #include "base/text.h"
 #include "base/url.h"
 #include "cluster/member.h"
+#include "postgres/session_settings.h"
 #include "settings/password.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/conf/conf_scan.h"
-#include "sidecar/postgres/probe/session_settings.h"
 #include "json/json.h"
 
 enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };

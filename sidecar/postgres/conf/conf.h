@@ -11,8 +11,6 @@
 #include "sidecar/postgres/conf/conf_state.h"
 #include "sidecar/postgres/datadir/paths.h"
 
-#define CONF_FILE_HEADER "# Written by pgvigil"
-
 /* The settings that depend on whether the server is a primary or a standby. */
 struct conf_role {
     bool standby;

@@ -3,9 +3,9 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_scan.h"
-#include "sidecar/postgres/datadir/files.h"
 
 static json_t *read_copy(const char *directory)
 {

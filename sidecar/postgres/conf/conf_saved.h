@@ -14,8 +14,6 @@
 #include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 
-#define CONF_SAVED_FILE "pgvigil.last-good.json"
-
 /* New object. If no saved copy is readable, it is built from the current configuration files. */
 json_t *conf_saved_read(const struct pg_paths *paths);
 enum err_code conf_saved_write(const struct pg_paths *paths, const char *json, struct err *err);

@@ -4,7 +4,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-enum { CONF_FILE_MAX = 1 << 24 }; /* bytes of a file that is read or generated */
+#include "postgres/files.h"
 
 enum conf_entry_kind {
     CONF_ENTRY_SETTING,

@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf.h"
 #include "sidecar/postgres/conf/conf_scan.h"
-#include "sidecar/postgres/datadir/files.h"
 
 /* Parses "name = 'value'" as conf.c writes it. As in PostgreSQL, a later line overrides an earlier
  * one. */

@@ -5,8 +5,8 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/mem.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 #define CHECKSUM "# checksum: "

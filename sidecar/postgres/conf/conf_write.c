@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/storage/reserved_timelines.h"
 

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/datadir/files.h"
+#include "base/file.h"
 
 static const char comment[] = " # pgvigil: until the password is set\n";
 

@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "settings/data_dir.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/populate.h"

@@ -5,9 +5,9 @@
 
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
+#include "postgres/controldata.h"
 #include "sidecar/core/view.h"
 #include "sidecar/postgres/conf/conf_state.h"
-#include "sidecar/postgres/datadir/controldata.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 struct datadir {

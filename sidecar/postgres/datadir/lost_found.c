@@ -3,8 +3,8 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/log.h"
-#include "sidecar/postgres/datadir/files.h"
 
 static const char *removal_marker_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {

@@ -4,8 +4,8 @@
 #include <strings.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/marker.h"
 
 static bool exists_in(const char *directory, const char *name)

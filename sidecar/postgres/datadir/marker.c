@@ -7,8 +7,8 @@
 #include <sys/stat.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
 /* The marker file's first line. Each further line is "<directory>/<prefix of the names to

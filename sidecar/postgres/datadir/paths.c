@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/text.h"
 #include "settings/data_dir.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 /* Finds the socket directory: the first entry of unix_socket_directories in the local configuration

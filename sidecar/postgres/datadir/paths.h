@@ -12,12 +12,11 @@
 
 #include "base/err.h"
 #include "base/limits.h"
+#include "postgres/files.h"
 #include "settings/config.h"
 
-/* The file in PGDATA with the last /config seen in etcd. Patroni also reads and writes it. */
-#define DATADIR_DYNAMIC "patroni.dynamic.json"
-
 #define STAGING_DIR_NAME "pgvigil.new"
+#define LOST_AND_FOUND "lost+found"
 
 struct pg_paths {
     char data[LIMIT_PATH]; /* PGDATA, without a trailing slash */

@@ -4,8 +4,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "settings/data_dir.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/lost_found.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/staging.h"

@@ -1,7 +1,7 @@
 #pragma once
 /* Scans the data directory while no postmaster is running, and once when the sidecar starts beside
  * a running one. */
-#include "sidecar/postgres/datadir/controldata.h"
+#include "postgres/controldata.h"
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/server.h"
 

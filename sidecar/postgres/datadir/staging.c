@@ -8,9 +8,9 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 

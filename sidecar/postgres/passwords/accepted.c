@@ -3,11 +3,11 @@
 #include <stdlib.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/password.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "json/json.h"
 
 enum { RETRY_MS = 10000 };

@@ -10,8 +10,8 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "postgres/session_settings.h"
 #include "sidecar/postgres/datadir/paths.h"
-#include "sidecar/postgres/probe/session_settings.h"
 
 /* The states are passed in this order, and a finished query returns to SESSION_IDLE. A failure in
  * any state leads to SESSION_CLOSED. */

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/datadir/files.h"
+#include "base/file.h"
 
 /* Offsets in PostgreSQL's ReplicationSlotOnDisk. The fields up to restart_lsn are the same in all
  * versions. */

@@ -5,10 +5,10 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/slots/rules/slot_owners.h"
 
 struct slots_job {

@@ -4,8 +4,8 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 
 enum { VOLUME_WAL, VOLUME_DATA, VOLUME_STATE, VOLUME_MAX };
 

@@ -4,9 +4,9 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/spool.h"
 

@@ -4,13 +4,13 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "postgres/inherited.h"
 #include "settings/methods.h"
-#include "sidecar/postgres/conf/conf_inherited.h"
 #include "sidecar/postgres/conf/conf_write.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/datadir/staging.h"

@@ -3,14 +3,14 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "postgres/session_settings.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/passwords/own_roles.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/passwords/role_password.h"
-#include "sidecar/postgres/probe/session_settings.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/script_error.h"
 #include "sidecar/postgres/steps/step_list.h"

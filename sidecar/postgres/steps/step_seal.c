@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/spool.h"

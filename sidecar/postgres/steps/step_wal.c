@@ -3,9 +3,9 @@
  * recovery does, and fails if they end before the given position. */
 #include <stdlib.h>
 
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/wal_files.h"

@@ -6,7 +6,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
-#include "sidecar/postgres/datadir/files.h"
+#include "base/file.h"
 
 enum { TRIES = 200, PAUSE_MS = 5 };
 

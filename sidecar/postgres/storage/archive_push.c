@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/mem.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/spool.h"
 
 enum { QUERY_MS = 65000 }; /* a little more than the session's statement_timeout */

@@ -10,9 +10,9 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "settings/data_dir.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/text.h"
 #include "cluster/archive.h"
-#include "sidecar/postgres/datadir/files.h"
 
 static const char reserved[] =
     "# Reserved by pgvigil: another server has archived this timeline.\n";

@@ -4,11 +4,11 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/list.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/option.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
 

@@ -5,8 +5,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
 static const char *kept_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)

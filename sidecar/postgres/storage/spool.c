@@ -9,7 +9,7 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
-#include "sidecar/postgres/datadir/files.h"
+#include "base/file.h"
 #include "sidecar/postgres/storage/tree.h"
 
 enum { SEGMENT_NAME_LEN = 24 };

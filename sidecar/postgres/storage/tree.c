@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/limits.h"
-#include "sidecar/postgres/datadir/files.h"
 
 const char *dir_next(DIR *dir)
 {

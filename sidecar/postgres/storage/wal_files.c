@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/tree.h"
 
 /* Returns the page address in the first page of a complete segment, and the LSN that the segment's

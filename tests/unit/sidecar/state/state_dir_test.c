@@ -1,4 +1,5 @@
 /* Which state directory each of two instances in one parent directory gets. */
+#include "base/file.h"
 #include "sidecar/state/state_dir.h"
 #include "tests/unit/support/suite.h"
 
@@ -10,7 +11,6 @@
 #include <unistd.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/datadir/files.h"
 
 static char root[64];
 

@@ -1,4 +1,5 @@
 /* What a member remembers of the store (S6), and options as Patroni's configuration writes them. */
+#include "base/file.h"
 #include "sidecar/state/state_file.h"
 
 #include <check.h>
@@ -8,7 +9,6 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/steps/options.h"
 #include "tests/unit/support/suite.h"
 

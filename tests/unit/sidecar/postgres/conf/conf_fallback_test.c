@@ -8,11 +8,11 @@
 #include "../../../support/loopback.h"
 #include "../../../support/pg_node.h"
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/context.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 
 #define PARAMETERS(list) "{\"postgresql\":{\"parameters\":{" list "}}}"

@@ -1,5 +1,6 @@
 /* hostaddr in primary_conninfo, with real PostgreSQL and a getaddrinfo that the test controls. Only the
  * sidecar's look-ups reach it, so the standby cannot stream without the address. */
+#include "base/file.h"
 #include "sidecar/postgres/conf/upstream_address.h"
 
 #include <arpa/inet.h>
@@ -13,7 +14,6 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/loopback.h"
 #include "tests/unit/support/pg_node.h"
 #include "tests/unit/support/suite.h"

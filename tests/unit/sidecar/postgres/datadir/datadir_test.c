@@ -1,4 +1,5 @@
 /* The data directory and <data>.new: what is ours, what is a person's, what a crash leaves. */
+#include "base/file.h"
 #include "sidecar/postgres/datadir/datadir.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 
@@ -11,7 +12,6 @@
 
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_write.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/scan.h"
 #include "sidecar/postgres/datadir/staging.h"
 #include "tests/unit/support/suite.h"

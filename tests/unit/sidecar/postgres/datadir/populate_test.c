@@ -1,5 +1,6 @@
 /* No state that filling or emptying the data directory can leave is taken for a database. Each test runs on
  * a plain directory and on a fixed one. */
+#include "base/file.h"
 #include "sidecar/postgres/datadir/populate.h"
 
 #include <fcntl.h>
@@ -13,7 +14,6 @@
 #include "base/clean.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/datadir.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"

@@ -1,3 +1,4 @@
+#include "base/file.h"
 #include "sidecar/postgres/slots/slot_files.h"
 
 #include <check.h>
@@ -6,7 +7,6 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 
 enum { AT_RESTART_LSN = 96, AT_PLUGIN = 129, AT_SYNCED = 193 };

@@ -1,4 +1,5 @@
 /* Member slots: made for members, dropped only when they are ours. */
+#include "base/file.h"
 #include "sidecar/postgres/slots/slots.h"
 
 #include <check.h>
@@ -12,7 +13,6 @@
 #include "base/clock.h"
 #include "base/list.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
 

@@ -1,4 +1,5 @@
 /* The steps against real PostgreSQL and real guards: two nodes, from nothing to a promotion. */
+#include "base/file.h"
 #include "sidecar/postgres/steps/steps_postgres.h"
 
 #include <check.h>
@@ -18,7 +19,6 @@
 #include "base/text.h"
 #include "sidecar/core/await.h"
 #include "sidecar/postgres/context.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/probe/session.h"
 #include "tests/unit/support/suite.h"
 

@@ -11,9 +11,9 @@
 #include "../../../support/loopback.h"
 #include "../../../support/pg_node.h"
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 
 enum { PATIENCE_MS = 15000 };

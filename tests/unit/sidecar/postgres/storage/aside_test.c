@@ -1,4 +1,5 @@
 /* Making way for a clone or pg_rewind loses no file. */
+#include "base/file.h"
 #include "sidecar/postgres/storage/aside.h"
 
 #include <glob.h>
@@ -9,7 +10,6 @@
 
 #include "base/clean.h"
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "tests/unit/support/suite.h"

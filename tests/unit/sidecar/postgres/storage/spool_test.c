@@ -1,11 +1,11 @@
 /* Which files of pg_wal are saved for later archiving. */
+#include "base/file.h"
 #include "sidecar/postgres/storage/spool.h"
 
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "tests/unit/support/suite.h"
 
 static const char history[] = "00000002.history";

@@ -1,4 +1,5 @@
 /* Pinning and trimming the WAL of a stopped server. */
+#include "base/file.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 
 #include <check.h>
@@ -8,7 +9,6 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "sidecar/postgres/datadir/files.h"
 #include "sidecar/postgres/storage/wal_files.h"
 #include "tests/unit/support/suite.h"
 

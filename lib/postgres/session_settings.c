@@ -1,4 +1,4 @@
-#include "sidecar/postgres/probe/session_settings.h"
+#include "postgres/session_settings.h"
 
 static const struct {
     const char *setting;

@@ -1,13 +1,12 @@
-#include "sidecar/postgres/conf/conf_inherited.h"
+#include "base/file.h"
+#include "base/limits.h"
+#include "postgres/files.h"
+#include "postgres/inherited.h"
 
 #include <string.h>
 #include <strings.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/conf/conf_saved.h"
-#include "sidecar/postgres/conf/conf_scan.h"
-#include "sidecar/postgres/datadir/files.h"
-#include "sidecar/postgres/datadir/paths.h"
 
 /* Prefixes of parameter names. */
 static const char *const source_specific[] = {

@@ -1,5 +1,5 @@
 /* Reading pg_controldata. */
-#include "sidecar/postgres/datadir/controldata.h"
+#include "postgres/controldata.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -1,4 +1,4 @@
-#include "sidecar/postgres/datadir/controldata.h"
+#include "postgres/controldata.h"
 
 #include <assert.h>
 #include <stdio.h>

@@ -1,0 +1,11 @@
+#pragma once
+/* The files in a data directory that both the sidecar and pgvigil-restore know. */
+
+/* The last /config seen in etcd. Patroni also reads and writes it. */
+#define DATADIR_DYNAMIC "patroni.dynamic.json"
+/* The last configuration that worked. */
+#define CONF_SAVED_FILE "pgvigil.last-good.json"
+/* The beginning of a configuration file that the sidecar has generated. */
+#define CONF_FILE_HEADER "# Written by pgvigil"
+
+enum { CONF_FILE_MAX = 1 << 24 }; /* bytes of a configuration file that is read or generated */
