@@ -6,7 +6,7 @@
 #include <sys/stat.h>
 
 #include "restore/child.h"
-#include "restore/commands.h"
+#include "restore/options.h"
 #include "restore/progress.h"
 #include "json/json.h"
 

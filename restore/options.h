@@ -30,3 +30,7 @@ extern const char options_usage[];
 /* `argv` begins with the subcommand. Errors: ERR_INVALID. */
 enum err_code options_parse(int argc, const char *const *argv, struct options *ret_options,
                             struct err *err);
+
+/* The subcommands. `err` must not be NULL. */
+enum err_code command_restore(const struct options *options, struct err *err);
+enum err_code command_verify(const struct options *options, struct err *err);

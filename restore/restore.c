@@ -7,9 +7,9 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "cluster/restored.h"
-#include "restore/commands.h"
 #include "restore/history_file.h"
 #include "restore/inherited.h"
+#include "restore/options.h"
 #include "restore/progress.h"
 #include "restore/recovery.h"
 

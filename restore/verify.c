@@ -8,7 +8,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
-#include "restore/commands.h"
+#include "restore/options.h"
 #include "restore/progress.h"
 #include "restore/recovery.h"
 #include "restore/result.h"

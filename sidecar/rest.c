@@ -1,6 +1,6 @@
 /* Connects the REST server to the components that supply its state and execute its requests. */
 #include "base/clock.h"
-#include "sidecar/api/accept_members.h"
+#include "sidecar/api/control_accept.h"
 #include "sidecar/api/control_failsafe.h"
 #include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"

@@ -6,8 +6,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "cluster/archive_json.h"
 #include "cluster/keys.h"
-#include "sidecar/act/archive_keys.h"
 #include "sidecar/act/failsafe_key.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/report/member_key.h"
@@ -116,6 +116,21 @@ static void decide_on_view(struct sidecar *sidecar)
 }
 
 /* --- publish --- */
+
+/* Carries the WAL archive's ledger and reports (cluster/archive.h) between etcd and the
+ * archiver. */
+static void archive_keys_exchange(struct archiver *archiver, const struct cluster *cluster,
+                                  const struct view *view, struct publish *publish)
+{
+    struct archive_keys keys = { .ledger =
+                                     ledger_from_json(cluster_value(cluster, ARCHIVE_LEDGER_KEY)) };
+    struct cluster_key key = { .name = "" };
+    while (keys.n_reports < LIMIT_MEMBERS &&
+           cluster_next(cluster, ARCHIVE_REPORT_PREFIX, key.name, &key))
+        keys.reports[keys.n_reports++] = archive_report_from_json(key.value);
+    archiver_update(archiver, view, &keys);
+    publish_archive(publish, archiver_ledger(archiver), archiver_report(archiver));
+}
 
 static void publish(struct sidecar *sidecar, const struct member *self)
 {

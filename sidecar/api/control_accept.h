@@ -4,9 +4,12 @@
  * members whose PostgreSQL the administrator knows to be down. */
 #include "http/http.h"
 #include "loop/loop.h"
+#include "settings/config.h"
 #include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
 #include "sidecar/core/accept.h"
+#include "sidecar/core/machine.h"
+#include "sidecar/observe/cluster.h"
 
 struct control_accept;
 
@@ -26,3 +29,11 @@ struct control_accept *control_accept_new(const struct control_accept_spec *spec
 /* Call it before freeing the server and the HTTP client. */
 struct control_accept *control_accept_free(struct control_accept *accept);
 void control_accept_install(struct control_accept *accept, struct api_control *control);
+
+/* Lists the members that POST /pgvigil/accept contacts: every other known
+ * data member.
+ *
+ * Fills an empty list from etcd, the state file and the configuration. `own_url` is this member's
+ * api_url. */
+void accept_members(const struct machine *machine, const struct cluster *cluster,
+                    const struct config *config, const char *own_url, struct known_members *list);

@@ -18,6 +18,10 @@
 #include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
 
+/* The Patroni version reported in the member key and the REST API. Clients require dotted integers
+ * and at least 4.0. */
+#define PATRONI_VERSION "4.1.4"
+
 /* An etcd key and its stored value. */
 struct api_key {
     const char *name; /* last path component: the member's name */

@@ -8,7 +8,7 @@
 #include "cluster/rest.h"
 #include "cluster/tls_json.h"
 #include "settings/parameters.h"
-#include "sidecar/api/patroni.h"
+#include "sidecar/api/state.h"
 #include "json/json.h"
 
 static void set_api_url(const struct config *config, char ret_url[LIMIT_URL])

@@ -182,7 +182,7 @@ enum sync_names_kind conf_sync_names_kind(const struct conf_role *role)
                                                                        : role->sync_names;
 }
 
-void conf_sync_names(const struct conf_role *role, char ret_value[LIMIT_SYNC_NAMES])
+static void conf_sync_names(const struct conf_role *role, char ret_value[LIMIT_SYNC_NAMES])
 {
     enum sync_names_kind kind = conf_sync_names_kind(role);
     ret_value[0] = '\0';

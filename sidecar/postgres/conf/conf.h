@@ -70,8 +70,6 @@ void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster
  * placeholder is kept so that a standby promoted in strict mode acknowledges no commit before it
  * has a synchronous standby. */
 enum sync_names_kind conf_sync_names_kind(const struct conf_role *role);
-/* Formats the value of synchronous_standby_names for the role. */
-void conf_sync_names(const struct conf_role *role, char ret_value[LIMIT_SYNC_NAMES]);
 
 struct conf_target {
     const struct config_login *login;

@@ -8,7 +8,6 @@
 #include "base/mem.h"
 #include "sidecar/core/password_rotation.h"
 #include "sidecar/postgres/passwords/accepted.h"
-#include "sidecar/postgres/passwords/own_roles.h"
 #include "sidecar/postgres/passwords/role_password.h"
 
 enum {

@@ -4,6 +4,7 @@
 #include <stdbool.h>
 
 #include "base/text.h"
+#include "settings/config.h"
 
 struct session;
 
@@ -22,3 +23,10 @@ enum password_match password_matches(const char *role, const char *password, con
  * Returns whether it did. The session must be connected. */
 bool role_password_add_sql(struct text *sql, const struct session *session, const char *role,
                            const char *password, const char *stored);
+
+/* The SQL that creates pgvigil's replication and rewind roles, with the privileges that Patroni
+ * gives them.
+ *
+ * Creates the role if it is missing, and gives it its attributes and privileges, but no password.
+ * Adds nothing for the superuser. Idempotent. */
+void own_role_add_sql(struct text *sql, const struct config_postgresql *pg, const char *role);

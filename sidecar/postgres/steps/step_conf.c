@@ -11,10 +11,10 @@
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_reject.h"
 #include "sidecar/postgres/conf/conf_watch.h"
+#include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/steps/step_verify.h"
-#include "sidecar/postgres/steps/write_lock.h"
 
 /* ---- writing ---- */
 

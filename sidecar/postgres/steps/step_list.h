@@ -29,10 +29,3 @@ void pg_remove_data(struct pg_op *op, bool *clear_orphans);
 void pg_base_backup(struct pg_op *op, bool *clear_orphans);
 /* Call before pg_slots, with the time of the view. */
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);
-
-/* Called repeatedly while the fast shutdown of a primary is awaited, to stop the processes that
- * delay it. */
-op_fn pg_expedite_stop;
-/* Called repeatedly during a fast shutdown. Ends the operation once the shutdown checkpoint is
- * complete, and tells `postmaster`. */
-void pg_watch_shutdown(struct pg_op *op, struct postmaster *postmaster);

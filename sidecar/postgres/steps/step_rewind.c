@@ -13,7 +13,6 @@
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
-#include "sidecar/postgres/steps/write_lock.h"
 #include "sidecar/postgres/storage/rewind_obstacles.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"

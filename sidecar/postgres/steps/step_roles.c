@@ -8,7 +8,6 @@
 #include "base/text.h"
 #include "postgres/session_settings.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
-#include "sidecar/postgres/passwords/own_roles.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/steps/options.h"

@@ -1,5 +1,4 @@
-/* Steps that start and stop the postmaster through the guard, which is its parent. */
-#include <signal.h>
+/* Steps that start the postmaster through the guard, which is its parent. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -8,15 +7,12 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
-#include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/step_conf.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/version.h"
 
-enum { POLL_MS = 10, INERT_POLL_MS = 4, RETRY_MS = 50 };
-
-/* ---- start ---- */
+enum { POLL_MS = 10, RETRY_MS = 50 };
 
 struct start {
     struct write_request request;
@@ -176,123 +172,4 @@ void pg_start_primary(struct pg_op *op)
         role.sync_names = SYNC_NAMES_LIST;
     conf_set_role(op->conf, &role);
     wait_for_scan(op);
-}
-
-/* ---- stop ---- */
-
-struct stop {
-    struct postmaster *postmaster;
-};
-
-static bool is_shut_down(struct pg_op *op)
-{
-    const struct postmaster *postmaster = op_state(op, struct stop)->postmaster;
-    return op->step.until_no_commits && postmaster_starts(postmaster)->shutdown_at != LSN_NONE;
-}
-
-/* G1: the server counts as stopped only when the guard reports it, or the shutdown checkpoint is
- * complete. */
-static void wait_until_stopped(struct pg_op *op)
-{
-    const struct guard_status *guard = op_guard(op);
-    if (guard->child == GUARD_CHILD_NONE || is_shut_down(op) ||
-        (op->step.until_no_commits && guard->exiting)) {
-        op_done(op);
-        return;
-    }
-    if (op->step.urgent)
-        pg_expedite_stop(op);
-    if (op->step.until_no_commits && op->step.kind == STEP_STOP_FAST)
-        pg_watch_shutdown(op, op_state(op, struct stop)->postmaster);
-    op_run_after(op, op->step.until_no_commits ? INERT_POLL_MS : POLL_MS, wait_until_stopped);
-}
-
-static void after_stop(struct pg_op *op, enum err_code code, const struct err *err)
-{
-    if (code != ERR_OK && op_guard(op)->child != GUARD_CHILD_NONE)
-        op_fail_with(op, code, err);
-    else
-        wait_until_stopped(op);
-}
-
-static bool finish_if_nothing_to_stop(struct pg_op *op)
-{
-    const struct guard_status *guard = op_guard(op);
-    if (!guard->connected)
-        op_fail(op, ERR_UNREACHABLE, "the guard is not connected");
-    else if (guard->child == GUARD_CHILD_NONE)
-        op_done(op);
-    else
-        return false;
-    return true;
-}
-
-void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster)
-{
-    op_state(op, struct stop)->postmaster = postmaster;
-    if (finish_if_nothing_to_stop(op))
-        return;
-    postmaster_note_stop_requested(postmaster);
-    op_signal(op, SIGINT, after_stop);
-}
-
-static void after_kill(struct pg_op *op, enum err_code code, const struct err *err)
-{
-    if (!op_failed(op, code, err))
-        wait_until_stopped(op);
-}
-
-/* The request is sent even if nothing seems to be running. The guard handles requests in order, so
- * its response also covers an earlier start request that is still unanswered (I1, G1). */
-void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster)
-{
-    op_state(op, struct stop)->postmaster = postmaster;
-    if (!op_guard(op)->connected) {
-        op_fail(op, ERR_UNREACHABLE, "the guard is not connected");
-        return;
-    }
-    if (is_shut_down(op)) { /* it exits by itself */
-        op_done(op);
-        return;
-    }
-    if (op_guard(op)->child != GUARD_CHILD_NONE)
-        postmaster_note_stop_requested(postmaster);
-    op_kill(op, after_kill);
-}
-
-struct unmanaged_stop {
-    struct unmanaged *unmanaged;
-};
-
-static void after_unmanaged_stop(struct pg_op *op, const struct tool_result *result)
-{
-    struct err err = { .code = ERR_OK };
-    if (tool_check_result(result, "stopping the server that was started by hand", &err) != ERR_OK) {
-        op_fail_with(op, err.code, &err);
-        return;
-    }
-    if (result->output[0] != '\0')
-        datadir_changed(op->scan);
-    unmanaged_set_running(op_state(op, struct unmanaged_stop)->unmanaged, false);
-    op_done(op);
-}
-
-void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged)
-{
-    const char *const args[] = { "-c", STOP_POSTMASTER, op->server->paths.data, NULL };
-    op_state(op, struct unmanaged_stop)->unmanaged = unmanaged;
-    if (op_guard(op)->child != GUARD_CHILD_NONE)
-        op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
-    else
-        op_tool(op, "/bin/sh", args, NULL, NULL, after_unmanaged_stop);
-}
-
-void pg_hand_over(struct pg_op *op)
-{
-    op_report_handed_over(op, op_finish);
-}
-
-void pg_suspend_fencing(struct pg_op *op)
-{
-    op_suspend_fencing(op, op_finish);
 }
