@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/pooler.h"
+#include "sidecar/postgres/upkeep.h"
 
 enum { QUERY_MS = 5000, RETRY_MS = 5000 };
 
@@ -35,18 +36,16 @@ static const char setup_sql[] =
     "ALTER ROLE " POOLER_ROLE " LOGIN PASSWORD ";
 
 struct pooler_role {
-    const struct pg_server *server;
-    struct session *session;
+    struct upkeep upkeep;
     char *password; /* being set or already set; NULL: this member has nothing to do */
     bool ready;
     bool warned;
-    struct mono retry_at;
 };
 
 static void finish_setup(struct pooler_role *role, const char *failure)
 {
     role->ready = failure == NULL;
-    role->retry_at = mono_add(loop_now(role->server->loop), RETRY_MS);
+    upkeep_due_in(&role->upkeep, RETRY_MS);
     if (role->ready)
         log_info("pooler: set up the role " POOLER_ROLE);
     else if (!role->warned)
@@ -54,8 +53,8 @@ static void finish_setup(struct pooler_role *role, const char *failure)
                  "log in through a pooler; retrying",
                  failure);
     role->warned = !role->ready;
-    session_close(role->session);
-    pg_server_changed(role->server);
+    session_close(role->upkeep.session);
+    pg_server_changed(role->upkeep.server);
 }
 
 static void on_setup_done(void *arg, const struct session_answer *answer)
@@ -70,7 +69,8 @@ static void on_connected(void *arg, const struct session_answer *answer)
         finish_setup(role, answer->err->text);
         return;
     }
-    auto_free char *verifier = session_scram_verifier(role->session, POOLER_ROLE, role->password);
+    auto_free char *verifier =
+        session_scram_verifier(role->upkeep.session, POOLER_ROLE, role->password);
     if (verifier == NULL) {
         finish_setup(role, "could not compute the SCRAM verifier");
         return;
@@ -78,22 +78,23 @@ static void on_connected(void *arg, const struct session_answer *answer)
     auto_free char *literal = session_quote_literal(verifier);
     auto_text struct text sql = text_new(LIMIT_FILE);
     text_addf(&sql, "%s%s", setup_sql, literal);
-    session_run(role->session, text_str(&sql), QUERY_MS, on_setup_done, role);
+    session_run(role->upkeep.session, text_str(&sql), QUERY_MS, on_setup_done, role);
 }
 
 void pooler_role_update(struct pooler_role *role, const struct view *view)
 {
-    bool leads = view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view) &&
-                 view->dcs.config_exists;
-    const char *wanted = leads ? role->server->config->pooler_password : NULL;
+    struct upkeep *upkeep = &role->upkeep;
+    (void)upkeep_assign(upkeep, pooler_role_duty(view));
+    const char *wanted = upkeep->duty == DUTY_LEAD ? upkeep->server->config->pooler_password : NULL;
     if (!text_equal(wanted, role->password)) {
-        session_close(role->session);
+        upkeep_cancel(upkeep);
+        upkeep->due = view->now;
         free(role->password);
-        *role = (struct pooler_role){ role->server, role->session, mem_strdup(wanted) };
+        *role = (struct pooler_role){ *upkeep, mem_strdup(wanted) };
     }
-    if (wanted != NULL && !role->ready && !session_busy(role->session) &&
-        !view_just_promoted(view) && !mono_before(view->now, role->retry_at))
-        session_run(role->session, "SELECT 1", QUERY_MS, on_connected, role);
+    if (wanted != NULL && !role->ready && !view_just_promoted(view) &&
+        upkeep_is_due(upkeep, view->now))
+        session_run(upkeep->session, "SELECT 1", QUERY_MS, on_connected, role);
 }
 
 bool pooler_role_ready(const struct pooler_role *role)
@@ -104,8 +105,8 @@ bool pooler_role_ready(const struct pooler_role *role)
 struct pooler_role *pooler_role_new(const struct pg_server *server)
 {
     struct pooler_role *role = mem_struct(struct pooler_role);
-    role->server = server;
-    role->session = pg_server_session(server, "-c statement_timeout=4000");
+    role->upkeep.server = server;
+    role->upkeep.session = pg_server_session(server, "-c statement_timeout=4000");
     return role;
 }
 
@@ -113,7 +114,7 @@ void pooler_role_free(struct pooler_role *role)
 {
     if (role == NULL)
         return;
-    session_free(role->session);
+    upkeep_done(&role->upkeep);
     free(role->password);
     free(role);
 }

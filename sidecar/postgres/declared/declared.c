@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "sidecar/postgres/declared/file.h"
 #include "sidecar/postgres/declared/pass.h"
+#include "sidecar/postgres/upkeep.h"
 
 enum {
     START_MS = 250, /* lets clients reconnect first after a promotion */
@@ -17,14 +18,11 @@ enum {
 };
 
 struct declared {
-    const struct pg_server *server;
-    bool active;
+    struct upkeep upkeep;
     bool finished;
     bool forced;       /* the next load reads the files even if they are unchanged */
     unsigned attempts; /* passes begun since the last success or change */
-    struct mono retry_at;
     struct source *timer;
-    struct source *work;
     struct declared_file *file; /* as last loaded */
     struct pass *pass;
     char revision[LIMIT_NAME]; /* of the last pass that ended */
@@ -37,7 +35,7 @@ struct load {
 
 static struct loop *loop_of(const struct declared *declared)
 {
-    return declared->server->loop;
+    return declared->upkeep.server->loop;
 }
 
 static int64_t retry_delay_ms(const struct declared *declared)
@@ -53,7 +51,7 @@ static void poll_later(struct declared *declared)
 static void retry_later(struct declared *declared)
 {
     int64_t delay_ms = retry_delay_ms(declared);
-    declared->retry_at = mono_add(loop_now(loop_of(declared)), delay_ms);
+    upkeep_due_in(&declared->upkeep, delay_ms);
     source_arm_in(declared->timer, delay_ms < POLL_MS ? delay_ms : POLL_MS);
 }
 
@@ -61,13 +59,13 @@ static void finish_pass(struct declared *declared, const char *revision)
 {
     declared->finished = true;
     (void)text_copy(declared->revision, sizeof(declared->revision), revision);
-    pg_server_changed(declared->server);
+    pg_server_changed(declared->upkeep.server);
 }
 
 static void on_pass_done(void *arg, size_t failures, const char *first)
 {
     struct declared *declared = arg;
-    struct alarms *alarms = declared->server->alarms;
+    struct alarms *alarms = declared->upkeep.server->alarms;
     if (failures == 0) {
         alarm_clear(alarms, ALARM_RECONCILE_FAILED);
         declared->attempts = 0;
@@ -88,7 +86,7 @@ static void report_unreadable(struct declared *declared)
     retry_later(declared);
     if (err->code == ERR_NOT_FOUND && declared->attempts < MISSING_ATTEMPTS)
         return;
-    alarm_raise(declared->server->alarms, ALARM_RECONCILE_FAILED,
+    alarm_raise(declared->upkeep.server->alarms, ALARM_RECONCILE_FAILED,
                 "cannot use pgvigil.roles_file: %s. Roles and databases stay as they are until the "
                 "file is corrected",
                 err->text);
@@ -102,13 +100,13 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
     declared_file_free(declared->file);
     declared->file = file;
     declared->attempts++;
-    declared->retry_at = MONO_NEVER;
+    declared->upkeep.due = MONO_NEVER;
     if (file->spec == NULL) {
         report_unreadable(declared);
         return;
     }
     declared->pass = pass_new(&(struct pass_spec){
-        .server = declared->server,
+        .server = declared->upkeep.server,
         .declared = file->spec,
         .bootstrap = file->bootstrap,
         .log_failures = declared->attempts == 1,
@@ -134,7 +132,7 @@ static void on_loaded(void *arg)
 {
     struct load *load = arg;
     struct declared *declared = load->declared;
-    declared->work = source_free(declared->work);
+    declared->upkeep.work = source_free(declared->upkeep.work);
     if (load->file->loaded)
         begin_pass(declared, take(load->file));
     else
@@ -145,44 +143,42 @@ static void on_loaded(void *arg)
 static void on_timer(void *arg)
 {
     struct declared *declared = arg;
-    const struct pg_server *server = declared->server;
+    const struct pg_server *server = declared->upkeep.server;
     bool due = declared->forced || declared->file == NULL ||
-               !mono_before(loop_now(loop_of(declared)), declared->retry_at);
+               upkeep_is_due(&declared->upkeep, loop_now(server->loop));
     declared->forced = false;
     struct load *load = mem_struct(struct load);
     load->declared = declared;
     load->file = declared_file_new(server->config, server->paths.post_bootstrap,
                                    due ? NULL : declared->file->stamps);
-    declared->work = loop_work(loop_of(declared), load_work, on_loaded, load_free, load);
+    declared->upkeep.work = loop_work(loop_of(declared), load_work, on_loaded, load_free, load);
 }
 
 static void deactivate(struct declared *declared)
 {
-    declared->active = false;
+    declared->upkeep.duty = DUTY_NONE;
     declared->finished = false;
     declared->revision[0] = '\0';
-    declared->work = source_free(declared->work);
+    upkeep_cancel(&declared->upkeep);
     declared->pass = pass_free(declared->pass);
     source_disarm(declared->timer);
-    alarm_clear(declared->server->alarms, ALARM_RECONCILE_FAILED);
+    alarm_clear(declared->upkeep.server->alarms, ALARM_RECONCILE_FAILED);
 }
 
 static bool is_configured(const struct declared *declared)
 {
-    return declared->server->config->roles_file != NULL;
+    return declared->upkeep.server->config->roles_file != NULL;
 }
 
 void declared_update(struct declared *declared, const struct view *view)
 {
-    bool wanted = is_configured(declared) && view_is_primary(view) && view->pg.state == PG_UP &&
-                  view_self_leads(view);
-    if (wanted == declared->active)
+    enum upkeep_duty duty = is_configured(declared) ? declared_duty(view) : DUTY_NONE;
+    if (!upkeep_assign(&declared->upkeep, duty))
         return;
-    if (!wanted) {
+    if (duty == DUTY_NONE) {
         deactivate(declared);
         return;
     }
-    declared->active = true;
     declared->forced = true;
     /* The delay keeps growing across restarts, in case a statement crashes the server. */
     source_arm_in(declared->timer, declared->attempts > 0 ? retry_delay_ms(declared) : START_MS);
@@ -206,15 +202,15 @@ void declared_fill_facts(const struct declared *declared, struct pg_facts *facts
 {
     (void)text_copy(facts->roles_revision, sizeof(facts->roles_revision), declared->revision);
     (void)text_copy(facts->roles_error, sizeof(facts->roles_error),
-                    declared->server->alarms->message[ALARM_RECONCILE_FAILED]);
+                    declared->upkeep.server->alarms->message[ALARM_RECONCILE_FAILED]);
     text_make_printable(facts->roles_error);
 }
 
 struct declared *declared_new(const struct pg_server *server)
 {
     struct declared *declared = mem_struct(struct declared);
-    declared->server = server;
-    declared->retry_at = MONO_NEVER;
+    declared->upkeep.server = server;
+    declared->upkeep.due = MONO_NEVER;
     declared->timer = loop_timer(loop_of(declared), on_timer, declared);
     return declared;
 }

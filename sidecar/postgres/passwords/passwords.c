@@ -9,6 +9,7 @@
 #include "sidecar/core/password_rotation.h"
 #include "sidecar/postgres/passwords/accepted.h"
 #include "sidecar/postgres/passwords/role_password.h"
+#include "sidecar/postgres/upkeep.h"
 
 enum {
     QUERY_MS = 5000,
@@ -30,14 +31,11 @@ struct role_state {
 };
 
 struct passwords {
-    const struct pg_server *server;
+    struct upkeep upkeep;
     struct pg_conf *conf;
-    struct session *session;
     struct accepted *accepted;
     struct role_state roles[ROLES];
-    bool leads;
     bool new_data;            /* this sidecar has initialized or restored the data */
-    struct mono due;          /* time of the next comparison; MONO_NEVER: none is needed */
     struct mono pending_from; /* when the configuration last changed */
     struct mono stalled_from; /* when the standby last streamed or switched passwords */
     unsigned failed_writes;   /* consecutive failures */
@@ -48,7 +46,7 @@ struct passwords {
  * login. */
 static const struct config_login *passwords_login(const struct passwords *passwords, size_t at)
 {
-    const struct config_postgresql *pg = &passwords->server->config->postgresql;
+    const struct config_postgresql *pg = &passwords->upkeep.server->config->postgresql;
     const struct config_login *const logins[ROLES] = { &pg->superuser, &pg->replication,
                                                        &pg->rewind };
     if (logins[at]->username == NULL || logins[at]->password == NULL)
@@ -69,9 +67,14 @@ static const char *passwords_previous(const struct passwords *passwords,
     return text_equal(accepted, login->password) ? NULL : accepted;
 }
 
+static bool leads(const struct passwords *passwords)
+{
+    return passwords->upkeep.duty == DUTY_LEAD;
+}
+
 static struct mono now_of(const struct passwords *passwords)
 {
-    return loop_now(passwords->server->loop);
+    return loop_now(passwords->upkeep.server->loop);
 }
 
 /* ---- the password used to connect to other members ---- */
@@ -80,7 +83,7 @@ static struct mono now_of(const struct passwords *passwords)
 static void fill_pgpass(const void *arg, struct conf_files *files)
 {
     const struct passwords *passwords = arg;
-    struct config_postgresql pg = passwords->server->config->postgresql;
+    struct config_postgresql pg = passwords->upkeep.server->config->postgresql;
     struct config_login *const logins[ROLES] = { &pg.superuser, &pg.replication, &pg.rewind };
     for (size_t at = 0; at < ROLES; at++) {
         const struct config_login *login = passwords_login(passwords, at);
@@ -91,7 +94,7 @@ static void fill_pgpass(const void *arg, struct conf_files *files)
             if (text_equal(logins[i]->username, login->username))
                 logins[i]->password = (char *)(uintptr_t)previous;
     }
-    conf_render_pgpass(&pg, passwords->server->settings->standby.active, files);
+    conf_render_pgpass(&pg, passwords->upkeep.server->settings->standby.active, files);
 }
 
 static bool mentions_role(const char *output, const struct config_login *login)
@@ -126,7 +129,7 @@ void passwords_tool_exited(struct passwords *passwords, const char *output)
 {
     /* libpq appends this text to SQLSTATE 28P01. A running standby switches in
      * switch_if_not_streaming() instead. */
-    if (passwords->server->state == PG_DOWN && output != NULL &&
+    if (passwords->upkeep.server->state == PG_DOWN && output != NULL &&
         strstr(output, "password retrieved from file") != NULL)
         switch_passwords(passwords, output);
 }
@@ -148,14 +151,14 @@ static void switch_if_not_streaming(struct passwords *passwords, const struct vi
 static void schedule_check(struct passwords *passwords, int64_t ms)
 {
     struct mono at = mono_add(now_of(passwords), ms);
-    if (mono_before(at, passwords->due))
-        passwords->due = at;
+    if (mono_before(at, passwords->upkeep.due))
+        passwords->upkeep.due = at;
 }
 
 /* One row per role, in order: its verifier, and whether it exists and can do its job. */
 static void add_read_sql(const struct passwords *passwords, struct text *sql)
 {
-    const struct config_postgresql *pg = &passwords->server->config->postgresql;
+    const struct config_postgresql *pg = &passwords->upkeep.server->config->postgresql;
     text_add(
         sql,
         "SELECT a.rolpassword, a.oid IS NOT NULL AND (NOT r.rewinds OR"
@@ -181,7 +184,7 @@ static bool is_in_effect(const struct passwords *passwords, const struct config_
     enum password_match match = password_matches(role, login->password, stored);
     /* If a standby cannot check a new verifier, it assumes that it belongs to the newly configured
      * password. */
-    if (match == PASSWORD_UNKNOWN && !passwords->leads && previous != NULL)
+    if (match == PASSWORD_UNKNOWN && !leads(passwords) && previous != NULL)
         return password_matches(role, previous, stored) != PASSWORD_SAME;
     return match == PASSWORD_SAME;
 }
@@ -200,17 +203,17 @@ static enum password_action decide_password_action(struct passwords *passwords, 
         accepted_put(passwords->accepted, role, login->password, NULL);
     const char *previous = passwords_previous(passwords, login);
     bool in_force = state->set || is_in_effect(passwords, login, stored);
-    if (in_force || !passwords->leads)
+    if (in_force || !leads(passwords))
         state->differs_since = (struct mono){ 0 };
     else if (state->differs_since.ms == 0)
         state->differs_since = now_of(passwords);
     return password_action(&(struct password_facts){
-        .leads = passwords->leads,
+        .leads = leads(passwords),
         .from_file = login->password_file != NULL,
         .in_force = in_force,
         .foreign = foreign,
         .changed = !text_equal(accepted_password(passwords->accepted, role), login->password),
-        .has_previous = passwords->leads && previous != NULL &&
+        .has_previous = leads(passwords) && previous != NULL &&
                         password_matches(role, previous, stored) == PASSWORD_SAME,
         .differs_ms =
             state->differs_since.ms == 0 ? 0 : mono_diff(now_of(passwords), state->differs_since),
@@ -262,10 +265,10 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
     const char *stored = PQgetvalue(rows, (int)at, 0);
     bool usable = PQgetvalue(rows, (int)at, 1)[0] == 't';
     bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PROPAGATION_MS;
-    if (passwords->leads && login->password_file != NULL) {
+    if (leads(passwords) && login->password_file != NULL) {
         schedule_check(passwords, RECHECK_MS);
         if (!usable && !passwords->roles[at].set)
-            own_role_add_sql(sql, &passwords->server->config->postgresql, login->username);
+            own_role_add_sql(sql, &passwords->upkeep.server->config->postgresql, login->username);
     }
     enum password_action action = decide_password_action(passwords, at, stored);
     switch (action) {
@@ -273,8 +276,8 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
         accept_password(passwords, at, stored);
         break;
     case PASSWORD_SET:
-        passwords->roles[at].set = role_password_add_sql(sql, passwords->session, login->username,
-                                                         login->password, stored);
+        passwords->roles[at].set = role_password_add_sql(sql, passwords->upkeep.session,
+                                                         login->username, login->password, stored);
         break;
     case PASSWORD_FOLLOW:
         if (passwords_previous(passwords, login) != NULL || login->password_file != NULL)
@@ -290,15 +293,15 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
 /* The next comparison shows whether an interrupted statement took effect. */
 static void restart_check(struct passwords *passwords, int64_t in_ms)
 {
-    session_close(passwords->session);
+    upkeep_cancel(&passwords->upkeep);
     for (size_t at = 0; at < ROLES; at++)
         passwords->roles[at].set = false;
-    passwords->due = mono_add(now_of(passwords), in_ms);
+    upkeep_due_in(&passwords->upkeep, in_ms);
 }
 
 static void report_failure(struct passwords *passwords, const struct session_answer *answer)
 {
-    if (passwords->leads && strcmp(passwords->last_error, answer->err->text) != 0)
+    if (leads(passwords) && strcmp(passwords->last_error, answer->err->text) != 0)
         log_warn(
             "passwords: could not check or set the passwords of pgvigil's roles: %s; will retry",
             answer->err->text);
@@ -311,7 +314,7 @@ static void count_failed_write(struct passwords *passwords, const char *cause)
 {
     if (++passwords->failed_writes >= 2)
         alarm_raise(
-            passwords->server->alarms, ALARM_PASSWORD_FAILED,
+            passwords->upkeep.server->alarms, ALARM_PASSWORD_FAILED,
             "could not set the passwords of pgvigil's roles: %s. They stay as they are; correct "
             "the cause, or restore the previous password. It is retried automatically",
             cause);
@@ -321,7 +324,7 @@ static void forget_failures(struct passwords *passwords)
 {
     passwords->last_error[0] = '\0';
     passwords->failed_writes = 0;
-    alarm_clear(passwords->server->alarms, ALARM_PASSWORD_FAILED);
+    alarm_clear(passwords->upkeep.server->alarms, ALARM_PASSWORD_FAILED);
 }
 
 /* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
@@ -333,7 +336,7 @@ static void handle_rows(struct passwords *passwords, const struct session_answer
         report_failure(passwords, answer);
         return;
     }
-    passwords->due = MONO_NEVER;
+    passwords->upkeep.due = MONO_NEVER;
     for (size_t at = 0; at < ROLES && (int)at < PQntuples(answer->result); at++)
         if (passwords_login(passwords, at) != NULL)
             handle_role(passwords, at, answer->result, &sql);
@@ -342,11 +345,11 @@ static void handle_rows(struct passwords *passwords, const struct session_answer
     } else if (sql.len > 0) {
         /* Same transaction, so it returns the verifiers that we set. */
         add_read_sql(passwords, &sql);
-        session_run(passwords->session, text_str(&sql), QUERY_MS, after_write, passwords);
+        session_run(passwords->upkeep.session, text_str(&sql), QUERY_MS, after_write, passwords);
     } else {
         forget_failures(passwords);
-        if (mono_diff(passwords->due, now_of(passwords)) > SOON_MS)
-            session_close(passwords->session);
+        if (mono_diff(passwords->upkeep.due, now_of(passwords)) > SOON_MS)
+            session_close(passwords->upkeep.session);
     }
 }
 
@@ -364,20 +367,16 @@ static void on_rows(void *arg, const struct session_answer *answer)
 
 void passwords_observe(struct passwords *passwords, const struct view *view)
 {
-    /* The bootstrap creates the roles itself. */
-    bool leads = view_is_primary(view) && view_self_leads(view) && view->dcs.config_exists &&
-                 view->dcs.initialize != 0;
     switch_if_not_streaming(passwords, view);
-    if (leads != passwords->leads || view->pg.state != PG_UP) {
-        passwords->leads = leads;
+    if (upkeep_assign(&passwords->upkeep, passwords_duty(view)) || view->pg.state != PG_UP) {
         forget_failures(passwords);
         restart_check(passwords, SOON_MS);
     }
-    if (session_busy(passwords->session) || mono_before(view->now, passwords->due))
+    if (!upkeep_is_due(&passwords->upkeep, view->now))
         return;
     auto_text struct text sql = text_new(SQL_MAX);
     add_read_sql(passwords, &sql);
-    session_run(passwords->session, text_str(&sql), QUERY_MS, on_rows, passwords);
+    session_run(passwords->upkeep.session, text_str(&sql), QUERY_MS, on_rows, passwords);
 }
 
 /* ---- setup and cleanup ---- */
@@ -412,11 +411,11 @@ void passwords_forget(struct passwords *passwords)
 struct passwords *passwords_new(const struct pg_server *server, struct pg_conf *conf)
 {
     struct passwords *passwords = mem_struct(struct passwords);
-    passwords->server = server;
+    passwords->upkeep = (struct upkeep){ .server = server, .duty = DUTY_FOLLOW };
     passwords->conf = conf;
     /* Its commits do not wait for a standby (session_settings.c), which may need the new password
      * to connect. */
-    passwords->session = pg_server_session(server, "-c statement_timeout=4000");
+    passwords->upkeep.session = pg_server_session(server, "-c statement_timeout=4000");
     passwords->accepted = accepted_new(server->loop, server->paths.state_dir);
     conf_set_pgpass(conf, fill_pgpass, passwords);
     return passwords;
@@ -426,7 +425,7 @@ struct passwords *passwords_free(struct passwords *passwords)
 {
     if (passwords == NULL)
         return NULL;
-    session_free(passwords->session);
+    upkeep_done(&passwords->upkeep);
     accepted_free(passwords->accepted);
     free(passwords);
     return NULL;

@@ -9,6 +9,7 @@
 #include "base/mem.h"
 #include "sidecar/postgres/slots/slot_fetch.h"
 #include "sidecar/postgres/slots/slot_sql.h"
+#include "sidecar/postgres/upkeep.h"
 
 enum {
     QUICK_MS = 3000,
@@ -48,8 +49,8 @@ struct task_states {
 };
 
 struct lane {
+    struct upkeep upkeep; /* always due: each slot has its own schedule */
     struct slot_runner *runner;
-    struct session *session;
     struct slot_tasks batch; /* the batch last started: tasks of one kind, in one database */
     bool backlog;            /* more tasks are due */
     struct mono used_at;
@@ -205,7 +206,7 @@ static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 {
     bool slow = lane == &lane->runner->logical && needs_decoding(first_task(lane));
     lane->used_at = now_of(lane->runner);
-    session_run(lane->session, sql, slow ? SLOW_MS + QUICK_MS : QUICK_MS, done, lane);
+    session_run(lane->upkeep.session, sql, slow ? SLOW_MS + QUICK_MS : QUICK_MS, done, lane);
 }
 
 /* A connection that stays in a slot's database would block DROP DATABASE. */
@@ -214,7 +215,7 @@ static void on_answered(void *arg, const struct session_answer *answer)
     struct lane *lane = arg;
     end_batch(lane, answer->code == ERR_OK ? NULL : answer->err->text);
     if (lane == &lane->runner->logical)
-        lane->session = session_free(lane->session);
+        lane->upkeep.session = session_free(lane->upkeep.session);
 }
 
 static void on_disconnected(void *arg, const struct session_answer *answer)
@@ -252,7 +253,7 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
         .settings = slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500",
     };
     if (task->slot.logical)
-        lane->session = pg_server_session_with(lane->runner->server, options);
+        lane->upkeep.session = pg_server_session_with(lane->runner->server, options);
     send_sql(lane, text_str(&sql),
              task->action == SLOT_ENABLE_FAILOVER ? on_disconnected : on_answered);
 }
@@ -266,7 +267,7 @@ static void on_sync_ended(void *arg, const struct session_answer *answer)
 
 void slot_runner_stop_sync(struct slot_runner *runner)
 {
-    if (!session_busy(runner->physical.session))
+    if (!session_busy(runner->physical.upkeep.session))
         send_sql(&runner->physical, slot_sql_stop_sync, on_sync_ended);
 }
 
@@ -444,13 +445,13 @@ static void drop_outdated_work(struct slot_runner *runner, const struct slot_inp
 {
     struct mono now = input->view->now;
     struct lane *lane = &runner->physical;
-    if (slot_role_of(input) != SLOT_ROLE_STANDBY || !input->facts->streaming)
+    if (slots_duty(input) != DUTY_FOLLOW || !input->facts->streaming)
         runner->fetch = slot_fetch_free(runner->fetch);
     if (mono_diff(now, runner->files_at) > FILES_MS || view_self_leads(input->view))
         runner->files.n = 0;
-    if (!session_busy(lane->session) && session_backend_pid(lane->session) != 0 &&
+    if (!session_busy(lane->upkeep.session) && session_backend_pid(lane->upkeep.session) != 0 &&
         mono_diff(now, lane->used_at) > IDLE_MS)
-        session_close(lane->session);
+        session_close(lane->upkeep.session);
 }
 
 void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
@@ -467,9 +468,10 @@ void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
     }
     bool staged = runner->files.n > 0;
     runner->collecting = staged && file_due && mono_diff(now, runner->files_at) < COLLECT_MS;
-    if (!session_busy(runner->physical.session) && !staged) /* a copy needs its free slot */
+    if (upkeep_is_due(&runner->physical.upkeep, now) && !staged) /* a copy needs its free slot */
         begin_batch(&runner->physical, input, tasks);
-    if (runner->logical.session == NULL && runner->fetch == NULL && (!staged || runner->collecting))
+    if (upkeep_is_due(&runner->logical.upkeep, now) && runner->fetch == NULL &&
+        (!staged || runner->collecting))
         begin_batch(&runner->logical, input, tasks);
     update_alarm_and_prune(runner, now);
 }
@@ -478,8 +480,8 @@ struct slot_runner *slot_runner_new(const struct pg_server *server)
 {
     struct slot_runner *runner = mem_struct(struct slot_runner);
     runner->server = server;
-    runner->physical.runner = runner->logical.runner = runner;
-    runner->physical.session = pg_server_session(server, "-c statement_timeout=2500");
+    runner->physical = runner->logical = (struct lane){ .upkeep.server = server, .runner = runner };
+    runner->physical.upkeep.session = pg_server_session(server, "-c statement_timeout=2500");
     return runner;
 }
 
@@ -488,8 +490,8 @@ struct slot_runner *slot_runner_free(struct slot_runner *runner)
     if (runner == NULL)
         return NULL;
     slot_fetch_free(runner->fetch);
-    session_free(runner->physical.session);
-    session_free(runner->logical.session);
+    upkeep_done(&runner->physical.upkeep);
+    upkeep_done(&runner->logical.upkeep);
     slot_files_done(&runner->files);
     free(runner->physical.batch.item);
     free(runner->logical.batch.item);

@@ -88,11 +88,11 @@ void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct statu
 static void track_slots(struct slot_upkeep *upkeep, const struct slot_input *input)
 {
     const struct slot_records records = { upkeep->members, upkeep->managed, &upkeep->seen };
-    enum slot_role role = slot_role_of(input);
+    enum upkeep_duty duty = slots_duty(input);
     slot_tracking_update(&records, input);
-    if (role != SLOT_ROLE_NONE)
+    if (duty != DUTY_NONE)
         slots_save(records.managed);
-    if (role == SLOT_ROLE_STANDBY)
+    if (duty == DUTY_FOLLOW)
         slots_save(records.members);
 }
 
@@ -146,7 +146,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     if (upkeep->parameters.sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_stop_sync(upkeep->runner);
-    if (slot_role_of(&input) == SLOT_ROLE_LEADER && settings->config != NULL)
+    if (slots_duty(&input) == DUTY_LEAD && settings->config != NULL)
         slot_rules_status(&input, &upkeep->published);
     else if (view_self_leads(view))
         status_copy(&upkeep->published, &upkeep->status); /* nothing is known to have changed */

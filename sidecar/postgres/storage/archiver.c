@@ -10,6 +10,7 @@
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/storage/archive_push.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/upkeep.h"
 
 enum {
     SCAN_MS = 500,
@@ -35,16 +36,15 @@ struct scan_job {
 };
 
 struct archiver {
-    const struct pg_server *server;
+    struct upkeep upkeep; /* a round is a scan; `push` has its own session */
     const struct scan_result *found;
     struct archive_push *push;
-    struct source *work;
     struct spool_scan scan;
-    struct mono scan_at, retry_at, progress_at;
+    struct mono retry_at, progress_at;
     uint64_t segment_size;
 
     struct archive_keys keys;
-    bool keys_known, follows, leads;
+    bool keys_known;
     /* Leads a standby cluster; the remote primary archives its WAL. */
     bool leads_standby_cluster;
     bool received_marked; /* wal_mark_received has run since this standby began to stream */
@@ -62,21 +62,31 @@ struct archiver {
     struct err disk_error;
 };
 
+static bool leads(const struct archiver *archiver)
+{
+    return archiver->upkeep.duty == DUTY_LEAD;
+}
+
+static bool follows(const struct archiver *archiver)
+{
+    return archiver->upkeep.duty == DUTY_FOLLOW;
+}
+
 static const struct probe_state *probe_of(const struct archiver *archiver)
 {
-    return probe_state(archiver->server->probe);
+    return probe_state(archiver->upkeep.server->probe);
 }
 
 static struct mono now_of(const struct archiver *archiver)
 {
-    return loop_now(archiver->server->loop);
+    return loop_now(archiver->upkeep.server->loop);
 }
 
 /* archive_ignore_before, as a file. Timeline 0 if it is not set. */
 static struct wal_file ignored_before(const struct archiver *archiver)
 {
     struct wal_file file = { .tli = 0 };
-    const char *name = archiver->server->settings->archive_ignore_before;
+    const char *name = archiver->upkeep.server->settings->archive_ignore_before;
     if (name != NULL)
         (void)wal_file_parse(name, archiver->segment_size, &file);
     return file;
@@ -88,10 +98,10 @@ static void update_gap_alarm(struct archiver *archiver)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
     char first[WAL_NAME_MAX];
-    if (!archiver->leads || ledger->n == 0)
+    if (!leads(archiver) || ledger->n == 0)
         archiver->inherited_failure = PUSH_DONE;
-    if (archiver->leads && ledger->untracked != 0) {
-        alarm_raise(archiver->server->alarms, ALARM_ARCHIVE_GAP,
+    if (leads(archiver) && ledger->untracked != 0) {
+        alarm_raise(archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP,
                     "too many primaries have left WAL unarchived to keep track of it, so "
                     "point-in-time recovery may stop on timeline %u or earlier. Repair archiving, "
                     "take a new base backup and run \"pgvigilctl edit-config -s "
@@ -100,13 +110,13 @@ static void update_gap_alarm(struct archiver *archiver)
         return;
     }
     if (archiver->inherited_failure == PUSH_DONE) {
-        alarm_clear(archiver->server->alarms, ALARM_ARCHIVE_GAP);
+        alarm_clear(archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP);
         return;
     }
     wal_file_name(ledger_next_pending(ledger, (struct wal_file){ 0 }), archiver->segment_size,
                   first);
     alarm_raise(
-        archiver->server->alarms, ALARM_ARCHIVE_GAP,
+        archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP,
         "%" PRIu64 " WAL files of a former primary, starting at %s, are not known to be in the "
         "archive; point-in-time recovery may stop there. %s, or take a new base backup and run "
         "\"pgvigilctl edit-config -s archive_ignore_before=%08X.history\"",
@@ -121,7 +131,7 @@ static void update_backlog_alarm(struct archiver *archiver)
 {
     const struct spool_scan *scan = &archiver->scan;
     const struct pg_facts *facts = &probe_of(archiver)->facts;
-    struct alarms *alarms = archiver->server->alarms;
+    struct alarms *alarms = archiver->upkeep.server->alarms;
     char spool[LIMIT_PATH];
     if (scan->spooled == 0)
         archiver->spool_fails = false;
@@ -139,8 +149,8 @@ static void update_backlog_alarm(struct archiver *archiver)
             alarms, ALARM_ARCHIVE_FAILING,
             "could not archive %u WAL files from this member's time as primary; they are kept in "
             "%s/%s and retried. Check archive_command and the server log",
-            scan->spooled, pg_paths_outside_data(&archiver->server->paths),
-            spool_name(&archiver->server->paths, spool));
+            scan->spooled, pg_paths_outside_data(&archiver->upkeep.server->paths),
+            spool_name(&archiver->upkeep.server->paths, spool));
     else
         alarm_clear(alarms, ALARM_ARCHIVE_FAILING);
 }
@@ -196,8 +206,8 @@ static void on_pushed(void *arg, enum push_result result)
         archiver->progress_at = now_of(archiver);
     else
         archiver->retry_at = mono_add(now_of(archiver), RETRY_MS);
-    archiver->scan_at = now_of(archiver);
-    pg_server_changed(archiver->server);
+    archiver->upkeep.due = now_of(archiver);
+    pg_server_changed(archiver->upkeep.server);
 }
 
 static bool former_primary_is_busy(const struct archiver *archiver)
@@ -213,8 +223,8 @@ static bool former_primary_is_busy(const struct archiver *archiver)
 static void push_next(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
-    bool inherits = archiver->leads && archiver->ledger.n > 0 && !former_primary_is_busy(archiver);
-    if (archiver->pushing || archiver->spooled_done || archiver->server->state != PG_UP ||
+    bool inherits = leads(archiver) && archiver->ledger.n > 0 && !former_primary_is_busy(archiver);
+    if (archiver->pushing || archiver->spooled_done || archiver->upkeep.server->state != PG_UP ||
         mono_before(now_of(archiver), archiver->retry_at) ||
         (!inherits && archiver->scan.spooled == 0))
         return;
@@ -222,7 +232,7 @@ static void push_next(struct archiver *archiver)
         memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
         log_info("archive: dropping %s, which lies past the fork", archiver->spooled);
         archiver->spooled_done = true;
-        archiver->scan_at = now_of(archiver);
+        archiver->upkeep.due = now_of(archiver);
         return;
     }
     archiver->pushing = true;
@@ -263,7 +273,7 @@ static void record_progress(struct archiver *archiver, const struct scan_job *jo
 {
     struct archive_ledger *ledger = &archiver->ledger;
     if (job->writing.tli == 0 || job->writing.tli != probe_of(archiver)->view.timeline.tli ||
-        !archiver->leads)
+        !leads(archiver))
         return;
     ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
     ledger->history_pending = job->scan.history_ready;
@@ -287,7 +297,7 @@ static void on_scanned(void *arg)
     auto_free struct scan_job *job = arg;
     struct archiver *archiver = job->archiver;
     uint64_t before = archiver->ledger.next + archiver->report.next;
-    archiver->work = source_free(archiver->work);
+    archiver->upkeep.work = source_free(archiver->upkeep.work);
     archiver->scan = job->scan;
     archiver->disk_error = job->err;
     if (job->scan.readable) {
@@ -296,10 +306,10 @@ static void on_scanned(void *arg)
     }
     push_next(archiver);
     if (job->save[0] != '\0' && job->err.code == ERR_OK)
-        archiver->scan_at = now_of(archiver);
+        archiver->upkeep.due = now_of(archiver);
     if (before != archiver->ledger.next + archiver->report.next ||
-        !mono_before(now_of(archiver), archiver->scan_at))
-        pg_server_changed(archiver->server);
+        !mono_before(now_of(archiver), archiver->upkeep.due))
+        pg_server_changed(archiver->upkeep.server);
 }
 
 static void start_scan(struct archiver *archiver, const struct view *view)
@@ -308,24 +318,25 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     bool idle = view->pg.state == PG_UP && mode == ARCHIVE_OFF;
     struct scan_job *job = mem_struct(struct scan_job);
     job->archiver = archiver;
-    job->paths = archiver->server->paths;
+    job->paths = archiver->upkeep.server->paths;
     job->query = (struct spool_query){ archiver->segment_size, archiver->written_to.tli };
     memcpy(job->query.after, archiver->spooled, WAL_NAME_MAX);
     if (archiver->spooled_done)
         memcpy(job->remove, archiver->spooled, WAL_NAME_MAX);
     archiver->spooled_done = false;
-    if (archiver->follows && mode == ARCHIVE_ON)
+    if (follows(archiver) && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
-    bool streams = archiver->follows && mode == ARCHIVE_ON && view->pg.streaming;
+    bool streams = follows(archiver) && mode == ARCHIVE_ON && view->pg.streaming;
     if (streams && !archiver->received_marked)
         job->received = view->pg.position / archiver->segment_size;
     archiver->received_marked = streams;
     controldata_redo_file(&archiver->found->control, job->redo);
-    if (archiver->leads && mode != ARCHIVE_OFF)
+    if (leads(archiver) && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
-    archiver->scan_at = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
-    archiver->work = loop_work(archiver->server->loop, run_scan, on_scanned, free, job);
+    archiver->upkeep.due = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
+    archiver->upkeep.work =
+        loop_work(archiver->upkeep.server->loop, run_scan, on_scanned, free, job);
 }
 
 /* ---- the cycle ---- */
@@ -345,7 +356,7 @@ static void record_demotion(struct archiver *archiver, const struct view *view)
     if (end.tli == archiver->written_to.tli && end.segment == archiver->written_to.segment)
         return;
     archiver->written_to = end;
-    archiver->scan_at = archiver->progress_at = view->now;
+    archiver->upkeep.due = archiver->progress_at = view->now;
 }
 
 static void update_leader_ledger(struct archiver *archiver, const struct view *view)
@@ -381,15 +392,13 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     if (!archiver->keys_known)
         return;
     archiver->keys = *keys;
-    archiver->leads = up && view_is_primary(view) && view_self_leads(view);
+    (void)upkeep_assign(&archiver->upkeep, archive_duty(view));
     archiver->leads_standby_cluster = remote_self_leads(view);
-    archiver->follows =
-        (up && view->pg.in_recovery && view_other_leads(view)) || archiver->leads_standby_cluster;
     if (archiver->leader_key == 0 || archiver->leader_key != view->dcs.leader_create_revision)
         archiver->ledger = keys->ledger;
     if (archiver->leads_standby_cluster)
         archiver->ledger = (struct archive_ledger){ .tli = 0 };
-    if (archiver->leads)
+    if (leads(archiver))
         update_leader_ledger(archiver, view);
     record_demotion(archiver, view);
     if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > PROGRESS_TIMEOUT_MS)
@@ -397,18 +406,18 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     update_gap_alarm(archiver);
     update_backlog_alarm(archiver);
     if (!up)
-        archiver->scan_at = mono_min(archiver->scan_at, mono_add(view->now, SCAN_MS));
+        archiver->upkeep.due = mono_min(archiver->upkeep.due, mono_add(view->now, SCAN_MS));
     if (view->pg.streaming && !archiver->received_marked &&
-        probe_of(archiver)->facts.archive_mode == ARCHIVE_ON && archiver->follows)
-        archiver->scan_at = view->now;
-    if (archiver->work == NULL && !mono_before(view->now, archiver->scan_at))
+        probe_of(archiver)->facts.archive_mode == ARCHIVE_ON && follows(archiver))
+        archiver->upkeep.due = view->now;
+    if (upkeep_is_due(&archiver->upkeep, view->now))
         start_scan(archiver, view);
 }
 
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
 {
     bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
-    return (archiver->leads || archiver->leads_standby_cluster) && in_use ? &archiver->ledger
+    return (leads(archiver) || archiver->leads_standby_cluster) && in_use ? &archiver->ledger
                                                                           : NULL;
 }
 
@@ -419,10 +428,10 @@ const struct archive_ledger *archiver_known_ledger(const struct archiver *archiv
 
 void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
 {
-    if (!archiver->leads || archiver->ledger.foreign == tli)
+    if (!leads(archiver) || archiver->ledger.foreign == tli)
         return;
     archiver->ledger.foreign = tli;
-    pg_server_changed(archiver->server);
+    pg_server_changed(archiver->upkeep.server);
 }
 
 const struct archive_report *archiver_report(const struct archiver *archiver)
@@ -433,7 +442,7 @@ const struct archive_report *archiver_report(const struct archiver *archiver)
 uint64_t archiver_backlog(const struct archiver *archiver)
 {
     return archiver->scan.ready + archiver->scan.spooled +
-           (archiver->leads ? ledger_count_pending(&archiver->ledger) : 0);
+           (leads(archiver) ? ledger_count_pending(&archiver->ledger) : 0);
 }
 
 uint64_t archiver_lag_s(const struct archiver *archiver)
@@ -445,15 +454,15 @@ uint64_t archiver_lag_s(const struct archiver *archiver)
 bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
-    bool needs = ledger->tli != 0 && (!archiver->leads || ledger->n > 0);
+    bool needs = ledger->tli != 0 && (!leads(archiver) || ledger->n > 0);
     *ret_lsn = needs ? ledger_oldest_needed(ledger) * archiver->segment_size : LSN_NONE;
-    return archiver->keys_known && (archiver->leads || archiver->follows);
+    return archiver->keys_known && archiver->upkeep.duty != DUTY_NONE;
 }
 
 struct archiver *archiver_new(const struct pg_server *server, const struct scan_result *found)
 {
     struct archiver *archiver = mem_struct(struct archiver);
-    archiver->server = server;
+    archiver->upkeep.server = server;
     archiver->found = found;
     archiver->push = archive_push_new(server, on_pushed, archiver);
     return archiver;
@@ -462,6 +471,6 @@ struct archiver *archiver_new(const struct pg_server *server, const struct scan_
 void archiver_free(struct archiver *archiver)
 {
     archive_push_free(archiver->push);
-    source_free(archiver->work);
+    upkeep_done(&archiver->upkeep);
     free(archiver);
 }

@@ -11,19 +11,19 @@
 #include "settings/option.h"
 #include "sidecar/postgres/storage/aside.h"
 #include "sidecar/postgres/storage/tree.h"
+#include "sidecar/postgres/upkeep.h"
 
 enum { IDLE_MS = 1000, SLACK_MS = 1000, URGENT_MS = 100, QUERY_MS = 300000, RETRY_MS = 2000 };
 static const uint64_t low_space_bytes = UINT64_C(4)
                                         << 30; /* WAL can fill this much between two idle checks */
 
 struct retention {
-    const struct pg_server *server;
+    struct upkeep
+        upkeep; /* `due` applies to changes of the archive slot; `timer` to measurements */
     const struct pg_conf *conf;
     const struct slots *members;
     const struct archiver *archiver;
-    struct session *session;
-    struct source *timer, *work;
-    struct mono next_change_at; /* earliest time for the next change of the archive slot */
+    struct source *timer;
     struct storage_usage usage;
     struct slot_usage *slots; /* storage for usage.slots */
     size_t slots_capacity;
@@ -41,16 +41,16 @@ static void on_executed(void *arg, const struct session_answer *answer)
     struct retention *retention = arg;
     if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57P")) {
         log_warn("could not change a replication slot: %s", answer->err->text);
-        retention->next_change_at = mono_add(loop_now(retention->server->loop), 10 * RETRY_MS);
+        upkeep_due_in(&retention->upkeep, 10 * RETRY_MS);
     }
-    session_close(retention->session);
-    probe_run_now(retention->server->probe);
+    session_close(retention->upkeep.session);
+    probe_run_now(retention->upkeep.server->probe);
 }
 
 static void execute(struct retention *retention, const char *sql)
 {
-    retention->next_change_at = mono_add(loop_now(retention->server->loop), RETRY_MS);
-    session_run(retention->session, sql, QUERY_MS, on_executed, retention);
+    upkeep_due_in(&retention->upkeep, RETRY_MS);
+    session_run(retention->upkeep.session, sql, QUERY_MS, on_executed, retention);
 }
 
 /* Drops and recreates the slot, so that it stops retaining WAL; the checkpoint then frees the
@@ -77,19 +77,22 @@ static void release_slot(struct retention *retention, const struct slot_usage *s
 static void maintain_archive_slot(struct retention *retention, const struct pg_facts *facts)
 {
     const struct pg_slot_fact *slot = slots_find(facts, ARCHIVE_SLOT);
+    struct archive_slot_facts found = { .exists = slot != NULL,
+                                        .restart_lsn = slot != NULL ? slot->restart_lsn : LSN_NONE,
+                                        .in_recovery = facts->in_recovery,
+                                        .replayed = facts->replayed };
     auto_text struct text sql = text_new(256);
     char position[LSN_TEXT_MAX];
-    lsn_t needed;
-    if (!archiver_oldest_needed_lsn(retention->archiver, &needed))
+    if (!archiver_oldest_needed_lsn(retention->archiver, &found.needed))
         return;
-    if (slot != NULL && (needed == LSN_NONE || slot->restart_lsn == LSN_NONE))
+    enum archive_slot_action action = archive_slot_action(&found);
+    if (action == ARCHIVE_SLOT_DROP)
         text_add(&sql, "SELECT pg_drop_replication_slot('" ARCHIVE_SLOT "')");
-    else if (slot == NULL && needed != LSN_NONE && facts->in_recovery)
+    else if (action == ARCHIVE_SLOT_CREATE)
         text_add(&sql, "SELECT pg_create_physical_replication_slot('" ARCHIVE_SLOT "', true)");
-    else if (slot != NULL && slot->restart_lsn < needed &&
-             (!facts->in_recovery || slot->restart_lsn < facts->replayed))
+    else if (action == ARCHIVE_SLOT_ADVANCE)
         text_addf(&sql, "SELECT pg_replication_slot_advance('" ARCHIVE_SLOT "', '%s')",
-                  lsn_format(needed, position));
+                  lsn_format(found.needed, position));
     if (sql.len > 0)
         execute(retention, text_str(&sql));
 }
@@ -118,7 +121,7 @@ static void check_slot(struct retention *retention, const struct slot_usage *slo
     enum slot_pressure pressure = space_slot_pressure(wal, slot->retained, *keep_size);
     if (pressure != SLOT_FINE)
         alarm_raise(
-            retention->server->alarms, ALARM_SLOT_RETENTION,
+            retention->upkeep.server->alarms, ALARM_SLOT_RETENTION,
             "replication slot %s retains %" PRIu64 " MB of WAL, and %" PRIu64 " MB are free. %s",
             slot->name, slot->retained >> 20, wal.free >> 20,
             !ours
@@ -126,7 +129,7 @@ static void check_slot(struct retention *retention, const struct slot_usage *slo
             : strcmp(slot->name, ARCHIVE_SLOT) == 0
                 ? "It will be released before the volume fills; repair WAL archiving"
                 : "It will be released before the volume fills; start its member to avoid a new clone");
-    if (pressure == SLOT_RELEASE && ours && !session_busy(retention->session))
+    if (pressure == SLOT_RELEASE && ours && !session_busy(retention->upkeep.session))
         release_slot(retention, slot);
 }
 
@@ -157,7 +160,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
 static void check_space(struct retention *retention)
 {
     const struct storage_usage *usage = &retention->usage;
-    struct alarms *alarms = retention->server->alarms;
+    struct alarms *alarms = retention->upkeep.server->alarms;
     bool was_low = alarm_active(alarms, ALARM_DISK_LOW);
     bool data_low = space_is_low(usage->data, was_low);
     struct volume volume = data_low ? usage->data : usage->wal;
@@ -166,8 +169,8 @@ static void check_space(struct retention *retention)
                     "the volume of %s%s has %" PRIu64 " of %" PRIu64
                     " MB free, and PostgreSQL stops when it is full. "
                     "Enlarge it or free space%s; never delete files in pg_wal",
-                    retention->server->paths.data, data_low ? "" : "/pg_wal", volume.free >> 20,
-                    volume.size >> 20,
+                    retention->upkeep.server->paths.data, data_low ? "" : "/pg_wal",
+                    volume.free >> 20, volume.size >> 20,
                     usage->set_aside > 0 ? " (old data directories are kept as *" ASIDE_INFIX "*)"
                                          : "");
     else
@@ -187,10 +190,10 @@ static void on_measured(void *arg)
 {
     auto_free struct measure_job *job = arg;
     struct retention *retention = job->retention;
-    const struct pg_server *server = retention->server;
+    const struct pg_server *server = retention->upkeep.server;
     const struct pg_facts *facts = &probe_state(server->probe)->facts;
     bool up = server->state == PG_UP;
-    retention->work = source_free(retention->work);
+    retention->upkeep.work = source_free(retention->upkeep.work);
     retention->usage =
         (struct storage_usage){ .data = job->data, .wal = job->wal, .set_aside = job->set_aside };
     check_space(retention);
@@ -204,8 +207,7 @@ static void on_measured(void *arg)
     } else {
         source_arm_with_slack(retention->timer, IDLE_MS, SLACK_MS);
     }
-    if (up && !session_busy(retention->session) &&
-        !mono_before(loop_now(server->loop), retention->next_change_at))
+    if (up && upkeep_is_due(&retention->upkeep, loop_now(server->loop)))
         maintain_archive_slot(retention, facts);
 }
 
@@ -214,19 +216,20 @@ static void on_timer(void *arg)
     struct retention *retention = arg;
     struct measure_job *job = mem_struct(struct measure_job);
     job->retention = retention;
-    job->paths = retention->server->paths;
-    retention->work = loop_work(retention->server->loop, measure_volumes, on_measured, free, job);
+    job->paths = retention->upkeep.server->paths;
+    retention->upkeep.work =
+        loop_work(retention->upkeep.server->loop, measure_volumes, on_measured, free, job);
 }
 
 struct retention *retention_new(const struct pg_server *server, const struct pg_conf *conf,
                                 const struct slots *members, const struct archiver *archiver)
 {
     struct retention *retention = mem_struct(struct retention);
-    retention->server = server;
+    retention->upkeep.server = server;
     retention->conf = conf;
     retention->members = members;
     retention->archiver = archiver;
-    retention->session = pg_server_session(server, NULL);
+    retention->upkeep.session = pg_server_session(server, NULL);
     retention->timer = loop_timer(server->loop, on_timer, retention);
     if (server->paths_valid)
         source_arm_in(retention->timer, 0);
@@ -235,9 +238,8 @@ struct retention *retention_new(const struct pg_server *server, const struct pg_
 
 void retention_free(struct retention *retention)
 {
-    session_free(retention->session);
+    upkeep_done(&retention->upkeep);
     source_free(retention->timer);
-    source_free(retention->work);
     free(retention->slots);
     free(retention);
 }

@@ -10,14 +10,14 @@ enum { SLOT_SYNC_MIN_VERSION = 170000 };
 
 /* ---- facts ---- */
 
-enum slot_role slot_role_of(const struct slot_input *input)
+enum upkeep_duty slots_duty(const struct slot_input *input)
 {
     const struct view *view = input->view;
     if (view->pg.state != PG_UP || !input->queryable)
-        return SLOT_ROLE_NONE;
+        return DUTY_NONE;
     if (!view_self_leads(view))
-        return view->pg.in_recovery ? SLOT_ROLE_STANDBY : SLOT_ROLE_NONE;
-    return view->pg.in_recovery == input->standby_cluster ? SLOT_ROLE_LEADER : SLOT_ROLE_NONE;
+        return view->pg.in_recovery ? DUTY_FOLLOW : DUTY_NONE;
+    return view->pg.in_recovery == input->standby_cluster ? DUTY_LEAD : DUTY_NONE;
 }
 
 static bool applies_to_cluster(const struct slot_input *input, const struct slot_spec *spec)
@@ -408,12 +408,12 @@ static void plan_undeclared(struct planning *planning, const struct pg_slot_fact
 
 void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks)
 {
-    enum slot_role role = slot_role_of(input);
-    struct planning planning = { input, input->view, role == SLOT_ROLE_LEADER, tasks };
+    enum upkeep_duty duty = slots_duty(input);
+    struct planning planning = { input, input->view, duty == DUTY_LEAD, tasks };
     struct slot_member member;
     tasks->n = 0;
     bool no_cluster_state = !input->view->dcs.loaded && input->view->dcs.n_peers == 0;
-    if (role == SLOT_ROLE_NONE || no_cluster_state || view_just_promoted(input->view))
+    if (duty == DUTY_NONE || no_cluster_state || view_just_promoted(input->view))
         return;
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)

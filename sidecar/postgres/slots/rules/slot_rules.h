@@ -4,6 +4,7 @@
  * (slots.h). */
 #include "cluster/status.h"
 #include "settings/slots.h"
+#include "sidecar/core/upkeep.h"
 #include "sidecar/postgres/slots/slots.h"
 
 struct slot_input {
@@ -53,12 +54,7 @@ struct slot_tasks {
     struct slot_task *item;
 };
 
-enum slot_role {
-    SLOT_ROLE_NONE, /* not running, or between two roles */
-    SLOT_ROLE_LEADER,
-    SLOT_ROLE_STANDBY,
-};
-enum slot_role slot_role_of(const struct slot_input *input);
+enum upkeep_duty slots_duty(const struct slot_input *input);
 
 /* Replaces the content of `tasks`. */
 void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks);

@@ -4,7 +4,7 @@
 
 static bool is_newly_seen(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
-    return slot_role_of(input) == SLOT_ROLE_LEADER &&
+    return slots_duty(input) == DUTY_LEAD &&
            status_slot_position(input->seen, slot->name) == LSN_NONE;
 }
 
@@ -56,17 +56,17 @@ static void prune_seen(const struct slot_records *records, const struct slot_inp
 
 void slot_tracking_update(const struct slot_records *records, const struct slot_input *input)
 {
-    enum slot_role role = slot_role_of(input);
+    enum upkeep_duty duty = slots_duty(input);
     if (input->view->pg.in_recovery)
         records->seen->n_slots = 0;
-    if (role == SLOT_ROLE_NONE)
+    if (duty == DUTY_NONE)
         return;
     for (size_t i = 0; i < input->facts->n_slots; i++)
         track_slot(records, input, &input->facts->slots[i]);
     pin_member_slots(records, input);
     prune_seen(records, input);
     slots_forget_absent(records->managed, input->facts);
-    if (role == SLOT_ROLE_STANDBY) {
+    if (duty == DUTY_FOLLOW) {
         slots_add_retained(records->members, input->view, input->status);
         slots_manage_by_member_name(records->members, input->facts);
     }

@@ -1,0 +1,50 @@
+#include "sidecar/core/upkeep.h"
+
+#include "sidecar/core/remote.h"
+
+static bool leads_as_primary(const struct view *view)
+{
+    return view_is_primary(view) && view_self_leads(view);
+}
+
+/* The leader of a standby cluster follows: the remote primary archives its WAL. */
+enum upkeep_duty archive_duty(const struct view *view)
+{
+    if (view->pg.state != PG_UP)
+        return DUTY_NONE;
+    if (leads_as_primary(view))
+        return DUTY_LEAD;
+    bool follows = (view->pg.in_recovery && view_other_leads(view)) || remote_self_leads(view);
+    return follows ? DUTY_FOLLOW : DUTY_NONE;
+}
+
+/* The bootstrap creates the roles itself. */
+enum upkeep_duty passwords_duty(const struct view *view)
+{
+    bool initialized = view->dcs.config_exists && view->dcs.initialize != 0;
+    return initialized && leads_as_primary(view) ? DUTY_LEAD : DUTY_FOLLOW;
+}
+
+/* Also during the bootstrap, because post_bootstrap may use the declared roles. */
+enum upkeep_duty declared_duty(const struct view *view)
+{
+    return view->pg.state == PG_UP && leads_as_primary(view) ? DUTY_LEAD : DUTY_NONE;
+}
+
+enum upkeep_duty pooler_role_duty(const struct view *view)
+{
+    bool writable = view->pg.state == PG_UP && !view->pg.in_recovery;
+    return writable && view_self_leads(view) && view->dcs.config_exists ? DUTY_LEAD : DUTY_NONE;
+}
+
+enum archive_slot_action archive_slot_action(const struct archive_slot_facts *facts)
+{
+    if (!facts->exists)
+        return facts->needed != LSN_NONE && facts->in_recovery ? ARCHIVE_SLOT_CREATE
+                                                               : ARCHIVE_SLOT_KEEP;
+    if (facts->needed == LSN_NONE || facts->restart_lsn == LSN_NONE)
+        return ARCHIVE_SLOT_DROP;
+    bool can_move = !facts->in_recovery || facts->restart_lsn < facts->replayed;
+    return facts->restart_lsn < facts->needed && can_move ? ARCHIVE_SLOT_ADVANCE
+                                                          : ARCHIVE_SLOT_KEEP;
+}

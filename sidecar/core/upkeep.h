@@ -1,0 +1,33 @@
+#pragma once
+/* Decisions of the background upkeep (postgres/upkeep.h): which member does a task. The slots'
+ * duty and the decisions about what to do are listed in docs/architecture.md. */
+#include "sidecar/core/view.h"
+
+enum upkeep_duty {
+    DUTY_NONE,   /* not running, or between two roles */
+    DUTY_FOLLOW, /* the part of a member that does not lead */
+    DUTY_LEAD,   /* the part that one member does for the cluster */
+};
+
+enum upkeep_duty archive_duty(const struct view *view);
+enum upkeep_duty passwords_duty(const struct view *view);
+enum upkeep_duty declared_duty(const struct view *view);
+enum upkeep_duty pooler_role_duty(const struct view *view);
+
+/* The slot that retains the WAL which this member may have to archive for another primary. */
+struct archive_slot_facts {
+    lsn_t needed; /* the oldest such WAL; LSN_NONE: none */
+    bool exists;
+    lsn_t restart_lsn;
+    bool in_recovery;
+    lsn_t replayed;
+};
+
+enum archive_slot_action {
+    ARCHIVE_SLOT_KEEP,
+    ARCHIVE_SLOT_CREATE,
+    ARCHIVE_SLOT_ADVANCE,
+    ARCHIVE_SLOT_DROP,
+};
+
+enum archive_slot_action archive_slot_action(const struct archive_slot_facts *facts);
