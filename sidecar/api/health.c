@@ -159,7 +159,7 @@ static bool exceeds_lag_limit(const struct api_state *state, const struct reques
 
 static const char *replication_state(const struct api_state *state)
 {
-    if (state->view != NULL && state->view->pg.streaming)
+    if (state->view != NULL && state->view->pg.standby.streaming)
         return "streaming";
     return state->postgres.archive_recovery ? "in archive recovery" : "";
 }

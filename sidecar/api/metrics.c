@@ -82,7 +82,7 @@ static void add_roles(struct metrics *to, const struct api_state *state)
 static void add_server(struct metrics *to, const struct api_state *state)
 {
     const struct api_postgres *pg = current_postgres_facts(state);
-    bool streaming = state->view != NULL && state->view->pg.streaming;
+    bool streaming = state->view != NULL && state->view->pg.standby.streaming;
     if (pg->server_version != 0) {
         add_gauge(to, "patroni_postgres_streaming",
                   "Value is 1 if Postgres is streaming, 0 otherwise.", streaming);
@@ -242,7 +242,7 @@ static void add_pgvigil(struct metrics *to, const struct api_state *state, struc
     add_gauge(to, "pgvigil_guard_connected", "Value is 1 if the guard is connected, 0 otherwise.",
               view != NULL && view->guard.connected);
     add_gauge(to, "pgvigil_sync_waiters", "Backends that wait for a synchronous standby.",
-              view != NULL ? view->pg.waiters : 0);
+              view != NULL ? view->pg.primary.waiters : 0);
     if (view != NULL && view->policy.pooler_pause_ms > 0)
         add_gauge(to, "pgvigil_poolers", "Connection poolers registered with this member.",
                   view->poolers.registered);

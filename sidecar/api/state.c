@@ -59,5 +59,5 @@ bool api_lacks_sync_standby(const struct api_state *state, struct mono now)
     if (state->view == NULL || !state->view->policy.sync_on || !api_holds_lock(state, now))
         return false;
     return state->postgres.role == MEMBER_ROLE_PRIMARY && state->view->dcs.sync.standbys.n == 0 &&
-           state->view->pg.sync_names == SYNC_NAMES_EMPTY;
+           state->view->pg.primary.sync_names == SYNC_NAMES_EMPTY;
 }

@@ -95,7 +95,7 @@ static void add_replica(json_t *body, const struct api_state *state)
 {
     if (state->postgres.role == MEMBER_ROLE_PRIMARY)
         return;
-    if (state->view->pg.streaming)
+    if (state->view->pg.standby.streaming)
         json_object_set_new(body, "replication_state", json_string("streaming"));
     else if (state->postgres.archive_recovery)
         json_object_set_new(body, "replication_state", json_string("in archive recovery"));

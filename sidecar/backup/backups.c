@@ -338,7 +338,7 @@ void backups_update(struct backups *backups)
     if (leads || follows)
         backups->misconfigured = leads ? find_misconfiguration(backups) : NULL;
     /* pgBackRest fails while pg_control has the timeline from before the promotion. */
-    bool ready = leads && (view->pg.checkpointed || is_primary(backups));
+    bool ready = leads && (view->pg.primary.checkpointed || is_primary(backups));
     if (ready && backups->misconfigured == NULL && ledger != NULL && ledger->tli != 0) {
         update_archive_progress(backups, ledger);
         set_role(backups, true);

@@ -37,10 +37,10 @@ static enum await await_fencing_suspended(const struct view *view)
 
 static enum await await_sync_names_in_effect(const struct view *view, const struct step *step)
 {
-    return done_if(view->pg.sync_names == step->sync_names &&
+    return done_if(view->pg.primary.sync_names == step->sync_names &&
                    (step->sync_names != SYNC_NAMES_LIST ||
-                    (names_equal(&view->pg.sync_names_list, &step->names) &&
-                     view->pg.sync_names_any == step->any)));
+                    (names_equal(&view->pg.primary.sync_names_list, &step->names) &&
+                     view->pg.primary.sync_names_any == step->any)));
 }
 
 /* S8: waits until any k of the named standbys are synchronous and have flushed up to `flush`. S5:
@@ -87,7 +87,7 @@ static enum await await_sync_standbys_caught_up(const struct view *view, const s
 static bool has_shutdown_record(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
-    lsn_t record = view->guard.tree_alive ? view->pg.shutdown_at : view->pg.position;
+    lsn_t record = view->guard.tree_alive ? view->pg.primary.shutdown_at : view->pg.position;
     return peer != NULL && peer->answered && peer->position > record;
 }
 
@@ -100,7 +100,7 @@ bool await_replay_lags(const struct view *view, const char *name)
 
 static bool is_shut_down(const struct view *view)
 {
-    return view_cannot_commit(view) && view->pg.shutdown_at != LSN_NONE;
+    return view_cannot_commit(view) && view->pg.primary.shutdown_at != LSN_NONE;
 }
 
 struct names await_complete_standbys(const struct view *view)
@@ -108,7 +108,7 @@ struct names await_complete_standbys(const struct view *view)
     const struct names *standbys = &view->dcs.sync.standbys;
     struct names complete = { .n = 0 };
     if (view->guard.tree_alive ? !is_shut_down(view)
-                               : view->pg.dir != DATA_DIR_VALID || !view->pg.clean_stop)
+                               : view->pg.dir != DATA_DIR_VALID || !view->pg.down.clean_stop)
         return complete;
     for (size_t i = 0; i < standbys->n; i++)
         if (has_shutdown_record(view, standbys->name[i]) &&
@@ -142,7 +142,7 @@ static enum await await_successor_wal(const struct view *view, const struct step
         return done_if(!await_replay_lags(view, step->name));
     if (view->guard.tree_alive ? !is_shut_down(view) : view->pg.dir == DATA_DIR_UNKNOWN)
         return AWAIT_NOT_YET;
-    if (!view->guard.tree_alive && !view->pg.clean_stop)
+    if (!view->guard.tree_alive && !view->pg.down.clean_stop)
         return AWAIT_YES; /* there is no shutdown record to wait for */
     if (step->name[0] != '\0')
         return done_if(has_shutdown_record(view, step->name));
@@ -261,7 +261,8 @@ enum await step_await(const struct view *view, const struct step *step,
         return await_fencing_suspended(view);
     case STEP_READ_WAL:
     case STEP_CHECK_WAL_PAST_FORK:
-        return done_if(step->kind == STEP_READ_WAL ? view->pg.wal_read : view->pg.fork_checked);
+        return done_if(step->kind == STEP_READ_WAL ? view->pg.down.wal_read
+                                                   : view->pg.down.fork_checked);
     case STEP_STOP_FAST:
     case STEP_KILL_TREE:
         return await_stopped(view, step);

@@ -345,12 +345,13 @@ bool candidate_decide(const struct view *view, struct decision *decision)
 void candidate_prepare_vote(const struct view *view, struct decision *decision)
 {
     char text[LIMIT_REASON];
-    if (decision->action != ACT_WAIT || !vote_is_wanted(view) || view->pg.upstream[0] == '\0')
+    if (decision->action != ACT_WAIT || !vote_is_wanted(view) ||
+        view->pg.standby.upstream[0] == '\0')
         return;
     if ((view->policy.pause && !view_failover_due(view)) || reason_to_wait(view, text) != NULL ||
         blocked_by_fencing_suspension(view) || pause_last_leader_runs(view))
         return;
     decision->race_blocked = false;
     (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",
-                       view->pg.upstream);
+                       view->pg.standby.upstream);
 }

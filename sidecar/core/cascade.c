@@ -31,7 +31,7 @@ static struct source_member find_member(const struct view *view, const char *nam
     const struct pg_view *pg = &view->pg;
     if (same_name(name, view->self))
         return (struct source_member){ &view->tags, pg->state == PG_UP, pg->in_recovery,
-                                       pg->streaming, pg->timeline.tli };
+                                       pg->standby.streaming, pg->timeline.tli };
     const struct peer *peer = view_peer(view, name);
     if (peer == NULL || !peer->has_key)
         return (struct source_member){ .tags = NULL };
@@ -117,7 +117,7 @@ const char *cascade_own_upstream(const struct view *view)
     const char *relay = cascading_source(view, view->self);
     if (relay != NULL && mono_before(view->now, memory->detour_until))
         return view->dcs.leader;
-    if (relay != NULL && same_name(view->pg.upstream, relay) &&
+    if (relay != NULL && same_name(view->pg.standby.upstream, relay) &&
         mono_before(view->now, memory->grace_until))
         return relay;
     return cascade_upstream(view, view->self);
@@ -126,9 +126,9 @@ const char *cascade_own_upstream(const struct view *view)
 /* A standby that reads only the archive is often behind its downstream, which then has to wait. */
 static bool needs_leader_fallback(const struct view *view, const char *relay)
 {
-    if (view->pg.wal_missing)
+    if (view->pg.standby.wal_missing)
         return true;
-    return view->pg.follow_stuck && same_name(view->pg.upstream, relay) &&
+    return view->pg.standby.follow_stuck && same_name(view->pg.standby.upstream, relay) &&
            !find_member(view, relay).tags->nostream;
 }
 

@@ -23,5 +23,5 @@ bool checkpoint_is_due(const struct view *view)
 {
     bool standby_first = view->policy.sync_on && view->dcs.sync.standbys.n == 0 &&
                          mono_diff(view->now, view->memory.promoted_at) < CHECKPOINT_POSTPONED_MS;
-    return !view->pg.checkpointed && (!standby_first || peer_awaits_checkpoint(&view->dcs));
+    return !view->pg.primary.checkpointed && (!standby_first || peer_awaits_checkpoint(&view->dcs));
 }

@@ -28,16 +28,16 @@ void follower_update(struct follower *follower, const struct pg_view *primary, s
         follower->walsender_gone = MONO_NEVER;
     else if (follower->walsender_gone.ms == MONO_NEVER.ms)
         follower->walsender_gone = at;
-    if (primary->waiters == 0)
+    if (primary->primary.waiters == 0)
         follower->progress_at = at;
     /* A new WAL sender shows no flush position until its standby's first reply. */
     if (sender == NULL || sender->flush == LSN_NONE)
         return;
     /* A commit that still waits although it is flushed is a remote_apply commit. */
-    bool awaits_replay = sender->sync && sender->replay < primary->waiting_for &&
-                         primary->waiting_for <= sender->flush;
+    bool awaits_replay = sender->sync && sender->replay < primary->primary.waiting_for &&
+                         primary->primary.waiting_for <= sender->flush;
     if (awaits_replay)
-        follower->replay_goal = primary->waiting_for;
+        follower->replay_goal = primary->primary.waiting_for;
     if (awaits_replay ? sender->replay > follower->replayed
                       : sender->flush > follower->flushed || sender->flush >= primary->position)
         follower->progress_at = at;

@@ -67,7 +67,7 @@ lsn_t history_fork(const struct view *view)
  * is kept for an administrator. */
 static bool may_trim(const struct view *view)
 {
-    return !view->pg.was_primary && !view->pg.in_backup &&
+    return !view->pg.down.was_primary && !view->pg.in_backup &&
            (view->policy.use_rewind || view->policy.clone_on_divergence);
 }
 
@@ -77,10 +77,10 @@ static enum history_verdict verdict_past_fork(const struct view *view,
                                               const struct timeline *leader)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->state != PG_UP || pg->replayed == LSN_NONE ||
-        !timeline_contains(leader, &pg->timeline, pg->replayed))
+    if (pg->state != PG_UP || pg->standby.replayed == LSN_NONE ||
+        !timeline_contains(leader, &pg->timeline, pg->standby.replayed))
         return HISTORY_DIVERGED;
-    if (pg->wal_exhausted)
+    if (pg->standby.wal_exhausted)
         return HISTORY_SAME;
     return may_trim(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_DIVERGED;
 }
@@ -90,10 +90,10 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     lsn_t fork = history_fork(view);
-    bool continues = pg->continues_at != LSN_NONE && pg->continues_at >= fork;
-    if (!pg->was_primary)
+    bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
+    if (!pg->down.was_primary)
         return continues && may_trim(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
-    if (pg->clean_stop || (pg->ends_by != LSN_NONE && pg->ends_by <= fork))
+    if (pg->down.clean_stop || (pg->down.ends_by != LSN_NONE && pg->down.ends_by <= fork))
         return HISTORY_SAME;
     return continues ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
 }
@@ -108,14 +108,14 @@ static enum history_verdict compare_with_leader(const struct view *view)
         return HISTORY_SAME;
     /* A stopped primary's last record begins at its position, and must lie before the fork. */
     bool stopped = pg->state == PG_DOWN;
-    if (!timeline_contains(leader, &pg->timeline, pg->position + (stopped && pg->was_primary)))
+    if (!timeline_contains(leader, &pg->timeline, pg->position + (stopped && pg->down.was_primary)))
         return verdict_past_fork(view, leader);
     return stopped ? verdict_stopped_before_fork(view) : HISTORY_SAME;
 }
 
 enum history_verdict history_against_leader(const struct view *view)
 {
-    if (view->pg.rewinding)
+    if (view->pg.down.rewinding)
         return HISTORY_DIVERGED;
     enum history_verdict verdict = compare_with_leader(view);
     return verdict == HISTORY_UNKNOWN && view->memory.rewind_checked ? HISTORY_SAME : verdict;
@@ -131,17 +131,18 @@ static bool can_search_wal(const struct view *view)
 static bool wal_search_retry_is_due(const struct view *view)
 {
     struct mono last = view->memory.wal_searched_at;
-    return view->pg.fork_checked && last.ms != 0 && mono_diff(view->now, last) >= SEARCH_AGAIN_MS &&
-           can_search_wal(view);
+    return view->pg.down.fork_checked && last.ms != 0 &&
+           mono_diff(view->now, last) >= SEARCH_AGAIN_MS && can_search_wal(view);
 }
 
 bool history_needs_search(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->fork_checked || !can_search_wal(view))
+    if (pg->down.fork_checked || !can_search_wal(view))
         return false;
     enum history_verdict verdict = history_against_leader(view);
-    return pg->was_primary ? verdict == HISTORY_UNKNOWN : verdict == HISTORY_SAME && may_trim(view);
+    return pg->down.was_primary ? verdict == HISTORY_UNKNOWN
+                                : verdict == HISTORY_SAME && may_trim(view);
 }
 
 /* A standby that has diverged is disconnected from its upstream, because PostgreSQL would log an
@@ -150,7 +151,7 @@ bool history_needs_search(const struct view *view)
 static bool decide_needs_reinit(const struct view *view, struct decision *decision,
                                 enum history_verdict verdict, const char *why)
 {
-    bool has_upstream = view->pg.state == PG_UP && view->pg.upstream[0] != '\0';
+    bool has_upstream = view->pg.state == PG_UP && view->pg.standby.upstream[0] != '\0';
     bool disconnect = has_upstream && verdict == HISTORY_DIVERGED;
     enum action otherwise =
         verdict == HISTORY_UNKNOWN && wal_search_retry_is_due(view) ? ACT_READ_WAL : ACT_WAIT;
@@ -185,7 +186,7 @@ static bool leader_is_ready(const struct view *view)
 bool history_decide_wal_missing(const struct view *view, struct decision *decision)
 {
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
-                   !view->pg.archive;
+                   !view->pg.standby.archive;
     bool etcd_trusted = view->dcs.same_cluster || view->accept_restored; /* S6 */
     /* In strict mode the leader removes its last standby from /sync only if that standby asks it
      * to, which the reclone plan does. */
@@ -196,7 +197,7 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
      * Another clone would fail in the same way and only add load. */
     if (view->memory.clone_unproven)
         return false;
-    if (!view->pg.wal_missing || strcmp(view->pg.upstream, view->dcs.leader) != 0 ||
+    if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
         !(removes || history_may_set_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
         awaits_removal)
         return false;
@@ -212,7 +213,8 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
 /* PostgreSQL's manual recommends a new base backup after a pg_rewind that did not finish. */
 bool history_rewind_failed(const struct view *view)
 {
-    return view->memory.rewind_failed || view->pg.rewinding || view->memory.rewinds >= REWINDS_MAX;
+    return view->memory.rewind_failed || view->pg.down.rewinding ||
+           view->memory.rewinds >= REWINDS_MAX;
 }
 
 static bool rewind_or_clone(const struct view *view, struct decision *decision,
@@ -223,9 +225,9 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
     if (view->policy.use_rewind && !failed)
         return set_decision(decision, ACT_REWIND, "the local timeline %s that of %s", relation,
                             view->dcs.leader);
-    const char *outcome = view->pg.rewinding ? "pg_rewind was interrupted"
-                          : too_many_rewinds ? "pg_rewind did not help"
-                                             : "pg_rewind failed";
+    const char *outcome = view->pg.down.rewinding ? "pg_rewind was interrupted"
+                          : too_many_rewinds      ? "pg_rewind did not help"
+                                                  : "pg_rewind failed";
     const char *why = failed ? outcome : "use_pg_rewind is off";
     if (verdict != HISTORY_DIVERGED)
         return decide_needs_reinit(view, decision, verdict, why);

@@ -58,7 +58,7 @@ static void update_memory(struct machine *machine)
         machine->leader_seen = view->dcs.leader_create_revision;
         memory_forget_leader(&view->memory);
     }
-    if (view->pg.streaming)
+    if (view->pg.standby.streaming)
         view->memory.clone_unproven = false;
     replay_observe(view);
     if (replay_streams(view) && !replay_is_broken(view))
@@ -67,7 +67,7 @@ static void update_memory(struct machine *machine)
     sync_note_failures(view);
     pause_observe(view);
     /* A copy can diverge from its original again under the same leader. */
-    if (view->pg.streaming && cluster_kind(view)->data_is_copy)
+    if (view->pg.standby.streaming && cluster_kind(view)->data_is_copy)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
@@ -133,7 +133,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     bool checkpoint_running = run_action(&machine->run) == ACT_POST_PROMOTION &&
                               run_step(&machine->run)->kind == STEP_CHECKPOINT;
     member->checkpoint_pending =
-        view_is_primary(view) && (!view->pg.checkpointed || checkpoint_running);
+        view_is_primary(view) && (!view->pg.primary.checkpointed || checkpoint_running);
 }
 
 /* --- the end of a plan --- */
@@ -270,7 +270,7 @@ static void advance_plan(struct machine *machine, struct effects *effects)
 static bool is_busy(const struct machine *machine)
 {
     const struct view *view = machine->view;
-    return machine->run.running || view->pg.waiters > 0 || !view->dcs.leader_exists ||
+    return machine->run.running || view->pg.primary.waiters > 0 || !view->dcs.leader_exists ||
            view->guard.stop_requested || machine->retry.action != ACT_WAIT ||
            view->pg.state == PG_STARTING || view->pg.state == PG_STOPPING ||
            guard_watch_is_waiting(&machine->guard) || sync_expects_joiner(view);

@@ -18,12 +18,12 @@ static bool is_self(const struct view *view, const char *name)
 
 static bool unmanaged_server_seen(const struct view *view)
 {
-    return view->pg.unmanaged == FACT_TRUE;
+    return view->pg.down.unmanaged == FACT_TRUE;
 }
 
 static bool unmanaged_primary_seen(const struct view *view)
 {
-    return view->pg.unmanaged_primary == FACT_TRUE;
+    return view->pg.down.unmanaged_primary == FACT_TRUE;
 }
 
 /* A switchover during a pause also starts the former primary as a standby, if it can follow the new
@@ -34,7 +34,7 @@ static bool has_handed_over(const struct view *view)
         return false;
     if (view_failover_due(view) && is_self(view, view->dcs.failover.leader))
         return true;
-    return view->pg.was_primary && view->pg.clean_stop && view_other_leads(view) &&
+    return view->pg.down.was_primary && view->pg.down.clean_stop && view_other_leads(view) &&
            history_against_leader(view) == HISTORY_SAME;
 }
 
@@ -118,7 +118,7 @@ static const char *reason_to_stop_unmanaged(const struct view *view)
 static bool no_unmanaged_server_runs(const struct view *view)
 {
     const struct pause_memory *memory = &view->memory.pause;
-    return view->pg.unmanaged == FACT_FALSE && (memory->checked || !memory->exposed);
+    return view->pg.down.unmanaged == FACT_FALSE && (memory->checked || !memory->exposed);
 }
 
 bool pause_may_clear_suspension(const struct view *view)
@@ -133,7 +133,7 @@ static bool unmanaged_needs_stop(const struct view *view)
 {
     if (view->memory.pause.exposed)
         return !no_unmanaged_server_runs(view);
-    return view->pg.unmanaged_primary != FACT_UNKNOWN && view->dcs.holder.exists;
+    return view->pg.down.unmanaged_primary != FACT_UNKNOWN && view->dcs.holder.exists;
 }
 
 /* I1: this rule precedes those that release the key, clear the fencing suspension flag or touch the
@@ -160,7 +160,7 @@ bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
  * down. */
 static bool needs_suspension_flag(const struct view *view)
 {
-    bool starts_as_primary = view->pg.was_primary && !view->pg.in_recovery;
+    bool starts_as_primary = view->pg.down.was_primary && !view->pg.in_recovery;
     return (starts_as_primary || unmanaged_primary_seen(view)) && !view->guard.tree_alive &&
            !has_own_suspension_flag(view) && may_set_suspension_flag(view);
 }
@@ -192,8 +192,8 @@ bool pause_last_leader_runs(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;
     const struct peer *last = view_peer(view, holder->name);
-    return (holder->released || view->memory.pause.leaderless) && view->pg.streaming &&
-           holder->name[0] != '\0' && strcmp(view->pg.upstream, holder->name) == 0 &&
+    return (holder->released || view->memory.pause.leaderless) && view->pg.standby.streaming &&
+           holder->name[0] != '\0' && strcmp(view->pg.standby.upstream, holder->name) == 0 &&
            (last == NULL || !last->has_key) && cluster_kind(view)->leader_is_primary;
 }
 
@@ -210,7 +210,7 @@ static bool switchover_may_lose_commits(const struct view *view)
 {
     return view->dcs.failover.leader[0] != '\0' && !sync_in_force(&view->dcs.sync) &&
            cluster_kind(view)->leader_is_primary &&
-           !(view->pg.dir == DATA_DIR_VALID && view->pg.clean_stop);
+           !(view->pg.dir == DATA_DIR_VALID && view->pg.down.clean_stop);
 }
 
 static bool withhold_switchover(const struct view *view, struct decision *decision)
@@ -252,7 +252,8 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
 /* No other member has led since this one did, so its data has every commit. */
 static bool restarts_as_last_leader(const struct view *view)
 {
-    return view->requests.restart && view->pg.was_primary && is_self(view, view->dcs.holder.name);
+    return view->requests.restart && view->pg.down.was_primary &&
+           is_self(view, view->dcs.holder.name);
 }
 
 void pause_observe(struct view *view)

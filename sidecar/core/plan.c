@@ -126,7 +126,7 @@ static void plan_claim(struct plan_builder *plan)
         return;
     }
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
-    add_step(plan, plan->view->pg.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
+    add_step(plan, plan->view->pg.down.was_primary ? STEP_CLAIM : STEP_WRITE_INITIALIZE, QUICK_MS);
 }
 
 /* Runs initdb and starts the first primary. /initialize is written before the new directory is
@@ -209,7 +209,7 @@ static void plan_post_promotion(struct plan_builder *plan)
     }
     if (view->pg.slots_differ)
         add_step(plan, STEP_SLOTS, QUICK_MS);
-    if (!view->pg.checkpointed || history_key_is_outdated(view))
+    if (!view->pg.primary.checkpointed || history_key_is_outdated(view))
         add_step(plan, STEP_WRITE_HISTORY, QUICK_MS)->optional =
             view->pg.slots_differ || checkpoint_is_due(view);
     if (checkpoint_is_due(view))
@@ -432,8 +432,8 @@ static void plan_start_standby(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const struct cluster_kind *kind = cluster_kind(view);
-    bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.was_primary &&
-                   view->pg.clean_stop;
+    bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.down.was_primary &&
+                   view->pg.down.clean_stop;
     if (!demoted) {
         add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
@@ -508,7 +508,7 @@ static void plan_read_wal(struct plan_builder *plan)
  * consistent, and pg_rewind then misses the pages that were copied. */
 static bool may_run_crash_recovery(const struct view *view)
 {
-    if (view->pg.was_primary || view->pg.in_backup)
+    if (view->pg.down.was_primary || view->pg.in_backup)
         return !view->pg.in_backup;
     return remote_is_source(view) ? remote_has_diverged(view)
                                   : history_against_leader(view) == HISTORY_DIVERGED;
@@ -527,7 +527,7 @@ static void plan_rewind(struct plan_builder *plan)
     add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     /* If the recovery fails, pg_rewind tries it again and reports the cause. */
-    if (!view->guard.tree_alive && view->pg.was_primary && !view->pg.clean_stop)
+    if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
         add_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
     if (!remote_is_source(view))
         add_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);

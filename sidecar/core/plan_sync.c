@@ -27,7 +27,7 @@ static void plan_quorum(struct plan_builder *plan)
     const struct commit_rule interim = quorum_interim(view, &target);
     bool guarantees_more = !commit_rule_equal(&interim, &target);
     add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &interim.names, interim.needed);
-    if (view->pg.sync_names == SYNC_NAMES_EMPTY)
+    if (view->pg.primary.sync_names == SYNC_NAMES_EMPTY)
         add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
     add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, voters);
     add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
@@ -82,7 +82,7 @@ void plan_sync_add(struct plan_builder *plan)
         plan_quorum(plan);
         return;
     }
-    if (view->pg.sync_names == SYNC_NAMES_EMPTY)
+    if (view->pg.primary.sync_names == SYNC_NAMES_EMPTY)
         add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
     add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &no_standbys);
     add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);

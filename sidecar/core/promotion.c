@@ -24,7 +24,7 @@ bool promotion_has_remote_wal(const struct view *view)
     if (remote_has_answered(view))
         return view->pg.position >= view->drain.remote_end;
     return !view->policy.remote_streams ||
-           (view->drain.remote == REMOTE_UNREACHABLE && !view->pg.streaming);
+           (view->drain.remote == REMOTE_UNREACHABLE && !view->pg.standby.streaming);
 }
 
 static const char *remote_obstacle(const struct view *view)
@@ -32,8 +32,9 @@ static const char *remote_obstacle(const struct view *view)
     if (promotion_has_remote_wal(view))
         return NULL;
     if (remote_has_answered(view))
-        return view->pg.streaming ? "the remote has WAL that has not arrived yet"
-                                  : "the remote has more WAL, and this member is not streaming it";
+        return view->pg.standby.streaming
+                   ? "the remote has WAL that has not arrived yet"
+                   : "the remote has more WAL, and this member is not streaming it";
     if (view->drain.remote == REMOTE_REFUSES)
         return "the remote is running but refuses to report its WAL position";
     return "the remote has not reported its WAL position yet";
@@ -137,7 +138,7 @@ static bool sync_guarantees_commits(const struct view *view)
 
 bool promotion_await_archive(const struct view *view, struct decision *decision)
 {
-    if (view->pg.state != PG_UP || !view->pg.archive_skipped || !view_needs_archive(view))
+    if (view->pg.state != PG_UP || !view->pg.standby.archive_skipped || !view_needs_archive(view))
         return false;
     return set_decision(
         decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
@@ -175,7 +176,7 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
 {
     static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
     if (view->lease.owns_key && view_needs_archive(view) &&
-        view->pg.restore_stalled_ms > BLOCKED_MS)
+        view->pg.standby.restore_stalled_ms > BLOCKED_MS)
         alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
                     "restore_command does not return, and the archive may have commits that this "
                     "member lacks, so the cluster has no primary. Repair the archive or, to give "

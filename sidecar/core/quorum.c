@@ -11,8 +11,8 @@ static int min_int(int a, int b)
 
 bool quorum_in_use(const struct view *view)
 {
-    return view->policy.sync_quorum || view->dcs.sync.quorum > 0 || view->pg.sync_names_any > 0 ||
-           view->pg.sync_names_disk_any > 0;
+    return view->policy.sync_quorum || view->dcs.sync.quorum > 0 ||
+           view->pg.primary.sync_names_any > 0 || view->pg.sync_names_disk_any > 0;
 }
 
 /* ---- choosing the voters ---- */

@@ -48,7 +48,7 @@ bool remote_history_is_needed(const struct view *view)
         return false;
     if (pg->state == PG_DOWN)
         return pg->start_failures > 0;
-    return pg->follow_stuck && remote_is_remote_name(pg->upstream);
+    return pg->standby.follow_stuck && remote_is_remote_name(pg->standby.upstream);
 }
 
 bool remote_has_diverged(const struct view *view)
@@ -60,7 +60,7 @@ bool remote_has_diverged(const struct view *view)
         !timeline_comparable(&remote->timeline, &pg->timeline))
         return false;
     /* A stopped primary's last record begins at its position, and must lie before the fork. */
-    lsn_t end = pg->position + (pg->was_primary ? 1 : 0);
+    lsn_t end = pg->position + (pg->down.was_primary ? 1 : 0);
     return !timeline_contains(&remote->timeline, &pg->timeline, end);
 }
 

@@ -14,14 +14,14 @@ enum {
 
 bool replay_streams(const struct view *view)
 {
-    return view->pg.streaming && !view->pg.starved;
+    return view->pg.standby.streaming && !view->pg.standby.starved;
 }
 
 /* ---- observing ---- */
 
 static void restart_clock(struct replay_memory *memory, const struct view *view)
 {
-    memory->seen = view->pg.replayed;
+    memory->seen = view->pg.standby.replayed;
     memory->since = view->now;
     memory->has_record = memory->overdue = false;
 }
@@ -58,7 +58,8 @@ static bool lacks_wal(struct replay_memory *memory, const struct view *view, int
     if (!cluster_kind(view)->leader_is_primary && pg->position > view->dcs.optime)
         return false;
     if (view->tags.nostream)
-        return view->dcs.optime > pg->replayed + ARCHIVE_LAG_BYTES && for_ms >= LONG_STALL_MS;
+        return view->dcs.optime > pg->standby.replayed + ARCHIVE_LAG_BYTES &&
+               for_ms >= LONG_STALL_MS;
     return for_ms >= NO_WAL_MS && leader_active_since_overdue(memory, view);
 }
 
@@ -67,11 +68,12 @@ static enum replay_stall classify_stall(struct replay_memory *memory, const stru
                                         int64_t for_ms)
 {
     const struct pg_view *pg = &view->pg;
-    if (pg->replay_wait == REPLAY_PAUSED)
-        return for_ms >= STALL_MS && !pg->replay_held ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
-    if (pg->replay_wait == REPLAY_BLOCKED)
+    if (pg->standby.replay_wait == REPLAY_PAUSED)
+        return for_ms >= STALL_MS && !pg->standby.replay_held ? REPLAY_STALL_HELD
+                                                              : REPLAY_STALL_NONE;
+    if (pg->standby.replay_wait == REPLAY_BLOCKED)
         return for_ms >= LONG_STALL_MS ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
-    if (memory->has_record && !pg->starved && pg->replay_wait != REPLAY_RESTORING)
+    if (memory->has_record && !pg->standby.starved && pg->standby.replay_wait != REPLAY_RESTORING)
         return for_ms >= STALL_MS ? REPLAY_STALL_HUNG : REPLAY_STALL_NONE;
     bool has_source = view_leader_is_primary(view) || remote_self_leads(view);
     if (has_source && !replay_streams(view))
@@ -91,10 +93,10 @@ static bool is_left_behind(const struct replay_memory *memory, const struct view
     const struct pg_view *pg = &view->pg;
     if (!view_other_leads(view))
         return false;
-    if (pg->upstream_check == UPSTREAM_BEHIND)
+    if (pg->standby.upstream_check == UPSTREAM_BEHIND)
         return true;
-    return pg->replay_wait != REPLAY_RESTORING &&
-           (memory->has_record || pg->upstream_check == UPSTREAM_SERVES);
+    return pg->standby.replay_wait != REPLAY_RESTORING &&
+           (memory->has_record || pg->standby.upstream_check == UPSTREAM_SERVES);
 }
 
 static bool has_diverged(const struct view *view)
@@ -109,11 +111,13 @@ static bool has_recovered(const struct replay_memory *memory, const struct view 
     const struct pg_view *pg = &view->pg;
     if (memory->stall == REPLAY_STALL_DIVERGED)
         return remote_self_leads(view)
-                   ? pg->replayed != memory->stalled_at || replay_streams(view)
+                   ? pg->standby.replayed != memory->stalled_at || replay_streams(view)
                    : view_leader_is_primary(view) && history_of_leader_is_known(view);
     if (memory->stall == REPLAY_STALL_HELD)
-        return pg->replay_wait != REPLAY_PAUSED && pg->replay_wait != REPLAY_BLOCKED;
-    return pg->replayed > memory->stalled_at || (replay_streams(view) && !memory->has_record);
+        return pg->standby.replay_wait != REPLAY_PAUSED &&
+               pg->standby.replay_wait != REPLAY_BLOCKED;
+    return pg->standby.replayed > memory->stalled_at ||
+           (replay_streams(view) && !memory->has_record);
 }
 
 static void observe_running(struct replay_memory *memory, const struct view *view)
@@ -123,18 +127,19 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
         if (memory->stall != REPLAY_STALL_DIVERGED)
             restart_clock(memory, view);
         memory->stall = REPLAY_STALL_DIVERGED;
-        memory->stalled_at = pg->replayed;
+        memory->stalled_at = pg->standby.replayed;
         return;
     }
-    if (pg->replayed != memory->seen || memory->since.ms == 0)
+    if (pg->standby.replayed != memory->seen || memory->since.ms == 0)
         restart_clock(memory, view);
     /* WAL is sent up to the end of a record or a page, so any other position ends a record. */
-    if (!memory->has_record && pg->position > pg->replayed && pg->position % WAL_PAGE_MIN != 0) {
+    if (!memory->has_record && pg->position > pg->standby.replayed &&
+        pg->position % WAL_PAGE_MIN != 0) {
         memory->has_record = true;
         if (replay_streams(view))
             memory->since = view->now;
     }
-    if (pg->replay_wait == REPLAY_DELAYED ||
+    if (pg->standby.replay_wait == REPLAY_DELAYED ||
         (memory->stall != REPLAY_STALL_NONE && has_recovered(memory, view))) {
         forget_stall(memory, view);
         return;
@@ -142,14 +147,14 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
     if (memory->stall == REPLAY_STALL_DIVERGED)
         return;
     /* Once the upstream accepts this standby again, the WAL receiver needs time to reconnect. */
-    if (memory->stall == REPLAY_STALL_NO_WAL && pg->upstream_check == UPSTREAM_REFUSES &&
+    if (memory->stall == REPLAY_STALL_NO_WAL && pg->standby.upstream_check == UPSTREAM_REFUSES &&
         !memory->has_record)
         restart_clock(memory, view);
     enum replay_stall stall = classify_stall(memory, view, mono_diff(view->now, memory->since));
     if (stall == REPLAY_STALL_NONE)
         return;
     memory->stall = stall;
-    memory->stalled_at = pg->replayed;
+    memory->stalled_at = pg->standby.replayed;
     if (stall != REPLAY_STALL_NO_WAL)
         return;
     memory->left_behind |= is_left_behind(memory, view);
@@ -163,7 +168,7 @@ void replay_observe(struct view *view)
         restart_clock(memory, view);
     else if (!pg->in_recovery)
         forget_stall(memory, view);
-    else if (pg->replayed != LSN_NONE)
+    else if (pg->standby.replayed != LSN_NONE)
         observe_running(memory, view);
 }
 
@@ -220,17 +225,17 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
 {
     const struct pg_view *pg = &view->pg;
     const char *upstream =
-        remote_is_remote_name(pg->upstream) ? "the remote primary" : pg->upstream;
-    if (pg->upstream_check == UPSTREAM_REFUSES)
+        remote_is_remote_name(pg->standby.upstream) ? "the remote primary" : pg->standby.upstream;
+    if (pg->standby.upstream_check == UPSTREAM_REFUSES)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "cannot stream from %s: %s. Correct that; streaming then resumes by itself",
-                    upstream, pg->upstream_fault);
-    else if (pg->upstream_check == UPSTREAM_BEHIND)
+                    upstream, pg->standby.upstream_fault);
+    else if (pg->standby.upstream_check == UPSTREAM_BEHIND)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "replay has stopped at %s, and %s has less WAL than that on the same timeline. "
                     "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
-    else if (pg->upstream_check == UPSTREAM_SERVES &&
+    else if (pg->standby.upstream_check == UPSTREAM_SERVES &&
              (view->memory.replay.left_behind || remote_self_leads(view)))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "replay has stopped at %s although %s accepts this standby: the WAL there is "
@@ -242,8 +247,9 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
                     "replay has stopped at %s because %s delivers no WAL; see the server log for "
                     "the cause. If the WAL is lost, run \"pgvigilctl reinit %s\"",
                     at,
-                    view->tags.nostream || pg->replay_wait == REPLAY_RESTORING ? "restore_command"
-                                                                               : "streaming",
+                    view->tags.nostream || pg->standby.replay_wait == REPLAY_RESTORING
+                        ? "restore_command"
+                        : "streaming",
                     view->self);
 }
 
@@ -252,13 +258,13 @@ static void raise_stall_alarm(struct alarms *alarms, const struct view *view,
 {
     const struct replay_memory *memory = &view->memory.replay;
     char at[LSN_TEXT_MAX];
-    lsn_format(view->pg.replayed, at);
+    lsn_format(view->pg.standby.replayed, at);
     switch (memory->stall) {
     case REPLAY_STALL_NONE:
         break;
     case REPLAY_STALL_HELD:
         alarm_raise(alarms, ALARM_REPLAY_STALLED, "replay at %s is %s", at,
-                    view->pg.replay_wait == REPLAY_PAUSED
+                    view->pg.standby.replay_wait == REPLAY_PAUSED
                         ? "paused; run SELECT pg_wal_replay_resume() on this member"
                         : "blocked by a query on this member; cancel the query, or lower "
                           "max_standby_streaming_delay");
@@ -290,7 +296,7 @@ void replay_raise_alarm(struct alarms *alarms, const struct view *view,
         return;
     if (pg->state == PG_UP)
         raise_stall_alarm(alarms, view, decision);
-    else if (pg->state == PG_STARTING && pg->upstream_check == UPSTREAM_REFUSES &&
+    else if (pg->state == PG_STARTING && pg->standby.upstream_check == UPSTREAM_REFUSES &&
              view_leader_is_primary(view) && mono_diff(view->now, pg->state_since) >= STALL_MS)
         raise_no_wal_alarm(alarms, view, "");
 }

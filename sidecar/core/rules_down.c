@@ -74,7 +74,7 @@ bool rule_release_without_guard(const struct view *view, struct decision *decisi
 
 static bool may_start(const struct view *view)
 {
-    return view->pg.dir == DATA_DIR_VALID && !view->pg.rewinding &&
+    return view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding &&
            view->pg.start_failures < START_FAILURES_MAX;
 }
 
@@ -99,7 +99,7 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
         return false;
     if (may_start(view) && view_has_confirmed(view))
         return false;
-    if (view->pg.dir != DATA_DIR_VALID || view->pg.rewinding)
+    if (view->pg.dir != DATA_DIR_VALID || view->pg.down.rewinding)
         return set_decision(decision, ACT_RELEASE,
                             "this member holds the leader key but has no usable data directory");
     if (!view_has_confirmed(view))
@@ -123,7 +123,7 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
     /*
      * With standby.signal, the last WAL segment of a demoted primary may be in the archive already.
      */
-    if ((!view->pg.was_primary && !view->pg.restoring) || view->pg.in_recovery)
+    if ((!view->pg.down.was_primary && !view->pg.down.restoring) || view->pg.in_recovery)
         return set_decision(decision, ACT_START_STANDBY,
                             "this member holds the leader key but has not been promoted yet");
     const struct peer *other = view_ready_successor(view);
@@ -139,7 +139,7 @@ bool rule_data_broken(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_BROKEN)
         return false;
-    if (view->pg.wrong_version)
+    if (view->pg.down.wrong_version)
         return set_decision(
             decision, ACT_WAIT,
             "the data directory is of another major version than the PostgreSQL programs, "
@@ -171,11 +171,12 @@ static const char *find_other_former_primary(const struct dcs_view *dcs)
 bool rule_claim(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool usable = view->pg.dir == DATA_DIR_VALID && !view->pg.rewinding && view->pg.system_id != 0;
+    bool usable =
+        view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding && view->pg.system_id != 0;
     /*
      * Exclude data prepared as a standby: a copy of a running primary also shows "in production".
      */
-    bool was_primary = down_without_key(view) && view->pg.was_primary && !view->pg.in_recovery;
+    bool was_primary = down_without_key(view) && view->pg.down.was_primary && !view->pg.in_recovery;
     if (dcs->initialize != 0 || dcs->leader_exists || view->lease.owns_key || !usable ||
         !(was_primary || view->requests.claim || cluster_kind(view)->data_is_copy))
         return false;
@@ -241,8 +242,8 @@ static bool wait_for_member_with_data(const struct view *view, struct decision *
 static bool bootstrap_is_unfinished(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
-    bool begun =
-        view->pg.dir == DATA_DIR_STAGED || (view->pg.dir == DATA_DIR_VALID && view->pg.restoring);
+    bool begun = view->pg.dir == DATA_DIR_STAGED ||
+                 (view->pg.dir == DATA_DIR_VALID && view->pg.down.restoring);
     return begun && view->pg.system_id == dcs->initialize &&
            lease_may_acquire(&dcs->holder, view->lease.id) && !dcs->holder.fencing_suspended;
 }
@@ -357,8 +358,9 @@ bool rule_reinit(const struct view *view, struct decision *decision)
 static bool prefers_start_to_rewind(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return !pg->was_primary && (pg->start_failures < START_FAILURES_MAX || !pg->clean_stop ||
-                                !view->policy.use_rewind || view->memory.rewind_failed);
+    return !pg->down.was_primary &&
+           (pg->start_failures < START_FAILURES_MAX || !pg->down.clean_stop ||
+            !view->policy.use_rewind || view->memory.rewind_failed);
 }
 
 /*
@@ -369,7 +371,7 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
 {
     if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view_other_leads(view))
         return false;
-    if (view->pg.was_primary && !view_leader_is_primary(view))
+    if (view->pg.down.was_primary && !view_leader_is_primary(view))
         return set_decision(
             decision, ACT_WAIT,
             "this member was primary; waiting for %s to be promoted before comparing timelines",
@@ -393,7 +395,7 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
  */
 bool rule_await_successor(const struct view *view, struct decision *decision)
 {
-    if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view->pg.was_primary ||
+    if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view->pg.down.was_primary ||
         view->dcs.leader_exists || mono_diff(view->now, view->pg.state_since) >= SUCCESSOR_MS)
         return false;
     const struct peer *successor = view_ready_successor(view);
@@ -409,7 +411,7 @@ bool rule_await_successor(const struct view *view, struct decision *decision)
  */
 static bool wait_to_resume_restore(const struct view *view, struct decision *decision)
 {
-    if (!view->pg.restoring || view_other_leads(view))
+    if (!view->pg.down.restoring || view_other_leads(view))
         return false;
     if (view->dcs.initialize == 0)
         return set_decision(
@@ -428,7 +430,7 @@ bool rule_start_standby(const struct view *view, struct decision *decision)
         return false;
     if (wait_to_resume_restore(view, decision))
         return true;
-    if (view->pg.rewinding)
+    if (view->pg.down.rewinding)
         return set_decision(decision, ACT_WAIT,
                             "pg_rewind was interrupted, so PostgreSQL cannot start from this data "
                             "directory; waiting for a leader to clone from");

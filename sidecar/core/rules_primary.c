@@ -161,7 +161,7 @@ bool rule_sync_off(const struct view *view, struct decision *decision)
         return false;
     bool ours = view->pg.sync_names_disk == SYNC_NAMES_LIST ||
                 view->pg.sync_names_disk == SYNC_NAMES_PLACEHOLDER ||
-                view->pg.sync_names == SYNC_NAMES_PLACEHOLDER;
+                view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER;
     if (!view->dcs.sync.exists && !ours)
         return false;
     return set_decision(decision, ACT_SYNC_OFF, "synchronous_mode is off");
@@ -182,8 +182,9 @@ static bool sync_names_match_sync_key(const struct view *view, int any)
     const struct pg_view *pg = &view->pg;
     const struct sync_state *sync = &view->dcs.sync;
     enum sync_names_kind want = sync_names_kind_for(view, &sync->standbys);
-    return names_match(pg->sync_names, &pg->sync_names_list, want, &sync->standbys) &&
-           pg->sync_names_any == any &&
+    return names_match(pg->primary.sync_names, &pg->primary.sync_names_list, want,
+                       &sync->standbys) &&
+           pg->primary.sync_names_any == any &&
            names_match(pg->sync_names_disk, &pg->sync_names_disk_list, want, &sync->standbys) &&
            pg->sync_names_disk_any == any &&
            sync_rule(sync).needed == sync_names_rule(&sync->standbys, any).needed;
@@ -243,11 +244,11 @@ bool rule_sync_wake(const struct view *view, struct decision *decision)
         return false;
     const struct commit_rule recorded = sync_rule(&view->dcs.sync);
     const struct commit_rule enforced =
-        sync_names_rule(&view->pg.sync_names_list, view->pg.sync_names_any);
-    if (view->pg.sync_names != SYNC_NAMES_LIST || !commit_rule_equal(&recorded, &enforced))
+        sync_names_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any);
+    if (view->pg.primary.sync_names != SYNC_NAMES_LIST || !commit_rule_equal(&recorded, &enforced))
         return false; /* The two sets differ, which rule_sync_remove repairs. */
     decision->names = view->dcs.sync.standbys;
-    decision->any = view->pg.sync_names_any;
+    decision->any = view->pg.primary.sync_names_any;
     char list[LIMIT_REASON / 2];
     return set_decision(decision, ACT_SYNC_WAKE,
                         "commits are waiting for WAL that %s already confirmed",

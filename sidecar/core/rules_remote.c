@@ -19,7 +19,7 @@ bool rule_demote_cluster(const struct view *view, struct decision *decision)
 
 static bool lacks_wal(const struct view *view)
 {
-    return view->pg.wal_missing && remote_is_remote_name(view->pg.upstream);
+    return view->pg.standby.wal_missing && remote_is_remote_name(view->pg.standby.upstream);
 }
 
 static bool repair_divergence(const struct view *view, struct decision *decision)
@@ -43,7 +43,7 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
 {
     const struct policy *policy = &view->policy;
     bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
-                   !view->pg.archive && !view->memory.clone_unproven;
+                   !view->pg.standby.archive && !view->memory.clone_unproven;
     if (!removes && !history_may_set_aside(view))
         return false;
     decision->keeps_data = !removes;
@@ -70,7 +70,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
-    if (view->pg.rewinding || remote_has_diverged(view))
+    if (view->pg.down.rewinding || remote_has_diverged(view))
         return repair_divergence(view, decision);
     return lacks_wal(view) && repair_missing_wal(view, decision);
 }
@@ -113,7 +113,7 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     bool applies = decide_repair(view, decision);
     if (!applies && no_member_has_data(view))
         applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");
-    if (!applies && runs && !remote_is_remote_name(pg->upstream) && needs_remote(view))
+    if (!applies && runs && !remote_is_remote_name(pg->standby.upstream) && needs_remote(view))
         applies = set_decision(decision, ACT_FOLLOW, "%s",
                                view_self_leads(view) ? "this member is the standby leader"
                                                      : "the standby cluster has no leader");
@@ -152,7 +152,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_POST_PROMOTION, "%s", due);
     if (view->policy.promoting)
         return promotion_decide_wait(view, decision);
-    if (view->pg.streaming)
+    if (view->pg.standby.streaming)
         return set_decision(decision, ACT_WAIT,
                             "standby leader; streaming from the remote primary");
     if (remote_has_diverged(view))

@@ -47,16 +47,17 @@ bool rule_not_eligible(const struct view *view, struct decision *decision)
 bool decide_upstream_reload(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
-    if (!pg->follow_stuck || !pg->pending_reload || pg->upstream[0] == '\0')
+    if (!pg->standby.follow_stuck || !pg->pending_reload || pg->standby.upstream[0] == '\0')
         return false;
     return set_decision(decision, ACT_RELOAD,
-                        "not streaming from %s, and the configuration has changed", pg->upstream);
+                        "not streaming from %s, and the configuration has changed",
+                        pg->standby.upstream);
 }
 
 /* Enters the leader race. A standby with replay_held cannot be promoted before it has restarted. */
 bool rule_race(const struct view *view, struct decision *decision)
 {
-    if (!standby_up(view) || view->pg.replay_held || view->dcs.leader_exists ||
+    if (!standby_up(view) || view->pg.standby.replay_held || view->dcs.leader_exists ||
         view->lease.owns_key)
         return false;
     (void)candidate_decide(view, decision);
@@ -76,9 +77,9 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
     if (history_decide_wal_missing(view, decision))
         return true;
     /* A refusal by another standby is no evidence about the leader's history. */
-    bool cascades =
-        view->tags.replicatefrom[0] != '\0' && strcmp(view->pg.upstream, view->dcs.leader) != 0;
-    bool refused = view->pg.starved && view->pg.upstream_check == UPSTREAM_SERVES;
+    bool cascades = view->tags.replicatefrom[0] != '\0' &&
+                    strcmp(view->pg.standby.upstream, view->dcs.leader) != 0;
+    bool refused = view->pg.standby.starved && view->pg.standby.upstream_check == UPSTREAM_SERVES;
     if (verdict == HISTORY_UNKNOWN && refused && !cascades)
         return history_decide_repair(view, decision, verdict);
     return false;
@@ -88,7 +89,8 @@ bool rule_rewind_running(const struct view *view, struct decision *decision)
 bool rule_follow(const struct view *view, struct decision *decision)
 {
     const char *upstream = cascade_own_upstream(view), *leader = view->dcs.leader;
-    if (!standby_up(view) || !view_other_leads(view) || strcmp(view->pg.upstream, upstream) == 0)
+    if (!standby_up(view) || !view_other_leads(view) ||
+        strcmp(view->pg.standby.upstream, upstream) == 0)
         return false;
     if (upstream[0] == '\0')
         return set_decision(decision, ACT_FOLLOW, "this member is tagged nostream");
@@ -98,9 +100,10 @@ bool rule_follow(const struct view *view, struct decision *decision)
     copy_member_name(decision->peer, upstream);
     if (strcmp(upstream, leader) != 0)
         return set_decision(decision, ACT_FOLLOW, "the tag replicatefrom names %s", upstream);
-    if (strcmp(view->pg.upstream, view->tags.replicatefrom) == 0 && view->pg.upstream[0] != '\0')
+    if (strcmp(view->pg.standby.upstream, view->tags.replicatefrom) == 0 &&
+        view->pg.standby.upstream[0] != '\0')
         return set_decision(decision, ACT_FOLLOW, "cannot stream from %s now, and %s is the leader",
-                            view->pg.upstream, leader);
+                            view->pg.standby.upstream, leader);
     return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
 }
 
@@ -110,8 +113,8 @@ bool rule_follow(const struct view *view, struct decision *decision)
  */
 bool rule_restart(const struct view *view, struct decision *decision)
 {
-    bool held = standby_up(view) && view->pg.replay_held && !view->policy.pause;
-    bool slots = view->pg.slot_files_due && view_other_leads(view) && !view->policy.pause;
+    bool held = standby_up(view) && view->pg.standby.replay_held && !view->policy.pause;
+    bool slots = view->pg.standby.slot_files_due && view_other_leads(view) && !view->policy.pause;
     if (!(view->requests.restart || held || slots) || view->pg.state != PG_UP)
         return false;
     copy_member_name(decision->peer, cascade_own_upstream(view));
@@ -143,5 +146,5 @@ bool rule_restore_stalled(const struct view *view, struct decision *decision)
         return promotion_await_archive(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,
                         "restore_command has blocked recovery for %d ms",
-                        (int)view->pg.restore_stalled_ms);
+                        (int)view->pg.standby.restore_stalled_ms);
 }

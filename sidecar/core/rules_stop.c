@@ -44,7 +44,7 @@ bool rule_stop_release(const struct view *view, struct decision *decision)
  */
 static bool takeover_is_recent(const struct view *view)
 {
-    bool may_have_led = view->pg.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;
+    bool may_have_led = view->pg.down.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;
     return may_have_led && mono_diff(view->now, view->pg.state_since) < EXIT_DELAY_MS &&
            (view->dcs.leader_exists || view_ready_successor(view) != NULL);
 }

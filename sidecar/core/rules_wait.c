@@ -111,7 +111,7 @@ static bool suspended_primary_stopped_here(const struct view *view)
     bool same_process =
         holder->lease_id != 0 &&
         (holder->lease_id == view->lease.id || holder->lease_id == view->lease.acquire_attempt_id);
-    return same_process || (strcmp(holder->name, view->self) == 0 && view->pg.was_primary &&
+    return same_process || (strcmp(holder->name, view->self) == 0 && view->pg.down.was_primary &&
                             view->pg.dir == DATA_DIR_VALID);
 }
 
@@ -172,12 +172,12 @@ static bool starts_with_wrong_upstream(const struct view *view)
 {
     return view->pg.in_recovery && !view->lease.owns_key && view_other_leads(view) &&
            view_peer(view, view->dcs.leader) != NULL &&
-           strcmp(view->pg.upstream, cascade_own_upstream(view)) != 0;
+           strcmp(view->pg.standby.upstream, cascade_own_upstream(view)) != 0;
 }
 
 static bool report_missing_wal(const struct view *view, struct decision *decision)
 {
-    if (!view_other_leads(view) || !view->pg.wal_missing)
+    if (!view_other_leads(view) || !view->pg.standby.wal_missing)
         return false;
     decision->needs_reinit = true;
     if (view->memory.clone_unproven)
@@ -189,7 +189,7 @@ static bool report_missing_wal(const struct view *view, struct decision *decisio
     return set_decision(
         decision, ACT_WAIT,
         "%s no longer has the WAL that this member needs%s%s; run \"pgvigilctl reinit %s\"",
-        view->dcs.leader, view->pg.archive ? ", nor does the archive" : "",
+        view->dcs.leader, view->pg.standby.archive ? ", nor does the archive" : "",
         history_no_space_text(view), view->self);
 }
 
@@ -266,18 +266,18 @@ bool rule_data_unknown(const struct view *view, struct decision *decision)
 static bool report_primary_status(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    if (view->pg.sync_names == SYNC_NAMES_PLACEHOLDER)
+    if (view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER)
         return set_decision(decision, ACT_WAIT,
                             "leading; no commit is acknowledged until a standby is "
                             "synchronous (synchronous_mode_strict)");
     const struct sync_backoff *backoff = sync_find_backoff(view);
-    if (view->pg.sync_names != SYNC_NAMES_LIST && backoff != NULL)
+    if (view->pg.primary.sync_names != SYNC_NAMES_LIST && backoff != NULL)
         return set_decision(
             decision, ACT_WAIT,
             "leading with no synchronous standby: %s is streaming but did not confirm WAL "
             "in time (%u in a row); retrying when it has flushed, or after a delay",
             backoff->name, backoff->times);
-    if (view->pg.sync_names != SYNC_NAMES_LIST)
+    if (view->pg.primary.sync_names != SYNC_NAMES_LIST)
         return set_decision(decision, ACT_WAIT, "leading with no synchronous standby");
     if (sync_standbys_to_keep(view, why).n == 0 && view->dcs.sync.standbys.n > 0)
         return set_decision(decision, ACT_WAIT,
@@ -295,19 +295,20 @@ bool rule_idle(const struct view *view, struct decision *decision)
     if (report_missing_wal(view, decision))
         return true;
     const char *upstream = cascade_own_upstream(view);
-    if (upstream[0] != '\0' && !view->pg.streaming && view->pg.replay_wait == REPLAY_DELAYED)
+    if (upstream[0] != '\0' && !view->pg.standby.streaming &&
+        view->pg.standby.replay_wait == REPLAY_DELAYED)
         return set_decision(
             decision, ACT_WAIT,
             "replaying local WAL with recovery_min_apply_delay; streaming from %s resumes "
             "at its end",
             upstream);
     if (upstream[0] != '\0')
-        return set_decision(decision, ACT_WAIT,
-                            view->pg.streaming ? "streaming from %s" : "not streaming from %s",
-                            upstream);
+        return set_decision(
+            decision, ACT_WAIT,
+            view->pg.standby.streaming ? "streaming from %s" : "not streaming from %s", upstream);
     if (view_other_leads(view))
         return set_decision(decision, ACT_WAIT, "%s",
-                            view->pg.archive
+                            view->pg.standby.archive
                                 ? "recovering from the archive (nostream)"
                                 : "receiving no WAL: this member is tagged nostream and has "
                                   "no restore_command; set one, or remove the tag");

@@ -15,7 +15,8 @@ static const struct sync_backoff *find_backoff(const struct memory *memory, cons
  */
 static bool is_silent(const struct view *view, const struct peer *peer)
 {
-    return view->pg.waiters > 0 && mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms;
+    return view->pg.primary.waiters > 0 &&
+           mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms;
 }
 
 static bool reports_stopped(const struct peer *peer)
@@ -370,11 +371,12 @@ bool sync_is_covered(const struct view *view)
 {
     const struct commit_rule recorded = sync_rule(&view->dcs.sync);
     const struct commit_rule enforced =
-        sync_names_rule(&view->pg.sync_names_list, view->pg.sync_names_any);
+        sync_names_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any);
     if (recorded.needed == 0)
         return recorded.names.n == 0;
-    return view->pg.sync_names == SYNC_NAMES_PLACEHOLDER ||
-           (view->pg.sync_names == SYNC_NAMES_LIST && commit_rule_implies(&enforced, &recorded));
+    return view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER ||
+           (view->pg.primary.sync_names == SYNC_NAMES_LIST &&
+            commit_rule_implies(&enforced, &recorded));
 }
 
 /*
@@ -391,7 +393,8 @@ static lsn_t confirmed_flush_lsn(const struct view *view, const char *name)
 lsn_t sync_confirmed(const struct view *view)
 {
     struct commit_rule rule = sync_rule(&view->dcs.sync);
-    int enforced = sync_names_rule(&view->pg.sync_names_list, view->pg.sync_names_any).needed;
+    int enforced =
+        sync_names_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any).needed;
     if (view->dcs.sync.quorum > 0 && enforced > rule.needed)
         rule.needed = enforced;
     lsn_t confirmed = LSN_NONE;
@@ -414,12 +417,13 @@ bool sync_commits_need_wakeup(const struct view *view)
         const struct walsender *sender = view_walsender(view, rule.names.name[i]);
         complete += sender != NULL && sender->sync && sender->replay >= view->pg.position;
     }
-    return rule.needed > 0 && complete >= rule.needed && view->pg.stalled_ms >= SYNC_WAKEUP_MS;
+    return rule.needed > 0 && complete >= rule.needed &&
+           view->pg.primary.stalled_ms >= SYNC_WAKEUP_MS;
 }
 
 static bool is_stuck(const struct view *view, const struct peer *peer)
 {
-    return names_has(&view->dcs.sync.standbys, peer->member.name) && view->pg.waiters > 0 &&
+    return names_has(&view->dcs.sync.standbys, peer->member.name) && view->pg.primary.waiters > 0 &&
            mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
 }
 

@@ -39,7 +39,7 @@ bool view_may_reacquire(const struct view *view)
 bool view_cannot_commit(const struct view *view)
 {
     return view->guard.tree_alive && !view->guard.fencing_suspended &&
-           (view->guard.exiting || view->pg.shutdown_at != LSN_NONE);
+           (view->guard.exiting || view->pg.primary.shutdown_at != LSN_NONE);
 }
 
 bool view_is_primary(const struct view *view)
@@ -142,16 +142,17 @@ bool view_has_confirmed(const struct view *view)
     const struct pg_view *pg = &view->pg;
     if (!view->dcs.confirmed_exists)
         return true;
-    lsn_t end = pg->state == PG_DOWN && pg->wal_verified_to > pg->position ? pg->wal_verified_to
-                                                                           : pg->position;
+    lsn_t end = pg->state == PG_DOWN && pg->down.wal_verified_to > pg->position
+                    ? pg->down.wal_verified_to
+                    : pg->position;
     return end >= view->dcs.confirmed_lsn && history_contains_confirmed(view);
 }
 
 bool view_may_have_confirmed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return !view_has_confirmed(view) && pg->state == PG_DOWN && pg->was_primary && !pg->wal_read &&
-           history_contains_confirmed(view);
+    return !view_has_confirmed(view) && pg->state == PG_DOWN && pg->down.was_primary &&
+           !pg->down.wal_read && history_contains_confirmed(view);
 }
 
 bool view_leader_is_primary(const struct view *view)
@@ -178,7 +179,8 @@ bool view_pre_promote_failed(const struct view *view)
 int64_t view_just_promoted_left_ms(const struct view *view)
 {
     int64_t left_ms = JUST_PROMOTED_MS - mono_diff(view->now, view->memory.promoted_at);
-    bool promoted = view->pg.state == PG_UP && !view->pg.in_recovery && !view->pg.checkpointed;
+    bool promoted =
+        view->pg.state == PG_UP && !view->pg.in_recovery && !view->pg.primary.checkpointed;
     return promoted && left_ms > 0 ? left_ms : 0;
 }
 
@@ -275,7 +277,7 @@ bool view_restore_stalled(const struct view *view)
     if (view_needs_archive(view)) /* I2 */
         return false;
     if (view->lease.owns_key && cluster_kind(view)->leader_is_primary)
-        return view->pg.restore_stalled_ms > view->policy.ttl_ms / 3;
-    return view->pg.restore_stalled_ms > RESTORE_TIMEOUT_MS && !view->policy.pause &&
+        return view->pg.standby.restore_stalled_ms > view->policy.ttl_ms / 3;
+    return view->pg.standby.restore_stalled_ms > RESTORE_TIMEOUT_MS && !view->policy.pause &&
            !view->tags.nostream;
 }

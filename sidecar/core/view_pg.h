@@ -62,11 +62,87 @@ struct walsender {
     VIEW_MEMBERS(WALSENDER_FIELDS)
 };
 
+/* Valid in PG_DOWN: the stopped data directory, and a server that was started by hand. */
+#define PG_DOWN_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
+    /* DATA_DIR_BROKEN only because the programs are of another major version */                   \
+    FIELD(bool, wrong_version)                                                                     \
+    /* the control file shows "shut down" or "shut down in recovery" */                            \
+    FIELD(bool, clean_stop)                                                                        \
+    FIELD(bool, was_primary) /* the control file shows that it last ran as primary */              \
+    /* pg_rewind was interrupted, so only a clone can repair the data */                           \
+    FIELD(bool, rewinding)                                                                         \
+    /* recovery of a new cluster's restored backup is unfinished */                                \
+    FIELD(bool, restoring)                                                                         \
+    /* a server is running that is not the guard's child (core/pause.h). */                        \
+    FIELD(enum fact, unmanaged)                                                                    \
+    FIELD(enum fact, unmanaged_primary) /* that server is a primary; unknown unless it answers */  \
+    FIELD(bool, wal_read) /* local WAL was read to check the confirmed position (S7) */            \
+    /* local WAL is complete up to here; LSN_NONE: unknown */                                      \
+    FIELD(lsn_t, wal_verified_to, "wal_whole")                                                     \
+    /* local WAL was searched for records past the leader's fork */                                \
+    FIELD(bool, fork_checked, "end_sought")                                                        \
+    /* The search found no record from here on; LSN_NONE: it found one, or had no result. */       \
+    FIELD(lsn_t, ends_by)                                                                          \
+    /* The search found a record here or later; LSN_NONE: it found none, or had no result. */      \
+    FIELD(lsn_t, continues_at)
+struct pg_down_view {
+    VIEW_MEMBERS(PG_DOWN_VIEW_FIELDS)
+};
+
+/* Valid for a server in recovery. */
+#define PG_STANDBY_VIEW_FIELDS(FIELD, TEXT, LIST)                                                  \
+    TEXT(upstream, LIMIT_NAME) /* the member in primary_conninfo; "" if none */                    \
+    FIELD(bool, streaming)     /* the WAL receiver streams */                                      \
+    /* the end of its WAL, once it has no upstream and no WAL receiver and has read */             \
+    /* all local WAL; else LSN_NONE. */                                                            \
+    FIELD(lsn_t, final_position)                                                                   \
+    /* recovery is paused because parameters such as max_connections are lower than on */          \
+    /* the primary. Replay and promotion need a restart with the higher values. */                 \
+    FIELD(bool, replay_held)                                                                       \
+    /* the upstream refuses to stream this timeline, or repeated attempts have failed. */          \
+    /* The timelines may have diverged. */                                                         \
+    FIELD(bool, follow_stuck)                                                                      \
+    FIELD(lsn_t, replayed) /* in PG_UP; LSN_NONE: not known */                                     \
+    FIELD(enum replay_wait, replay_wait)                                                           \
+    /* the startup process was seen waiting for WAL at `replayed` */                               \
+    FIELD(bool, wal_exhausted)                                                                     \
+    FIELD(bool, starved) /* WAL is exhausted, and streaming has not worked for seconds */          \
+    FIELD(enum upstream_check, upstream_check)                                                     \
+    TEXT(upstream_fault, LIMIT_REASON) /* the reason for UPSTREAM_REFUSES */                       \
+    FIELD(bool, wal_missing)           /* the upstream no longer has the WAL that comes next */    \
+    FIELD(bool, archive) /* a standby that does not stream reads WAL from an archive */            \
+    /* the server runs without the restore_command that it may need */                             \
+    FIELD(bool, archive_skipped)                                                                   \
+    /* restore_command has blocked recovery for this long */                                       \
+    FIELD(int64_t, restore_stalled_ms)                                                             \
+    /* logical slots are copied or removed at the next start */                                    \
+    FIELD(bool, slot_files_due)
+struct pg_standby_view {
+    VIEW_MEMBERS(PG_STANDBY_VIEW_FIELDS)
+};
+
+/* Valid for a server that runs as primary, or is shutting down as one. */
+#define PG_PRIMARY_VIEW_FIELDS(FIELD, TEXT, LIST)                                                  \
+    /* the synchronous_standby_names that backends currently use */                                \
+    FIELD(enum sync_names_kind, sync_names, "ssn")                                                 \
+    FIELD(struct names, sync_names_list, "ssn_names") /* with SYNC_NAMES_LIST */                   \
+    FIELD(int, sync_names_any, "ssn_any") /* the k of "ANY k"; 0: commits wait for all names */    \
+    FIELD(unsigned, waiters)              /* backends that wait for SyncRep */                     \
+    /* time for which every probe has found waiters and the same position */                       \
+    FIELD(int64_t, stalled_ms)                                                                     \
+    /* Upper bound of the oldest waiting commit's LSN; LSN_NONE: none was seen waiting twice. */   \
+    FIELD(lsn_t, waiting_for)                                                                      \
+    FIELD(bool, checkpointed) /* a checkpoint was done since the promotion */                      \
+    /* PG_STOPPING: where the primary's finished shutdown checkpoint begins, once nothing is */    \
+    /* left to archive; else LSN_NONE */                                                           \
+    FIELD(lsn_t, shutdown_at)
+struct pg_primary_view {
+    VIEW_MEMBERS(PG_PRIMARY_VIEW_FIELDS)
+};
+
 #define PG_VIEW_FIELDS(FIELD, TEXT, LIST)                                                          \
     FIELD(enum pg_state, state)                                                                    \
     FIELD(enum data_dir, dir)                                                                      \
-    /* DATA_DIR_BROKEN only because the programs are of another major version */                   \
-    FIELD(bool, wrong_version)                                                                     \
     FIELD(uint64_t, system_id) /* 0: not known (empty directory) */                                \
     /* PG_UP: pg_is_in_recovery(). In other states: the server was started as a standby. */        \
     FIELD(bool, in_recovery)                                                                       \
@@ -74,86 +150,30 @@ struct walsender {
     /* The flush position of a running primary, or max(received, replayed) of a running */         \
     /* standby. With PG_DOWN, the checkpoint or minimum recovery point in the control file. */     \
     FIELD(lsn_t, position)                                                                         \
-    /* PG_DOWN: the control file shows "shut down" or "shut down in recovery" */                   \
-    FIELD(bool, clean_stop)                                                                        \
-    FIELD(bool, was_primary) /* PG_DOWN: the control file shows that it last ran as primary */     \
-    /* PG_DOWN: a server is running that is not the guard's child (core/pause.h). */               \
-    FIELD(enum fact, unmanaged)                                                                    \
-    FIELD(enum fact, unmanaged_primary) /* that server is a primary; unknown unless it answers */  \
-    FIELD(bool, wal_read) /* PG_DOWN: local WAL was read to check the confirmed position (S7) */   \
-    /* local WAL is complete up to here; LSN_NONE: unknown */                                      \
-    FIELD(lsn_t, wal_verified_to, "wal_whole")                                                     \
-    /* PG_DOWN: local WAL was searched for records past the leader's fork */                       \
-    FIELD(bool, fork_checked, "end_sought")                                                        \
-    /* The search found no record from here on; LSN_NONE: it found one, or had no result. */       \
-    FIELD(lsn_t, ends_by)                                                                          \
-    /* The search found a record here or later; LSN_NONE: it found none, or had no result. */      \
-    FIELD(lsn_t, continues_at)                                                                     \
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
-    /* PG_STOPPING: where the primary's finished shutdown checkpoint begins, once nothing is */    \
-    /* left to archive; else LSN_NONE */                                                           \
-    FIELD(lsn_t, shutdown_at)                                                                      \
-    /* PG_DOWN: pg_rewind was interrupted, so only a clone can repair the data */                  \
-    FIELD(bool, rewinding)                                                                         \
-    /* PG_DOWN: recovery of a new cluster's restored backup is unfinished */                       \
-    FIELD(bool, restoring)                                                                         \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \
     /* the last start failed, and a fallback configuration is yet to be tried */                   \
     FIELD(bool, fallback_due)                                                                      \
     FIELD(struct mono, state_since)                                                                \
-    TEXT(upstream, LIMIT_NAME) /* standby: the member in primary_conninfo; "" if none */           \
-    FIELD(bool, streaming)     /* standby: the WAL receiver streams */                             \
-    /* Standby: recovery is paused because parameters such as max_connections are lower than on */ \
-    /* the primary. Replay and promotion need a restart with the higher values. */                 \
-    FIELD(bool, replay_held)                                                                       \
-    /* Standby: the upstream refuses to stream this timeline, or repeated attempts have failed. */ \
-    /* The timelines may have diverged. */                                                         \
-    FIELD(bool, follow_stuck)                                                                      \
-    FIELD(lsn_t, replayed) /* PG_UP standby; LSN_NONE: not known */                                \
-    FIELD(enum replay_wait, replay_wait)                                                           \
-    /* standby: the startup process was seen waiting for WAL at `replayed` */                      \
-    FIELD(bool, wal_exhausted)                                                                     \
-    FIELD(bool, starved) /* standby: WAL is exhausted, and streaming has not worked for seconds */ \
-    FIELD(enum upstream_check, upstream_check)                                                     \
-    TEXT(upstream_fault, LIMIT_REASON) /* the reason for UPSTREAM_REFUSES */                       \
-    FIELD(bool, wal_missing) /* standby: the upstream no longer has the WAL that comes next */     \
-    FIELD(bool, archive)     /* a standby that does not stream reads WAL from an archive */        \
-    /* standby: the server runs without the restore_command that it may need */                    \
-    FIELD(bool, archive_skipped)                                                                   \
-    /* standby: restore_command has blocked recovery for this long */                              \
-    FIELD(int64_t, restore_stalled_ms)                                                             \
     /* PG_STARTING: this postmaster accepted connections before, and no longer does */             \
     FIELD(bool, crashed)                                                                           \
     /* PG_STARTING: the probe keeps failing; clients may have committed since its last result. */  \
     FIELD(bool, unobserved)                                                                        \
     /* a recent check found no space for a clone beside the old data */                            \
     FIELD(bool, no_space, "no_room")                                                               \
-    /* --- synchronous replication, primary only --- */                                            \
-    FIELD(enum sync_names_kind, sync_names, "ssn")    /* the value that backends currently use */  \
-    FIELD(struct names, sync_names_list, "ssn_names") /* with SYNC_NAMES_LIST */                   \
-    /* the value in the file, which applies at the next start */                                   \
+    /* synchronous_standby_names in the file, which applies at the next start */                   \
     FIELD(enum sync_names_kind, sync_names_disk, "ssn_disk")                                       \
     FIELD(struct names, sync_names_disk_list, "ssn_disk_names")                                    \
-    /* the k of "ANY k" in these two values; 0: commits wait for all names */                      \
-    FIELD(int, sync_names_any, "ssn_any")                                                          \
+    /* as primary.sync_names_any */                                                                \
     FIELD(int, sync_names_disk_any, "ssn_disk_any")                                                \
-    /* Standby: the end of its WAL, once it has no upstream and no WAL receiver and has read */    \
-    /* all local WAL; else LSN_NONE. */                                                            \
-    FIELD(lsn_t, final_position)                                                                   \
-    FIELD(unsigned, waiters) /* backends that wait for SyncRep */                                  \
-    /* time for which every probe has found waiters and the same position */                       \
-    FIELD(int64_t, stalled_ms)                                                                     \
-    /* Upper bound of the oldest waiting commit's LSN; LSN_NONE: none was seen waiting twice. */   \
-    FIELD(lsn_t, waiting_for)                                                                      \
     LIST(struct walsender, walsenders, LIMIT_MEMBERS, n_walsenders)                                \
-    /* --- progress and pending work --- */                                                        \
     FIELD(struct stall_facts, stall)                                                               \
-    FIELD(bool, checkpointed)   /* primary: a checkpoint was done since the promotion */           \
     FIELD(bool, pending_reload) /* the configuration files must be rewritten and reloaded */       \
-    /* standby: logical slots are copied or removed at the next start */                           \
-    FIELD(bool, slot_files_due)                                                                    \
-    FIELD(bool, slots_differ) /* primary: member slots are missing or left over */
+    FIELD(bool, slots_differ)   /* leader: member slots are missing or left over */                \
+    FIELD(struct pg_down_view, down, VIEW_FLAT)                                                    \
+    FIELD(struct pg_standby_view, standby, VIEW_FLAT)                                              \
+    FIELD(struct pg_primary_view, primary, VIEW_FLAT)
 struct pg_view {
     VIEW_MEMBERS(PG_VIEW_FIELDS)
 };

@@ -12,6 +12,9 @@
  */
 #include <stddef.h>
 
+/* As a key: the fields of this struct appear in the JSON object of its parent. */
+#define VIEW_FLAT ""
+
 #define VIEW_FIELD(type, name, ...) type name;
 #define VIEW_TEXT(name, size, ...) char name[size];
 #define VIEW_LIST(type, name, capacity, count, ...)                                                \

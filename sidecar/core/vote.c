@@ -22,9 +22,10 @@ struct vote vote_cast(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!vote_is_wanted(view) || view->dcs.leader_exists || pg->state != PG_UP ||
-        pg->upstream[0] != '\0')
+        pg->standby.upstream[0] != '\0')
         return (struct vote){ .position = LSN_NONE };
-    return (struct vote){ .revision = race_revision(&view->dcs), .position = pg->final_position };
+    return (struct vote){ .revision = race_revision(&view->dcs),
+                          .position = pg->standby.final_position };
 }
 
 static bool vote_supports_self(const struct view *view, const struct peer *peer)

@@ -148,10 +148,11 @@ static struct probe_fingerprint compute_fingerprint(const struct probe_state *pr
 {
     const struct pg_view *view = &probe->view;
     struct probe_fingerprint fingerprint = { .n_senders = (unsigned)view->n_walsenders };
-    fingerprint.flags =
-        (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) | (view->streaming ? 4u : 0) |
-        (view->waiters > 0 ? 8u : 0) | (view->checkpointed ? 16u : 0) |
-        (view->final_position != LSN_NONE ? 32u : 0) | (unsigned)view->sync_names << 8;
+    fingerprint.flags = (probe->queryable ? 1u : 0) | (view->in_recovery ? 2u : 0) |
+                        (view->standby.streaming ? 4u : 0) | (view->primary.waiters > 0 ? 8u : 0) |
+                        (view->primary.checkpointed ? 16u : 0) |
+                        (view->standby.final_position != LSN_NONE ? 32u : 0) |
+                        (unsigned)view->primary.sync_names << 8;
     fingerprint.timeline = view->timeline.tli;
     fingerprint.n_slots = (unsigned)probe->facts.n_slots;
     fingerprint.settings_round = probe->settings_round;
@@ -176,7 +177,7 @@ static bool is_replication_stuck(const struct postgres *postgres)
 static bool is_starved_of_wal(const struct postgres *postgres)
 {
     return is_replication_stuck(postgres) &&
-           probe_state(postgres->server.probe)->view.wal_exhausted;
+           probe_state(postgres->server.probe)->view.standby.wal_exhausted;
 }
 
 /* A standby that is still starting may be replaying WAL, or waiting for WAL that never comes. The
@@ -257,14 +258,16 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
     pg->unobserved = probe->unobserved;
-    pg->shutdown_at = postmaster_starts(postgres->postmaster)->shutdown_at;
-    pg->replay_held = postgres_replay_held(postgres);
-    pg->follow_stuck = is_replication_stuck(postgres) && !pg->streaming;
-    pg->starved = is_starved_of_wal(postgres);
-    pg->upstream_check = postgres->upstream.check;
-    text_copy(pg->upstream_fault, sizeof(pg->upstream_fault), postgres->upstream.fault);
-    pg->wal_missing = postgres->upstream.wal_missing;
-    pg->archive = (probe->answered || pg->wal_missing) && conf_reads_archive(postgres->conf);
+    pg->primary.shutdown_at = postmaster_starts(postgres->postmaster)->shutdown_at;
+    pg->standby.replay_held = postgres_replay_held(postgres);
+    pg->standby.follow_stuck = is_replication_stuck(postgres) && !pg->standby.streaming;
+    pg->standby.starved = is_starved_of_wal(postgres);
+    pg->standby.upstream_check = postgres->upstream.check;
+    text_copy(pg->standby.upstream_fault, sizeof(pg->standby.upstream_fault),
+              postgres->upstream.fault);
+    pg->standby.wal_missing = postgres->upstream.wal_missing;
+    pg->standby.archive =
+        (probe->answered || pg->standby.wal_missing) && conf_reads_archive(postgres->conf);
 }
 
 static bool slots_differ(struct postgres *postgres, const struct view *view)

@@ -47,15 +47,15 @@ static void on_restore_command_checked(void *arg, const struct tool_result *resu
 
 static void end_bypass_if_due(struct restore_watch *watch, struct view *view, bool healthy)
 {
-    if (!healthy && !view->pg.wal_missing && mono_before(view->now, watch->bypass_ends_at) &&
-        !view_needs_archive(view))
+    if (!healthy && !view->pg.standby.wal_missing &&
+        mono_before(view->now, watch->bypass_ends_at) && !view_needs_archive(view))
         return;
     watch->returning = true;
     log_info("restore_command is enabled again");
     watch->archive.bypassed = false;
     conf_set_archive(watch->conf, watch->archive);
     watch->needed = !healthy;
-    view->pg.wal_missing = false; /* the archive may have it */
+    view->pg.standby.wal_missing = false; /* the archive may have it */
     upstream_reset(watch->upstream);
     conf_compare(watch->conf);
 }
@@ -69,7 +69,7 @@ static void update_repository_use(struct restore_watch *watch, struct view *view
                     view->pg.state != PG_UP && watch->found->dir.backup_label;
     bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
     bool behind = may_promote && view_needs_archive(view) && view->pg.position < view->dcs.optime;
-    bool lacks = view->pg.wal_missing || view->tags.nostream || restored || behind;
+    bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored || behind;
     bool wanted = (watch->archive.from_repository || lacks) && !healthy;
     if (!watch->server->config->backup.enabled || wanted == watch->archive.from_repository)
         return;
@@ -78,7 +78,7 @@ static void update_repository_use(struct restore_watch *watch, struct view *view
     if (wanted) {
         watch->returning = true;
         log_info("fetching the missing WAL from the backup repository");
-        view->pg.wal_missing = false;
+        view->pg.standby.wal_missing = false;
         upstream_reset(watch->upstream);
     }
     conf_compare(watch->conf);
@@ -104,7 +104,7 @@ void restore_watch_update(struct restore_watch *watch, struct view *view)
     const struct pg_view *pg = &view->pg;
     const struct probe_state *probe = probe_state(watch->server->probe);
     lsn_t replayed = probe->facts.replayed;
-    bool streams = pg->streaming && probe->not_streaming_since.ms == MONO_NEVER.ms;
+    bool streams = pg->standby.streaming && probe->not_streaming_since.ms == MONO_NEVER.ms;
     bool healthy = pg->state == PG_UP && (!pg->in_recovery || streams);
     bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
     bool promoting = view->lease.owns_key && !view->policy.standby_cluster;
@@ -124,11 +124,11 @@ void restore_watch_update(struct restore_watch *watch, struct view *view)
     update_repository_use(watch, view, healthy);
     if (watch->archive.bypassed)
         end_bypass_if_due(watch, view, healthy);
-    view->pg.archive_skipped = watch->archive.bypassed || watch->returning;
+    view->pg.standby.archive_skipped = watch->archive.bypassed || watch->returning;
     bool only_source = remote_is_source(view) && !view->policy.remote_streams;
     if ((watch->needed && !watch->promoting) || only_source)
         return;
-    view->pg.restore_stalled_ms = watch->stalled_ms;
+    view->pg.standby.restore_stalled_ms = watch->stalled_ms;
     if (mono_before(view->now, watch->check_at) || tools_busy(watch->server->tools))
         return;
     watch->check_at = mono_add(view->now, interval_ms);

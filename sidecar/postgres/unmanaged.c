@@ -78,10 +78,10 @@ static void fill_unmanaged_view(struct unmanaged *unmanaged, struct view *view)
     if (!mono_before(view->now, unmanaged->valid_until) && !tools_busy(unmanaged->server->tools))
         unmanaged->known = false;
     if (unmanaged->known || unmanaged->running)
-        view->pg.unmanaged = fact_of(unmanaged->running);
+        view->pg.down.unmanaged = fact_of(unmanaged->running);
     if (answers)
-        view->pg.unmanaged_primary = fact_of(!probe->view.in_recovery);
-    view->pg.streaming = answers && probe->view.streaming;
+        view->pg.down.unmanaged_primary = fact_of(!probe->view.in_recovery);
+    view->pg.standby.streaming = answers && probe->view.standby.streaming;
 }
 
 void unmanaged_update(struct unmanaged *unmanaged, struct view *view)

@@ -21,10 +21,10 @@ static void add_data(json_t *facts, const struct view *view)
                            json_pack("{s:b,s:b,s:b}", "leads", leads && pg->state == PG_UP, "empty",
                                      pg->state == PG_DOWN && pg->dir == DATA_DIR_EMPTY,
                                      "nofailover", view->tags.nofailover));
-    if (pg->state == PG_UP && pg->final_position != LSN_NONE)
+    if (pg->state == PG_UP && pg->standby.final_position != LSN_NONE)
         json_object_update_new(facts,
                                json_pack("{s:I,s:I}", "timeline", (json_int_t)pg->timeline.tli,
-                                         "wal_end", (json_int_t)pg->final_position));
+                                         "wal_end", (json_int_t)pg->standby.final_position));
 }
 
 static void on_relocate(void *arg, const struct api_control_request *request,

@@ -11,6 +11,11 @@
 #include "sidecar/replay/view_fields.h"
 #include "json/json.h"
 
+static bool is_flat(const struct field *field)
+{
+    return strcmp(field->key, VIEW_FLAT) == 0;
+}
+
 /* ---- writing ---- */
 
 static json_t *write_fields(const struct field *fields, const void *base);
@@ -131,7 +136,9 @@ static json_t *write_fields(const struct field *fields, const void *base)
     json_t *object = json_object();
     for (const struct field *field = fields; field->key != NULL; field++) {
         json_t *value = write_field(field, base);
-        if (value != NULL)
+        if (value != NULL && is_flat(field))
+            json_object_update_new(object, value);
+        else if (value != NULL)
             json_object_set_new(object, field->key, value);
     }
     return object;
@@ -304,11 +311,20 @@ static enum err_code read_field(const struct field *field, char *base, const jso
     return ERR_OK;
 }
 
-static const struct field *find_field(const struct field *fields, const char *name)
+/* Adds the offset of the struct that has the field to `offset`. */
+static const struct field *find_field(const struct field *fields, const char *name, size_t *offset)
 {
-    for (const struct field *field = fields; field->key != NULL; field++)
-        if (strcmp(field->key, name) == 0)
+    for (const struct field *field = fields; field->key != NULL; field++) {
+        if (is_flat(field)) {
+            const struct field *inner = find_field(field->type->fields, name, offset);
+            if (inner != NULL) {
+                *offset += field->offset;
+                return inner;
+            }
+        } else if (strcmp(field->key, name) == 0) {
             return field;
+        }
+    }
     return NULL;
 }
 
@@ -320,10 +336,12 @@ static enum err_code read_fields(const struct field *fields, void *base, const j
     void *iter = json_object_iter((json_t *)(uintptr_t)object);
     while (iter != NULL) {
         const char *name = json_object_iter_key(iter);
-        const struct field *field = find_field(fields, name);
+        size_t offset = 0;
+        const struct field *field = find_field(fields, name, &offset);
         if (field == NULL)
             return err_set(err, ERR_PROTOCOL, "%s: no such field", name);
-        enum err_code code = read_field(field, base, json_object_iter_value(iter), err);
+        enum err_code code =
+            read_field(field, (char *)base + offset, json_object_iter_value(iter), err);
         bool nested = field->type->kind == FIELD_STRUCT && field->capacity == 0;
         if (code != ERR_OK)
             return nested ? err_wrap(err, "%s", name) : code;

@@ -134,9 +134,9 @@ static void announce_no_sync_standby(struct announcer *announcer, bool leads)
         announcer->no_sync_standby_logged = false;
         return;
     }
-    if (!view->policy.sync_on || view->pg.sync_names == SYNC_NAMES_PLACEHOLDER)
+    if (!view->policy.sync_on || view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER)
         return;
-    bool no_sync_standby = view->pg.sync_names == SYNC_NAMES_EMPTY;
+    bool no_sync_standby = view->pg.primary.sync_names == SYNC_NAMES_EMPTY;
     if (no_sync_standby == announcer->no_sync_standby_logged)
         return;
     announcer->no_sync_standby_logged = no_sync_standby;

@@ -107,7 +107,8 @@ static void answer_stall(struct sim *sim, int i)
         return;
     alarm_clear(&alarms, ALARM_REPLAY_STALLED);
     replay_raise_alarm(&alarms, view, &node->machine.decision);
-    if (view->pg.upstream_check == UPSTREAM_SERVES && alarm_active(&alarms, ALARM_REPLAY_STALLED))
+    if (view->pg.standby.upstream_check == UPSTREAM_SERVES &&
+        alarm_active(&alarms, ALARM_REPLAY_STALLED))
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
 
@@ -117,9 +118,9 @@ static void follow_archive(struct sim *sim, int i)
     struct node *node = &sim->node[i];
     const struct pg_view *pg = &node->view.pg;
     bool needed = view_needs_archive(&node->view);
-    if (needed || (pg->state == PG_UP && (pg->streaming || !pg->in_recovery)))
+    if (needed || (pg->state == PG_UP && (pg->standby.streaming || !pg->in_recovery)))
         node->bypasses_archive = false;
-    if (needed && pg->restore_stalled_ms > 0)
+    if (needed && pg->standby.restore_stalled_ms > 0)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
 }
 
@@ -151,7 +152,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     pooler_after_cycle(sim, i);
     cycle_at(sim, i, MS(machine_next_cycle(&node->machine).in_ms));
     /* The view was behind, and the product's next probe reports the waiting commits. */
-    if (sim->pg[i].n_waiters > 0 && node->view.pg.waiters == 0)
+    if (sim->pg[i].n_waiters > 0 && node->view.pg.primary.waiters == 0)
         cycle_at(sim, i, MS(333));
     node->cycle_us = sim->now_us;
 }

@@ -37,7 +37,7 @@ static void take_reading(struct sim *sim, int i)
     int64_t down_since_us = node->seen.state == PG_DOWN ? node->seen.since_us : sim->now_us;
     if (node->seen.n_waiters == 0 || pg->n_waiters == 0 || pg->flush != node->seen.flush)
         node->moving_at = node->view.now;
-    node->view.pg.stalled_ms = mono_diff(node->view.now, node->moving_at);
+    node->view.pg.primary.stalled_ms = mono_diff(node->view.now, node->moving_at);
     node->seen = *pg;
     node->seen_us = sim->now_us;
     node->seen_at = node->view.now;
@@ -159,22 +159,24 @@ static void fill_replay(struct sim *sim, int i, struct pg_view *view)
 {
     const struct pg *pg = &sim->node[i].seen;
     bool standby = pg->state == PG_UP && pg->in_recovery;
-    view->streaming = pg->connected;
-    view->follow_stuck =
+    view->standby.streaming = pg->connected;
+    view->standby.follow_stuck =
         standby && pg->refused_us != 0 && sim->now_us - pg->refused_us > SECONDS(1);
-    view->replayed = standby ? pg_replayed(pg) : LSN_NONE;
-    view->replay_wait = standby ? replay_wait(pg) : REPLAY_UNKNOWN;
-    view->wal_exhausted = view->replay_wait == REPLAY_AWAITS_WAL;
-    view->starved = view->follow_stuck && view->wal_exhausted;
-    enum reading reading = view->starved ? source_read(sim, i, SOURCE_UPSTREAM) : READING_UNKNOWN;
+    view->standby.replayed = standby ? pg_replayed(pg) : LSN_NONE;
+    view->standby.replay_wait = standby ? replay_wait(pg) : REPLAY_UNKNOWN;
+    view->standby.wal_exhausted = view->standby.replay_wait == REPLAY_AWAITS_WAL;
+    view->standby.starved = view->standby.follow_stuck && view->standby.wal_exhausted;
+    enum reading reading =
+        view->standby.starved ? source_read(sim, i, SOURCE_UPSTREAM) : READING_UNKNOWN;
     if (reading != READING_LATE)
-        view->upstream_check = reading == READING_FRESH ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
+        view->standby.upstream_check =
+            reading == READING_FRESH ? UPSTREAM_SERVES : UPSTREAM_UNASKED;
     bool hung = standby && pg->restore_hung_us != 0;
     reading = hung ? source_read(sim, i, SOURCE_RESTORE) : READING_UNKNOWN;
     if (reading != READING_LATE)
-        view->restore_stalled_ms =
+        view->standby.restore_stalled_ms =
             reading == READING_FRESH ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
-    view->archive_skipped = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
+    view->standby.archive_skipped = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
 }
 
 static void fill_data(struct sim *sim, int i, struct pg_view *view)
@@ -186,39 +188,39 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     view->system_id = pg->system_id;
     put_timeline(sim, &view->timeline, pg->branch);
     view->position = pg->state == PG_UP ? pg_position(pg) : pg->control;
-    view->clean_stop = pg->clean_stop;
-    view->was_primary = pg->was_primary;
-    view->rewinding = pg->torn;
+    view->down.clean_stop = pg->clean_stop;
+    view->down.was_primary = pg->was_primary;
+    view->down.rewinding = pg->torn;
     bool down = pg->state == PG_DOWN && pg != &unread;
-    view->wal_read = down && node->wal_read && node->wal_read_of_us == pg->since_us;
-    view->wal_verified_to = view->wal_read ? node->wal_whole : LSN_NONE;
-    view->fork_checked = down && node->end_sought_of_us == pg->since_us;
-    view->ends_by = view->fork_checked ? node->ends_by : LSN_NONE;
-    view->continues_at = view->fork_checked ? node->continues_at : LSN_NONE;
+    view->down.wal_read = down && node->wal_read && node->wal_read_of_us == pg->since_us;
+    view->down.wal_verified_to = view->down.wal_read ? node->wal_whole : LSN_NONE;
+    view->down.fork_checked = down && node->end_sought_of_us == pg->since_us;
+    view->down.ends_by = view->down.fork_checked ? node->ends_by : LSN_NONE;
+    view->down.continues_at = view->down.fork_checked ? node->continues_at : LSN_NONE;
 }
 
 static void fill_unmanaged(struct sim *sim, int i, struct pg_view *view)
 {
     const struct pg *pg = &sim->pg[i];
     search_unmanaged(sim, i);
-    view->unmanaged = sim->node[i].unmanaged;
-    bool answers = view->unmanaged == FACT_TRUE && pg->state == PG_UP &&
+    view->down.unmanaged = sim->node[i].unmanaged;
+    bool answers = view->down.unmanaged == FACT_TRUE && pg->state == PG_UP &&
                    !source_is_impaired(sim, i, SOURCE_SQL);
-    view->unmanaged_primary = answers ? fact_of(!pg->in_recovery) : FACT_UNKNOWN;
+    view->down.unmanaged_primary = answers ? fact_of(!pg->in_recovery) : FACT_UNKNOWN;
     if (view->state == PG_DOWN)
-        view->streaming = answers && pg->connected;
+        view->standby.streaming = answers && pg->connected;
 }
 
 static void fill_sync(const struct pg *pg, struct pg_view *view, const struct sync_names *on_disk)
 {
-    view->sync_names = pg->sync_names.kind;
-    put_set(&view->sync_names_list,
+    view->primary.sync_names = pg->sync_names.kind;
+    put_set(&view->primary.sync_names_list,
             pg->sync_names.kind == SYNC_NAMES_LIST ? pg->sync_names.names : 0);
-    view->sync_names_any = pg->sync_names.any;
+    view->primary.sync_names_any = pg->sync_names.any;
     view->sync_names_disk = on_disk->kind;
     put_set(&view->sync_names_disk_list, on_disk->kind == SYNC_NAMES_LIST ? on_disk->names : 0);
     view->sync_names_disk_any = on_disk->any;
-    view->waiters = (unsigned)pg->n_waiters;
+    view->primary.waiters = (unsigned)pg->n_waiters;
 }
 
 void observe_pg(struct sim *sim, int i)
@@ -234,24 +236,24 @@ void observe_pg(struct sim *sim, int i)
     view->in_recovery = pg->in_recovery;
     fill_data(sim, i, view);
     bool watched = pg->state == PG_STOPPING && node->watches_shutdown;
-    view->shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;
+    view->primary.shutdown_at = watched && pg->shut_down ? pg->control : LSN_NONE;
     if (pg->state == PG_DOWN)
         node->watches_shutdown = false;
     view->start_failures = pg->start_failures;
     view->state_since = (struct mono){ node->view.now.ms - (sim->now_us - pg->since_us) / 1000 };
-    put_name(view->upstream, pg->in_recovery ? files->upstream : NODE_NONE);
+    put_name(view->standby.upstream, pg->in_recovery ? files->upstream : NODE_NONE);
     if (pg->in_recovery && files->follows_remote)
-        (void)text_copy(view->upstream, sizeof(view->upstream), REMOTE_NAME);
+        (void)text_copy(view->standby.upstream, sizeof(view->standby.upstream), REMOTE_NAME);
     fill_replay(sim, i, view);
     fill_unmanaged(sim, i, view);
     fill_sync(pg, view, &files->sync_names_disk);
-    view->final_position = final_position(sim, i);
+    view->standby.final_position = final_position(sim, i);
     fill_senders(sim, i, view);
     if (node->seen_us == sim->now_us)
         followers_update(node->followers, view, node->seen_at);
     followers_fill_view(node->followers, view, node->seen_at, &node->view);
-    view->checkpointed = pg->checkpointed;
+    view->primary.checkpointed = pg->checkpointed;
     view->pending_reload =
-        node->pending_reload || (view->archive_skipped && !node->bypasses_archive);
+        node->pending_reload || (view->standby.archive_skipped && !node->bypasses_archive);
     view->slots_differ = node->slots_known != sim->n && pg->state == PG_UP && !pg->in_recovery;
 }

@@ -32,7 +32,7 @@ static struct kv_member member_now(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
     const struct pg *pg =
-        node->view.pg.unmanaged_primary != FACT_UNKNOWN ? &sim->pg[i] : &node->seen;
+        node->view.pg.down.unmanaged_primary != FACT_UNKNOWN ? &sim->pg[i] : &node->seen;
     struct kv_member member = { .exists = true, .lease = node->keeper.lease.id };
     fill_state(node, pg, &member);
     struct member shown = { .pause = false };

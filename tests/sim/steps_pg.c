@@ -593,7 +593,7 @@ static void on_op(struct sim *sim, const struct event *event)
         return;
     }
     bool exits_by_itself = step->kind == STEP_KILL_TREE && step->until_no_commits &&
-                           sim->node[i].view.pg.shutdown_at != LSN_NONE;
+                           sim->node[i].view.pg.primary.shutdown_at != LSN_NONE;
     if (outcome == DONE && by_guard(step->kind) && !exits_by_itself) {
         send_frame(sim, i, step->kind, runner->op);
         return;

@@ -175,7 +175,7 @@ static void on_tick(void *arg)
     conf_compare_user_files(conf);
     if (!probe->queryable || conf->writing)
         return;
-    if (probe->view.sync_names != SYNC_NAMES_PLACEHOLDER || !probe->view.in_recovery) {
+    if (probe->view.primary.sync_names != SYNC_NAMES_PLACEHOLDER || !probe->view.in_recovery) {
         watch_reset_commits_wait(conf);
     } else if (!watch->commits_wait && !watch->due && !session_busy(watch->session) &&
                conf->server->state == PG_UP) {

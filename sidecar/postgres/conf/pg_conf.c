@@ -176,7 +176,7 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     pg->sync_names_disk_any = conf->sync_names_disk_any;
     pg->pending_reload = can_reload(conf) && (conf->files_differ || conf->reload_due);
     if (pg->in_recovery)
-        text_copy(pg->upstream, sizeof(pg->upstream), conf->role.upstream);
+        text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     upstream_address_resolve_members(conf->upstream_address, view);
 }
 

@@ -127,7 +127,7 @@ void upstream_address_writing(struct upstream_address *address, bool starting)
 bool upstream_address_probed(struct upstream_address *address)
 {
     const struct probe_state *probe = probe_state(address->server->probe);
-    bool streams = probe->queryable && probe->view.streaming;
+    bool streams = probe->queryable && probe->view.standby.streaming;
     bool has_list = upstream_address_list(address)[0] != '\0';
     bool trying = mono_diff(loop_now(address->server->loop), address->changed_at) < TRY_MS;
     if (!follows_member(address->role) || (has_list && (streams || trying)))

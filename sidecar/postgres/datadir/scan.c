@@ -397,21 +397,21 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->dir = scan->state.dir_known ? scan->state.result.dir.dir : DATA_DIR_UNKNOWN;
     if (!scan->spec.server->paths_valid)
         pg->dir = DATA_DIR_BROKEN;
-    pg->wrong_version = scan->state.dir_known && scan->state.result.wrong_version;
+    pg->down.wrong_version = scan->state.dir_known && scan->state.result.wrong_version;
     pg->in_recovery = scan->state.result.dir.standby_signal;
     if (!scan->state.dir_known || !scan->state.result.control_known)
         return;
     pg->system_id = scan->state.result.control.system_id;
     pg->timeline = scan->state.result.timeline;
     pg->position = controldata_position(&scan->state.result.control);
-    pg->clean_stop = controldata_clean(&scan->state.result.control);
-    pg->was_primary = scan_result_was_primary(&scan->state.result);
-    pg->rewinding = scan->state.result.dir.rewinding;
-    pg->restoring = scan->state.result.dir.restoring;
-    pg->wal_read = scan->wal_read;
-    pg->wal_verified_to = scan->wal_read ? scan->wal_verified_to : LSN_NONE;
-    pg->fork_checked = scan->fork_checked;
-    pg->ends_by = scan->fork_checked ? scan->ends_by : LSN_NONE;
-    pg->continues_at = scan->fork_checked ? scan->continues_at : LSN_NONE;
+    pg->down.clean_stop = controldata_clean(&scan->state.result.control);
+    pg->down.was_primary = scan_result_was_primary(&scan->state.result);
+    pg->down.rewinding = scan->state.result.dir.rewinding;
+    pg->down.restoring = scan->state.result.dir.restoring;
+    pg->down.wal_read = scan->wal_read;
+    pg->down.wal_verified_to = scan->wal_read ? scan->wal_verified_to : LSN_NONE;
+    pg->down.fork_checked = scan->fork_checked;
+    pg->down.ends_by = scan->fork_checked ? scan->ends_by : LSN_NONE;
+    pg->down.continues_at = scan->fork_checked ? scan->continues_at : LSN_NONE;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

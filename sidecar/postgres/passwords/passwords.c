@@ -137,8 +137,8 @@ void passwords_tool_exited(struct passwords *passwords, const char *output)
 /* A standby that is disconnected cannot learn from the WAL which password the primary has. */
 static void switch_if_not_streaming(struct passwords *passwords, const struct view *view)
 {
-    bool stalled = view->pg.state != PG_DOWN && view->pg.in_recovery && !view->pg.streaming &&
-                   view->pg.upstream[0] != '\0';
+    bool stalled = view->pg.state != PG_DOWN && view->pg.in_recovery &&
+                   !view->pg.standby.streaming && view->pg.standby.upstream[0] != '\0';
     if (stalled && mono_diff(view->now, passwords->stalled_from) < SWITCH_MS)
         return;
     passwords->stalled_from = view->now;

@@ -204,7 +204,7 @@ static void report_not_streaming(const struct postgres *postgres, const struct p
     int64_t for_ms = mono_diff(loop_now(postgres->server.loop), probe->not_streaming_since);
     bool standby = facts->queryable && probe->view.in_recovery && role->upstream_host[0] != '\0';
     if (facts->last_error[0] != '\0' || !standby || for_ms < NOT_STREAMING_MS ||
-        !probe->view.wal_exhausted)
+        !probe->view.standby.wal_exhausted)
         return;
     snprintf(facts->last_error, sizeof(facts->last_error),
              "not streaming from %s (%.200s:%d); see the server log for the cause "

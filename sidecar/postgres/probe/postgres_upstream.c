@@ -132,7 +132,7 @@ static bool is_upstream_behind(const struct upstream *upstream, const char *iden
     return upstream->server->state == PG_UP &&
            sscanf(identity, "%*[0-9]|%19[0-9]|%19[^|]", timeline, text) == 2 &&
            strtoul(timeline, NULL, 10) == own->timeline.tli && lsn_parse(text, &position) &&
-           position < own->replayed;
+           position < own->standby.replayed;
 }
 
 static void on_identified(void *arg, const struct tool_result *result)

@@ -140,7 +140,7 @@ static int64_t round_interval_ms(const struct probe *probe)
     if (probe->busy)
         return BUSY_MS;
     bool watched =
-        !probe->state.view.in_recovery && probe->state.view.sync_names != SYNC_NAMES_EMPTY;
+        !probe->state.view.in_recovery && probe->state.view.primary.sync_names != SYNC_NAMES_EMPTY;
     return watched || probe->state.not_streaming_since.ms != MONO_NEVER.ms ? WATCH_MS : IDLE_MS;
 }
 
@@ -180,7 +180,8 @@ void probe_reset_streaming(struct probe *probe)
 {
     probe->state.not_streaming_since = MONO_NEVER;
     probe->round.next.not_streaming_since = MONO_NEVER;
-    probe->state.view.final_position = probe->round.next.view.final_position = LSN_NONE;
+    probe->state.view.standby.final_position = probe->round.next.view.standby.final_position =
+        LSN_NONE;
     probe_run_now(probe);
 }
 
@@ -267,10 +268,10 @@ static void fail_round(struct probe *probe, const struct session_answer *answer)
 
 static int64_t stalled_ms(const struct probe_state *last, const struct probe_state *next)
 {
-    if (last->view.waiters == 0 || next->view.waiters == 0 ||
+    if (last->view.primary.waiters == 0 || next->view.primary.waiters == 0 ||
         next->view.position != last->view.position)
         return 0;
-    return last->view.stalled_ms + mono_diff(next->viewed_at, last->viewed_at);
+    return last->view.primary.stalled_ms + mono_diff(next->viewed_at, last->viewed_at);
 }
 
 static void publish_round(struct probe *probe)
@@ -284,7 +285,7 @@ static void publish_round(struct probe *probe)
     next->answered_at = next->viewed_at = loop_now(probe->loop);
     next->last_error[0] = '\0';
     next->view.position = probe->round.position;
-    next->view.stalled_ms = stalled_ms(&probe->state, next);
+    next->view.primary.stalled_ms = stalled_ms(&probe->state, next);
     next->facts.queryable = true;
     next->facts.answered_at = next->answered_at;
     next->facts.timeline = probe->round.timeline;

@@ -140,7 +140,7 @@ static enum rank sender_rank(const char *name, const struct names *members,
 {
     if (is_among(members, name))
         return RANK_MEMBER;
-    return is_among(&view->sync_names_list, name) ? RANK_SYNCHRONOUS : RANK_OTHER;
+    return is_among(&view->primary.sync_names_list, name) ? RANK_SYNCHRONOUS : RANK_OTHER;
 }
 
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,

@@ -220,7 +220,7 @@ static void read_oldest_waiter(const PGresult *result, struct probe_round *round
     if (!same)
         next->oldest_waiter_lsn = round->position;
     next->oldest_waiter = waiter;
-    next->view.waiting_for = same ? next->oldest_waiter_lsn : LSN_NONE;
+    next->view.primary.waiting_for = same ? next->oldest_waiter_lsn : LSN_NONE;
 }
 
 static void read_primary(const PGresult *result, struct probe_round *round)
@@ -230,9 +230,10 @@ static void read_primary(const PGresult *result, struct probe_round *round)
     round->timeline = (uint32_t)strtoul(column(result, COL_PRIMARY_TLI), NULL, 16);
     round->next.facts.location = round->position;
     round->next.facts.boundary = to_lsn(column(result, COL_INSERT));
-    view->waiters = (unsigned)to_number(column(result, COL_WAITERS));
+    view->primary.waiters = (unsigned)to_number(column(result, COL_WAITERS));
     read_oldest_waiter(result, round);
-    view->checkpointed = (uint32_t)to_number(column(result, COL_CHECKPOINT_TLI)) == round->timeline;
+    view->primary.checkpointed =
+        (uint32_t)to_number(column(result, COL_CHECKPOINT_TLI)) == round->timeline;
     round->next.not_streaming_since = MONO_NEVER;
 }
 
@@ -280,11 +281,12 @@ static void read_replay(const PGresult *result, const struct pg_facts *facts, st
 {
     enum replay_wait wait =
         facts->paused ? REPLAY_PAUSED : replay_wait_of(column(result, COL_STARTUP_WAIT));
-    bool unchanged =
-        view->replayed == facts->replayed && (wait == REPLAY_UNKNOWN || wait == REPLAY_RESTORING);
-    view->wal_exhausted = wait == REPLAY_AWAITS_WAL || (view->wal_exhausted && unchanged);
-    view->replay_wait = wait;
-    view->replayed = facts->replayed;
+    bool unchanged = view->standby.replayed == facts->replayed &&
+                     (wait == REPLAY_UNKNOWN || wait == REPLAY_RESTORING);
+    view->standby.wal_exhausted =
+        wait == REPLAY_AWAITS_WAL || (view->standby.wal_exhausted && unchanged);
+    view->standby.replay_wait = wait;
+    view->standby.replayed = facts->replayed;
 }
 
 static void read_standby(const PGresult *result, struct mono now, struct probe_round *round)
@@ -305,7 +307,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     round->timeline = receiver > recovery ? receiver : recovery;
     if (checkpoint > round->timeline)
         round->timeline = checkpoint;
-    view->streaming = facts->streaming;
+    view->standby.streaming = facts->streaming;
     read_replay(result, facts, view);
     struct mono *shown_until = &round->next.shown_streaming_until;
     if (facts->streaming)
@@ -324,8 +326,8 @@ static void clear_round(struct probe_round *round)
     facts->latest_end = LSN_NONE;
     facts->replayed_timestamp_us = 0;
     facts->paused = facts->streaming = facts->shown_streaming = facts->archive_recovery = false;
-    view->streaming = view->checkpointed = false;
-    view->waiters = 0;
+    view->standby.streaming = view->primary.checkpointed = false;
+    view->primary.waiters = 0;
 }
 
 enum err_code probe_read_main(const PGresult *result, struct mono now, struct probe_round *ret,
@@ -338,9 +340,9 @@ enum err_code probe_read_main(const PGresult *result, struct mono now, struct pr
     ret->in_recovery = strcmp(column(result, COL_RECOVERY), "1") == 0;
     facts->archiver_failed = strcmp(column(result, COL_ARCHIVER_FAILED), "t") == 0;
     text_copy(facts->sync_names, sizeof(facts->sync_names), column(result, COL_SYNC_NAMES));
-    view->sync_names =
-        sync_names_parse(facts->sync_names, &view->sync_names_list, &view->sync_names_any);
-    view->final_position = to_lsn(column(result, COL_FINAL));
+    view->primary.sync_names = sync_names_parse(facts->sync_names, &view->primary.sync_names_list,
+                                                &view->primary.sync_names_any);
+    view->standby.final_position = to_lsn(column(result, COL_FINAL));
     if (probe_lists_read_slots(ret->lists, column(result, COL_SLOTS), facts, err) != ERR_OK ||
         probe_lists_read_senders(ret->lists, column(result, COL_SENDERS), ret->members, facts, view,
                                  err) != ERR_OK)

@@ -228,7 +228,7 @@ static void fetch_next(struct drain *drain, const struct view *view)
             .position = view->pg.position,
             .segment_size = drain->found->control.segment_size,
             .remote_confirmed = drain->seen.remote == REMOTE_IS_STANDBY,
-            .streams = view->pg.streaming,
+            .streams = view->pg.standby.streaming,
         };
     drain->searching = true;
     text_add(&command, "PGVIGIL_FETCH=");

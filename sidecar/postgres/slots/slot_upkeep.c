@@ -150,7 +150,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         slot_rules_status(&input, &upkeep->published);
     else if (view_self_leads(view))
         status_copy(&upkeep->published, &upkeep->status); /* nothing is known to have changed */
-    view->pg.slot_files_due = slot_runner_wants_restart(upkeep->runner);
+    view->pg.standby.slot_files_due = slot_runner_wants_restart(upkeep->runner);
 }
 
 const struct status *slot_upkeep_status(const struct slot_upkeep *upkeep)

@@ -326,7 +326,7 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     archiver->spooled_done = false;
     if (follows(archiver) && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
-    bool streams = follows(archiver) && mode == ARCHIVE_ON && view->pg.streaming;
+    bool streams = follows(archiver) && mode == ARCHIVE_ON && view->pg.standby.streaming;
     if (streams && !archiver->received_marked)
         job->received = view->pg.position / archiver->segment_size;
     archiver->received_marked = streams;
@@ -347,7 +347,7 @@ static void record_demotion(struct archiver *archiver, const struct view *view)
 {
     struct wal_file end;
     const struct pg_view *pg = &view->pg;
-    if (pg->state != PG_DOWN || !pg->was_primary || pg->rewinding ||
+    if (pg->state != PG_DOWN || !pg->down.was_primary || pg->down.rewinding ||
         pg->system_id != view->dcs.initialize ||
         !wal_file_parse(archiver->found->dir.newest_segment, archiver->segment_size, &end) ||
         end.tli != pg->timeline.tli)
@@ -407,7 +407,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     update_backlog_alarm(archiver);
     if (!up)
         archiver->upkeep.due = mono_min(archiver->upkeep.due, mono_add(view->now, SCAN_MS));
-    if (view->pg.streaming && !archiver->received_marked &&
+    if (view->pg.standby.streaming && !archiver->received_marked &&
         probe_of(archiver)->facts.archive_mode == ARCHIVE_ON && follows(archiver))
         archiver->upkeep.due = view->now;
     if (upkeep_is_due(&archiver->upkeep, view->now))

@@ -99,7 +99,7 @@ void api_stub_leader(struct api_stub *stub)
                                                   .sync_priority = 1 };
     stub->state.postgres.n_walsenders = 1;
     stub->state.postgres.walsenders = stub->walsenders;
-    stub->view.pg.sync_names = SYNC_NAMES_LIST;
+    stub->view.pg.primary.sync_names = SYNC_NAMES_LIST;
 }
 
 void api_stub_standby(struct api_stub *stub)
@@ -108,8 +108,8 @@ void api_stub_standby(struct api_stub *stub)
     stub->decision = (struct decision){ .action = ACT_WAIT, .rule = "follow" };
     text_copy(stub->decision.reason, LIMIT_REASON, "streams from a");
     stub->view.pg.in_recovery = true;
-    stub->view.pg.streaming = true;
-    text_copy(stub->view.pg.upstream, LIMIT_NAME, "a");
+    stub->view.pg.standby.streaming = true;
+    text_copy(stub->view.pg.standby.upstream, LIMIT_NAME, "a");
 }
 
 void api_stub_witness(struct api_stub *stub)

@@ -288,7 +288,7 @@ bool pg_node_is_primary(struct pg_node *node, void *arg)
 
 bool pg_node_is_streaming(struct pg_node *node, void *arg)
 {
-    return pg_node_is_up(node, arg) && node->view.pg.in_recovery && node->view.pg.streaming;
+    return pg_node_is_up(node, arg) && node->view.pg.in_recovery && node->view.pg.standby.streaming;
 }
 
 bool pg_node_is_down(struct pg_node *node, void *arg)

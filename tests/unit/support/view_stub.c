@@ -52,16 +52,16 @@ static void running(struct view *view, bool in_recovery)
 
 static void down(struct view *view)
 {
-    view->pg.unmanaged = FACT_FALSE;
+    view->pg.down.unmanaged = FACT_FALSE;
     view->guard.tree_alive = false;
     view->guard.has_deadline = false;
     view->guard.lease_id = view->guard.create_revision = 0;
     view->pg.state = PG_DOWN;
     view->pg.dir = DATA_DIR_VALID;
-    view->pg.clean_stop = true;
+    view->pg.down.clean_stop = true;
     view->pg.n_walsenders = 0;
-    view->pg.streaming = false;
-    view->pg.upstream[0] = '\0';
+    view->pg.standby.streaming = false;
+    view->pg.standby.upstream[0] = '\0';
 }
 
 static void key(struct view *view, const char *leader, int64_t lease)
@@ -95,9 +95,9 @@ void view_of_leader(struct view *view)
     view->guard.deadline = mono_add(view->now, VIEW_TTL_MS - 750);
     view->guard.lease_id = VIEW_LEASE;
     view->guard.create_revision = VIEW_KEY_REVISION;
-    view->pg.sync_names = view->pg.sync_names_disk = SYNC_NAMES_LIST;
-    view->pg.sync_names_list = view->pg.sync_names_disk_list = view_names("b", NULL);
-    view->pg.checkpointed = true;
+    view->pg.primary.sync_names = view->pg.sync_names_disk = SYNC_NAMES_LIST;
+    view->pg.primary.sync_names_list = view->pg.sync_names_disk_list = view_names("b", NULL);
+    view->pg.primary.checkpointed = true;
     view_add_peer(view, "b");
     view_add_walsender(view, "b");
 }
@@ -108,8 +108,8 @@ void view_of_standby(struct view *view)
     running(view, true);
     key(view, "b", VIEW_OTHER_LEASE);
     sync_is(view, "b", "a");
-    put(view->pg.upstream, "b");
-    view->pg.streaming = true;
+    put(view->pg.standby.upstream, "b");
+    view->pg.standby.streaming = true;
     struct peer *leader = view_add_peer(view, "b");
     leader->member.role = MEMBER_ROLE_PRIMARY;
     leader->in_recovery = false;
@@ -126,7 +126,7 @@ void view_of_leaderless(struct view *view)
     view->dcs.leader_lease = 0;
     view->dcs.leader_create_revision = view->dcs.leader_mod_revision = 0;
     view->dcs.holder.released = true;
-    view->pg.streaming = false;
+    view->pg.standby.streaming = false;
     view_edit_peer(view, "b")->member.state = MEMBER_STOPPED;
 }
 
@@ -134,8 +134,8 @@ void view_of_lost_postmaster(struct view *view)
 {
     view_of_leader(view);
     down(view);
-    view->pg.clean_stop = false;
-    view->pg.was_primary = true;
+    view->pg.down.clean_stop = false;
+    view->pg.down.was_primary = true;
 }
 
 void view_of_stopped(struct view *view)

@@ -178,7 +178,7 @@ START_TEST(readiness)
     stub.state.dcs.delayed_optime += 100 << 20;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
     api_stub_standby(&stub);
-    stub.view.pg.streaming = false;
+    stub.view.pg.standby.streaming = false;
     ck_assert_int_eq(api_stub_status(&stub, "GET /readiness"), 503);
     api_stub_standby(&stub);
     stub.state.etcd.managed = true;

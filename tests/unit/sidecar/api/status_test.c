@@ -270,7 +270,7 @@ START_TEST(one_copy_is_said)
 {
     api_stub_leader(&stub);
     names_remove(&stub.view.dcs.sync.standbys, "b");
-    stub.view.pg.sync_names = SYNC_NAMES_EMPTY;
+    stub.view.pg.primary.sync_names = SYNC_NAMES_EMPTY;
     struct reply reply = api_stub_ask(&stub, "GET /metrics", NULL);
     has_line(reply.body, "pgvigil_one_copy{scope=\"demo\",name=\"a\"} 1\n");
     reply_done(&reply);

@@ -57,13 +57,13 @@ START_TEST(stalled_standby)
     view_of_leader(&view);
     struct peer *standby = view_edit_peer(&view, "b");
     ck_assert(!raised(ALARM_SYNC_STALLED));
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     standby->progress_at = view.now;
     ck_assert(!raised(ALARM_SYNC_STALLED));
     standby->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     ck_assert(raised(ALARM_SYNC_STALLED));
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     ck_assert(!raised(ALARM_SYNC_STALLED));
     DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     standby->replay_owed = true;
@@ -76,7 +76,7 @@ START_TEST(member_that_cannot_rejoin)
 {
     view_of_stopped(&view);
     ck_assert(!raised(ALARM_REINIT_REQUIRED));
-    view.pg.rewinding = true;
+    view.pg.down.rewinding = true;
     ck_assert(raised(ALARM_REINIT_REQUIRED));
 }
 END_TEST

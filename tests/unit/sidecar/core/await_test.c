@@ -84,7 +84,7 @@ START_TEST(data)
     ck_assert_int_eq(ask(&view, STEP_INSTALL_NEW_CLUSTER), AWAIT_YES);
     ck_assert_int_eq(ask(&view, STEP_BASE_BACKUP), AWAIT_YES);
     ck_assert_int_eq(ask(&view, STEP_READ_WAL), AWAIT_NOT_YET);
-    view.pg.wal_read = true;
+    view.pg.down.wal_read = true;
     ck_assert_int_eq(ask(&view, STEP_READ_WAL), AWAIT_YES);
 }
 END_TEST
@@ -224,7 +224,7 @@ START_TEST(names_shown)
     ck_assert_int_eq(shown(&view, SYNC_NAMES_LIST, "b"), AWAIT_YES);
     ck_assert_int_eq(shown(&view, SYNC_NAMES_LIST, "c"), AWAIT_NOT_YET);
     ck_assert_int_eq(shown(&view, SYNC_NAMES_EMPTY, NULL), AWAIT_NOT_YET);
-    view.pg.sync_names = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = SYNC_NAMES_EMPTY;
     ck_assert_int_eq(shown(&view, SYNC_NAMES_EMPTY, NULL), AWAIT_YES);
     ck_assert_int_eq(shown(&view, SYNC_NAMES_LIST, "b"), AWAIT_NOT_YET);
 }
@@ -245,7 +245,7 @@ static void two_standbys(struct view *view)
     view_of_leader(view);
     view_add_peer(view, "c");
     view_add_walsender(view, "c");
-    view->pg.sync_names_list = view_names("b", "c");
+    view->pg.primary.sync_names_list = view_names("b", "c");
 }
 
 /* "exactly one walsender of that name, whose pid is the active_pid of that member's slot, is sync and
@@ -270,10 +270,10 @@ START_TEST(sync_reached)
         c->flush--;
         break;
     case 4:
-        view.pg.sync_names_list = view_names("b", NULL);
+        view.pg.primary.sync_names_list = view_names("b", NULL);
         break; /* what the server shows */
     case 5:
-        view.pg.sync_names = SYNC_NAMES_PLACEHOLDER;
+        view.pg.primary.sync_names = SYNC_NAMES_PLACEHOLDER;
         break;
     default:
         ck_abort();
@@ -299,10 +299,10 @@ START_TEST(woken)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.stalled_ms = 100;
+    view.pg.primary.stalled_ms = 100;
     view_edit_walsender(&view, "b")->replay = view.pg.position;
     ck_assert_int_eq(ask(&view, STEP_WAKE_WAITERS), AWAIT_NOT_YET);
-    view.pg.stalled_ms = 0;
+    view.pg.primary.stalled_ms = 0;
     ck_assert_int_eq(ask(&view, STEP_WAKE_WAITERS), AWAIT_YES);
 }
 END_TEST
@@ -320,7 +320,7 @@ static enum await received(const struct view *view, const char *name, const char
 static void stopped_in_order(struct view *view)
 {
     view_of_lost_postmaster(view);
-    view->pg.clean_stop = true;
+    view->pg.down.clean_stop = true;
     struct peer *b = view_edit_peer(view, "b");
     b->answered = true;
     b->position = VIEW_LSN + 1; /* past the begin of the shutdown record */
@@ -355,7 +355,7 @@ START_TEST(no_shutdown_record)
     view.pg.dir = DATA_DIR_UNKNOWN; /* the control file was not read yet */
     ck_assert_int_eq(received(&view, "b", NULL, NULL), AWAIT_NOT_YET);
     view.pg.dir = DATA_DIR_VALID;
-    view.pg.clean_stop = false; /* killed: there is none to wait for */
+    view.pg.down.clean_stop = false; /* killed: there is none to wait for */
     ck_assert_int_eq(received(&view, "c", NULL, NULL), AWAIT_YES);
 }
 END_TEST

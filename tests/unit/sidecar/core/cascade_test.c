@@ -21,7 +21,7 @@ static struct member *cascading(struct view *view)
     view_of_standby(view);
     view->dcs.sync.standbys = view_names("c", NULL);
     copy_member_name(view->tags.replicatefrom, "c");
-    copy_member_name(view->pg.upstream, "c");
+    copy_member_name(view->pg.standby.upstream, "c");
     return add_relay(view, "c");
 }
 
@@ -40,7 +40,7 @@ START_TEST(follows_its_tag)
     ck_assert_str_eq(cascade_upstream(&view, "b"), "");
     ck_assert_str_eq(cascade_upstream(&view, "c"), "b");
     ck_assert_str_eq(cascade_upstream(&view, "absent"), "b");
-    copy_member_name(view.pg.upstream, "b");
+    copy_member_name(view.pg.standby.upstream, "b");
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
     view.pg.state = PG_STARTING;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
@@ -136,17 +136,17 @@ START_TEST(asks_the_leader_when_refused)
     cascading(&view);
     view.policy.auto_reclone = true;
     view_edit_peer(&view, "b")->member.timeline = view_edit_peer(&view, "c")->member.timeline = 2;
-    view.pg.follow_stuck = true;
-    view.pg.wal_missing = _i == 1;
+    view.pg.standby.follow_stuck = true;
+    view.pg.standby.wal_missing = _i == 1;
     pass(&view, 0);
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
-    copy_member_name(view.pg.upstream, "b");
-    view.pg.wal_missing = false;
+    copy_member_name(view.pg.standby.upstream, "b");
+    view.pg.standby.wal_missing = false;
     pass(&view, 59999);
-    view.pg.starved = true;
-    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.starved = true;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
     DECIDES(&view, "rewind-running", ACT_REWIND);
-    view.pg.follow_stuck = view.pg.starved = false;
+    view.pg.standby.follow_stuck = view.pg.standby.starved = false;
     DECIDES(&view, "idle", ACT_WAIT);
     pass(&view, 1);
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
@@ -158,7 +158,7 @@ START_TEST(waits_for_an_archive_only_upstream)
     struct view view;
     struct member *relay = cascading(&view);
     relay->streaming = false;
-    relay->tags.nostream = view.pg.follow_stuck = true;
+    relay->tags.nostream = view.pg.standby.follow_stuck = true;
     pass(&view, 0);
     DECIDES(&view, "idle", ACT_WAIT);
 }
@@ -172,11 +172,11 @@ START_TEST(nostream_follows_nobody)
     DECIDES(&view, "idle", ACT_WAIT); /* S5: /sync still names it */
     view.dcs.sync.standbys.n = 0;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
-    view.pg.upstream[0] = '\0';
+    view.pg.standby.upstream[0] = '\0';
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no restore_command");
-    view.pg.archive = true;
-    view.pg.restore_stalled_ms = 60000;
+    view.pg.standby.archive = true;
+    view.pg.standby.restore_stalled_ms = 60000;
     decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "from the archive");
     view_of_stopped(&view);
@@ -223,7 +223,7 @@ static void asynchronous_leader(struct view *view)
     view_of_leader(view);
     view->policy.sync_on = false;
     view->dcs.sync = (struct sync_state){ .exists = false };
-    view->pg.sync_names = view->pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view->pg.primary.sync_names = view->pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_edit_peer(view, "b")->member.streaming = true;
     copy_member_name(add_relay(view, "c")->tags.replicatefrom, "b");
 }

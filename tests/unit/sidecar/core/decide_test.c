@@ -48,7 +48,7 @@ START_TEST(always_decides)
                                      &view.lease.owns_key,     &view.dcs.reachable,
                                      &view.dcs.loaded,         &view.dcs.leader_exists,
                                      &view.policy.pause,       &view.policy.sync_on,
-                                     &view.pg.in_recovery,     &view.pg.was_primary,
+                                     &view.pg.in_recovery,     &view.pg.down.was_primary,
                                      &view.dcs.config_exists,  &view.dcs.failover.exists };
             *fields[field] = on;
         }

@@ -305,7 +305,7 @@ START_TEST(failsafe_before_sync)
     struct view view;
     view_of_leader(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     view.policy.failsafe = true;
     DECIDES(&view, "idle", ACT_WAIT);
@@ -545,12 +545,12 @@ START_TEST(last_leader_comes_back_down)
     struct view view;
     view_of_stopped(&view);
     view.dcs.leader_exists = false;
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     view.dcs.holder = (struct lease_holder){
         .exists = true, .lease_id = 555, .fencing_suspended = true, .mod_revision = 90, .name = "a"
     };
     PLANS(&view, ACT_RESUME_FENCING, "clear fencing suspension");
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.lease.acquire_attempt_id = 555;
     DECIDES(&view, "lift-over", ACT_RESUME_FENCING);

@@ -15,7 +15,7 @@ static struct pg_view primary;
 
 static void setup(void)
 {
-    primary = (struct pg_view){ .position = FLUSHED, .waiters = 1, .n_walsenders = 2 };
+    primary = (struct pg_view){ .position = FLUSHED, .primary.waiters = 1, .n_walsenders = 2 };
     text_copy(primary.walsenders[0].name, LIMIT_NAME, "other");
     text_copy(primary.walsenders[1].name, LIMIT_NAME, "Node-2");
     follower_init(&follower, "node-2", (struct mono){ 1000 });
@@ -37,7 +37,7 @@ START_TEST(test_progress)
     ck_assert_int_eq(follower.progress_at.ms, 2000);
     see(FLUSHED - 99, 4000);
     ck_assert_int_eq(follower.progress_at.ms, 4000);
-    primary.waiters = 0;
+    primary.primary.waiters = 0;
     see(FLUSHED - 99, 5000);
     ck_assert_int_eq(follower.progress_at.ms, 5000);
 }
@@ -77,7 +77,7 @@ START_TEST(a_flushed_commit_that_waits_needs_replay)
     struct walsender *sender = &primary.walsenders[1];
     sender->sync = true;
     sender->replay = FLUSHED - 200;
-    primary.waiting_for = FLUSHED;
+    primary.primary.waiting_for = FLUSHED;
     see(FLUSHED - 100, 1500);
     ck_assert_uint_eq(follower.replay_goal, LSN_NONE);
     see(FLUSHED, 2000);
@@ -98,7 +98,7 @@ START_TEST(time_without_an_answer_of_the_primary_does_not_count)
     static struct view view;
     struct follower followers[LIMIT_MEMBERS] = { 0 };
     view_of_leader(&view);
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     view.pg.n_walsenders = 0;
     struct mono first = view.now, second = mono_add(first, 300);
     followers_fill_view(followers, &view.pg, first, &view);

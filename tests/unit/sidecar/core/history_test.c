@@ -23,8 +23,8 @@ static void down(struct view *view, bool was_primary, bool clean)
 {
     view->guard.tree_alive = false;
     view->pg.state = PG_DOWN;
-    view->pg.was_primary = was_primary;
-    view->pg.clean_stop = clean;
+    view->pg.down.was_primary = was_primary;
+    view->pg.down.clean_stop = clean;
 }
 
 START_TEST(standby)
@@ -52,7 +52,7 @@ START_TEST(stopped_primary)
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
     view.pg.position = VIEW_LSN;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
-    view.pg.was_primary = false; /* a standby's is the end of what it has */
+    view.pg.down.was_primary = false; /* a standby's is the end of what it has */
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
 }
 END_TEST
@@ -67,13 +67,13 @@ START_TEST(crashed_primary)
     ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
     view.pg.position = VIEW_LSN + 1000;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     view.pg.position = VIEW_LSN - 1000;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
     view.memory.rewind_checked = true; /* pg_rewind has read the WAL itself */
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
-    view.pg.rewinding = true; /* begun anew since, and cut short */
+    view.pg.down.rewinding = true; /* begun anew since, and cut short */
     ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
 }
 END_TEST
@@ -125,19 +125,19 @@ START_TEST(surplus_wal)
     struct view view;
     leader_on_two(&view);
     view.pg.position = VIEW_LSN + 100;
-    view.pg.replayed = VIEW_LSN - 100;
+    view.pg.standby.replayed = VIEW_LSN - 100;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, fast stop?, kill");
-    view.pg.wal_exhausted = true; /* the first part of a record */
+    view.pg.standby.wal_exhausted = true; /* the first part of a record */
     ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
-    view.pg.replayed = VIEW_LSN + 100;
+    view.pg.standby.replayed = VIEW_LSN + 100;
     ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
 
     down(&view, false, true);
     view.pg.position = VIEW_LSN - 100;
     PLANS(&view, ACT_READ_WAL, "find end of WAL");
-    view.pg.fork_checked = true;
+    view.pg.down.fork_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.pg.continues_at = VIEW_LSN;
+    view.pg.down.continues_at = VIEW_LSN;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL");
     view.pg.in_backup = true; /* its files may be newer than the fork */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
@@ -183,7 +183,7 @@ START_TEST(mends)
 {
     struct view view;
     leader_on_two(&view);
-    view.pg.upstream[0] = '\0';
+    view.pg.standby.upstream[0] = '\0';
     expect(&view, ACT_REWIND, "has diverged from that of b");
     struct decision decision = mend(&view, HISTORY_UNKNOWN);
     SAYS(decision, "may have diverged");
@@ -250,16 +250,16 @@ START_TEST(a_search_without_a_result_is_repeated)
     down(&view, true, false);
     view.pg.position = VIEW_LSN - 100;
     view.policy.use_rewind = false;
-    view.pg.fork_checked = true;
+    view.pg.down.fork_checked = true;
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.memory.wal_searched_at = mono_add(view.now, -29999);
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.now.ms++;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_READ_WAL).needs_reinit);
     PLANS(&view, ACT_READ_WAL, "find end of WAL");
-    view.pg.continues_at = VIEW_LSN;
+    view.pg.down.continues_at = VIEW_LSN;
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
-    view.pg.continues_at = LSN_NONE;
+    view.pg.down.continues_at = LSN_NONE;
     view_edit_peer(&view, "b")->member.timeline = 3; /* of unknown content */
     view.pg.state_since.ms = 0;
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
@@ -270,7 +270,7 @@ START_TEST(mends_without_rewind)
 {
     struct view view;
     leader_on_two(&view);
-    view.pg.upstream[0] = '\0';
+    view.pg.standby.upstream[0] = '\0';
     view.policy.use_rewind = false;
     expect(&view, ACT_WAIT, "use_pg_rewind is off");
     view.policy.clone_on_rewind_failure = true; /* no rewind has failed */
@@ -326,13 +326,13 @@ START_TEST(clones_for_missing_wal)
     struct decision decision = { .action = ACT_WAIT };
     view_of_standby(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.wal_missing = view.policy.clone_on_divergence = true;
+    view.pg.standby.wal_missing = view.policy.clone_on_divergence = true;
     view.dcs.same_cluster = false;
     ck_assert(!history_decide_wal_missing(&view, &decision));
     view.accept_restored = true; /* S6: a person has had a look */
     ck_assert(history_decide_wal_missing(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_RECLONE);
-    view.pg.upstream[0] = 'c'; /* led before: what it has removed b may still have */
+    view.pg.standby.upstream[0] = 'c'; /* led before: what it has removed b may still have */
     ck_assert(!history_decide_wal_missing(&view, &decision));
 }
 END_TEST

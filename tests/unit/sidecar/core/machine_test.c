@@ -196,10 +196,10 @@ END_TEST
 START_TEST(a_clone_is_unproven_until_it_streams)
 {
     run_to(_i == 0 ? ACT_CLONE : ACT_RECLONE, ERR_OK);
-    view.pg.streaming = false;
+    view.pg.standby.streaming = false;
     observe();
     ck_assert(view.memory.clone_unproven);
-    view.pg.streaming = true;
+    view.pg.standby.streaming = true;
     observe();
     ck_assert(!view.memory.clone_unproven);
 }
@@ -297,14 +297,15 @@ END_TEST
 
 START_TEST(the_member_key_shows_pause_and_a_pending_checkpoint)
 {
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     ck_assert(!shown().checkpoint_pending && !shown().pause);
     view_of_leader(&view);
     ck_assert(!shown().checkpoint_pending);
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     view.policy.pause = true;
     ck_assert(shown().checkpoint_pending && shown().pause);
-    view.pg.checkpointed = true; /* PostgreSQL's own has ended, and the requested one follows */
+    view.pg.primary.checkpointed =
+        true; /* PostgreSQL's own has ended, and the requested one follows */
     begin(ACT_POST_PROMOTION, STEP_CHECKPOINT);
     ck_assert(shown().checkpoint_pending);
     finish(ERR_OK);
@@ -339,7 +340,7 @@ START_TEST(whatever_goes_on_speeds_up_the_cycle)
         run_to(ACT_RELOAD, ERR_SYSTEM);
     if (_i == 2)
         machine.guard.silent_since = view.now;
-    view.pg.waiters = _i == 3;
+    view.pg.primary.waiters = _i == 3;
     view.dcs.leader_exists = _i != 4;
     view.guard.stop_requested = _i == 5;
     view.pg.state = _i == 6 ? PG_STARTING : _i == 7 ? PG_STOPPING : PG_UP;

@@ -19,8 +19,8 @@ static void pass_check(struct view *view)
 {
     pause_observe(view);
     PLANS(view, ACT_STOP_UNMANAGED, "stop unmanaged server");
-    view->pg.unmanaged = FACT_FALSE;
-    view->pg.unmanaged_primary = FACT_UNKNOWN;
+    view->pg.down.unmanaged = FACT_FALSE;
+    view->pg.down.unmanaged_primary = FACT_UNKNOWN;
     pause_note_plan_success(view, ACT_STOP_UNMANAGED);
     pause_observe(view);
 }
@@ -28,8 +28,8 @@ static void pass_check(struct view *view)
 static void started_by_hand(struct view *view, bool primary)
 {
     paused(view, primary ? view_of_lost_postmaster : view_of_stopped);
-    view->pg.unmanaged = FACT_TRUE;
-    view->pg.unmanaged_primary = fact_of(primary);
+    view->pg.down.unmanaged = FACT_TRUE;
+    view->pg.down.unmanaged_primary = fact_of(primary);
     view->dcs.holder.fencing_suspended = primary;
     copy_member_name(view->dcs.holder.name, primary ? "a" : "b");
     pause_observe(view);
@@ -135,10 +135,10 @@ START_TEST(unmanaged_standby)
     started_by_hand(&view, false);
     struct decision decision = DECIDES(&view, "pause", ACT_WAIT);
     SAYS(decision, "started by hand");
-    view.pg.unmanaged_primary = FACT_TRUE;
+    view.pg.down.unmanaged_primary = FACT_TRUE;
     view.memory.pause.checked = true; /* started again after a check */
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
-    view.pg.unmanaged_primary = FACT_FALSE;
+    view.pg.down.unmanaged_primary = FACT_FALSE;
     view_ask_failover(&view, "b", "a");
     DECIDES(&view, "pause", ACT_WAIT);
     view.dcs.leader_exists = false;
@@ -177,14 +177,14 @@ START_TEST(no_asynchronous_switchover_after_a_crash)
     SAYS(decision, "pgvigilctl failover");
     struct view unread = view;
     unread.pg.dir = DATA_DIR_UNKNOWN;
-    unread.pg.was_primary = false;
+    unread.pg.down.was_primary = false;
     ck_assert(pause_answer_failover(&unread, &decision) && decision.action == ACT_WAIT);
     unread.guard.connected = false;
     unread.guard.gone = true;
     DECIDES(&unread, "release-without-guard", ACT_CLEAR_FAILOVER);
-    view.pg.clean_stop = true;
+    view.pg.down.clean_stop = true;
     ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
-    view.pg.clean_stop = false;
+    view.pg.down.clean_stop = false;
     view_ask_failover(&view, "", "b");
     ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
 }
@@ -210,9 +210,9 @@ START_TEST(failover_from_a_stopped_leader)
     view_ask_failover(&view, "a", "c");
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER); /* S1 */
     view.dcs.sync = (struct sync_state){ .exists = false };
-    view.pg.clean_stop = true;
+    view.pg.down.clean_stop = true;
     PLANS(&view, ACT_RELEASE, "kill, release key:c");
-    view.pg.clean_stop = false;
+    view.pg.down.clean_stop = false;
     view_ask_failover(&view, "", "c");
     other->tags.nofailover = true;
     DECIDES(&view, "release-to-successor", ACT_CLEAR_FAILOVER);
@@ -229,13 +229,13 @@ START_TEST(only_the_last_leader_reclaims_the_key)
     paused(&view, view_of_leaderless);
     view.requests.restart = true;
     pause_observe(&view);
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     copy_member_name(view.dcs.holder.name, "b");
     pause_observe(&view);
     DECIDES(&view, "race", ACT_WAIT);
     copy_member_name(view.dcs.holder.name, "a");
     pause_observe(&view);
-    view.requests.restart = view.pg.was_primary = false;
+    view.requests.restart = view.pg.down.was_primary = false;
     pause_observe(&view);
     struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
     ck_assert(!decision.accepts_loss);
@@ -263,7 +263,7 @@ static void restarted_sidecar(struct view *view)
 {
     view_of_stopped(view);
     view->dcs.leader_exists = view->pg.in_recovery = false;
-    view->pg.was_primary = true;
+    view->pg.down.was_primary = true;
     view->dcs.holder = (struct lease_holder){
         .exists = true, .lease_id = 555, .fencing_suspended = true, .name = "a"
     };
@@ -273,7 +273,7 @@ START_TEST(mark_stays_in_pause_whatever_the_check_says)
 {
     struct view view;
     paused(&view, restarted_sidecar);
-    view.pg.unmanaged = (enum fact)_i;
+    view.pg.down.unmanaged = (enum fact)_i;
     DECIDES(&view, "pause", ACT_WAIT);
     view.requests.restart = true;
     pass_check(&view);
@@ -286,10 +286,10 @@ START_TEST(mark_is_cleared_only_after_a_check)
 {
     struct view view;
     restarted_sidecar(&view);
-    view.pg.unmanaged = (enum fact)_i;
+    view.pg.down.unmanaged = (enum fact)_i;
     pass_check(&view);
     DECIDES(&view, "lift-over", ACT_RESUME_FENCING);
-    view.pg.unmanaged = FACT_UNKNOWN;
+    view.pg.down.unmanaged = FACT_UNKNOWN;
     ck_assert(!pause_may_clear_suspension(&view));
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
@@ -303,7 +303,7 @@ START_TEST(last_leader_marks_without_the_key)
     PLANS(&view, ACT_SUSPEND_FENCING, "record fencing suspension");
     copy_member_name(view.dcs.holder.name, "b");
     DECIDES(&view, "pause", ACT_WAIT);
-    view.pg.unmanaged = view.pg.unmanaged_primary = FACT_TRUE;
+    view.pg.down.unmanaged = view.pg.down.unmanaged_primary = FACT_TRUE;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED); /* a standby that was promoted by hand */
     copy_member_name(view.dcs.sync.leader, "a");
     DECIDES(&view, "pause", ACT_SUSPEND_FENCING);
@@ -316,10 +316,10 @@ START_TEST(outside_a_pause_only_a_server_that_answers_is_stopped)
 {
     struct view view;
     view_of_stopped(&view);
-    view.pg.unmanaged = FACT_TRUE;
+    view.pg.down.unmanaged = FACT_TRUE;
     pause_observe(&view);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.pg.unmanaged_primary = FACT_TRUE;
+    view.pg.down.unmanaged_primary = FACT_TRUE;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
 }
 END_TEST
@@ -329,11 +329,11 @@ START_TEST(no_race_while_the_last_leader_streams_without_its_sidecar)
     struct view view;
     view_of_leaderless(&view);
     copy_member_name(view.dcs.holder.name, "b");
-    copy_member_name(view.pg.upstream, "b");
-    view.pg.streaming = true;
+    copy_member_name(view.pg.standby.upstream, "b");
+    view.pg.standby.streaming = true;
     view_edit_peer(&view, "b")->has_key = false;
     ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked);
-    view.pg.streaming = false;
+    view.pg.standby.streaming = false;
     DECIDES(&view, "race", ACT_ACQUIRE);
 }
 END_TEST

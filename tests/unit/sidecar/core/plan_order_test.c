@@ -17,8 +17,8 @@ static void vary(struct view *view, int bits)
     view->pg.in_recovery = bits & 2;
     view->policy.sync_on = bits & 4;
     view->policy.sync_strict = bits & 8;
-    view->pg.sync_names = bits & 16 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
-    view->pg.checkpointed = !(bits & 32);
+    view->pg.primary.sync_names = bits & 16 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
+    view->pg.primary.checkpointed = !(bits & 32);
     view->pg.slots_differ = bits & 64;
     view->dcs.config_exists = !(bits & 128);
     view->dcs.initialize = bits & 256 ? 0 : 42;
@@ -33,8 +33,8 @@ static void vary(struct view *view, int bits)
     view->dcs.confirmed_exists = bits & 4096; /* nowhere near */
     view->dcs.confirmed_lsn = view->pg.position + 1;
     if (bits & 64) { /* a crashed former primary, and a standby that replays slowly */
-        view->lease.owns_key = view->pg.clean_stop = false;
-        view->pg.was_primary = true;
+        view->lease.owns_key = view->pg.down.clean_stop = false;
+        view->pg.down.was_primary = true;
         view->pg.walsenders[0].replay = 1;
     }
 }
@@ -77,9 +77,9 @@ static void check_bounds(const struct view *view, const struct plan *plan, void 
     (void)view;
     (void)arg;
     ck_assert_uint_le(plan->n, LIMIT_STEPS);
-    ck_assert_int_eq(plan->n == 0,
-                     plan->action == ACT_WAIT || (plan->action == ACT_POST_PROMOTION &&
-                                                  view->pg.checkpointed && !view->pg.slots_differ));
+    ck_assert_int_eq(plan->n == 0, plan->action == ACT_WAIT ||
+                                       (plan->action == ACT_POST_PROMOTION &&
+                                        view->pg.primary.checkpointed && !view->pg.slots_differ));
     for (size_t i = 0; i < plan->n; i++) {
         const struct step *step = &plan->steps[i];
         bool of_user = step->kind == STEP_INITDB || step->kind == STEP_POST_BOOTSTRAP;
@@ -115,7 +115,7 @@ START_TEST(every_step_is_used)
     every_plan(mark_kinds, seen);
     static struct view demoted;
     view_of_lost_postmaster(&demoted);
-    demoted.policy.standby_cluster = demoted.pg.clean_stop = true;
+    demoted.policy.standby_cluster = demoted.pg.down.clean_stop = true;
     struct plan plan = plan_make(&demoted, &(struct decision){ .action = ACT_START_STANDBY });
     mark_kinds(&demoted, &plan, seen);
     for (int kind = 0; kind < STEP_MAX; kind++)

@@ -145,7 +145,7 @@ START_TEST(claim)
 {
     struct view view;
     view_of_nothing(&view);
-    view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .was_primary = true };
+    view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .down.was_primary = true };
     PLANS(&view, ACT_CLAIM, "claim the cluster");
 }
 END_TEST
@@ -311,15 +311,15 @@ START_TEST(rewind_and_follow)
     struct view view;
     view_of_standby(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.starved = true;
-    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.starved = true;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
     view_edit_peer(&view, "b")->member.timeline = 2;
     PLANS(
         &view, ACT_REWIND,
         "reach the leader:b, " STOP
         ", archive pending WAL:b, write data id, await leader's checkpoint:b, pg_rewind:b, start standby:b");
     view_of_standby(&view);
-    view.pg.upstream[0] = 'c';
+    view.pg.standby.upstream[0] = 'c';
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:b");
     view_of_stopped(&view);
     PLANS(&view, ACT_START_STANDBY, "start standby:b");
@@ -350,7 +350,7 @@ START_TEST(sync_shrink)
     PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync {}, set synchronous names=empty, await synchronous names=empty");
     view_of_leader(&view);
-    view.pg.sync_names_list = view_names("b", "c");
+    view.pg.primary.sync_names_list = view_names("b", "c");
     PLANS(
         &view, ACT_SYNC_REMOVE,
         "write /sync {b}, set synchronous names=names {b}, await synchronous names=names {b}, wake "
@@ -377,7 +377,7 @@ START_TEST(sync_grow)
     struct view view;
     view_of_leader(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     PLANS(
         &view, ACT_SYNC_ADD,
         "verify commits do not wait, set synchronous names=nobody, verify commits wait, read flush "
@@ -415,11 +415,11 @@ START_TEST(small_ones)
     view.pg.pending_reload = true;
     PLANS(&view, ACT_RELOAD, "write configuration, reload");
     view_of_leader(&view);
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     PLANS(&view, ACT_POST_PROMOTION, "write history?, checkpoint");
     view.pg.slots_differ = true;
     PLANS(&view, ACT_POST_PROMOTION, "member slots, write history?, checkpoint");
-    view.pg.checkpointed = true;
+    view.pg.primary.checkpointed = true;
     PLANS(&view, ACT_POST_PROMOTION, "member slots");
 }
 END_TEST

@@ -23,7 +23,7 @@ static void leads_as_standby(void)
 static void promoting(bool streams, bool archive)
 {
     leads_as_standby();
-    copy_member_name(view.pg.upstream, REMOTE_NAME);
+    copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
     view.policy.standby_cluster = view.policy.promoting = true;
     view.policy.remote_streams = streams;
     view.policy.remote_archive = archive;
@@ -58,7 +58,7 @@ START_TEST(waits_for_what_the_remote_has)
     view.drain.remote = REMOTE_REFUSES;
     ck_assert(!promotion_observe(&view));
     view.drain.remote = REMOTE_UNREACHABLE;
-    view.pg.streaming = true;
+    view.pg.standby.streaming = true;
     ck_assert(!promotion_observe(&view));
     view.drain.remote = REMOTE_IS_STANDBY;
     view.drain.remote_end = view.pg.position + 1;
@@ -129,10 +129,10 @@ END_TEST
 START_TEST(an_asynchronous_failover_keeps_restore_command)
 {
     leads_as_standby();
-    view.pg.restore_stalled_ms = 60000;
+    view.pg.standby.restore_stalled_ms = 60000;
     DECIDES(&view, "promote", ACT_PROMOTE);
     ck_assert(is_blocked());
-    view.pg.archive_skipped = view.pg.pending_reload = true;
+    view.pg.standby.archive_skipped = view.pg.pending_reload = true;
     DECIDES(&view, "restore-stalled", ACT_RELOAD);
     if (_i == 0)
         view.requests.accept_loss = true;
@@ -149,7 +149,7 @@ START_TEST(a_standby_may_become_consistent_without_the_archive)
     view.dcs.sync = (struct sync_state){ .exists = false };
     ck_assert(view_needs_archive(&view));
     view.pg.state = PG_STARTING;
-    view.pg.restore_stalled_ms = 60000;
+    view.pg.standby.restore_stalled_ms = 60000;
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
 }
 END_TEST

@@ -23,11 +23,12 @@ static struct names names_of(const char *letters)
 
 static void settled(const char *voters, int any)
 {
-    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view.pg.sync_names_disk_list =
         names_of(voters);
-    view.dcs.sync.quorum = (int)view.pg.sync_names_list.n - any;
-    view.pg.sync_names_any = view.pg.sync_names_disk_any = any;
-    view.pg.sync_names = view.pg.sync_names_disk = any > 0 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
+    view.dcs.sync.quorum = (int)view.pg.primary.sync_names_list.n - any;
+    view.pg.primary.sync_names_any = view.pg.sync_names_disk_any = any;
+    view.pg.primary.sync_names = view.pg.sync_names_disk =
+        any > 0 ? SYNC_NAMES_LIST : SYNC_NAMES_EMPTY;
 }
 
 /* a leads in quorum mode, and `standbys` stream from it. */
@@ -117,7 +118,7 @@ END_TEST
 START_TEST(failed_raise_is_undone_and_not_repeated)
 {
     leads("bc", "bc", 1);
-    view.policy.sync_count = view.pg.sync_names_any = view.pg.sync_names_disk_any = 2;
+    view.policy.sync_count = view.pg.primary.sync_names_any = view.pg.sync_names_disk_any = 2;
     view_edit_walsender(&view, "c")->flush--;
     expect(ACT_SYNC_REMOVE, "bc", 1);
     const struct step step = { .kind = STEP_AWAIT_SYNC, .names = names_of("bc"), .any = 2 };
@@ -139,12 +140,12 @@ START_TEST(mode_changes)
           "write /sync any 1 {b,c}, " BARRIER "read flush position, "
           "set synchronous names=names {b}, await sync {b}, wake waiters {b}?, write /sync {b}");
     view.policy.sync_count = 2;
-    view.pg.sync_names_any = view.pg.sync_names_disk_any =
+    view.pg.primary.sync_names_any = view.pg.sync_names_disk_any =
         0; /* it was interrupted before its last step */
     expect(ACT_SYNC_REMOVE, "bc", 0);
     settled("bc", 2);
     ck_assert(quorum_in_use(&view));
-    view.pg.sync_names_any = 0;
+    view.pg.primary.sync_names_any = 0;
     ck_assert(quorum_in_use(&view));
     expect(ACT_SYNC_REMOVE, "bc", 0);
     view.pg.sync_names_disk_any = 0;
@@ -157,7 +158,7 @@ END_TEST
 START_TEST(weaker_parameter_empties_sync)
 {
     leads("bc", "bc", 2);
-    view.pg.sync_names_any = 1;
+    view.pg.primary.sync_names_any = 1;
     expect(ACT_SYNC_REMOVE, "", 0);
     settled("bc", 2);
     view.dcs.sync.quorum = 3; /* promises nothing */
@@ -237,7 +238,7 @@ START_TEST(lagging_voter_leaves_and_does_not_flap)
     view.policy.sync_count = 1;
     view.now = mono_add(view.now, SYNC_ADD_RETRY_MS);
     expect(ACT_SYNC_ADD, "bc", 1);
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -(VIEW_TTL_MS + 1));
     expect_idle(); /* it would be removed at once */
 }
@@ -257,7 +258,7 @@ START_TEST(enough_voters_have_flushed)
     c->holds_slot = _i != 1;
     c->sync = _i != 2;
     c->only_one = _i != 3;
-    view.pg.sync_names_any = _i == 4 ? 1 : 2;
+    view.pg.primary.sync_names_any = _i == 4 ? 1 : 2;
     ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_NOT_YET);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     disconnect_last();
@@ -271,9 +272,9 @@ START_TEST(confirmed_position)
     view_edit_walsender(&view, "b")->flush -= 20;
     view_edit_walsender(&view, "c")->flush -= 10;
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 10);
-    view.pg.sync_names_any = 3; /* /sync is about to promise more */
+    view.pg.primary.sync_names_any = 3; /* /sync is about to promise more */
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
-    view.pg.sync_names_any = 2;
+    view.pg.primary.sync_names_any = 2;
     view_edit_walsender(&view, "d")->sync = false; /* it is about to leave */
     ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
     view.pg.n_walsenders = 1;
@@ -284,7 +285,7 @@ END_TEST
 START_TEST(the_stuck_voter_is_named)
 {
     leads("bc", "bc", 2);
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     ck_assert_str_eq(sync_stalled(&view)->member.name, "c");
 }
@@ -293,15 +294,15 @@ END_TEST
 START_TEST(one_stuck_voter_holds_up_nothing)
 {
     leads("bc", "bc", 1);
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     ck_assert_ptr_null(sync_stalled(&view));
     view_edit_peer(&view, "b")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     ck_assert_ptr_nonnull(sync_stalled(&view));
     view_edit_walsender(&view, "b")->replay = VIEW_LSN;
-    view.pg.stalled_ms = SYNC_WAKEUP_MS;
+    view.pg.primary.stalled_ms = SYNC_WAKEUP_MS;
     PLANS(&view, ACT_SYNC_WAKE, "wake waiters any 1 {b,c}");
-    view.pg.sync_names_any = 2;
+    view.pg.primary.sync_names_any = 2;
     expect(ACT_SYNC_REMOVE, "bc", 1);
 }
 END_TEST

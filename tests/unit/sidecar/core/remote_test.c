@@ -35,16 +35,16 @@ static void standby_leader(struct view *view)
     view_of_leader(view);
     set_standby_cluster(view);
     forget_sync(view);
-    view->pg.in_recovery = view->pg.streaming = true;
+    view->pg.in_recovery = view->pg.standby.streaming = true;
     view->guard.has_deadline = false;
-    copy_member_name(view->pg.upstream, REMOTE_NAME);
+    copy_member_name(view->pg.standby.upstream, REMOTE_NAME);
 }
 
 static void stuck(struct view *view)
 {
     standby_leader(view);
-    view->pg.streaming = false;
-    view->pg.follow_stuck = true;
+    view->pg.standby.streaming = false;
+    view->pg.standby.follow_stuck = true;
 }
 
 static void diverged(struct view *view)
@@ -102,17 +102,17 @@ START_TEST(a_demoted_primary_starts_as_standby)
     set_standby_cluster(&view);
     view.pg.state_since = view.now;
     PLANS(&view, ACT_START_STANDBY, START_REMOTE);
-    view.pg.clean_stop = true;
+    view.pg.down.clean_stop = true;
     PLANS(&view, ACT_START_STANDBY,
           "finish last WAL segment?, archive pending WAL:" REMOTE_NAME
           "?, delete /sync, " START_REMOTE);
     view.dcs.n_peers = 0;
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     view.pg.in_recovery = true;
     PLANS(&view, ACT_START_STANDBY, START_REMOTE);
     /* The demotion is taken back after the last segment went to the archive. */
     view.policy.standby_cluster = false;
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     PLANS(&view, ACT_START_STANDBY, "start standby");
 }
 END_TEST
@@ -126,7 +126,7 @@ START_TEST(the_winner_is_not_promoted)
     leaderless(&view);
     PLANS(&view, ACT_ACQUIRE, "acquire key");
     standby_leader(&view);
-    copy_member_name(view.pg.upstream, "b");
+    copy_member_name(view.pg.standby.upstream, "b");
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:" REMOTE_NAME);
 }
 END_TEST
@@ -236,7 +236,7 @@ START_TEST(says_why_it_does_not_stream)
     struct view view;
     stuck(&view);
     waits(&view, "not streaming", false);
-    view.pg.restore_stalled_ms = VIEW_TTL_MS / 2; /* too long only for a promotion */
+    view.pg.standby.restore_stalled_ms = VIEW_TTL_MS / 2; /* too long only for a promotion */
     view.remote = (struct remote_view){ 42, view.pg.timeline };
     waits(&view, "not streaming", false);
     view.remote = (struct remote_view){ 43, forked };
@@ -245,8 +245,8 @@ START_TEST(says_why_it_does_not_stream)
     view.pg.timeline.tli = 0;
     waits(&view, "not streaming", false);
     diverged(&view);
-    copy_member_name(view.pg.upstream, "b");
-    view.pg.wal_missing = true;
+    copy_member_name(view.pg.standby.upstream, "b");
+    view.pg.standby.wal_missing = true;
     DECIDES(&view, "follow-remote", ACT_FOLLOW);
     stuck(&view);
     view.policy.remote_streams = false;
@@ -293,14 +293,14 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
 {
     struct view view;
     stuck(&view);
-    view.pg.wal_missing = true;
+    view.pg.standby.wal_missing = true;
     waits(&view, "no longer has the WAL", true);
     view.policy.clone_on_rewind_failure = true;
     PLANS(&view, ACT_RECLONE,
           "reach the leader:" REMOTE_NAME ", fast stop?, kill, " RECLONE("remove data"));
-    view.policy.clone_on_divergence = view.policy.auto_reclone = view.pg.archive = true;
+    view.policy.clone_on_divergence = view.policy.auto_reclone = view.pg.standby.archive = true;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
-    view.pg.archive = false;
+    view.pg.standby.archive = false;
     view.memory.clone_unproven = true;
     waits(&view, "no longer has the WAL", true);
     view.requests.reinit = true;
@@ -325,10 +325,10 @@ START_TEST(without_a_leader)
     view.remote = (struct remote_view){ 42, forked };
     view.pg.position = forked.entries[0].switch_at;
     PLANS(&view, ACT_START_STANDBY, START_REMOTE);
-    view.pg.was_primary = true; /* its last record lies past the fork */
+    view.pg.down.was_primary = true; /* its last record lies past the fork */
     DECIDES(&view, "follow-remote", ACT_REWIND);
     stranded(&view);
-    view.pg.rewinding = view.policy.auto_reclone = true;
+    view.pg.down.rewinding = view.policy.auto_reclone = true;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
 }
 END_TEST
@@ -371,7 +371,7 @@ START_TEST(bootstrap_writes_config_before_anybody_can_race)
     view.pg.system_id = 42;
     ck_assert(!remote_bootstraps_cluster(&view));
     PLANS(&view, ACT_CLAIM, "write config, write initialize");
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     PLANS(&view, ACT_CLAIM, "write config, claim the cluster");
     view.dcs.config_exists = false;
     ck_assert(remote_bootstraps_cluster(&view));

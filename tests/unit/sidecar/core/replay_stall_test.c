@@ -17,7 +17,7 @@ static void setup(void)
     view_of_standby(&view);
     view.dcs.sync = (struct sync_state){ .exists = false };
     view.dcs.confirmed_exists = false;
-    view.dcs.optime = view.pg.replayed = view.pg.position = VIEW_LSN;
+    view.dcs.optime = view.pg.standby.replayed = view.pg.position = VIEW_LSN;
     replay_observe(&view);
 }
 
@@ -32,16 +32,16 @@ static void pass(int seconds, bool leader_renews)
 
 static void starve(void)
 {
-    view.pg.streaming = false;
-    view.pg.starved = view.pg.wal_exhausted = true;
-    view.pg.replay_wait = REPLAY_AWAITS_WAL;
+    view.pg.standby.streaming = false;
+    view.pg.standby.starved = view.pg.standby.wal_exhausted = true;
+    view.pg.standby.replay_wait = REPLAY_AWAITS_WAL;
 }
 
 static void cut_off(void)
 {
     starve();
-    view.pg.upstream_check = UPSTREAM_REFUSES;
-    text_copy(view.pg.upstream_fault, LIMIT_REASON, "no response");
+    view.pg.standby.upstream_check = UPSTREAM_REFUSES;
+    text_copy(view.pg.standby.upstream_fault, LIMIT_REASON, "no response");
     pass(30, true);
 }
 
@@ -60,7 +60,7 @@ static struct member shown(void)
     struct member member = { .role = MEMBER_ROLE_REPLICA,
                              .xlog_location = view.pg.position,
                              .receive_lsn = view.pg.position,
-                             .replay_lsn = view.pg.replayed };
+                             .replay_lsn = view.pg.standby.replayed };
     replay_adjust_member(&view, &member);
     return member;
 }
@@ -77,8 +77,8 @@ START_TEST(idle_delayed_and_partly_received_are_no_stall)
     view.pg.position += 8192; /* perhaps the first part of a record */
     pass(100, true);
     view.pg.position += 40;
-    view.pg.streaming = false;
-    view.pg.replay_wait = REPLAY_DELAYED;
+    view.pg.standby.streaming = false;
+    view.pg.standby.replay_wait = REPLAY_DELAYED;
     pass(100, true);
     ck_assert_str_eq(alarm_text(), "");
     ck_assert(fit());
@@ -100,19 +100,19 @@ START_TEST(a_stall_outlasts_the_leader_and_ends_with_progress)
 {
     starve();
     view.dcs.optime += 1000;
-    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
     pass(12, true);
     ALARM_SAYS("missing, damaged or differs");
     ck_assert(!shown().streaming && replay_is_broken(&view));
     view.dcs.leader_exists = false;
-    view.pg.upstream_check = UPSTREAM_REFUSES;
+    view.pg.standby.upstream_check = UPSTREAM_REFUSES;
     pass(100, false);
     ck_assert(!fit());
     view_ask_failover(&view, "", "a");
     view.dcs.failover.after_leader_loss = true;
     ck_assert(fit());
     view.dcs.failover.exists = false;
-    view.pg.replayed++;
+    view.pg.standby.replayed++;
     pass(1, false);
     ck_assert(fit());
 }
@@ -121,13 +121,13 @@ END_TEST
 START_TEST(a_member_of_sync_stays_a_candidate_without_wal)
 {
     view_of_standby(&view);
-    view.pg.replayed = view.pg.position;
+    view.pg.standby.replayed = view.pg.position;
     view.dcs.optime = view.pg.position + 1000;
     starve();
     pass(20, true);
     ALARM_SAYS("streaming delivers no WAL");
     ck_assert(fit());
-    view.pg.replay_wait = REPLAY_RESTORING;
+    view.pg.standby.replay_wait = REPLAY_RESTORING;
     ALARM_SAYS("restore_command delivers no WAL");
 }
 END_TEST
@@ -135,8 +135,8 @@ END_TEST
 START_TEST(other_wal_on_the_same_timeline_shows_no_lag_of_zero)
 {
     starve();
-    view.pg.replayed = view.pg.position = VIEW_LSN + 120;
-    view.pg.upstream_check = _i == 0 ? UPSTREAM_BEHIND : UPSTREAM_SERVES;
+    view.pg.standby.replayed = view.pg.position = VIEW_LSN + 120;
+    view.pg.standby.upstream_check = _i == 0 ? UPSTREAM_BEHIND : UPSTREAM_SERVES;
     pass(20, true);
     ALARM_SAYS("pgvigilctl reinit a");
     ck_assert(!fit());
@@ -148,8 +148,8 @@ START_TEST(a_member_ahead_of_its_standby_leader_shows_its_wal)
 {
     starve();
     view.policy.standby_cluster = true;
-    view.pg.replayed = view.pg.position = VIEW_LSN + 120;
-    view.pg.upstream_check = UPSTREAM_BEHIND;
+    view.pg.standby.replayed = view.pg.position = VIEW_LSN + 120;
+    view.pg.standby.upstream_check = UPSTREAM_BEHIND;
     pass(20, true);
     ck_assert(!replay_blocks_promotion(&view));
     ck_assert_uint_eq(shown().receive_lsn, VIEW_LSN + 120);
@@ -171,11 +171,11 @@ END_TEST
 START_TEST(held_replay_is_reported_and_may_be_promoted)
 {
     view.dcs.optime = view.pg.position += 40;
-    view.pg.replay_wait = _i == 0 ? REPLAY_PAUSED : REPLAY_BLOCKED;
+    view.pg.standby.replay_wait = _i == 0 ? REPLAY_PAUSED : REPLAY_BLOCKED;
     pass(65, true);
     ALARM_SAYS(_i == 0 ? "pg_wal_replay_resume" : "cancel the query");
     ck_assert(fit() && !replay_is_broken(&view));
-    view.pg.replay_wait = REPLAY_UNKNOWN;
+    view.pg.standby.replay_wait = REPLAY_UNKNOWN;
     pass(1, true);
     ck_assert_str_eq(alarm_text(), "");
 }
@@ -215,8 +215,8 @@ END_TEST
 START_TEST(divergence_ends_for_a_standby_leader_that_streams)
 {
     view_of_leader(&view);
-    view.policy.standby_cluster = view.pg.in_recovery = view.pg.streaming = true;
-    view.pg.replayed = view.pg.position;
+    view.policy.standby_cluster = view.pg.in_recovery = view.pg.standby.streaming = true;
+    view.pg.standby.replayed = view.pg.position;
     view.memory.replay.stall = REPLAY_STALL_DIVERGED;
     pass(1, true);
     ck_assert(!replay_is_broken(&view));
@@ -241,7 +241,7 @@ START_TEST(a_start_that_cannot_stream_is_reported)
 {
     view.pg.state = PG_STARTING;
     view.pg.state_since = view.now;
-    view.pg.upstream_check = UPSTREAM_REFUSES;
+    view.pg.standby.upstream_check = UPSTREAM_REFUSES;
     pass(14, true);
     ck_assert_str_eq(alarm_text(), "");
     pass(1, true);
@@ -278,7 +278,7 @@ END_TEST
 START_TEST(a_standby_gets_time_to_reconnect)
 {
     cut_off();
-    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
     pass(9, true);
     ck_assert(fit());
     ALARM_SAYS("streaming delivers no WAL");
@@ -291,8 +291,8 @@ START_TEST(a_hung_restore_command_is_no_broken_replay)
 {
     starve();
     view.dcs.optime += 1000;
-    view.pg.upstream_check = UPSTREAM_SERVES;
-    view.pg.replay_wait = REPLAY_RESTORING;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.replay_wait = REPLAY_RESTORING;
     pass(30, true);
     ALARM_SAYS("restore_command delivers no WAL");
     ck_assert(fit());
@@ -312,7 +312,7 @@ START_TEST(a_running_primary_does_not_hand_over_to_a_cut_off_standby)
     view_of_leader(&view);
     view.dcs.sync = (struct sync_state){ .exists = false };
     view.policy.sync_on = false;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_edit_peer(&view, "b")->member.streaming = true;
     ck_assert_ptr_nonnull(view_ready_successor(&view));
     view_edit_peer(&view, "b")->member.streaming = false;

@@ -84,7 +84,7 @@ START_TEST(restarts_in_place)
     nobody_else(&view);
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
     /* The key came before the promotion: it goes on as a standby, which rule_promote promotes. */
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     DECIDES(&view, "restart-in-place", ACT_START_STANDBY);
     view.pg.dir = DATA_DIR_UNKNOWN;
     DECIDES(&view, "data-unknown", ACT_WAIT);
@@ -105,9 +105,9 @@ START_TEST(waits_for_the_successor)
     view.pg.state_since = mono_add(view.now, -2000);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.state_since = view.now;
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
@@ -137,7 +137,7 @@ START_TEST(releases_what_does_not_start)
     struct decision decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
     SAYS(decision, "3 consecutive");
     view.pg.start_failures = 0;
-    view.pg.rewinding = true;
+    view.pg.down.rewinding = true;
     decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
     SAYS(decision, "no usable data");
 }
@@ -156,10 +156,10 @@ START_TEST(never_restarts_without_what_was_confirmed)
     /* The checkpoint lies before it: WAL is read, and then believed. */
     view.dcs.confirmed_lsn = VIEW_LSN + 1;
     DECIDES(&view, "read-wal", ACT_READ_WAL);
-    view.pg.wal_read = true;
+    view.pg.down.wal_read = true;
     struct decision decision = DECIDES(&view, "release-without-data", ACT_RELEASE);
     SAYS(decision, "lacks WAL");
-    view.pg.wal_verified_to = VIEW_LSN + 1;
+    view.pg.down.wal_verified_to = VIEW_LSN + 1;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
     view.dcs.confirmed_lsn++; /* read up to another position */
     DECIDES(&view, "release-without-data", ACT_RELEASE);
@@ -181,9 +181,9 @@ START_TEST(reads_wal_only_for_itself)
     view.pg.start_failures = 3;
     DECIDES(&view, "release-without-data", ACT_RELEASE);
     view.pg.start_failures = 0;
-    view.pg.was_primary = false; /* what a standby has is in its control file */
+    view.pg.down.was_primary = false; /* what a standby has is in its control file */
     DECIDES(&view, "release-without-data", ACT_RELEASE);
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     view.dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
     DECIDES(&view, "release-without-data", ACT_RELEASE);
     view.lease.owns_key = false;
@@ -200,7 +200,7 @@ START_TEST(broken_stays_out)
     struct decision decision = DECIDES(&view, "data-broken", ACT_WAIT);
     ck_assert(decision.needs_reinit);
     SAYS(decision, "pgvigilctl reinit a");
-    view.pg.wrong_version = true;
+    view.pg.down.wrong_version = true;
     ck_assert(!DECIDES(&view, "data-broken", ACT_WAIT).needs_reinit);
 }
 END_TEST
@@ -284,7 +284,7 @@ END_TEST
 static void stopped_primary(struct view *view)
 {
     view_of_stopped(view);
-    view->pg.was_primary = true;
+    view->pg.down.was_primary = true;
     view_edit_peer(view, "b")->member.timeline = 2;
     view->dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
 }
@@ -317,13 +317,13 @@ START_TEST(old_primary_waits_for_the_history)
     decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "may have diverged");
     view.pg.state_since = view.now;
-    view.pg.clean_stop = false;
+    view.pg.down.clean_stop = false;
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.pg.state_since = mono_add(view.now, -5000);
     DECIDES(&view, "rewind-stopped", ACT_REWIND);
     /* A standby that was killed and fails to start does not wait for the history. */
     view.pg.state_since = view.now;
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     view.pg.start_failures = 1;
     ck_assert_ptr_null(strstr(decide(&view).reason, "history of b"));
     /* It is told, but our own cannot be read: waiting would not change that. */
@@ -341,23 +341,23 @@ START_TEST(crashed_primary_is_rewound)
     struct view view;
     stopped_primary(&view);
     view.pg.position = VIEW_LSN - 200;
-    view.pg.clean_stop = false;
+    view.pg.down.clean_stop = false;
     PLANS(&view, ACT_READ_WAL, "find end of WAL");
-    view.pg.fork_checked = true;
+    view.pg.down.fork_checked = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "may have diverged");
     PLANS(&view, ACT_REWIND,
           "reach the leader:b, archive pending WAL:b, write data id, crash recovery:b?, "
           "await leader's checkpoint:b, pg_rewind:b, start standby:b");
-    view.pg.ends_by = VIEW_LSN + 1; /* sought for another leader, which forked later */
+    view.pg.down.ends_by = VIEW_LSN + 1; /* sought for another leader, which forked later */
     DECIDES(&view, "rewind-stopped", ACT_REWIND);
-    view.pg.ends_by = VIEW_LSN;
+    view.pg.down.ends_by = VIEW_LSN;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.pg.ends_by = LSN_NONE;
-    view.pg.continues_at = VIEW_LSN;
+    view.pg.down.ends_by = LSN_NONE;
+    view.pg.down.continues_at = VIEW_LSN;
     decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "has diverged");
-    view.pg.continues_at = LSN_NONE;
+    view.pg.down.continues_at = LSN_NONE;
     view.memory.rewind_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
@@ -380,7 +380,7 @@ START_TEST(stopped_standby)
     ck_assert(plan.steps[plan.n - 2].kind == STEP_REWIND && !plan.steps[plan.n - 2].recovers);
     view.memory.rewind_failed = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.memory.rewind_failed = view.pg.clean_stop = false;
+    view.memory.rewind_failed = view.pg.down.clean_stop = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
 }
 END_TEST
@@ -393,7 +393,7 @@ START_TEST(starts_without_leader)
     view.dcs.leader_exists = false;
     struct decision decision = DECIDES(&view, "start-standby", ACT_START_STANDBY);
     ck_assert_str_eq(decision.peer, "");
-    view.pg.rewinding = true;
+    view.pg.down.rewinding = true;
     DECIDES(&view, "start-standby", ACT_WAIT);
 }
 END_TEST
@@ -404,7 +404,7 @@ START_TEST(interrupted_rewind)
 {
     struct view view;
     view_of_stopped(&view);
-    view.pg.rewinding = true;
+    view.pg.down.rewinding = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_WAIT);
     SAYS(decision, "pg_rewind was interrupted; run");
     view.policy.clone_on_divergence = true; /* says nothing about a failed rewind */

@@ -65,7 +65,7 @@ static void data_without_cluster(struct view *view)
     view_of_nothing(view);
     view->pg = (struct pg_view){ .dir = DATA_DIR_VALID,
                                  .system_id = 42,
-                                 .was_primary = true,
+                                 .down.was_primary = true,
                                  .timeline = { .tli = 1 },
                                  .position = VIEW_LSN };
 }
@@ -137,7 +137,7 @@ START_TEST(claims_for_a_person)
 {
     struct view view;
     data_without_cluster(&view);
-    view.pg.was_primary = false;
+    view.pg.down.was_primary = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.requests.claim = true;
     struct decision decision = DECIDES(&view, "claim", ACT_CLAIM);
@@ -242,7 +242,7 @@ START_TEST(finishes_its_own_restore)
     view_of_nothing(&view);
     view.dcs.initialize_exists = true;
     view.dcs.initialize = 42;
-    view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .restoring = true };
+    view.pg = (struct pg_view){ .dir = DATA_DIR_VALID, .system_id = 42, .down.restoring = true };
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
     view.dcs.config_exists = true; /* an administrator wrote it first */
     DECIDES(&view, "bootstrap", ACT_BOOTSTRAP);
@@ -265,12 +265,12 @@ START_TEST(finishes_its_own_restore)
     DECIDES(&view, "claim", ACT_CLAIM);
     view.dcs.initialize_exists = true;
     view.dcs.initialize = 42;
-    view.pg.restoring = false;
+    view.pg.down.restoring = false;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view_of_lost_postmaster(&view);
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
-    view.pg.was_primary = false;
-    view.pg.restoring = true;
+    view.pg.down.was_primary = false;
+    view.pg.down.restoring = true;
     DECIDES(&view, "restart-in-place", ACT_START_PRIMARY);
 }
 END_TEST
@@ -280,7 +280,7 @@ START_TEST(a_cut_restore_follows_a_leader)
 {
     struct view view;
     view_of_stopped(&view);
-    view.pg.restoring = true;
+    view.pg.down.restoring = true;
     struct decision decision = DECIDES(&view, "start-standby", ACT_START_STANDBY);
     ck_assert_str_eq(decision.peer, "b");
 }

@@ -100,7 +100,7 @@ START_TEST(refuses_switchover)
     case 3:
         view_add_peer(&view, "c");
         view_add_walsender(&view, "c");
-        view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+        view.dcs.sync.standbys = view.pg.primary.sync_names_list = view.pg.sync_names_disk_list =
             view_names("c", NULL);
         break;
     default:
@@ -146,7 +146,7 @@ START_TEST(switches_over_without_sync)
     view_of_leader(&view);
     view.policy.sync_on = false;
     view.dcs.sync = (struct sync_state){ .exists = false };
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_ask_failover(&view, "a", "b");
     struct walsender *sender = view_edit_walsender(&view, "b");
     sender->flush = VIEW_LSN - (lsn_t)view.policy.max_lag_on_failover;
@@ -180,7 +180,7 @@ START_TEST(ends_sync)
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
     view.dcs.sync = (struct sync_state){ .exists = false };
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
-    view.pg.sync_names = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = SYNC_NAMES_EMPTY;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
     view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
@@ -195,18 +195,18 @@ START_TEST(leaves_a_users_names)
     struct view view;
     view_of_leader(&view);
     view.policy.sync_on = false;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_FOREIGN;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_FOREIGN;
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
     view.dcs.sync = (struct sync_state){ .exists = false };
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.sync_names = SYNC_NAMES_LIST;
+    view.pg.primary.sync_names = SYNC_NAMES_LIST;
     DECIDES(&view, "idle", ACT_WAIT);
     /* Written by ourselves, in place of ours: shown, and none of our names are on the disk. */
     view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.sync_names = SYNC_NAMES_FOREIGN;
+    view.pg.primary.sync_names = SYNC_NAMES_FOREIGN;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.sync_names = SYNC_NAMES_PLACEHOLDER; /* ours: it would block for ever */
+    view.pg.primary.sync_names = SYNC_NAMES_PLACEHOLDER; /* ours: it would block for ever */
     DECIDES(&view, "sync-off", ACT_SYNC_OFF);
 }
 END_TEST
@@ -233,14 +233,14 @@ START_TEST(foreign_names_shrink)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.sync_names = SYNC_NAMES_FOREIGN;
+    view.pg.primary.sync_names = SYNC_NAMES_FOREIGN;
     struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
-    view.pg.sync_names = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = SYNC_NAMES_EMPTY;
     decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
-    view.pg.sync_names = SYNC_NAMES_LIST;
-    view.pg.sync_names_list = view_names("c", NULL);
+    view.pg.primary.sync_names = SYNC_NAMES_LIST;
+    view.pg.primary.sync_names_list = view_names("c", NULL);
     decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 0);
     SAYS(decision, "does not include");
@@ -253,10 +253,10 @@ START_TEST(names_agree_again)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.sync_names_list = view_names("b", "c");
+    view.pg.primary.sync_names_list = view_names("b", "c");
     struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert(names_equal(&decision.names, &view.dcs.sync.standbys));
-    view.pg.sync_names = SYNC_NAMES_PLACEHOLDER;
+    view.pg.primary.sync_names = SYNC_NAMES_PLACEHOLDER;
     decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert(names_equal(&decision.names, &view.dcs.sync.standbys));
     /* What is on disk would be in force at the next start (S2). */
@@ -305,7 +305,7 @@ START_TEST(strict_replaces)
     PLANS(&view, ACT_SYNC_REMOVE,
           "write /sync {}, set synchronous names=nobody, await synchronous names=nobody");
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     ck_assert(names_has(&decision.names, "c"));
 }
@@ -318,10 +318,10 @@ START_TEST(strict_waits_for_nobody)
     view_of_leader(&view);
     view.policy.sync_strict = true;
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view.pg.n_walsenders = 0;
     DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     DECIDES(&view, "idle", ACT_WAIT);
 }
 END_TEST
@@ -335,7 +335,7 @@ START_TEST(strict_shrinks_to_one)
     view.policy.sync_count = 2;
     view_add_peer(&view, "c")->member.tags.nosync = true;
     view_add_walsender(&view, "c");
-    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view.pg.sync_names_disk_list =
         view_names("b", "c");
     struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert_uint_eq(decision.names.n, 1);
@@ -350,10 +350,10 @@ START_TEST(wakes_what_was_overlooked)
     view_of_leader(&view);
     struct walsender *b = view_edit_walsender(&view, "b");
     b->replay = view.pg.position;
-    view.pg.waiters = 2;
-    view.pg.stalled_ms = 79;
+    view.pg.primary.waiters = 2;
+    view.pg.primary.stalled_ms = 79;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.stalled_ms = 80;
+    view.pg.primary.stalled_ms = 80;
     struct decision decision = DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
     SAYS(decision, "b already");
     PLANS(&view, ACT_SYNC_WAKE, "wake waiters {b}");
@@ -374,7 +374,7 @@ START_TEST(wakes_without_etcd)
     struct view view;
     view_of_leader(&view);
     view_edit_walsender(&view, "b")->replay = view.pg.position;
-    view.pg.stalled_ms = 80;
+    view.pg.primary.stalled_ms = 80;
     view.dcs.reachable = false;
     DECIDES(&view, "sync-wake", ACT_SYNC_WAKE);
     view.dcs.loaded = false;
@@ -388,8 +388,8 @@ START_TEST(no_wake_instead_of_a_shrink)
     struct view view;
     view_of_leader(&view);
     view_edit_walsender(&view, "b")->replay = view.pg.position;
-    view.pg.stalled_ms = 80;
-    names_add(&view.pg.sync_names_list, "c");
+    view.pg.primary.stalled_ms = 80;
+    names_add(&view.pg.primary.sync_names_list, "c");
     DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
 }
 END_TEST
@@ -400,7 +400,7 @@ START_TEST(grows)
     struct view view;
     view_of_leader(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     ck_assert_uint_eq(decision.names.n, 1);
     SAYS(decision, "b");
@@ -418,10 +418,10 @@ START_TEST(settles)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     struct decision decision = DECIDES(&view, "settle", ACT_POST_PROMOTION);
     SAYS(decision, "no checkpoint");
-    view.pg.checkpointed = true;
+    view.pg.primary.checkpointed = true;
     view.pg.slots_differ = true;
     decision = DECIDES(&view, "settle", ACT_POST_PROMOTION);
     SAYS(decision, "slots");
@@ -433,7 +433,7 @@ START_TEST(a_fresh_primary_does_no_housekeeping)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     view.pg.slots_differ = true;
     view.pg.pending_reload = true;
     view.memory.promoted_at = mono_add(view.now, -499);
@@ -448,7 +448,7 @@ START_TEST(a_fresh_primary_does_no_housekeeping)
     view.pg.pending_reload = false;
     DECIDES(&view, "settle", ACT_POST_PROMOTION);
     view.memory.promoted_at = view.now;
-    view.pg.checkpointed = true; /* slots that differ later are made at once */
+    view.pg.primary.checkpointed = true; /* slots that differ later are made at once */
     DECIDES(&view, "settle", ACT_POST_PROMOTION);
 }
 END_TEST

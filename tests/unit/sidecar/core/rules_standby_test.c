@@ -94,7 +94,7 @@ START_TEST(stays_out_and_asks_nobody)
     ck_assert_str_eq(decision.peer, "");
     SAYS(decision, "pgvigilctl reinit");
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
-    view.pg.upstream[0] = '\0';
+    view.pg.standby.upstream[0] = '\0';
     decision = DECIDES(&view, "rewind-running", ACT_WAIT);
     SAYS(decision, "pgvigilctl reinit");
     view.dcs.confirmed.entries[0].switch_at = VIEW_LSN; /* another leader, whose way it is on */
@@ -104,8 +104,8 @@ START_TEST(stays_out_and_asks_nobody)
     diverged(&view);
     view.policy.use_rewind = false;
     view.dcs.confirmed_exists = false;
-    view.pg.starved = true;
-    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.starved = true;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
     DECIDES(&view, "rewind-running", ACT_WAIT);
 }
 END_TEST
@@ -117,10 +117,11 @@ START_TEST(looks_when_streaming_is_refused)
     diverged(&view);
     view.dcs.confirmed_exists = false;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.follow_stuck = view.pg.starved = true;
-    view.pg.upstream_check = UPSTREAM_REFUSES; /* a wrong password says nothing about timelines */
+    view.pg.standby.follow_stuck = view.pg.standby.starved = true;
+    view.pg.standby.upstream_check =
+        UPSTREAM_REFUSES; /* a wrong password says nothing about timelines */
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.upstream_check = UPSTREAM_SERVES;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
     struct decision decision = DECIDES(&view, "rewind-running", ACT_REWIND);
     SAYS(decision, "may have diverged");
     view.memory.rewind_checked = true;
@@ -133,7 +134,7 @@ START_TEST(follows)
 {
     struct view view;
     view_of_standby(&view);
-    view.pg.upstream[0] = 'c';
+    view.pg.standby.upstream[0] = 'c';
     struct decision decision = DECIDES(&view, "follow", ACT_FOLLOW);
     ck_assert_str_eq(decision.peer, "b");
     view.dcs.n_peers = 0;
@@ -154,23 +155,23 @@ START_TEST(restarts)
     decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "");
     view_of_standby(&view);
-    view.pg.replay_held = true;
+    view.pg.standby.replay_held = true;
     decision = DECIDES(&view, "restart", ACT_RESTART);
     ck_assert_str_eq(decision.peer, "b");
     SAYS(decision, "lower than on the primary");
     view.policy.pause = true; /* L8: nothing is stopped but for a person */
     DECIDES(&view, "idle", ACT_WAIT);
     view_of_standby(&view);
-    view.pg.slot_files_due = true;
+    view.pg.standby.slot_files_due = true;
     decision = DECIDES(&view, "restart", ACT_RESTART);
     SAYS(decision, "copied replication slots");
     view.policy.pause = true;
     DECIDES(&view, "idle", ACT_WAIT);
     view_of_leaderless(&view); /* a takeover comes first */
-    view.pg.slot_files_due = true;
+    view.pg.standby.slot_files_due = true;
     ck_assert(!rule_restart(&view, &decision));
     view_of_leaderless(&view); /* it could not promote as it is */
-    view.pg.replay_held = true;
+    view.pg.standby.replay_held = true;
     DECIDES(&view, "restart", ACT_RESTART);
     view_of_stopped(&view);
     view.requests.restart = true;
@@ -202,20 +203,20 @@ START_TEST(reloads_for_a_moved_upstream)
     struct view view;
     const char *rule = _i ? "store-away" : "race";
     view_of_leaderless(&view);
-    view.pg.upstream[0] = 'b';
-    view.pg.pending_reload = view.pg.follow_stuck = true;
+    view.pg.standby.upstream[0] = 'b';
+    view.pg.pending_reload = view.pg.standby.follow_stuck = true;
     DECIDES(&view, "race", ACT_ACQUIRE);
     view.dcs.reachable = !_i;
     view.tags.nofailover = true;
     struct decision decision = DECIDES(&view, rule, ACT_RELOAD);
     SAYS(decision, "not streaming from b");
-    view.pg.upstream[0] = '\0';
+    view.pg.standby.upstream[0] = '\0';
     DECIDES(&view, rule, ACT_WAIT);
-    view.pg.upstream[0] = 'b';
+    view.pg.standby.upstream[0] = 'b';
     view.pg.pending_reload = false;
     DECIDES(&view, rule, ACT_WAIT);
     view.pg.pending_reload = true;
-    view.pg.follow_stuck = false;
+    view.pg.standby.follow_stuck = false;
     DECIDES(&view, rule, ACT_WAIT);
 }
 END_TEST
@@ -240,8 +241,8 @@ START_TEST(wal_is_missing)
     struct view view;
     view_of_standby(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.streaming = false;
-    view.pg.follow_stuck = view.pg.wal_missing = true;
+    view.pg.standby.streaming = false;
+    view.pg.standby.follow_stuck = view.pg.standby.wal_missing = true;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "b no longer has the WAL");
     SAYS(decision, "pgvigilctl reinit");
@@ -254,10 +255,10 @@ START_TEST(wal_is_missing)
     view.policy.clone_on_divergence = false;
     view.policy.clone_on_rewind_failure = true;
     DECIDES(&view, "rewind-running", ACT_RECLONE);
-    view.pg.archive = true;
+    view.pg.standby.archive = true;
     decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "nor does the archive");
-    view.pg.archive = false;
+    view.pg.standby.archive = false;
     view.dcs.same_cluster = false; /* S6 */
     DECIDES(&view, "idle", ACT_WAIT);
     view.dcs.same_cluster = true;

@@ -86,7 +86,7 @@ START_TEST(former_primary_stays_for_its_successor)
     struct view view;
     view_of_standby(&view);
     view.pg.state = PG_DOWN;
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     view.guard.tree_alive = false;
     view.guard.stop_requested = true;
     view.pg.state_since = mono_add(view.now, -1999);
@@ -94,9 +94,9 @@ START_TEST(former_primary_stays_for_its_successor)
     view.pg.state_since = mono_add(view.now, -2000);
     DECIDES(&view, "stopped", ACT_STOPPED);
     view.pg.state_since = mono_add(view.now, -1999);
-    view.pg.was_primary = false; /* a standby has no successor */
+    view.pg.down.was_primary = false; /* a standby has no successor */
     DECIDES(&view, "stopped", ACT_STOPPED);
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     view.dcs.leader_exists = false;
     view.dcs.holder.released = true;
     view.dcs.n_peers = 0;

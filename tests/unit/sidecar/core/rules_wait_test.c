@@ -73,7 +73,7 @@ START_TEST(pause_is_no_neglect)
     DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     view_of_standby(&view);
     view.policy.pause = true;
-    view.pg.upstream[0] = 'x';
+    view.pg.standby.upstream[0] = 'x';
     DECIDES(&view, "follow", ACT_FOLLOW);
 }
 END_TEST
@@ -83,18 +83,18 @@ START_TEST(switchover_ends_in_pause)
 {
     struct view view;
     view_of_stopped(&view);
-    view.policy.pause = view.pg.clean_stop = true;
-    view.pg.was_primary = false;
+    view.policy.pause = view.pg.down.clean_stop = true;
+    view.pg.down.was_primary = false;
     DECIDES(&view, "pause", ACT_WAIT);
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     view.pg.timeline = (struct timeline){ .tli = 0 }; /* histories are not compared yet */
     DECIDES(&view, "pause", ACT_WAIT);
     view.memory.rewind_checked = true; /* they are, and agree */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
-    view.pg.rewinding = true; /* nothing is rewound or cloned for it */
+    view.pg.down.rewinding = true; /* nothing is rewound or cloned for it */
     DECIDES(&view, "pause", ACT_WAIT);
-    view.pg.rewinding = false;
-    view.pg.clean_stop = false; /* it crashed: a person may want to look first */
+    view.pg.down.rewinding = false;
+    view.pg.down.clean_stop = false; /* it crashed: a person may want to look first */
     DECIDES(&view, "pause", ACT_WAIT);
 }
 END_TEST
@@ -253,7 +253,7 @@ START_TEST(starting_behind_another)
     struct view view;
     view_of_standby(&view);
     view.pg.state = PG_STARTING;
-    view.pg.upstream[0] = 'c';
+    view.pg.standby.upstream[0] = 'c';
     view.pg.state_since = mono_add(view.now, -1000);
     DECIDES(&view, "starting", ACT_WAIT);
     view.pg.state_since = mono_add(view.now, -1001);
@@ -271,7 +271,7 @@ START_TEST(starting_in_vain)
     view_of_standby(&view);
     view.dcs.sync.standbys.n = 0;
     view.pg.state = PG_STARTING;
-    view.pg.wal_missing = true;
+    view.pg.standby.wal_missing = true;
     struct decision decision = DECIDES(&view, "starting", ACT_WAIT);
     SAYS(decision, "b no longer has the WAL");
     SAYS(decision, "pgvigilctl reinit");
@@ -344,7 +344,7 @@ START_TEST(idle)
     view_of_standby(&view);
     decision = DECIDES(&view, "idle", ACT_WAIT);
     ck_assert_str_eq(decision.reason, "streaming from b");
-    view.pg.streaming = false;
+    view.pg.standby.streaming = false;
     decision = DECIDES(&view, "idle", ACT_WAIT);
     ck_assert_str_eq(decision.reason, "not streaming from b");
     /* The key of a former process of ours: it must run out first. */
@@ -360,7 +360,7 @@ START_TEST(idle_with_one_copy)
     struct view view;
     view_of_leader(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view.pg.n_walsenders = 0;
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no synchronous standby");
@@ -384,7 +384,7 @@ START_TEST(idle_in_strict_mode)
     struct decision decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no commit is acknowledged (synchronous_mode_strict): b has stopped");
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_PLACEHOLDER;
     decision = DECIDES(&view, "idle", ACT_WAIT);
     SAYS(decision, "no commit is acknowledged until a standby is synchronous");
 }
@@ -417,7 +417,7 @@ START_TEST(only_valid_data_end_a_lift)
     view.dcs.leader_exists = false;
     view.dcs.holder =
         (struct lease_holder){ .exists = true, .fencing_suspended = true, .name = "a" };
-    view.pg.was_primary = true;
+    view.pg.down.was_primary = true;
     ck_assert(rule_resume_fencing(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_RESUME_FENCING);
     view.pg.dir = DATA_DIR_UNKNOWN;

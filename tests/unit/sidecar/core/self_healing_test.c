@@ -25,7 +25,7 @@ END_TEST
 START_TEST(failed_rewind_keeps_the_data)
 {
     view_of_stopped(&view);
-    view.pg.rewinding = view.policy.auto_reclone = true;
+    view.pg.down.rewinding = view.policy.auto_reclone = true;
     PLANS(
         &view, ACT_RECLONE,
         "reach the leader:b, check free space:b, archive pending WAL:b, write data id, move data aside, base backup:b, start standby:b");
@@ -41,7 +41,7 @@ START_TEST(no_reinit_advice_while_the_data_changes)
 {
     static const enum action running[] = { ACT_REWIND, ACT_CLONE, ACT_RECLONE, ACT_RELOAD };
     view_of_stopped(&view);
-    view.pg.rewinding = true;
+    view.pg.down.rewinding = true;
     struct decision decision = decide(&view);
     ck_assert(decision.needs_reinit);
     decision_defer(&decision, running[_i]);
@@ -53,8 +53,8 @@ END_TEST
 START_TEST(missing_wal_keeps_the_data)
 {
     view_of_standby(&view);
-    view.pg.streaming = false;
-    view.pg.wal_missing = view.policy.auto_reclone = true;
+    view.pg.standby.streaming = false;
+    view.pg.standby.wal_missing = view.policy.auto_reclone = true;
     DECIDES(&view, "idle", ACT_WAIT); /* S2: /sync still names it */
     view.policy.sync_strict = true;
     struct decision decision = DECIDES(&view, "rewind-running", ACT_RECLONE);
@@ -93,15 +93,15 @@ END_TEST
 START_TEST(hung_restore_command)
 {
     view_of_standby(&view);
-    view.pg.restore_stalled_ms = VIEW_TTL_MS / 2;
+    view.pg.standby.restore_stalled_ms = VIEW_TTL_MS / 2;
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.restore_stalled_ms = 2 * VIEW_TTL_MS;
+    view.pg.standby.restore_stalled_ms = 2 * VIEW_TTL_MS;
     PLANS(&view, ACT_BYPASS_ARCHIVE, "disable restore_command, fast stop?, kill");
     view.policy.pause = true;
     DECIDES(&view, "idle", ACT_WAIT);
     view_of_leader(&view);
     view.pg.in_recovery = true;
-    view.pg.restore_stalled_ms = VIEW_TTL_MS / 2;
+    view.pg.standby.restore_stalled_ms = VIEW_TTL_MS / 2;
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
     ck_assert_int_eq(step_await(&view, &(struct step){ .kind = STEP_AWAIT_PRIMARY }, NULL),
                      AWAIT_FAILED);

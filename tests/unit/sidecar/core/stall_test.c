@@ -38,7 +38,7 @@ static void asynchronous(void)
 {
     view.policy.sync_on = false;
     view.dcs.sync = (struct sync_state){ .exists = false };
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
 }
 
 static void stays(const char *why)
@@ -120,7 +120,7 @@ START_TEST(it_stays_without_a_proven_successor)
     view.dcs.sync.standbys.n = 0;
     stays("no synchronous standby");
     stalled_leader(9 * TTL);
-    view.pg.sync_names = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = SYNC_NAMES_EMPTY;
     stays("may lack");
     stalled_leader(9 * TTL);
     asynchronous();
@@ -141,8 +141,8 @@ START_TEST(enough_voters_must_work)
 {
     stalled_leader(9 * TTL);
     view.policy.sync_quorum = true;
-    view.dcs.sync.quorum = view.pg.sync_names_any = 1;
-    view.dcs.sync.standbys = view.pg.sync_names_list = view_names("b", "c");
+    view.dcs.sync.quorum = view.pg.primary.sync_names_any = 1;
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view_names("b", "c");
     struct peer *other = view_add_peer(&view, "c");
     stays("not shown");
     verify(other);
@@ -177,7 +177,7 @@ START_TEST(it_keeps_its_standby)
     DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     view.pg.stall.connect_since = ago(600);
     DECIDES(&view, "idle", ACT_WAIT);
-    view.pg.sync_names = SYNC_NAMES_EMPTY; /* S1 comes first */
+    view.pg.primary.sync_names = SYNC_NAMES_EMPTY; /* S1 comes first */
     DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
 }
 END_TEST

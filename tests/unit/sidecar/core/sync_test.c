@@ -74,13 +74,13 @@ START_TEST(silence)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     struct peer *b = view_edit_peer(&view, "b");
     b->progress_at = mono_add(view.now, -VIEW_TTL_MS);
     expect_stays(&view);
     b->progress_at = mono_add(view.now, -(VIEW_TTL_MS + 1));
     expect_leaves(&view, "b has not confirmed WAL");
-    view.pg.waiters = 0; /* nobody waits: an idle cluster is not silent */
+    view.pg.primary.waiters = 0; /* nobody waits: an idle cluster is not silent */
     expect_stays(&view);
 }
 END_TEST
@@ -94,7 +94,7 @@ START_TEST(silence_of_one)
     view_add_walsender(&view, "c");
     view.dcs.sync.standbys = view_names("b", "c");
     view.policy.sync_count = 2;
-    view.pg.waiters = 1;
+    view.pg.primary.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -(VIEW_TTL_MS + 1));
     char why[LIMIT_REASON];
     struct names keep = sync_standbys_to_keep(&view, why);
@@ -448,11 +448,11 @@ START_TEST(higher_priority_joins_before_the_other_leaves)
     expect_stays(&view);
     struct decision decision = DECIDES(&view, "sync-grow", ACT_SYNC_ADD);
     ck_assert_uint_eq(decision.names.n, 2);
-    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view.pg.sync_names_disk_list =
         decision.names;
     decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
     ck_assert(decision.names.n == 1 && names_has(&decision.names, "c"));
-    view.dcs.sync.standbys = view.pg.sync_names_list = view.pg.sync_names_disk_list =
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view.pg.sync_names_disk_list =
         decision.names;
     DECIDES(&view, "idle", ACT_WAIT);
 }

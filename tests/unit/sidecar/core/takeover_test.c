@@ -88,7 +88,7 @@ START_TEST(a_handover_goes_on_when_the_successor_has_the_shutdown_checkpoint)
     view.guard.exiting = true; /* killed before its checkpoint */
     expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_NOT_YET);
     view.guard.exiting = false;
-    view.pg.shutdown_at = b->position;
+    view.pg.primary.shutdown_at = b->position;
     expect(&plan.steps[1], STEP_STOP_FAST, AWAIT_NOT_YET);
     expect(&plan.steps[3], STEP_AWAIT_RECEIVED, AWAIT_NOT_YET);
     b->asked = true;
@@ -113,12 +113,12 @@ START_TEST(a_server_that_is_shut_down_is_left_to_exit)
 {
     view_of_leader(&view);
     stopping();
-    view.pg.shutdown_at = VIEW_LSN;
+    view.pg.primary.shutdown_at = VIEW_LSN;
     view.dcs.leader_exists = false; /* the watch is ahead of the release's reply */
     ck_assert(!action_interrupts(ACT_HANDOVER, decide(&view).action));
     released();
     DECIDES(&view, "stopping", ACT_WAIT);
-    view.pg.shutdown_at = LSN_NONE;
+    view.pg.primary.shutdown_at = LSN_NONE;
     DECIDES(&view, "primary-without-key", ACT_FENCE);
 }
 END_TEST
@@ -139,7 +139,7 @@ START_TEST(an_asynchronous_handover_waits_for_the_exit)
     view_of_leader(&view);
     view.policy.sync_on = false;
     view.dcs.sync = (struct sync_state){ .exists = false };
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view_ask_failover(&view, "a", "b");
     const struct plan plan = planned();
     ck_assert(plan.steps[1].urgent && !plan.steps[1].until_no_commits);
@@ -183,9 +183,9 @@ START_TEST(a_stopping_primary_wakes_its_standby_but_keeps_it)
     view_of_leader(&view);
     view.guard.stop_requested = true;
     view_edit_walsender(&view, "b")->replay = view.pg.position;
-    view.pg.stalled_ms = SYNC_WAKEUP_MS;
+    view.pg.primary.stalled_ms = SYNC_WAKEUP_MS;
     DECIDES(&view, "stop-primary", ACT_SYNC_WAKE);
-    view.pg.stalled_ms = 0;
+    view.pg.primary.stalled_ms = 0;
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     DECIDES(&view, "stop-primary", ACT_HANDOVER);
 }
@@ -205,9 +205,9 @@ static void promoted(int64_t ago_ms)
 {
     view_of_leader(&view);
     view.dcs.sync.standbys.n = 0;
-    view.pg.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
     view.pg.n_walsenders = 0;
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     view.memory.promoted_at = mono_add(view.now, -ago_ms);
     view_edit_peer(&view, "b")->data_id_revision = VIEW_KEY_REVISION - 1;
 }

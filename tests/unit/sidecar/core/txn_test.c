@@ -238,7 +238,7 @@ START_TEST(a_handover_without_a_clean_stop_names_no_successor)
     reset(view_of_leader);
     (void)text_copy(step.name, sizeof(step.name), "b");
     step.needs_clean_stop = true;
-    view.pg.clean_stop = _i == 1;
+    view.pg.down.clean_stop = _i == 1;
     SENDS(STEP_RELEASE_KEY,
           _i == 1 ? LEADING "-> -leader holder failover" : LEADING "-> -leader holder");
 }

@@ -250,7 +250,7 @@ START_TEST(fresh_primary)
 {
     struct view view;
     view_of_leader(&view);
-    view.pg.checkpointed = false;
+    view.pg.primary.checkpointed = false;
     view.memory.promoted_at = view.now;
     ck_assert(view_just_promoted(&view));
     view.pg.state = PG_STOPPING;

@@ -27,8 +27,8 @@ static void race(void)
     view.dcs.holder.mod_revision = RACE;
     view.dcs.sync.standbys = view_names("a", "c");
     view.dcs.sync.quorum = 1;
-    view.pg.upstream[0] = '\0';
-    view.pg.final_position = VIEW_LSN;
+    view.pg.standby.upstream[0] = '\0';
+    view.pg.standby.final_position = VIEW_LSN;
     view_edit_peer(&view, "b")->asked = true;
     view_add_peer(&view, "c")->asked = true;
 }
@@ -130,7 +130,7 @@ START_TEST(stops_streaming_to_vote)
     race();
     ck_assert_int_eq(vote_cast(&view).revision, RACE);
     ck_assert_uint_eq(vote_cast(&view).position, VIEW_LSN);
-    view.pg.upstream[0] = 'b';
+    view.pg.standby.upstream[0] = 'b';
     ck_assert_uint_eq(vote_cast(&view).position, LSN_NONE);
     view.tags.nofailover = true;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
@@ -144,7 +144,7 @@ END_TEST
 START_TEST(keeps_streaming_while_the_leader_may_serve)
 {
     race();
-    view.pg.upstream[0] = 'b';
+    view.pg.standby.upstream[0] = 'b';
     view.dcs.holder.released = false;
     view.dcs.holder.lease_gone = view.dcs.holder.fencing_suspended = _i == 1;
     DECIDES(&view, "race", ACT_WAIT);
@@ -185,7 +185,7 @@ START_TEST(handover_names_who_has_the_shutdown_record)
     votes("b", VIEW_LSN + 1);
     votes("c", VIEW_LSN);
     ck_assert_uint_eq(narrowed().n_writes, 0); /* after a crash there is no such record */
-    view.pg.clean_stop = true;
+    view.pg.down.clean_stop = true;
     struct txn txn = narrowed();
     ck_assert(txn.standbys.n == 1 && names_has(&txn.standbys, "b") && txn.quorum == 0);
     ck_assert_uint_eq(txn.n_compares, 3);
@@ -193,7 +193,7 @@ START_TEST(handover_names_who_has_the_shutdown_record)
     ck_assert_uint_eq(narrowed().n_writes, 0);
     view.guard.tree_alive = true;
     ck_assert_uint_eq(narrowed().n_writes, 0);
-    view.pg.shutdown_at = VIEW_LSN;
+    view.pg.primary.shutdown_at = VIEW_LSN;
     ck_assert_uint_eq(narrowed().n_writes, 1);
     view.policy.pause = true;
     view_ask_failover(&view, "a", "c");

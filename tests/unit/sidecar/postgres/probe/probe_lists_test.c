@@ -47,7 +47,7 @@ END_TEST
 
 START_TEST(other_senders_do_not_displace_a_member)
 {
-    static struct pg_view view = { .sync_names_list = { 1, { "named" } } };
+    static struct pg_view view = { .primary.sync_names_list = { 1, { "named" } } };
     const struct names members = { 1, { "n2" } };
     auto_text struct text json = text_new(LIMIT_FILE);
     text_add(&json, "[");

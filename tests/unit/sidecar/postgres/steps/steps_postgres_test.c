@@ -194,7 +194,7 @@ static void clone(void)
     do_named(&b, STEP_BASE_BACKUP, "a");
     do_named(&b, STEP_START_STANDBY, "a");
     await(&b, pg_node_is_streaming, NULL, "streaming");
-    ck_assert_str_eq(b.view.pg.upstream, "a");
+    ck_assert_str_eq(b.view.pg.standby.upstream, "a");
     ck_assert_str_eq(postgres_facts(b.postgres)->collations, "template1");
     await(&a, sees_walsender, (void *)(uintptr_t)"b", "the standby's walsender, with its slot");
 }
@@ -256,8 +256,8 @@ static void switch_over(void)
     do_step(&a, STEP_STOP_FAST);
     do_step(&a, STEP_KILL_TREE);
     await(&a, pg_node_is_down, NULL, "down");
-    ck_assert(a.view.pg.clean_stop);
-    ck_assert(a.view.pg.was_primary);
+    ck_assert(a.view.pg.down.clean_stop);
+    ck_assert(a.view.pg.down.was_primary);
     await(&b, has_received, NULL, "shutdown record");
     do_step(&b, STEP_END_REPLAY_BLOCKERS);
     do_step(&b, STEP_PROMOTE);
@@ -313,18 +313,18 @@ static void begin_anew(void)
 {
     a.postgres->upstream.wal_missing = true;
     look(&a);
-    ck_assert(a.view.pg.wal_missing);
+    ck_assert(a.view.pg.standby.wal_missing);
     ((struct start_history *)(uintptr_t)postmaster_starts(a.postgres->postmaster))->child--;
     postgres_guard_changed(a.postgres);
     look(&a);
-    ck_assert(!a.view.pg.wal_missing);
+    ck_assert(!a.view.pg.standby.wal_missing);
 }
 
 static bool follows_nobody(struct pg_node *node, void *arg)
 {
     (void)arg;
     look(node);
-    return !node->view.pg.streaming && node->view.pg.upstream[0] == '\0';
+    return !node->view.pg.standby.streaming && node->view.pg.standby.upstream[0] == '\0';
 }
 
 /* One that stays out asks nobody, until there is somebody to follow. */
@@ -346,7 +346,7 @@ static void diverge_and_rewind(void)
     pg_node_sql(&a, "CREATE TABLE lost AS SELECT 2", value, sizeof(value));
     do_step(&a, STEP_KILL_TREE); /* in the middle of everything */
     await(&a, pg_node_is_down, NULL, "killed");
-    ck_assert(!a.view.pg.clean_stop);
+    ck_assert(!a.view.pg.down.clean_stop);
     run_step(&a, (struct step){ .kind = STEP_REWIND, .name = "b", .recovers = true });
     do_named(&a, STEP_START_STANDBY, "b");
     await(&a, pg_node_is_streaming, NULL, "rewound and streaming");
@@ -381,7 +381,7 @@ static void take_over(const char *settings)
     await(&a, pg_node_is_streaming, NULL, "standby taken over");
     await(&b, pg_node_is_primary, NULL, "primary taken over");
     await(&b, knows_its_files, NULL, "its names read from the disk");
-    ck_assert_str_eq(a.view.pg.upstream, "b");
+    ck_assert_str_eq(a.view.pg.standby.upstream, "b");
     ck_assert(names_has(&b.view.pg.sync_names_disk_list, "a"));
     ck_assert(b.view.pg.pending_reload); /* perhaps the former one had no time for it */
     do_step(&b, STEP_WRITE_CONF);
@@ -401,7 +401,7 @@ static lsn_t whole_to(struct pg_node *node, lsn_t confirmed)
     ck_assert_msg(pg_node_step(node, &step) == ERR_OK, "read WAL: %s", node->err.text);
     look(node);
     ck_assert_int_eq(step_await(&node->view, &step, &node->memory), AWAIT_YES);
-    return node->view.pg.wal_verified_to;
+    return node->view.pg.down.wal_verified_to;
 }
 
 /* A directory that is looked at again while it is down: decisions need all that is known of it at once. */
@@ -410,7 +410,7 @@ static bool is_half_known(struct pg_node *node, void *arg)
     (void)arg;
     look(node);
     const struct pg_view *pg = &node->view.pg;
-    return pg->dir != DATA_DIR_VALID || !pg->was_primary || pg->system_id == 0 ||
+    return pg->dir != DATA_DIR_VALID || !pg->down.was_primary || pg->system_id == 0 ||
            pg->timeline.tli == 0;
 }
 
@@ -439,7 +439,7 @@ static void crash_and_read(void)
     await(&b, pg_node_is_down, NULL, "killed");
     ck_assert_uint_lt(b.view.pg.position, end);
     ck_assert(!pg_node_wait(&b, is_half_known, NULL, 6000)); /* it is looked at every 5 s */
-    ck_assert(!b.view.pg.wal_read);
+    ck_assert(!b.view.pg.down.wal_read);
     b.view.dcs.confirmed_exists = true;
     b.view.dcs.confirmed = b.view.pg.timeline;
     b.view.dcs.confirmed_lsn = end;
@@ -449,7 +449,7 @@ static void crash_and_read(void)
     ck_assert_uint_eq(whole_to(&b, end + (1 << 20)), LSN_NONE);
     do_named(&b, STEP_START_STANDBY, "a");
     look(&b);
-    ck_assert(!b.view.pg.wal_read); /* another life */
+    ck_assert(!b.view.pg.down.wal_read); /* another life */
 }
 
 START_TEST(test_life_of_two_nodes)

@@ -109,7 +109,7 @@ static void restore(void)
     do_step(&e, STEP_INITDB, "");
     do_step(&e, STEP_INSTALL_NEW_CLUSTER, "");
     await(&e, pg_node_is_down, "looked at");
-    ck_assert(e.view.pg.restoring && !e.view.pg.was_primary);
+    ck_assert(e.view.pg.down.restoring && !e.view.pg.down.was_primary);
     pg_node_grant(&e);
     do_step(&e, STEP_START_PRIMARY, "");
     await(&e, pg_node_is_up, "up");

@@ -178,7 +178,7 @@ START_TEST(downstream_has_a_slot_in_any_case)
 {
     struct member *member = add_peer("c");
     view.tags.nofailover = true;
-    view.pg.streaming = true;
+    view.pg.standby.streaming = true;
     text_copy(member->tags.replicatefrom, LIMIT_NAME, "a");
     PLANS("create c");
     add_slot("c", false)->has_xmin = true;

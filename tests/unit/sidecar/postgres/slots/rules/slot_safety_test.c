@@ -91,7 +91,7 @@ static void draw_view(void)
     text_copy(view.dcs.sync.leader, LIMIT_NAME, chance(30) ? "a" : chance(50) ? "d" : "/");
     view.pg.state = chance(95) ? PG_UP : PG_DOWN;
     view.pg.in_recovery = facts.in_recovery = chance(leads ? 20 : 95);
-    view.pg.streaming = facts.streaming = chance(80);
+    view.pg.standby.streaming = facts.streaming = chance(80);
     view.pg.position = facts.location = facts.replayed = 300;
     view.memory.promoted_at = chance(3) ? view.now : (struct mono){ 0 };
     facts.server_version = chance(70) ? 170005 : 160009;
