@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/postgres/datadir/files.h"
+#include "postgres/files.h"
 #include "tests/unit/support/pg_node.h"
 #include "tests/unit/support/suite.h"
 
