@@ -1,7 +1,7 @@
+#include "postgres/inherited.h"
 #include "base/file.h"
 #include "base/limits.h"
 #include "postgres/files.h"
-#include "postgres/inherited.h"
 
 #include <string.h>
 #include <strings.h>

@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "postgres/files.h"
+#include "base/file.h"
 #include "tests/unit/support/pg_node.h"
 #include "tests/unit/support/suite.h"
 
