@@ -7,6 +7,7 @@
 #include "cluster/roster_json.h"
 #include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
+#include "sidecar/core/cluster_kind.h"
 #include "json/json.h"
 
 enum { POSTGRES_PORT = 5432 };
@@ -120,14 +121,14 @@ static void add_cluster(json_t *details, const struct details_input *input)
 {
     const struct view *view = input->state->view;
     const struct policy *policy = &view->policy;
+    bool sync_on = policy->sync_on && cluster_kind(view)->leader_is_primary;
     if (view->dcs.leader_exists)
         json_object_set_new(details, "leader", json_string(view->dcs.leader));
     json_object_set_new(details, "archiving", json_boolean(input->archiving));
     json_object_set_new(details, "settings",
                         json_pack("{s:I,s:b,s:b,s:i,s:I}", "ttl", (json_int_t)policy->ttl_ms / 1000,
-                                  "synchronous_mode", policy->sync_on && !policy->standby_cluster,
-                                  "synchronous_mode_strict", policy->sync_strict,
-                                  "synchronous_node_count", policy->sync_count,
+                                  "synchronous_mode", sync_on, "synchronous_mode_strict",
+                                  policy->sync_strict, "synchronous_node_count", policy->sync_count,
                                   "maximum_lag_on_failover",
                                   (json_int_t)policy->max_lag_on_failover));
     if (policy->sync_quorum)

@@ -5,6 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/processes.h"
 
@@ -107,7 +108,7 @@ void restore_watch_update(struct restore_watch *watch, struct view *view)
     bool streams = pg->standby.streaming && probe->not_streaming_since.ms == MONO_NEVER.ms;
     bool healthy = pg->state == PG_UP && (!pg->in_recovery || streams);
     bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
-    bool promoting = view->lease.owns_key && !view->policy.standby_cluster;
+    bool promoting = view->lease.owns_key && cluster_kind(view)->leader_is_primary;
     int64_t interval_ms = promoting ? PROMOTING_MS : IDLE_MS;
     if (!recovers || replayed != watch->replayed) {
         watch->tool = tool_call_free(watch->tool);

@@ -409,10 +409,10 @@ static void add_login(struct text *text, const struct config_login *login)
     text_add(text, "\n");
 }
 
-static char *render_pgpass(const struct config_postgresql *pg, bool standby_cluster)
+static char *render_pgpass(const struct config_postgresql *pg, bool with_remote)
 {
     struct text text = text_new(LIMIT_FILE);
-    if (standby_cluster) { /* the first match wins */
+    if (with_remote) { /* the first match wins */
         add_login(&text, &pg->remote);
         add_login(&text, &pg->remote_rewind);
     }
@@ -422,11 +422,11 @@ static char *render_pgpass(const struct config_postgresql *pg, bool standby_clus
     return text_take(&text);
 }
 
-void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster,
+void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
                         struct conf_files *files)
 {
     password_free(files->pgpass);
-    files->pgpass = render_pgpass(pg, standby_cluster);
+    files->pgpass = render_pgpass(pg, with_remote);
 }
 
 static char *render_dynamic_config(const struct settings *settings)

@@ -63,7 +63,7 @@ struct conf_input {
 };
 void conf_render(const struct conf_input *input, struct conf_files *ret_files);
 /* Replaces the password file in `files` with one for these logins. */
-void conf_render_pgpass(const struct config_postgresql *pg, bool standby_cluster,
+void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
                         struct conf_files *files);
 
 /* S2: synchronous_standby_names is empty on a standby, unless it is the placeholder. The

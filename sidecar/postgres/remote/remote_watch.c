@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/remote/drain.h"
 
@@ -102,7 +103,7 @@ static void reset_watch(struct remote_watch *watch)
 void remote_watch_update(struct remote_watch *watch, struct view *view)
 {
     watch->leads = view_self_leads(view) && view->pg.in_recovery &&
-                   (view->policy.standby_cluster || watch->leads);
+                   (!cluster_kind(view)->leader_is_primary || watch->leads);
     if (conf_follow_remote(watch->conf)) {
         probe_reset_streaming(watch->server->probe);
         upstream_reset(watch->upstream);

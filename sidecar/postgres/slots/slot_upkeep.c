@@ -125,7 +125,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .managed = upkeep->managed,
         .ttl_s = settings->member_slots_ttl_s,
         .use_slots = settings->use_slots,
-        .standby_cluster = settings->standby.active,
+        .leader_is_standby = settings->standby.active,
         .wal_logical = upkeep->server->settings->wal_logical,
         .config_known = view->dcs.loaded && view->dcs.config_exists && settings->config != NULL,
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,

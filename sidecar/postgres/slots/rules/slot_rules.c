@@ -17,12 +17,12 @@ enum upkeep_duty slots_duty(const struct slot_input *input)
         return DUTY_NONE;
     if (!view_self_leads(view))
         return view->pg.in_recovery ? DUTY_FOLLOW : DUTY_NONE;
-    return view->pg.in_recovery == input->standby_cluster ? DUTY_LEAD : DUTY_NONE;
+    return view->pg.in_recovery == input->leader_is_standby ? DUTY_LEAD : DUTY_NONE;
 }
 
 static bool applies_to_cluster(const struct slot_input *input, const struct slot_spec *spec)
 {
-    if (input->standby_cluster)
+    if (input->leader_is_standby)
         return !spec->logical && spec->cluster != SLOT_PRIMARY_CLUSTER;
     return spec->cluster != SLOT_STANDBY_CLUSTER;
 }
@@ -106,7 +106,7 @@ static bool keeps_logical_slots(const struct slot_input *input)
 static bool can_synchronize(const struct slot_input *input)
 {
     const struct tags *tags = &input->view->tags;
-    return input->use_slots && !input->standby_cluster && !tags->nostream &&
+    return input->use_slots && !input->leader_is_standby && !tags->nostream &&
            tags->replicatefrom[0] == '\0';
 }
 

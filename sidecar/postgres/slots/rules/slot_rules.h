@@ -21,8 +21,8 @@ struct slot_input {
     int64_t ttl_s;               /* member_slots_ttl */
     bool queryable;              /* `facts` are current */
     bool use_slots;
-    bool standby_cluster;
-    bool wal_logical; /* wal_level as configured */
+    bool leader_is_standby; /* the leader stays in recovery, as in a standby cluster */
+    bool wal_logical;       /* wal_level as configured */
     /* `specs` is the current content of /config, not a default or a saved copy. */
     bool config_known;
     bool await_clones; /* a new logical slot may still wait for members that are being cloned */

@@ -335,7 +335,7 @@ START_TEST(standby_leader_has_physical_slots_only)
     declare("here", false)->cluster = SLOT_STANDBY_CLUSTER;
     declare("there", false)->cluster = SLOT_PRIMARY_CLUSTER;
     PLANS(""); /* it is being promoted */
-    scene.standby_cluster = true;
+    scene.leader_is_standby = true;
     PLANS("create here");
 }
 END_TEST

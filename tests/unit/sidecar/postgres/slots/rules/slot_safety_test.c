@@ -157,7 +157,7 @@ static void draw_settings(void)
     scene.acknowledged = chance(20) ? &acknowledged : NULL;
     scene.queryable = chance(95);
     scene.use_slots = chance(90);
-    scene.standby_cluster = chance(15);
+    scene.leader_is_standby = chance(15);
     scene.wal_logical = chance(90);
     scene.config_known = chance(85);
     scene.await_clones = chance(30);
