@@ -17,6 +17,8 @@ struct text {
 
 /* Returns an empty text that may grow to `max` bytes. */
 struct text text_new(size_t max);
+/* Like text_new followed by text_addf. */
+struct text text_newf(size_t max, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void text_done(struct text *text);
 void text_clear(struct text *text);
 

@@ -24,6 +24,9 @@ void json_setup(void);
 enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t **ret_json,
                          struct err *err);
 
+/* Like json_parse, but returns NULL for invalid JSON. */
+json_t *json_parse_or_null(const char *bytes, size_t len);
+
 /* Lookups that cannot fail. They return NULL, "", 0 or false if `object` is not an object, lacks the
  * key, or has a value of another type there. Strings are borrowed from the object. */
 const char *json_string_at(const json_t *object, const char *key);
@@ -33,6 +36,11 @@ bool json_true_at(const json_t *object, const char *key);
 /* The same for a dotted path through nested objects, such as "restapi.listen". Borrowed. */
 json_t *json_at_path(const json_t *object, const char *path);
 int64_t json_int_at_path(const json_t *object, const char *path);
+const char *json_text_at_path(const json_t *object, const char *path); /* never NULL */
+bool json_true_at_path(const json_t *object, const char *path);
+
+/* Adds a string to the object unless it is NULL or "". */
+void json_set_nonempty(json_t *object, const char *key, const char *string);
 
 struct json_reader {
     const json_t *object; /* borrowed; every getter fails if it is not an object */
@@ -73,6 +81,8 @@ enum err_code json_copy_string(struct json_reader reader, const char *key, char 
  * follow Python's repr (1.0, 1e-05). json_write uses the compact separators of Patroni's values in
  * etcd: {"a":1,"b":"\u00e4"}. */
 void json_write(struct text *to, const json_t *json);
+/* Like json_write, but returns a new text of at most `max` bytes. It is empty for NULL. */
+struct text json_to_text(const json_t *json, size_t max);
 /* Uses Python's default separators, as Patroni's REST bodies do: {"a": 1, "b": "\u00e4"}. */
 void json_write_python(struct text *to, const json_t *json);
 /* Writes one quoted and escaped string. */

@@ -24,6 +24,8 @@ struct loop *loop_new(void);
 struct loop *loop_free(struct loop *loop);
 /* Runs until loop_stop. */
 void loop_run(struct loop *loop);
+/* Runs until loop_stop, or for at most `ms`. */
+void loop_run_for(struct loop *loop, int64_t ms);
 void loop_stop(struct loop *loop);
 /* Returns CLOCK_BOOTTIME, cached so that every callback of one iteration sees the same time. */
 struct mono loop_now(const struct loop *loop);

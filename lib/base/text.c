@@ -76,6 +76,16 @@ void text_addf(struct text *text, const char *format, ...)
     va_end(args);
 }
 
+struct text text_newf(size_t max, const char *format, ...)
+{
+    struct text text = text_new(max);
+    va_list args;
+    va_start(args, format);
+    text_vaddf(&text, format, args);
+    va_end(args);
+    return text;
+}
+
 const char *text_str(const struct text *text)
 {
     return text->data == NULL ? "" : text->data;

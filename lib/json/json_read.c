@@ -22,6 +22,11 @@ enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t
     return ERR_OK;
 }
 
+json_t *json_parse_or_null(const char *bytes, size_t len)
+{
+    return json_loadb(bytes, len, JSON_DECODE_ANY, NULL);
+}
+
 const char *json_string_at(const json_t *object, const char *key)
 {
     return json_string_value(json_object_get(object, key));
@@ -55,42 +60,54 @@ int64_t json_int_at_path(const json_t *object, const char *path)
     return json_integer_value(json_at_path(object, path));
 }
 
+const char *json_text_at_path(const json_t *object, const char *path)
+{
+    const char *string = json_string_value(json_at_path(object, path));
+    return string != NULL ? string : "";
+}
+
+bool json_true_at_path(const json_t *object, const char *path)
+{
+    return json_is_true(json_at_path(object, path));
+}
+
 static enum err_code key_error(struct json_reader reader, const char *key, const char *problem,
                                struct err *err)
 {
     return err_set(err, ERR_PROTOCOL, "%s: %s: %s", reader.name, key, problem);
 }
 
-/* An absent key and a JSON null both yield NULL. */
-static enum err_code get_value(struct json_reader reader, const char *key, const json_t **ret_value,
-                               struct err *err)
+/* Returns a value's type, with JSON_TRUE for both booleans. */
+static json_type type_of(const json_t *value)
 {
+    return json_is_false(value) ? JSON_TRUE : json_typeof(value);
+}
+
+/* An absent key and a JSON null both yield NULL. A value of another type is an error. */
+static enum err_code get_optional(struct json_reader reader, const char *key, json_type type,
+                                  const json_t **ret_value, struct err *err)
+{
+    static const char *const wrong_type[] = {
+        [JSON_OBJECT] = "not an object", [JSON_ARRAY] = "not an array",
+        [JSON_STRING] = "not a string",  [JSON_INTEGER] = "not an integer",
+        [JSON_TRUE] = "not a boolean",
+    };
     if (!json_is_object(reader.object))
         return err_set(err, ERR_PROTOCOL, "%s: not an object", reader.name);
     const json_t *value = json_object_get(reader.object, key);
-    *ret_value = json_is_null(value) ? NULL : value;
-    return ERR_OK;
-}
-
-/* Like get_value(), but fails with the message `wrong_type` if a value has another type. */
-static enum err_code get_optional(struct json_reader reader, const char *key, json_type type,
-                                  const char *wrong_type, const json_t **ret_value, struct err *err)
-{
-    const json_t *value = NULL;
-    enum err_code code = get_value(reader, key, &value, err);
-    if (code != ERR_OK)
-        return code;
-    if (value != NULL && json_typeof(value) != type)
-        return key_error(reader, key, wrong_type, err);
+    if (json_is_null(value))
+        value = NULL;
+    if (value != NULL && type_of(value) != type)
+        return key_error(reader, key, wrong_type[type], err);
     *ret_value = value;
     return ERR_OK;
 }
 
 static enum err_code get_required(struct json_reader reader, const char *key, json_type type,
-                                  const char *wrong_type, const json_t **ret_value, struct err *err)
+                                  const json_t **ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_optional(reader, key, type, wrong_type, &value, err);
+    enum err_code code = get_optional(reader, key, type, &value, err);
     if (code != ERR_OK)
         return code;
     if (value == NULL)
@@ -99,24 +116,11 @@ static enum err_code get_required(struct json_reader reader, const char *key, js
     return ERR_OK;
 }
 
-static enum err_code get_optional_bool(struct json_reader reader, const char *key,
-                                       const json_t **ret_value, struct err *err)
-{
-    const json_t *value = NULL;
-    enum err_code code = get_value(reader, key, &value, err);
-    if (code != ERR_OK)
-        return code;
-    if (value != NULL && !json_is_boolean(value))
-        return key_error(reader, key, "not a boolean", err);
-    *ret_value = value;
-    return ERR_OK;
-}
-
 enum err_code json_get_string(struct json_reader reader, const char *key, const char **ret_string,
                               struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_required(reader, key, JSON_STRING, "not a string", &value, err);
+    enum err_code code = get_required(reader, key, JSON_STRING, &value, err);
     if (code == ERR_OK)
         *ret_string = json_string_value(value);
     return code;
@@ -126,7 +130,7 @@ enum err_code json_get_int(struct json_reader reader, const char *key, int64_t *
                            struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_required(reader, key, JSON_INTEGER, "not an integer", &value, err);
+    enum err_code code = get_required(reader, key, JSON_INTEGER, &value, err);
     if (code == ERR_OK)
         *ret_value = json_integer_value(value);
     return code;
@@ -136,32 +140,29 @@ enum err_code json_get_bool(struct json_reader reader, const char *key, bool *re
                             struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_optional_bool(reader, key, &value, err);
-    if (code != ERR_OK)
-        return code;
-    if (value == NULL)
-        return key_error(reader, key, "missing", err);
-    *ret_value = json_is_true(value);
-    return ERR_OK;
+    enum err_code code = get_required(reader, key, JSON_TRUE, &value, err);
+    if (code == ERR_OK)
+        *ret_value = json_is_true(value);
+    return code;
 }
 
 enum err_code json_get_object(struct json_reader reader, const char *key, const json_t **ret_object,
                               struct err *err)
 {
-    return get_required(reader, key, JSON_OBJECT, "not an object", ret_object, err);
+    return get_required(reader, key, JSON_OBJECT, ret_object, err);
 }
 
 enum err_code json_get_array(struct json_reader reader, const char *key, const json_t **ret_array,
                              struct err *err)
 {
-    return get_required(reader, key, JSON_ARRAY, "not an array", ret_array, err);
+    return get_required(reader, key, JSON_ARRAY, ret_array, err);
 }
 
 enum err_code json_opt_string(struct json_reader reader, const char *key, const char *fallback,
                               const char **ret_string, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_optional(reader, key, JSON_STRING, "not a string", &value, err);
+    enum err_code code = get_optional(reader, key, JSON_STRING, &value, err);
     if (code == ERR_OK)
         *ret_string = value == NULL ? fallback : json_string_value(value);
     return code;
@@ -171,7 +172,7 @@ enum err_code json_opt_int(struct json_reader reader, const char *key, int64_t f
                            int64_t *ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_optional(reader, key, JSON_INTEGER, "not an integer", &value, err);
+    enum err_code code = get_optional(reader, key, JSON_INTEGER, &value, err);
     if (code == ERR_OK)
         *ret_value = value == NULL ? fallback : json_integer_value(value);
     return code;
@@ -181,7 +182,7 @@ enum err_code json_opt_bool(struct json_reader reader, const char *key, bool fal
                             bool *ret_value, struct err *err)
 {
     const json_t *value = NULL;
-    enum err_code code = get_optional_bool(reader, key, &value, err);
+    enum err_code code = get_optional(reader, key, JSON_TRUE, &value, err);
     if (code == ERR_OK)
         *ret_value = value == NULL ? fallback : json_is_true(value);
     return code;
@@ -190,13 +191,13 @@ enum err_code json_opt_bool(struct json_reader reader, const char *key, bool fal
 enum err_code json_opt_object(struct json_reader reader, const char *key, const json_t **ret_object,
                               struct err *err)
 {
-    return get_optional(reader, key, JSON_OBJECT, "not an object", ret_object, err);
+    return get_optional(reader, key, JSON_OBJECT, ret_object, err);
 }
 
 enum err_code json_opt_array(struct json_reader reader, const char *key, const json_t **ret_array,
                              struct err *err)
 {
-    return get_optional(reader, key, JSON_ARRAY, "not an array", ret_array, err);
+    return get_optional(reader, key, JSON_ARRAY, ret_array, err);
 }
 
 enum err_code json_copy_string(struct json_reader reader, const char *key, char *ret_string,

@@ -1,5 +1,6 @@
-/* json_dumps is not used because it prints reals with %.17g (0.1 becomes 0.10000000000000001),
- * which differs from Python's output. */
+/* json_dumps is not used, because its output differs from Python's and from the stored values. It
+ * writes 0.1 as 0.10000000000000001, uses upper case in \u escapes, leaves DEL unescaped, and
+ * fails for text that is not valid UTF-8, such as a truncated message. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -32,33 +33,12 @@ static size_t decode_utf8(const char *from, uint32_t *ret_character)
     return len;
 }
 
-static const char *short_escape(uint32_t character)
-{
-    switch (character) {
-    case '"':
-        return "\\\"";
-    case '\\':
-        return "\\\\";
-    case '\b':
-        return "\\b";
-    case '\f':
-        return "\\f";
-    case '\n':
-        return "\\n";
-    case '\r':
-        return "\\r";
-    case '\t':
-        return "\\t";
-    default:
-        return NULL;
-    }
-}
-
 static void write_escaped(struct text *to, uint32_t character)
 {
-    const char *escape = short_escape(character);
-    if (escape != NULL) {
-        text_add(to, escape);
+    static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
+    const char *found = character < 0x80 ? memchr(special, (int)character, strlen(special)) : NULL;
+    if (found != NULL) {
+        text_addf(to, "\\%c", letters[found - special]);
     } else if (character >= 0x10000) {
         uint32_t rest = character - 0x10000;
         text_addf(to, "\\u%04x\\u%04x", 0xd800 + (rest >> 10), 0xdc00 + (rest & 0x3ff));
@@ -114,48 +94,29 @@ static void write_real(struct text *to, double value)
     text_addf(to, "%.*f", (int)(after > 1 ? after : 1), value);
 }
 
-static void write_value(struct text *to, const json_t *json, const struct separators *separators);
-
-static void write_array(struct text *to, const json_t *json, const struct separators *separators)
-{
-    text_add(to, "[");
-    for (size_t i = 0; i < json_array_size(json); i++) {
-        if (i > 0)
-            text_add(to, separators->comma);
-        write_value(to, json_array_get(json, i), separators);
-    }
-    text_add(to, "]");
-}
-
-static void write_object(struct text *to, const json_t *json, const struct separators *separators)
-{
-    text_add(to, "{");
-    bool first = true;
-    /* jansson's iterators take a non-const object, although they do not modify it. */
-    union {
-        const json_t *in;
-        json_t *out;
-    } object = { .in = json };
-    for (void *at = json_object_iter(object.out); at != NULL;
-         at = json_object_iter_next(object.out, at)) {
-        if (!first)
-            text_add(to, separators->comma);
-        first = false;
-        json_write_string(to, json_object_iter_key(at));
-        text_add(to, separators->colon);
-        write_value(to, json_object_iter_value(at), separators);
-    }
-    text_add(to, "}");
-}
-
 static void write_value(struct text *to, const json_t *json, const struct separators *separators)
 {
+    size_t n = 0;
+    const char *key;
+    json_t *item;
     switch (json_typeof(json)) {
     case JSON_OBJECT:
-        write_object(to, json, separators);
+        text_add(to, "{");
+        json_object_foreach ((json_t *)(uintptr_t)json, key, item) {
+            text_add(to, n++ > 0 ? separators->comma : "");
+            json_write_string(to, key);
+            text_add(to, separators->colon);
+            write_value(to, item, separators);
+        }
+        text_add(to, "}");
         break;
     case JSON_ARRAY:
-        write_array(to, json, separators);
+        text_add(to, "[");
+        json_array_foreach (json, n, item) {
+            text_add(to, n > 0 ? separators->comma : "");
+            write_value(to, item, separators);
+        }
+        text_add(to, "]");
         break;
     case JSON_STRING:
         json_write_string(to, json_string_value(json));
@@ -186,4 +147,18 @@ void json_write(struct text *to, const json_t *json)
 void json_write_python(struct text *to, const json_t *json)
 {
     write_value(to, json, &(struct separators){ .comma = ", ", .colon = ": " });
+}
+
+struct text json_to_text(const json_t *json, size_t max)
+{
+    struct text text = text_new(max);
+    if (json != NULL)
+        json_write(&text, json);
+    return text;
+}
+
+void json_set_nonempty(json_t *object, const char *key, const char *string)
+{
+    if (string != NULL && string[0] != '\0')
+        json_object_set_new(object, key, json_string(string));
 }

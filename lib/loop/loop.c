@@ -563,3 +563,15 @@ struct source *source_free(struct source *source)
     }
     return NULL;
 }
+
+static void on_time_over(void *arg)
+{
+    loop_stop(arg);
+}
+
+void loop_run_for(struct loop *loop, int64_t ms)
+{
+    auto_source struct source *timer = loop_timer(loop, on_time_over, loop);
+    source_arm_in(timer, ms);
+    loop_run(loop);
+}
