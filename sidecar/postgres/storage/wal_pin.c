@@ -8,11 +8,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "loop/loop.h"
-#include "sidecar/core/replay_stall.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
-
-enum { CUT_OFF_MS = 1000 }; /* far more than the delay of a standby that works */
 
 /* Only pg_wal is sure to be on the WAL's file system. pg_rewind removes files there that the source
  * lacks, except paths that contain ".DS_Store". */
@@ -93,60 +90,15 @@ static void on_job_done(void *arg)
     free(job);
 }
 
-/* Whether a member of /sync does not stream, or lacks WAL from before `position`. */
-static bool is_successor_behind(const struct view *view, lsn_t position)
-{
-    const struct names *standbys = &view->dcs.sync.standbys;
-    for (size_t i = 0; i < standbys->n; i++) {
-        const struct walsender *sender = view_walsender(view, standbys->name[i]);
-        if (sender == NULL || !sender->streaming || sender->flush < position)
-            return true;
-    }
-    return false;
-}
-
-/* A member of /sync can be promoted however long ago it last received WAL. It counts as cut off
- * until a probe shows that it has the position of an earlier one. */
-static void track_successors(struct wal_pins *pins, const struct view *view, struct mono probed_at)
-{
-    if (view->pg.state != PG_UP || view->pg.in_recovery) {
-        pins->cut_off = false;
-        pins->mark = LSN_NONE;
-    } else if (mono_diff(probed_at, pins->marked_at) >= CUT_OFF_MS) {
-        pins->cut_off = is_successor_behind(view, pins->mark);
-        pins->mark = view->pg.position;
-        pins->marked_at = probed_at;
-    } else {
-        pins->cut_off |= is_successor_behind(view, LSN_NONE);
-    }
-}
-
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
                      const struct view *view, struct mono probed_at, bool needs_space)
 {
-    track_successors(pins, view, probed_at);
-    bool primary = view_is_primary(view);
-    bool lease_low = lease_left_ms(&view->lease, view->now) <= view->policy.ttl_ms / 2;
-    enum wal_risk risk = lease_low                       ? WAL_RISK_LEASE
-                         : pins->cut_off && !needs_space ? WAL_RISK_STANDBY
-                                                         : WAL_RISK_NONE;
-    /* Until the guard and the server have responded, any data directory looks like a primary's. */
-    bool observed = view->pg.state == PG_UP || view->lease.owns_key;
-    bool pin = primary && observed && view->policy.use_rewind && risk > pins->pinned_for;
-    bool healthy =
-        view->pg.state == PG_UP && (primary ? risk == WAL_RISK_NONE : replay_streams(view));
-    if (risk < pins->pinned_for) /* the next rise pins the newer segments too */
-        pins->pinned_for = risk;
-    if (view->pg.state == PG_DOWN) { /* a rewind may leave pins behind */
-        pins->pinned_for = WAL_RISK_NONE;
-        pins->dropped = false;
-    }
-    if (pins->work != NULL || !(pin || (healthy && !pins->dropped)))
+    enum pin_action action =
+        pin_tracker_update(&pins->tracker, view, probed_at, needs_space, pins->work != NULL);
+    if (action == PIN_KEEP)
         return;
     struct pin_job *job = mem_struct(struct pin_job);
-    *job = (struct pin_job){ .pins = pins, .paths = *paths, .pin = pin };
-    pins->pinned_for = pin ? risk : WAL_RISK_NONE;
-    pins->dropped = !pin;
+    *job = (struct pin_job){ .pins = pins, .paths = *paths, .pin = action == PIN_CREATE };
     pins->work = loop_work(loop, run_job, on_job_done, free, job);
 }
 

@@ -3,7 +3,7 @@
  * before the fork. A checkpoint that the successor does not receive removes that WAL, and pg_rewind
  * removes the part between the redo point and the checkpoint record. A pin is a hard link to a
  * segment, so it is quick to create and uses no space until the segment is removed. */
-#include "sidecar/core/view.h"
+#include "sidecar/core/pin_tracker.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 /* ---- thread pool only ---- */
@@ -20,21 +20,12 @@ enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_siz
 
 struct loop;
 
-/* Why a successor may fork before the primary's next checkpoint, in ascending order. */
-enum wal_risk { WAL_RISK_NONE, WAL_RISK_STANDBY, WAL_RISK_LEASE };
-
 struct wal_pins {
     struct source *work;
-    enum wal_risk pinned_for;
-    bool dropped; /* no pins are left, not even from an earlier sidecar process */
-    bool cut_off; /* a member of /sync does not stream, or did not reach the last mark in time */
-    lsn_t mark;   /* the primary's position at `marked_at` */
-    struct mono marked_at;
+    struct pin_tracker tracker;
 };
 
-/* Call once per cycle; `probed_at` is the time of view->pg. Pins the WAL while the primary may be
- * about to lose its lease or, unless the volume `needs_space`, while a member of /sync is cut off.
- * Removes the pins once that has ended or the server streams as a standby. */
+/* Call once per cycle. Carries out the action of pin_tracker_update. */
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
                      const struct view *view, struct mono probed_at, bool needs_space);
 void wal_pins_end(struct wal_pins *pins);

@@ -1,0 +1,61 @@
+#include "sidecar/core/pin_tracker.h"
+
+#include "sidecar/core/replay_stall.h"
+
+enum { CUT_OFF_MS = 1000 }; /* far more than the delay of a standby that works */
+
+/* Whether a member of /sync does not stream, or lacks WAL from before `position`. */
+static bool is_successor_behind(const struct view *view, lsn_t position)
+{
+    const struct names *standbys = &view->dcs.sync.standbys;
+    for (size_t i = 0; i < standbys->n; i++) {
+        const struct walsender *sender = view_walsender(view, standbys->name[i]);
+        if (sender == NULL || !sender->streaming || sender->flush < position)
+            return true;
+    }
+    return false;
+}
+
+/* A member of /sync can be promoted however long ago it last received WAL. It counts as cut off
+ * until a probe shows that it has the position of an earlier one. */
+static void track_successors(struct pin_tracker *pins, const struct view *view,
+                             struct mono probed_at)
+{
+    if (view->pg.state != PG_UP || view->pg.in_recovery) {
+        pins->cut_off = false;
+        pins->mark = LSN_NONE;
+    } else if (mono_diff(probed_at, pins->marked_at) >= CUT_OFF_MS) {
+        pins->cut_off = is_successor_behind(view, pins->mark);
+        pins->mark = view->pg.position;
+        pins->marked_at = probed_at;
+    } else {
+        pins->cut_off |= is_successor_behind(view, LSN_NONE);
+    }
+}
+
+enum pin_action pin_tracker_update(struct pin_tracker *pins, const struct view *view,
+                                   struct mono probed_at, bool needs_space, bool busy)
+{
+    track_successors(pins, view, probed_at);
+    bool primary = view_is_primary(view);
+    bool lease_low = lease_left_ms(&view->lease, view->now) <= view->policy.ttl_ms / 2;
+    enum wal_risk risk = lease_low                       ? WAL_RISK_LEASE
+                         : pins->cut_off && !needs_space ? WAL_RISK_STANDBY
+                                                         : WAL_RISK_NONE;
+    /* Until the guard and the server have responded, any data directory looks like a primary's. */
+    bool observed = view->pg.state == PG_UP || view->lease.owns_key;
+    bool pin = primary && observed && view->policy.use_rewind && risk > pins->pinned_for;
+    bool healthy =
+        view->pg.state == PG_UP && (primary ? risk == WAL_RISK_NONE : replay_streams(view));
+    if (risk < pins->pinned_for) /* the next rise pins the newer segments too */
+        pins->pinned_for = risk;
+    if (view->pg.state == PG_DOWN) { /* a rewind may leave pins behind */
+        pins->pinned_for = WAL_RISK_NONE;
+        pins->dropped = false;
+    }
+    if (busy || !(pin || (healthy && !pins->dropped)))
+        return PIN_KEEP;
+    pins->pinned_for = pin ? risk : WAL_RISK_NONE;
+    pins->dropped = !pin;
+    return pin ? PIN_CREATE : PIN_REMOVE;
+}
