@@ -23,9 +23,11 @@ static void track_successors(struct pin_tracker *pins, const struct view *view,
 {
     if (view->pg.state != PG_UP || view->pg.in_recovery) {
         pins->cut_off = false;
+        pins->compared = false;
         pins->mark = LSN_NONE;
     } else if (mono_diff(probed_at, pins->marked_at) >= CUT_OFF_MS) {
         pins->cut_off = is_successor_behind(view, pins->mark);
+        pins->compared = pins->mark != LSN_NONE;
         pins->mark = view->pg.position;
         pins->marked_at = probed_at;
     } else {
@@ -45,8 +47,8 @@ enum pin_action pin_tracker_update(struct pin_tracker *pins, const struct view *
     /* Until the guard and the server have responded, any data directory looks like a primary's. */
     bool observed = view->pg.state == PG_UP || view->lease.owns_key;
     bool pin = primary && observed && view->policy.use_rewind && risk > pins->pinned_for;
-    bool healthy =
-        view->pg.state == PG_UP && (primary ? risk == WAL_RISK_NONE : replay_streams(view));
+    bool caught_up = pins->compared && risk == WAL_RISK_NONE;
+    bool healthy = view->pg.state == PG_UP && (primary ? caught_up : replay_streams(view));
     if (risk < pins->pinned_for) /* the next rise pins the newer segments too */
         pins->pinned_for = risk;
     if (view->pg.state == PG_DOWN) { /* a rewind may leave pins behind */

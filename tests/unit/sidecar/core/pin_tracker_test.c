@@ -4,7 +4,7 @@
 
 #include "tests/unit/support/suite.h"
 
-enum { TTL_MS = 10000, CYCLES = 5 };
+enum { TTL_MS = 10000, CYCLES = 7 };
 
 enum server { PRIMARY, STARTING_LEADER, UNOBSERVED, STOPPED, STANDBY, CUT_OFF_STANDBY };
 enum successor { CURRENT, LAGGING, NOT_STREAMING, ABSENT };
@@ -23,19 +23,30 @@ static const struct {
     struct cycle cycles[CYCLES];
 } histories[] = {
     { "a healthy primary removes old pins once",
-      { { 1000, PIN_REMOVE }, { 1100, PIN_KEEP }, { 2000, PIN_KEEP } } },
+      { { 1000, PIN_KEEP }, { 2000, PIN_REMOVE }, { 2100, PIN_KEEP }, { 3000, PIN_KEEP } } },
+    { "a new sidecar keeps the pins for a successor that lags",
+      { { 1000, PIN_KEEP, .successor = LAGGING },
+        { 2000, PIN_CREATE, .successor = LAGGING },
+        { 3000, PIN_REMOVE } } },
+    { "a missed probe keeps the pins for a successor that lags",
+      { { 1000, PIN_KEEP },
+        { 2000, PIN_CREATE, .successor = LAGGING },
+        { 2500, PIN_KEEP, STARTING_LEADER },
+        { 3000, PIN_KEEP, .successor = LAGGING },
+        { 4000, PIN_CREATE, .successor = LAGGING } } },
     { "a low lease pins once, until it is renewed",
       { { 1000, PIN_CREATE, .lease_low = true },
-        { 1100, PIN_KEEP, .lease_low = true },
-        { 1200, PIN_REMOVE } } },
+        { 2000, PIN_KEEP, .lease_low = true },
+        { 2100, PIN_REMOVE } } },
     { "a successor without a WAL sender", { { 1000, PIN_CREATE, .successor = ABSENT } } },
     { "a successor that stops streaming is cut off until the next mark",
-      { { 1000, PIN_REMOVE },
-        { 1100, PIN_CREATE, .successor = NOT_STREAMING },
-        { 1999, PIN_KEEP },
-        { 2000, PIN_REMOVE } } },
+      { { 1000, PIN_KEEP },
+        { 2000, PIN_REMOVE },
+        { 2100, PIN_CREATE, .successor = NOT_STREAMING },
+        { 2999, PIN_KEEP },
+        { 3000, PIN_REMOVE } } },
     { "a successor has a second to reach the mark",
-      { { 1000, PIN_REMOVE, .successor = LAGGING },
+      { { 1000, PIN_KEEP, .successor = LAGGING },
         { 1999, PIN_KEEP, .successor = LAGGING },
         { 2000, PIN_CREATE, .successor = LAGGING } } },
     { "each rise of the risk pins the newer segments",
@@ -45,14 +56,14 @@ static const struct {
         { 1300, PIN_CREATE, .lease_low = true } } },
     { "a full volume gives up the pins for a successor, but not for the lease",
       { { 1000, PIN_CREATE, .successor = ABSENT },
-        { 1100, PIN_REMOVE, .needs_space = true },
-        { 1200, PIN_CREATE, .needs_space = true, .lease_low = true } } },
+        { 2000, PIN_REMOVE, .successor = ABSENT, .needs_space = true },
+        { 2100, PIN_CREATE, .needs_space = true, .lease_low = true } } },
     { "no pins without pg_rewind", { { 1000, PIN_KEEP, .lease_low = true, .no_rewind = true } } },
     { "an action waits for the last one",
       { { 1000, PIN_KEEP, .lease_low = true, .busy = true },
         { 1100, PIN_CREATE, .lease_low = true },
-        { 1200, PIN_KEEP, .busy = true },
-        { 1300, PIN_REMOVE } } },
+        { 2000, PIN_KEEP, .busy = true },
+        { 2100, PIN_REMOVE } } },
     { "a server that does not answer counts as a primary only with the leader key",
       { { 1000, PIN_KEEP, UNOBSERVED, .lease_low = true },
         { 1100, PIN_KEEP, STARTING_LEADER },
@@ -74,8 +85,9 @@ static const struct {
     { "a restart forgets the successors",
       { { 1000, PIN_CREATE, .successor = ABSENT },
         { 1100, PIN_KEEP, STOPPED },
-        { 1200, PIN_REMOVE },
-        { 2000, PIN_KEEP, .successor = LAGGING } } },
+        { 1200, PIN_KEEP },
+        { 2000, PIN_KEEP, .successor = LAGGING },
+        { 3000, PIN_REMOVE } } },
 };
 
 static void make_view(const struct cycle *cycle, struct view *view)
