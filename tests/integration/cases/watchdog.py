@@ -1,4 +1,5 @@
 """G4, with a FIFO and Patroni's testing driver in place of a device."""
+import json
 import os
 import re
 import signal
@@ -77,6 +78,7 @@ def watchdog(context):
     for pause in (True, False):
         a.rest("/config", "PATCH", {"pause": pause})
         wait_armed(on_a, not pause)
+    wait_for("the end of the pause is recorded", lambda: not json.loads(cluster.key("pgvigil/release")).get("lifted"), 20)
     a.cut([b, cluster.witness])
     cluster.wait_leader(30, other_than=a)
     wait_armed(on_a, False)
