@@ -31,9 +31,10 @@ static void copy_alarms(json_t *member, const json_t *status)
 static void on_status(void *arg, const struct http_result *result)
 {
     struct fetch *fetch = arg;
-    auto_json json_t *status = NULL;
-    if (result->code == ERR_OK && result->body != NULL &&
-        json_parse(result->body, strlen(result->body), "status", &status, NULL) == ERR_OK)
+    auto_json json_t *status = result->code == ERR_OK && result->body != NULL
+                                   ? json_parse_or_null(result->body, strlen(result->body))
+                                   : NULL;
+    if (status != NULL)
         copy_alarms(fetch->member, status);
     else
         json_object_set_new(fetch->member, "alarms_unknown", json_true());
@@ -52,7 +53,7 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
         *fetch = (struct fetch){ .loop = ctl->loop,
                                  .pending = &pending,
                                  .member = json_array_get(members, i) };
-        auto_free char *url = ctl_url(json_string_or_empty(fetch->member, "api_url"), REST_PATRONI);
+        auto_free char *url = ctl_url(ctl_member_url(fetch->member), REST_PATRONI);
         const struct http_request request = { .method = "GET",
                                               .url = url,
                                               .timeout_ms = FETCH_MS,

@@ -1,4 +1,4 @@
-/* Blocking REST requests. */
+/* Blocking requests to the members and to etcd. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,6 +7,7 @@
 #include "base/mem.h"
 #include "base/url.h"
 #include "ctl/ctl.h"
+#include "json/json.h"
 
 struct blocking_call {
     struct loop *loop;
@@ -23,20 +24,20 @@ static void on_done(void *arg, const struct http_result *result)
     loop_stop(blocking_call->loop);
 }
 
-struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url, const char *body,
-                           int64_t timeout_ms)
+struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *api_url,
+                           const char *path, const json_t *body, int64_t timeout_ms)
 {
-    struct blocking_call blocking_call = { .loop = ctl->loop };
+    char *url = path != NULL ? ctl_url(api_url, path) : mem_strdup(api_url);
+    auto_text struct text text = json_to_text(body, LIMIT_HTTP_BODY);
+    struct blocking_call blocking_call = { .loop = ctl->loop, .answer.url = url };
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     bool unsafe = strcmp(method, "GET") != 0;
     struct http_request request = {
         .method = method,
         .url = url,
         .headers = headers,
-        .body = body != NULL ? body
-                : unsafe     ? ""
-                             : NULL,
-        .body_len = body != NULL ? strlen(body) : 0,
+        .body = unsafe ? text_str(&text) : NULL,
+        .body_len = text.len,
         .timeout_ms = timeout_ms,
         .connect_timeout_ms = timeout_ms < 5000 ? timeout_ms : 5000,
         .tls = ctl->tls,
@@ -52,7 +53,19 @@ struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url,
 void ctl_answer_done(struct ctl_answer *answer)
 {
     free(answer->body);
-    answer->body = NULL;
+    free(answer->url);
+}
+
+json_t *ctl_answer_json(const struct ctl_answer *answer)
+{
+    bool good = answer->code == ERR_OK && answer->status == 200;
+    return good ? json_parse_or_null(answer->body, strlen(answer->body)) : NULL;
+}
+
+json_t *ctl_get_json(struct ctl *ctl, const char *api_url, const char *path, int64_t timeout_ms)
+{
+    auto_answer struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, path, NULL, timeout_ms);
+    return answer.code == ERR_OK ? json_parse_or_null(answer.body, strlen(answer.body)) : NULL;
 }
 
 char *ctl_url(const char *api_url, const char *path)
@@ -62,14 +75,57 @@ char *ctl_url(const char *api_url, const char *path)
     return text_take(&url);
 }
 
-static void stop_loop(void *arg)
+struct etcd_wait {
+    struct loop *loop;
+    etcd_range_fn *read;
+    void *arg;
+    struct err *err;
+    enum err_code code;
+    bool succeeded;
+};
+
+static void end_wait(struct etcd_wait *wait, const struct etcd_outcome *outcome)
 {
-    loop_stop(arg);
+    wait->code = outcome->code;
+    if (outcome->code != ERR_OK)
+        err_set(wait->err, outcome->code, "%s", outcome->error);
+    loop_stop(wait->loop);
 }
 
-void ctl_sleep(struct ctl *ctl, int64_t ms)
+static void on_range(void *arg, const struct etcd_range_result *result)
 {
-    auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
-    source_arm_in(timer, ms);
+    struct etcd_wait *wait = arg;
+    if (result->outcome.code == ERR_OK)
+        wait->read(wait->arg, result);
+    end_wait(wait, &result->outcome);
+}
+
+enum err_code ctl_etcd_range(struct ctl *ctl, struct etcd_range range, struct etcd_options options,
+                             etcd_range_fn *read, void *arg, struct err *err)
+{
+    struct etcd_wait wait = { .loop = ctl->loop, .read = read, .arg = arg, .err = err };
+    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_range, &wait);
     loop_run(ctl->loop);
+    etcd_call_free(call);
+    return wait.code;
+}
+
+static void on_txn(void *arg, const struct etcd_txn_result *result)
+{
+    struct etcd_wait *wait = arg;
+    wait->succeeded = result->succeeded;
+    end_wait(wait, &result->outcome);
+}
+
+enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeout_ms,
+                           bool *ret_succeeded, struct err *err)
+{
+    struct etcd_wait wait = { .loop = ctl->loop, .err = err };
+    const struct etcd_options options = { timeout_ms, ETCD_ANY };
+    struct etcd_call *call = etcd_txn_send(ctl->etcd, txn, options, on_txn, &wait);
+    loop_run(ctl->loop);
+    etcd_call_free(call);
+    etcd_txn_free(txn);
+    *ret_succeeded = wait.succeeded;
+    return wait.code;
 }

@@ -10,6 +10,7 @@
 #include "cluster/cluster_json.h"
 #include "cluster/keys.h"
 #include "cluster/rest.h"
+#include "cluster/roster_json.h"
 #include "cluster/sync_state_json.h"
 #include "ctl/ctl.h"
 #include "etcd/kv.h"
@@ -29,8 +30,6 @@ struct keys {
     struct lease_holder holder;
     json_t *failover;
     lsn_t optime;
-    enum err_code code;
-    char error[ERR_TEXT_MAX];
 };
 
 static void read_key(struct keys *keys, const char *name, const struct etcd_kv *kv)
@@ -79,12 +78,9 @@ static void read_key(struct keys *keys, const char *name, const struct etcd_kv *
 static void on_keys(void *arg, const struct etcd_range_result *result)
 {
     struct keys *keys = arg;
-    keys->code = result->outcome.code;
-    text_copy(keys->error, sizeof(keys->error), result->outcome.error);
     size_t skip = strlen(keys->ctl->prefix);
-    for (size_t i = 0; keys->code == ERR_OK && i < result->n_kvs; i++)
+    for (size_t i = 0; i < result->n_kvs; i++)
         read_key(keys, result->kvs[i].key + skip, &result->kvs[i]);
-    loop_stop(keys->ctl->loop);
 }
 
 /* L8: true if the last leader has yet to flag fencing as suspended in the holder record. A standby
@@ -138,19 +134,18 @@ static enum err_code load_from_etcd(struct ctl *ctl, struct ctl_cluster *cluster
     };
     struct etcd_range range = { .key = ctl->prefix, .prefix = true };
     struct etcd_options options = { .timeout_ms = READ_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_keys, &keys);
-    loop_run(ctl->loop);
-    etcd_call_free(call);
-    if (keys.code == ERR_OK)
+    struct err failure;
+    enum err_code code = ctl_etcd_range(ctl, range, options, on_keys, &keys, &failure);
+    if (code == ERR_OK)
         build_cluster_from_keys(&keys);
     json_decref(keys.members);
     json_decref(keys.witnesses);
     json_decref(keys.failover);
-    if (keys.code == ERR_OK)
+    if (code == ERR_OK)
         return ERR_OK;
-    bool silent = keys.code == ERR_UNREACHABLE || keys.code == ERR_TIMEOUT;
+    bool silent = code == ERR_UNREACHABLE || code == ERR_TIMEOUT;
     return err_set(
-        err, keys.code, "cannot read the cluster from etcd: %s%s", keys.error,
+        err, code, "cannot read the cluster from etcd: %s%s", failure.text,
         silent
             ? " (etcd may have no quorum; run pgvigilctl doctor. pgvigilctl -d http://NODE:8008 list shows the last known state; use recover-quorum only after permanent loss)"
             : "");
@@ -160,19 +155,15 @@ static enum err_code load_from_etcd(struct ctl *ctl, struct ctl_cluster *cluster
 
 static enum err_code get_json(struct ctl *ctl, const char *path, json_t **ret_json, struct err *err)
 {
-    auto_free char *url = ctl_url(ctl->args.rest, path);
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, READ_TIMEOUT_MS);
-    enum err_code code = answer.code;
-    if (code != ERR_OK)
-        err_set(err, code, "%s: %s", url, answer.error);
-    else if (answer.status != 200)
-        code =
-            err_set(err, answer.status == 401 || answer.status == 403 ? ERR_REFUSED : ERR_NOT_FOUND,
-                    "%s: status %d", url, answer.status);
-    else
-        code = json_parse(answer.body, strlen(answer.body), url, ret_json, err);
-    ctl_answer_done(&answer);
-    return code;
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, "GET", ctl->args.rest, path, NULL, READ_TIMEOUT_MS);
+    if (answer.code != ERR_OK)
+        return err_set(err, answer.code, "%s: %s", answer.url, answer.error);
+    if (answer.status != 200)
+        return err_set(err,
+                       answer.status == 401 || answer.status == 403 ? ERR_REFUSED : ERR_NOT_FOUND,
+                       "%s: status %d", answer.url, answer.status);
+    return json_parse(answer.body, strlen(answer.body), answer.url, ret_json, err);
 }
 
 static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster, struct err *err)
@@ -194,6 +185,18 @@ static enum err_code load_from_rest(struct ctl *ctl, struct ctl_cluster *cluster
     if (ctl->scope == NULL)
         ctl->scope = mem_strdup(json_string_or_empty(cluster->cluster, "scope"));
     return ERR_OK;
+}
+
+const char *ctl_member_url(const json_t *member)
+{
+    return json_string_or_empty(member, "api_url");
+}
+
+bool ctl_member_is_up(const json_t *member)
+{
+    const char *state = json_string_or_empty(member, "state");
+    return strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
+           strcmp(state, "in archive recovery") == 0;
 }
 
 bool ctl_member_leads(const json_t *member)
@@ -222,6 +225,15 @@ enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster,
     return ERR_OK;
 }
 
+bool ctl_cluster_require(struct ctl *ctl, struct ctl_cluster *ret_cluster)
+{
+    struct err err;
+    bool loaded = ctl_cluster_load(ctl, ret_cluster, &err) == ERR_OK;
+    if (!loaded)
+        ctl_fail("%s", err.text);
+    return loaded;
+}
+
 void ctl_cluster_done(struct ctl_cluster *cluster)
 {
     json_decref(cluster->cluster);
@@ -232,37 +244,34 @@ void ctl_cluster_done(struct ctl_cluster *cluster)
 
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name)
 {
-    size_t i;
-    json_t *member;
-    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        if (strcmp(json_string_or_empty(member, "name"), name) == 0)
-            return member;
-    }
-    return NULL;
+    return roster_find(json_object_get(cluster->cluster, "members"), name);
+}
+
+json_t *ctl_cluster_leader(const struct ctl_cluster *cluster)
+{
+    return cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
 }
 
 static bool request_member(struct ctl *ctl, const json_t *member, const char *method,
-                           const char *path, const char *body, struct text *reply)
+                           const char *path, const json_t *body, struct text *reply)
 {
-    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), path);
-    struct ctl_answer answer = ctl_rest(ctl, method, url, body, REQUEST_TIMEOUT_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, method, ctl_member_url(member), path, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && answer.status == 200;
     text_clear(reply);
     if (good)
         text_add(reply, answer.body);
     else if (answer.code != ERR_OK)
-        text_addf(reply, "%s: %s", url, answer.error);
+        text_addf(reply, "%s: %s", answer.url, answer.error);
     else
         text_addf(reply, "status code=%d, (%s)", answer.status, answer.body);
-    ctl_answer_done(&answer);
     return good;
 }
 
 bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
-                  const char *path, const char *body, struct text *reply)
+                  const char *path, const json_t *body, struct text *reply)
 {
-    const json_t *leader =
-        cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
+    const json_t *leader = ctl_cluster_leader(cluster);
     text_add(reply, "the cluster has no registered members");
     if (leader != NULL && request_member(ctl, leader, method, path, body, reply))
         return true;

@@ -14,13 +14,12 @@ enum { ACCEPT_TIMEOUT_MS = 20000 };
  * restored etcd may have no key for the member. */
 static char *member_url(struct ctl *ctl, const char *name)
 {
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     char *url = NULL;
     if (ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK) {
-        const char *api_url = json_string_or_empty(ctl_cluster_member(&cluster, name), "api_url");
+        const char *api_url = ctl_member_url(ctl_cluster_member(&cluster, name));
         if (api_url[0] != '\0')
             url = ctl_url(api_url, "");
-        ctl_cluster_done(&cluster);
     }
     const struct config *config = ctl->config;
     for (size_t i = 0; url == NULL && config != NULL && i < config->managed.n; i++)
@@ -33,14 +32,10 @@ static char *member_url(struct ctl *ctl, const char *name)
 
 static void print_explanation(struct ctl *ctl, const char *base)
 {
-    auto_free char *url = ctl_url(base, REST_PATRONI);
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ACCEPT_TIMEOUT_MS);
-    auto_json json_t *body = NULL;
-    if (answer.code == ERR_OK &&
-        json_parse(answer.body, strlen(answer.body), "status", &body, NULL) == ERR_OK)
+    auto_json json_t *body = ctl_get_json(ctl, base, REST_PATRONI, ACCEPT_TIMEOUT_MS);
+    if (body != NULL)
         printf("Member status: %s\n",
                json_string_or_empty(json_object_get(body, "pgvigil"), "reason"));
-    ctl_answer_done(&answer);
     puts(
         "\nUse this command only if the member reports that etcd was replaced, restored or is empty.\n"
         "If etcd is empty, this member's data becomes the cluster's data.\n"
@@ -51,16 +46,12 @@ static void print_explanation(struct ctl *ctl, const char *base)
         "Use --dead NAME for an unreachable member whose PostgreSQL is permanently down.\n");
 }
 
-static char *build_request_body(const struct ctl_args *args)
+json_t *ctl_accept_body(const struct ctl_args *args)
 {
-    auto_json json_t *body = json_object();
     json_t *dead = json_array();
     for (size_t i = 0; i < args->n_dead; i++)
         json_array_append_new(dead, json_string(args->dead[i]));
-    json_object_set_new(body, "dead", dead);
-    struct text text = text_new(LIMIT_LOG_LINE);
-    json_write(&text, body);
-    return text_take(&text);
+    return json_pack("{s:o}", "dead", dead);
 }
 
 int ctl_cmd_accept(struct ctl *ctl)
@@ -73,23 +64,17 @@ int ctl_cmd_accept(struct ctl *ctl)
     auto_free char *base = member_url(ctl, name);
     if (base == NULL)
         return ctl_fail("the address of %s is unknown; specify -d http://HOST:8008", name);
-    auto_free char *url = ctl_url(base, REST_ACCEPT);
-    if (!ctl->args.force) {
+    if (!ctl->args.force)
         print_explanation(ctl, base);
-        auto_text struct text question = text_new(LIMIT_LOG_LINE);
-        text_addf(&question, "Are you sure you want %s to accept this etcd?", name);
-        if (!ctl_confirm(text_str(&question)))
-            return ctl_fail("Aborted");
-    }
-    auto_free char *body = build_request_body(&ctl->args);
-    struct ctl_answer answer = ctl_rest(ctl, "POST", url, body, ACCEPT_TIMEOUT_MS);
-    int status = CTL_OK;
+    if (!ctl_confirm(ctl, "Are you sure you want %s to accept this etcd?", name))
+        return ctl_fail("Aborted");
+    auto_json json_t *body = ctl_accept_body(&ctl->args);
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, "POST", base, REST_ACCEPT, body, ACCEPT_TIMEOUT_MS);
     if (answer.code != ERR_OK)
-        status = ctl_fail("%s: %s", url, answer.error);
-    else if (answer.status >= 300)
-        status = ctl_fail("%s refused: %d, %s", name, answer.status, answer.body);
-    else
-        printf("Success: %s\n", answer.body);
-    ctl_answer_done(&answer);
-    return status;
+        return ctl_fail("%s: %s", answer.url, answer.error);
+    if (answer.status >= 300)
+        return ctl_fail("%s refused: %d, %s", name, answer.status, answer.body);
+    printf("Success: %s\n", answer.body);
+    return CTL_OK;
 }

@@ -24,22 +24,21 @@ const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
 }
 
 /* Returns the HTTP status, or 0 without a usable response. Sets `why` on any failure. */
-static int call_backup_api(struct ctl *ctl, const char *api_url, const char *body,
+static int call_backup_api(struct ctl *ctl, const char *api_url, const json_t *body,
                            json_t **ret_reply, struct err *why)
 {
-    auto_free char *url = ctl_url(api_url, REST_BACKUP);
-    struct ctl_answer answer = ctl_rest(ctl, body != NULL ? "POST" : "GET", url, body, CALL_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, body != NULL ? "POST" : "GET", api_url, REST_BACKUP, body, CALL_MS);
     int status = answer.code == ERR_OK ? answer.status : 0;
     if (status == 0)
-        err_set(why, answer.code, "%s: %s", url, answer.error);
+        err_set(why, answer.code, "%s: %s", answer.url, answer.error);
     else if (status == 401 || status == 403)
         err_set(why, ERR_REFUSED, "%s (status %d); use a configuration with restapi.authentication",
                 answer.body, status);
     else if (status >= 300)
         err_set(why, ERR_REFUSED, "%s", status == 501 ? "this member has no backups" : answer.body);
-    else if (json_parse(answer.body, strlen(answer.body), url, ret_reply, why) != ERR_OK)
+    else if (json_parse(answer.body, strlen(answer.body), answer.url, ret_reply, why) != ERR_OK)
         status = 0;
-    ctl_answer_done(&answer);
     return status;
 }
 
@@ -114,14 +113,11 @@ static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, st
     size_t i;
     err_set(why, ERR_NOT_FOUND, "no member is running");
     if (cluster->leader != NULL &&
-        call_backup_api(
-            ctl, json_string_or_empty(ctl_cluster_member(cluster, cluster->leader), "api_url"),
-            NULL, &report, why) != 0)
+        call_backup_api(ctl, ctl_member_url(ctl_cluster_leader(cluster)), NULL, &report, why) != 0)
         return report;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member)
         if (!text_equal(json_string_or_empty(member, "name"), cluster->leader) &&
-            call_backup_api(ctl, json_string_or_empty(member, "api_url"), NULL, &report, why) ==
-                200)
+            call_backup_api(ctl, ctl_member_url(member), NULL, &report, why) == 200)
             break;
     return report;
 }
@@ -129,12 +125,11 @@ static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, st
 static int list_backups(struct ctl *ctl)
 {
     struct err err;
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     char read[CTL_UTC_MAX];
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     auto_json json_t *report = fetch_list(ctl, &cluster, &err);
-    ctl_cluster_done(&cluster);
     if (report == NULL)
         return ctl_fail("%s", err.text);
     const char *failure = json_string_or_empty(json_object_get(report, "failure"), "message");
@@ -173,33 +168,28 @@ static void print_if_changed(struct backup_progress *progress, const char *line)
 
 static bool find_leader(struct backup_progress *progress)
 {
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     if (ctl_cluster_load(progress->ctl, &cluster, &progress->why) != ERR_OK)
         return false;
-    bool found = cluster.leader != NULL;
-    if (found) {
-        (void)text_copy(progress->member, sizeof(progress->member), cluster.leader);
-        (void)text_copy(
-            progress->api_url, sizeof(progress->api_url),
-            json_string_or_empty(ctl_cluster_member(&cluster, cluster.leader), "api_url"));
-    } else {
+    if (cluster.leader == NULL) {
         err_set(&progress->why, ERR_NOT_FOUND, "the cluster has no leader");
+        return false;
     }
-    ctl_cluster_done(&cluster);
-    return found;
+    (void)text_copy(progress->member, sizeof(progress->member), cluster.leader);
+    (void)text_copy(progress->api_url, sizeof(progress->api_url),
+                    ctl_member_url(ctl_cluster_leader(&cluster)));
+    return true;
 }
 
 /* A repeated request keeps the first one's time, so that it does not lead to a second backup. */
 static int submit_request(struct backup_progress *progress)
 {
-    auto_text struct text body = text_new(LIMIT_LOG_LINE);
     auto_json json_t *reply = NULL;
     bool first = json_object_get(progress->body, "since") == NULL;
-    json_write(&body, progress->body);
     if (!find_leader(progress))
         return first ? ctl_fail("%s", progress->why.text) : ONGOING;
     int status =
-        call_backup_api(progress->ctl, progress->api_url, text_str(&body), &reply, &progress->why);
+        call_backup_api(progress->ctl, progress->api_url, progress->body, &reply, &progress->why);
     if (status == 409) {
         progress->answered_at = clock_mono();
         print_if_changed(progress, "Waiting for another requested backup");
@@ -259,7 +249,7 @@ static int take_backup(struct ctl *ctl)
         if (!mono_before(clock_mono(), deadline))
             return ctl_fail("the backup did not finish within --timeout; a running one "
                             "continues, see \"pgvigilctl backup list\"");
-        ctl_sleep(ctl, progress.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
+        loop_run_for(ctl->loop, progress.id[0] != '\0' ? FOLLOW_MS : POLL_MS);
     }
 }
 

@@ -18,21 +18,9 @@ struct change {
     json_t *section;  /* the new standby_cluster */
 };
 
-static const json_t *leader_of(const struct ctl_cluster *cluster)
-{
-    return cluster->leader != NULL ? ctl_cluster_member(cluster, cluster->leader) : NULL;
-}
-
-static bool is_up(const json_t *member)
-{
-    const char *state = json_string_or_empty(member, "state");
-    return strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
-           strcmp(state, "in archive recovery") == 0;
-}
-
 static bool has_role(const struct ctl_cluster *cluster, const struct change *change)
 {
-    return strcmp(json_string_or_empty(leader_of(cluster), "role"), change->role) == 0;
+    return strcmp(json_string_or_empty(ctl_cluster_leader(cluster), "role"), change->role) == 0;
 }
 
 /* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
@@ -59,18 +47,15 @@ static void report_wait(const json_t *status, struct text *message)
 static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
                              struct text *message)
 {
-    const char *api_url = json_string_or_empty(leader_of(cluster), "api_url");
-    auto_json json_t *status = NULL;
+    const char *api_url = ctl_member_url(ctl_cluster_leader(cluster));
     if (api_url[0] == '\0')
         return false;
     if (ctl->args.accept_loss) {
-        auto_free char *url = ctl_url(api_url, REST_ACCEPT_LOSS);
-        struct ctl_answer consent = ctl_rest(ctl, "POST", url, "{}", ASK_MS);
+        auto_json json_t *empty = json_object();
+        struct ctl_answer consent = ctl_rest(ctl, "POST", api_url, REST_ACCEPT_LOSS, empty, ASK_MS);
         ctl_answer_done(&consent);
     }
-    struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, NULL, ASK_MS);
-    (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
-    ctl_answer_done(&answer);
+    auto_json json_t *status = ctl_get_json(ctl, api_url, NULL, ASK_MS);
     report_wait(status, message);
     return status != NULL && strcmp(json_string_or_empty(status, "role"), "primary") != 0;
 }
@@ -79,22 +64,20 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
     auto_text struct text message = text_new(LIMIT_LOG_LINE);
-    for (; mono_before(clock_mono(), until); ctl_sleep(ctl, POLL_MS)) {
-        struct ctl_cluster cluster;
+    for (; mono_before(clock_mono(), until); loop_run_for(ctl->loop, POLL_MS)) {
+        auto_cluster struct ctl_cluster cluster = { 0 };
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
             continue;
         bool in_recovery =
             json_is_null(change->section) && follow_promotion(ctl, &cluster, &message);
-        bool done = !in_recovery && has_role(&cluster, change) && is_up(leader_of(&cluster));
-        if (done) {
+        if (!in_recovery && has_role(&cluster, change) &&
+            ctl_member_is_up(ctl_cluster_leader(&cluster))) {
             char now[CTL_UTC_MAX];
             printf("%s cluster is successfully %sd\n", ctl_utc(clock_wall().ms / 1000, now),
                    change->verb);
             ctl_cluster_print(ctl, &cluster);
-        }
-        ctl_cluster_done(&cluster);
-        if (done)
             return CTL_OK;
+        }
     }
     return ctl_fail("the %s was requested but is not complete after %lld s; run pgvigilctl doctor",
                     change->noun, (long long)wait_s);
@@ -103,7 +86,6 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
 static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluster,
                                const struct change *change)
 {
-    auto_text struct text text = text_new(LIMIT_FILE);
     auto_text struct text message = text_new(LIMIT_LOG_LINE);
     bool demotes = !json_is_null(change->section);
     const char *scope = ctl->scope != NULL ? ctl->scope : "the";
@@ -111,23 +93,21 @@ static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluste
         return ctl_fail("Cluster has no leader, %s is not possible", change->noun);
     /* A demoted primary shows as the leader until it has restarted, and so does one whose promotion
      * waits for the archive. A demotion cancels a promotion that waits. */
-    bool already_done = demotes ? cluster->config == NULL || standby_cluster_is_set(cluster->config)
-                                : is_up(leader_of(cluster)) && !ctl->args.accept_loss;
+    bool already_done =
+        demotes ? cluster->config == NULL || standby_cluster_is_set(cluster->config)
+                : ctl_member_is_up(ctl_cluster_leader(cluster)) && !ctl->args.accept_loss;
     if (has_role(cluster, change) && already_done)
         return ctl_fail("Cluster is already in the required state");
     if (cluster->pause && demotes)
         return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
     puts("Current cluster topology");
     ctl_cluster_print(ctl, cluster);
-    text_addf(&text, "Are you sure you want to %s %s cluster?%s%s", change->verb, scope,
-              demotes ? "" : " The remote primary must be demoted or stopped.",
-              ctl->args.accept_loss ? " WAL that has not arrived is lost." : "");
-    if (!ctl->args.force && !ctl_confirm(text_str(&text)))
+    if (!ctl_confirm(ctl, "Are you sure you want to %s %s cluster?%s%s", change->verb, scope,
+                     demotes ? "" : " The remote primary must be demoted or stopped.",
+                     ctl->args.accept_loss ? " WAL that has not arrived is lost." : ""))
         return ctl_fail("Aborted cluster %s", change->noun);
     auto_json json_t *patch = json_pack("{s:O}", "standby_cluster", change->section);
-    text_clear(&text);
-    json_write(&text, patch);
-    if (!ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, text_str(&text), &message))
+    if (!ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, patch, &message))
         return ctl_fail("Failed to %s %s cluster: %s", change->verb, scope, text_str(&message));
     return CTL_OK;
 }
@@ -142,16 +122,14 @@ static int64_t parse_positive(const char *text, int64_t max)
 
 static int change_role(struct ctl *ctl, const struct change *change)
 {
-    struct err err;
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     int64_t wait_s =
         ctl->args.timeout != NULL ? parse_positive(ctl->args.timeout, INT32_MAX) : WAIT_S;
     if (wait_s == 0)
         return ctl_fail("--timeout: expected a positive number of seconds");
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     int status = request_role_change(ctl, &cluster, change);
-    ctl_cluster_done(&cluster);
     return status == CTL_OK ? wait_for_role(ctl, change, wait_s) : status;
 }
 

@@ -38,27 +38,22 @@ static int fail_unreadable(void)
 
 int ctl_cmd_show_config(struct ctl *ctl)
 {
-    struct err err;
-    struct ctl_cluster cluster;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
-    int status = CTL_OK;
-    if (cluster.config_denied) {
-        status = fail_denied();
-    } else if (is_config_unreadable(&cluster)) {
-        status = fail_unreadable();
-    } else if (cluster.config == NULL) {
-        status = ctl_fail("the cluster has no dynamic configuration yet");
-    } else {
-        auto_text struct text text = text_new(LIMIT_HTTP_BODY);
-        if (ctl->args.format == CTL_JSON)
-            json_write_python(&text, cluster.config);
-        else
-            yaml_write(&text, cluster.config);
-        puts(text_str(&text));
-    }
-    ctl_cluster_done(&cluster);
-    return status;
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
+    if (cluster.config_denied)
+        return fail_denied();
+    if (is_config_unreadable(&cluster))
+        return fail_unreadable();
+    if (cluster.config == NULL)
+        return ctl_fail("the cluster has no dynamic configuration yet");
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    if (ctl->args.format == CTL_JSON)
+        json_write_python(&text, cluster.config);
+    else
+        yaml_write(&text, cluster.config);
+    puts(text_str(&text));
+    return CTL_OK;
 }
 
 /* ---- the editor ------------------------------------------------------------------------------ */
@@ -224,43 +219,21 @@ static enum err_code build_new_settings(const struct ctl_args *args, const json_
 
 /* ---- writing the settings -------------------------------------------------------------------- */
 
-struct swap {
-    struct ctl *ctl;
-    enum err_code code;
-    bool succeeded;
-    char error[ERR_TEXT_MAX];
-};
-
-static void on_swapped(void *arg, const struct etcd_txn_result *result)
-{
-    struct swap *swap = arg;
-    swap->code = result->outcome.code;
-    swap->succeeded = result->succeeded;
-    text_copy(swap->error, sizeof(swap->error), result->outcome.error);
-    loop_stop(swap->ctl->loop);
-}
-
 static enum err_code write_config_to_etcd(struct ctl *ctl, const struct ctl_cluster *cluster,
                                           const json_t *after, struct err *err)
 {
-    struct swap swap = { .ctl = ctl };
-    auto_text struct text key = text_new(LIMIT_PATH), value = text_new(LIMIT_HTTP_BODY);
-    text_addf(&key, "%s" KEY_CONFIG, ctl->prefix);
-    json_write(&value, after);
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s" KEY_CONFIG, ctl->prefix);
+    auto_text struct text value = json_to_text(after, LIMIT_HTTP_BODY);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, text_str(&key), ETCD_MOD_REVISION, ETCD_EQUAL, cluster->config_revision);
     struct etcd_put put = { .key = text_str(&key),
                             .value = text_str(&value),
                             .value_len = value.len };
     etcd_txn_put(txn, ETCD_THEN, &put);
-    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    struct etcd_call *call = etcd_txn_send(ctl->etcd, txn, options, on_swapped, &swap);
-    loop_run(ctl->loop);
-    etcd_call_free(call);
-    etcd_txn_free(txn);
-    if (swap.code != ERR_OK)
-        return err_set(err, swap.code, "cannot write config: %s", swap.error);
-    if (!swap.succeeded)
+    bool succeeded;
+    if (ctl_etcd_txn(ctl, txn, WRITE_TIMEOUT_MS, &succeeded, err) != ERR_OK)
+        return err_wrap(err, "cannot write config");
+    if (!succeeded)
         return err_set(err, ERR_CONFLICT, "Config modification aborted due to concurrent changes");
     return ERR_OK;
 }
@@ -270,17 +243,13 @@ static enum err_code patch_config_via_rest(struct ctl *ctl, const struct ctl_clu
                                            const json_t *after, struct err *err)
 {
     auto_json json_t *patch = ctl_merge_patch(cluster->config, after);
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    json_write(&body, patch);
-    auto_free char *url = ctl_url(ctl->args.rest, REST_CONFIG);
-    struct ctl_answer answer = ctl_rest(ctl, "PATCH", url, text_str(&body), WRITE_TIMEOUT_MS);
-    enum err_code code = answer.code;
-    if (code != ERR_OK)
-        err_set(err, code, "%s: %s", url, answer.error);
-    else if (answer.status != 200)
-        code = err_set(err, ERR_REFUSED, "status %d: %s", answer.status, answer.body);
-    ctl_answer_done(&answer);
-    return code;
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, "PATCH", ctl->args.rest, REST_CONFIG, patch, WRITE_TIMEOUT_MS);
+    if (answer.code != ERR_OK)
+        return err_set(err, answer.code, "%s: %s", answer.url, answer.error);
+    if (answer.status != 200)
+        return err_set(err, ERR_REFUSED, "status %d: %s", answer.status, answer.body);
+    return ERR_OK;
 }
 
 /* Rejects new invalid entries, and warns about entries that the members would ignore. */
@@ -326,7 +295,7 @@ static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const
         ctl_diff(&diff, text_str(&before_text), text_str(&after_text));
         puts(text_str(&diff));
     }
-    if (!ctl->args.force && !ctl_confirm("Apply these changes?"))
+    if (!ctl_confirm(ctl, "Apply these changes?"))
         return CTL_OK;
     enum err_code code = ctl->etcd != NULL ? write_config_to_etcd(ctl, cluster, after, &err)
                                            : patch_config_via_rest(ctl, cluster, after, &err);
@@ -339,29 +308,21 @@ static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const
 int ctl_cmd_edit_config(struct ctl *ctl)
 {
     struct err err;
-    struct ctl_cluster cluster;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
-    if (is_config_unreadable(&cluster) && ctl->args.replace == NULL) {
-        ctl_cluster_done(&cluster);
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
+    if (is_config_unreadable(&cluster) && ctl->args.replace == NULL)
         return fail_unreadable();
-    }
     if (is_config_unreadable(&cluster)) {
         json_decref(cluster.config);
         cluster.config = json_null();
     }
-    if (cluster.config == NULL) {
-        bool denied = cluster.config_denied;
-        ctl_cluster_done(&cluster);
-        return denied ? fail_denied()
-                      : ctl_fail("The config key does not exist in the cluster %s", ctl->scope);
-    }
+    if (cluster.config == NULL && cluster.config_denied)
+        return fail_denied();
+    if (cluster.config == NULL)
+        return ctl_fail("The config key does not exist in the cluster %s", ctl->scope);
     auto_json json_t *after = NULL;
-    int status;
     if (build_new_settings(&ctl->args, cluster.config, &after, &err) != ERR_OK)
-        status = ctl_fail("%s", err.text);
-    else
-        status = finish_edit(ctl, &cluster, after);
-    ctl_cluster_done(&cluster);
-    return status;
+        return ctl_fail("%s", err.text);
+    return finish_edit(ctl, &cluster, after);
 }

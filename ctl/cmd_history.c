@@ -24,13 +24,11 @@ void ctl_history_write(struct text *to, const json_t *history, enum ctl_format f
 
 int ctl_cmd_history(struct ctl *ctl)
 {
-    struct err err;
-    struct ctl_cluster cluster;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     ctl_history_write(&text, cluster.history, ctl->args.format);
     fputs(text_str(&text), stdout);
-    ctl_cluster_done(&cluster);
     return CTL_OK;
 }

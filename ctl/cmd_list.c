@@ -1,4 +1,5 @@
 /* list and topology: the members as patronictl prints them. */
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -105,24 +106,17 @@ static bool any_member_has(const json_t *members, const char *key)
     return false;
 }
 
-static char upper(char c)
-{
-    return c >= 'a' && c <= 'z' ? (char)(c - 'a' + 'A') : c;
-}
-
 /* Converts "sync_standby" to "Sync Standby". */
 static json_t *title_case(const char *role)
 {
-    struct text text = text_new(LIMIT_NAME);
+    auto_text struct text text = text_new(LIMIT_NAME);
     char before = '_';
     for (; *role != '\0'; role++) {
-        char c = before == '_' ? upper(*role) : *role;
+        char c = before == '_' ? (char)toupper((unsigned char)*role) : *role;
         text_add_bytes(&text, c == '_' ? " " : &c, 1);
         before = *role;
     }
-    json_t *json = json_string(text_str(&text));
-    text_done(&text);
-    return json;
+    return json_string(text_str(&text));
 }
 
 /* Ports are shown only if one differs from 5432 or two members share a host. */
@@ -165,7 +159,7 @@ static json_t *lag_cell(const json_t *lag)
 
 static json_t *reason_cell(const json_t *reasons, bool hide_long)
 {
-    struct text text = text_new(LIMIT_FILE);
+    auto_text struct text text = text_new(LIMIT_FILE);
     const char *name;
     json_t *values;
     json_object_foreach ((json_t *)(uintptr_t)reasons, name, values) {
@@ -178,9 +172,7 @@ static json_t *reason_cell(const json_t *reasons, bool hide_long)
         }
         text_addf(&text, "%s%s", text.len > 0 ? "\n" : "", text_str(&line));
     }
-    json_t *json = json_string(text_str(&text));
-    text_done(&text);
-    return json;
+    return json_string(text_str(&text));
 }
 
 static json_t *schedule_cell(const json_t *restart)
@@ -305,24 +297,20 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
  * typo. */
 static int list_cluster(struct ctl *ctl, bool foreign)
 {
-    struct err err;
-    struct ctl_cluster cluster;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     json_t *members = json_object_get(cluster.cluster, "members");
-    int status = CTL_OK;
     if (foreign && !cluster.initialized && json_array_size(members) == 0) {
         ctl_fail("there is no cluster %s, and %s does not take member names", ctl->scope,
                  ctl->args.subcommand);
-        status = CTL_USAGE;
-    } else {
-        ctl_alarms_fetch(ctl, members);
-        if (text_equal(ctl->args.subcommand, "topology"))
-            ctl_order_as_tree(members);
-        ctl_cluster_print(ctl, &cluster);
+        return CTL_USAGE;
     }
-    ctl_cluster_done(&cluster);
-    return status;
+    ctl_alarms_fetch(ctl, members);
+    if (text_equal(ctl->args.subcommand, "topology"))
+        ctl_order_as_tree(members);
+    ctl_cluster_print(ctl, &cluster);
+    return CTL_OK;
 }
 
 static int list_round(struct ctl *ctl, void *configured)

@@ -18,19 +18,17 @@ struct job {
     const char *verb;        /* "restart" */
     const char *path;        /* "/restart" */
     const char *preposition; /* "on" or "for", as in patronictl, whose output scripts parse */
-    char *body;              /* NULL: none */
+    json_t *body;            /* NULL: none */
     int64_t timeout_ms;
 };
 
 static bool confirm_members(struct ctl *ctl, const json_t *members, const char *verb)
 {
-    auto_text struct text question = text_new(LIMIT_LOG_LINE);
-    text_addf(&question, "Are you sure you want to %s members", verb);
+    auto_text struct text names = text_new(LIMIT_LOG_LINE);
     for (size_t i = 0; i < json_array_size(members); i++)
-        text_addf(&question, "%s %s", i > 0 ? "," : "",
+        text_addf(&names, "%s %s", i > 0 ? "," : "",
                   json_string_or_empty(json_array_get(members, i), "name"));
-    text_add(&question, "?");
-    if (ctl->args.force || ctl_confirm(text_str(&question)))
+    if (ctl_confirm(ctl, "Are you sure you want to %s members%s?", verb, text_str(&names)))
         return true;
     ctl_fail("Aborted %s of members", verb);
     return false;
@@ -49,9 +47,8 @@ static void print_success(const struct job *job, const char *name, const struct 
 
 static struct ctl_answer send_job(struct ctl *ctl, const json_t *member, const struct job *job)
 {
-    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), job->path);
-    return ctl_rest(ctl, job->method != NULL ? job->method : "POST", url, job->body,
-                    job->timeout_ms);
+    return ctl_rest(ctl, job->method != NULL ? job->method : "POST", ctl_member_url(member),
+                    job->path, job->body, job->timeout_ms);
 }
 
 /* Prints the outcome. False: the request failed. */
@@ -72,22 +69,14 @@ static bool print_outcome(const json_t *member, const struct job *job,
 
 static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job)
 {
-    struct ctl_answer answer = send_job(ctl, member, job);
-    bool good = print_outcome(member, job, &answer);
-    ctl_answer_done(&answer);
-    return good;
+    auto_answer struct ctl_answer answer = send_job(ctl, member, job);
+    return print_outcome(member, job, &answer);
 }
 
 /* The member's GET /patroni, or NULL. New reference. */
 static json_t *fetch_status(struct ctl *ctl, const json_t *member)
 {
-    auto_free char *url = ctl_url(json_string_or_empty(member, "api_url"), REST_PATRONI);
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, STATUS_MS);
-    json_t *status = NULL;
-    if (answer.code == ERR_OK)
-        (void)json_parse(answer.body, strlen(answer.body), "status", &status, NULL);
-    ctl_answer_done(&answer);
-    return status;
+    return ctl_get_json(ctl, ctl_member_url(member), REST_PATRONI, STATUS_MS);
 }
 
 /* Reports the remaining members as skipped, because they would probably fail in the same way. */
@@ -100,48 +89,19 @@ static int skip_remaining_members(const json_t *members, size_t failed, const st
     return CTL_FAILED;
 }
 
-static int run_jobs(struct ctl *ctl, const json_t *members, const struct job *job)
-{
-    bool good = true;
-    for (size_t i = 0; i < json_array_size(members); i++)
-        good &= run_job(ctl, json_array_get(members, i), job);
-    return good ? CTL_OK : CTL_FAILED;
-}
-
-/* Selects the members, asks for confirmation and sends the request to each. */
-static int run_on_selected_members(struct ctl *ctl, struct job *job, bool show)
-{
-    struct err err;
-    struct ctl_cluster cluster;
-    json_t *members = NULL;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
-    if (show && !ctl->args.force)
-        ctl_cluster_print(ctl, &cluster);
-    int status = CTL_FAILED;
-    if (ctl_pick_members(ctl, &cluster, &members) && confirm_members(ctl, members, job->verb))
-        status = run_jobs(ctl, members, job);
-    json_decref(members);
-    ctl_cluster_done(&cluster);
-    return status;
-}
-
 /* ---- restart --------------------------------------------------------------------------------- */
 
-static char *restart_body(const struct ctl_args *args, const char *schedule)
+static json_t *restart_body(const struct ctl_args *args, const char *schedule)
 {
-    auto_json json_t *body = json_object();
+    json_t *body = json_object();
     if (args->pending)
         json_object_set_new(body, "restart_pending", json_true());
     if (args->pg_version != NULL)
         json_object_set_new(body, "postgres_version", json_string(args->pg_version));
     if (args->timeout != NULL)
         json_object_set_new(body, "timeout", json_string(args->timeout));
-    if (schedule[0] != '\0')
-        json_object_set_new(body, "schedule", json_string(schedule));
-    struct text text = text_new(LIMIT_LOG_LINE);
-    json_write(&text, body);
-    return text_take(&text);
+    json_set_nonempty(body, "schedule", schedule);
+    return body;
 }
 
 /* Prints the reason and returns false if the member is down or runs on its fallback configuration.
@@ -161,7 +121,7 @@ static bool started_as_configured(struct ctl *ctl, const json_t *member)
                     json_string_or_empty(member, "name"), reason);
             return false;
         }
-        ctl_sleep(ctl, ALARM_POLL_MS);
+        loop_run_for(ctl->loop, ALARM_POLL_MS);
     }
 }
 
@@ -170,13 +130,12 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
     int status = CTL_OK;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        struct ctl_answer answer = send_job(ctl, member, job);
+        auto_answer struct ctl_answer answer = send_job(ctl, member, job);
         /* A member that --pg-version or --pending excludes was not touched. */
         bool excluded = text_starts_with(answer.body, "restart conditions are not satisfied");
         bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
         bool good = (!attempted || started_as_configured(ctl, member)) &&
                     print_outcome(member, job, &answer);
-        ctl_answer_done(&answer);
         if (!good && !excluded)
             return skip_remaining_members(members, i, job);
         status = good ? status : CTL_FAILED;
@@ -186,45 +145,51 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
 
 int ctl_cmd_restart(struct ctl *ctl)
 {
-    struct err err;
-    struct ctl_cluster cluster;
-    json_t *members = NULL;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     if (!ctl->args.force)
         ctl_cluster_print(ctl, &cluster);
     auto_free char *schedule = ctl_schedule(ctl->args.scheduled);
     bool later = schedule[0] != '\0';
-    struct job job = { .verb = "restart",
-                       .path = REST_RESTART,
-                       .preposition = "on",
-                       .body = restart_body(&ctl->args, schedule),
-                       .timeout_ms = RESTART_WAIT_MS };
-    int status = CTL_FAILED;
     if (later && cluster.pause)
-        ctl_fail("Can't schedule restart in the paused state");
-    else if (ctl_pick_members(ctl, &cluster, &members)) {
-        if (ctl->args.n_names == 0)
-            ctl_move_leader_last(members);
-        /* For a scheduled restart, the member checks --pending when the restart is due. */
-        ctl_filter_restart_members(members, ctl->args.pending && !later, ctl->args.any);
-        if (json_array_size(members) == 0) {
-            puts("No restart is pending");
-            status = CTL_OK;
-        } else if (confirm_members(ctl, members, "restart")) {
-            status = restart_members(ctl, members, &job);
-        }
+        return ctl_fail("Can't schedule restart in the paused state");
+    auto_json json_t *members = ctl_pick_members(ctl, &cluster);
+    if (members == NULL)
+        return CTL_FAILED;
+    if (ctl->args.n_names == 0)
+        ctl_move_leader_last(members);
+    /* For a scheduled restart, the member checks --pending when the restart is due. */
+    ctl_filter_restart_members(members, ctl->args.pending && !later, ctl->args.any);
+    if (json_array_size(members) == 0) {
+        puts("No restart is pending");
+        return CTL_OK;
     }
-    free(job.body);
-    json_decref(members);
-    ctl_cluster_done(&cluster);
-    return status;
+    auto_json json_t *body = restart_body(&ctl->args, schedule);
+    const struct job job = { .verb = "restart",
+                             .path = REST_RESTART,
+                             .preposition = "on",
+                             .body = body,
+                             .timeout_ms = RESTART_WAIT_MS };
+    return confirm_members(ctl, members, job.verb) ? restart_members(ctl, members, &job)
+                                                   : CTL_FAILED;
 }
 
 int ctl_cmd_reload(struct ctl *ctl)
 {
-    struct job job = { .verb = "reload", .path = REST_RELOAD, .timeout_ms = REQUEST_MS };
-    return run_on_selected_members(ctl, &job, true);
+    const struct job job = { .verb = "reload", .path = REST_RELOAD, .timeout_ms = REQUEST_MS };
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
+    if (!ctl->args.force)
+        ctl_cluster_print(ctl, &cluster);
+    auto_json json_t *members = ctl_pick_members(ctl, &cluster);
+    if (members == NULL || !confirm_members(ctl, members, job.verb))
+        return CTL_FAILED;
+    bool good = true;
+    for (size_t i = 0; i < json_array_size(members); i++)
+        good &= run_job(ctl, json_array_get(members, i), &job);
+    return good ? CTL_OK : CTL_FAILED;
 }
 
 /* ---- reinit ---------------------------------------------------------------------------------- */
@@ -259,8 +224,8 @@ static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
     const char *name = json_string_or_empty(member, "name");
     struct mono until = mono_add(clock_mono(), REINIT_WAIT_MS);
     printf("Waiting for reinitialize on %s\n", name);
-    ctl_sleep(ctl, 2000);
-    for (int failures = 0; mono_before(clock_mono(), until); ctl_sleep(ctl, 1000)) {
+    loop_run_for(ctl->loop, 2000);
+    for (int failures = 0; mono_before(clock_mono(), until); loop_run_for(ctl->loop, 1000)) {
         auto_json json_t *status = fetch_status(ctl, member);
         if (status != NULL)
             print_progress(status, &last);
@@ -287,12 +252,10 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
             json_object_set_new(body, "force", json_true());
         if (ctl->args.from_leader)
             json_object_set_new(body, "from_leader", json_true());
-        auto_text struct text text = text_new(LIMIT_LOG_LINE);
-        json_write(&text, body);
         struct job job = { .verb = "reinitialize",
                            .path = REST_REINITIALIZE,
                            .preposition = "for",
-                           .body = text.data,
+                           .body = body,
                            .timeout_ms = REQUEST_MS };
         if (!run_job(ctl, member, &job) || (ctl->args.wait && !wait_for_reinit(ctl, member)))
             return skip_remaining_members(members, i, &job);
@@ -302,19 +265,15 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
 
 int ctl_cmd_reinit(struct ctl *ctl)
 {
-    struct err err;
-    struct ctl_cluster cluster;
-    json_t *members = NULL;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     if (ctl->args.n_names == 0 && ctl->args.force)
         return ctl_fail("specify the members to reinitialize");
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
-    int status = CTL_FAILED;
-    if (ctl_pick_members(ctl, &cluster, &members) && confirm_members(ctl, members, "reinitialize"))
-        status = reinit_members(ctl, members);
-    json_decref(members);
-    ctl_cluster_done(&cluster);
-    return status;
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
+    auto_json json_t *members = ctl_pick_members(ctl, &cluster);
+    if (members == NULL || !confirm_members(ctl, members, "reinitialize"))
+        return CTL_FAILED;
+    return reinit_members(ctl, members);
 }
 
 /* ---- flush ----------------------------------------------------------------------------------- */
@@ -326,18 +285,17 @@ static int flush_restarts(struct ctl *ctl, const struct ctl_cluster *cluster)
                                     .path = REST_RESTART,
                                     .preposition = "for",
                                     .timeout_ms = REQUEST_MS };
-    json_t *members = NULL;
-    bool wanted =
-        ctl_pick_members(ctl, cluster, &members) && confirm_members(ctl, members, "flush");
-    bool good = wanted;
-    for (size_t i = 0; wanted && i < json_array_size(members); i++) {
+    auto_json json_t *members = ctl_pick_members(ctl, cluster);
+    if (members == NULL || !confirm_members(ctl, members, "flush"))
+        return CTL_FAILED;
+    bool good = true;
+    for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
         if (json_object_get(member, "scheduled_restart") == NULL)
             printf("No scheduled restart for member %s\n", json_string_or_empty(member, "name"));
         else
             good &= run_job(ctl, member, &job);
     }
-    json_decref(members);
     return good ? CTL_OK : CTL_FAILED;
 }
 
@@ -363,8 +321,7 @@ static int flush_switchover(struct ctl *ctl, const struct ctl_cluster *cluster)
 
 int ctl_cmd_flush(struct ctl *ctl)
 {
-    struct err err;
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     struct ctl_args *args = &ctl->args;
     const char *what = args->n_names > 0 ? args->names[--args->n_names] : "";
     bool restart = strcmp(what, "restart") == 0;
@@ -372,9 +329,7 @@ int ctl_cmd_flush(struct ctl *ctl)
         ctl_fail("the last argument of flush must be restart or switchover");
         return CTL_USAGE;
     }
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
-    int status = restart ? flush_restarts(ctl, &cluster) : flush_switchover(ctl, &cluster);
-    ctl_cluster_done(&cluster);
-    return status;
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
+    return restart ? flush_restarts(ctl, &cluster) : flush_switchover(ctl, &cluster);
 }

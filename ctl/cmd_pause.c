@@ -14,21 +14,6 @@ static const char manual_start_warning[] =
     "do not start a primary by hand, because a standby could be "
     "promoted beside it after the pause";
 
-static void stop_loop(void *arg)
-{
-    loop_stop(arg);
-}
-
-static bool patch_config(struct ctl *ctl, const struct ctl_cluster *cluster, bool pause)
-{
-    auto_text struct text reply = text_new(LIMIT_LOG_LINE);
-    const char *patch = pause ? "{\"pause\": true}" : "{\"pause\": null}";
-    if (ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, patch, &reply))
-        return true;
-    ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume", text_str(&reply));
-    return false;
-}
-
 /* L8: waits until every member key shows the new pause state. A pause is complete only when the
  * leader has also flagged fencing as suspended in the holder record. */
 static int wait_until_applied(struct ctl *ctl, bool pause)
@@ -38,21 +23,18 @@ static int wait_until_applied(struct ctl *ctl, bool pause)
     printf("'%s' request sent, waiting until it is recognized by all nodes\n",
            pause ? "pause" : "resume");
     while (mono_before(clock_mono(), until)) {
-        struct ctl_cluster cluster;
+        auto_cluster struct ctl_cluster cluster = { 0 };
         if (ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK) {
             bool noticed = pause ? cluster.all_paused : cluster.none_paused;
             bool has_leader = cluster.leader != NULL;
             suspension_pending = pause && noticed && cluster.fencing_suspension_pending;
-            ctl_cluster_done(&cluster);
             if (suspension_pending && !has_leader)
                 fprintf(stderr, "Warning: the last leader has not confirmed the pause; %s\n",
                         manual_start_warning);
             if (noticed && !(suspension_pending && has_leader))
                 return CTL_OK;
         }
-        auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
-        source_arm_in(timer, 500);
-        loop_run(ctl->loop);
+        loop_run_for(ctl->loop, 500);
     }
     if (suspension_pending)
         return ctl_fail("the cluster is paused, but the leader has not suspended fencing; %s. Run "
@@ -63,21 +45,20 @@ static int wait_until_applied(struct ctl *ctl, bool pause)
 
 static int set_pause(struct ctl *ctl, bool pause)
 {
-    struct err err;
-    struct ctl_cluster cluster;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
-    int status = CTL_FAILED;
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     if (cluster.pause == pause)
-        ctl_fail("Cluster is %s paused", pause ? "already" : "not");
-    else if (patch_config(ctl, &cluster, pause))
-        status = CTL_OK;
-    ctl_cluster_done(&cluster);
-    if (status == CTL_OK && ctl->args.wait)
-        status = wait_until_applied(ctl, pause);
-    if (status == CTL_OK)
-        printf("Success: cluster management is %s\n", pause ? "paused" : "resumed");
-    return status;
+        return ctl_fail("Cluster is %s paused", pause ? "already" : "not");
+    auto_text struct text reply = text_new(LIMIT_LOG_LINE);
+    auto_json json_t *patch = json_pack("{s:o}", "pause", pause ? json_true() : json_null());
+    if (!ctl_rest_any(ctl, &cluster, "PATCH", REST_CONFIG, patch, &reply))
+        return ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume",
+                        text_str(&reply));
+    if (ctl->args.wait && wait_until_applied(ctl, pause) != CTL_OK)
+        return CTL_FAILED;
+    printf("Success: cluster management is %s\n", pause ? "paused" : "resumed");
+    return CTL_OK;
 }
 
 int ctl_cmd_pause(struct ctl *ctl)

@@ -1,5 +1,5 @@
-/* query: runs SQL on a member. Each round of -w chooses the member again, so it follows a
- * failover. */
+/* dsn prints the address of a member's PostgreSQL, and query runs SQL there. Each round of -w
+ * chooses the member again, so it follows a failover. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -9,6 +9,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "ctl/ctl.h"
 #include "ctl/query_result.h"
 #include "settings/config.h"
 #include "settings/password.h"
@@ -79,11 +80,17 @@ static enum err_code choose_login(const struct ctl *ctl, struct query *query, st
 
 /* ---- one round ------------------------------------------------------------------------------- */
 
+static int member_port(const json_t *member)
+{
+    json_int_t port = json_int_at(member, "port");
+    return port != 0 ? (int)port : 5432;
+}
+
 static PGconn *connect_to(const json_t *member, const struct query *query)
 {
     const struct config_login *login = &query->login;
     char port[16];
-    (void)snprintf(port, sizeof(port), "%d", ctl_member_port(member));
+    (void)snprintf(port, sizeof(port), "%d", member_port(member));
     const char *const pairs[][2] = {
         { "host", json_string_or_empty(member, "host") },
         { "port", port },
@@ -198,15 +205,13 @@ static int execute(const struct ctl *ctl, PGconn *conn, const char *sql)
 static int run_round(struct ctl *ctl, void *arg)
 {
     const struct query *query = arg;
-    struct err err;
-    struct ctl_cluster cluster;
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     PGconn *conn = member != NULL ? connect_to(member, query) : NULL;
     int status = member != NULL ? execute(ctl, conn, query->sql) : report_no_member(ctl);
     PQfinish(conn);
-    ctl_cluster_done(&cluster);
     return status;
 }
 
@@ -232,4 +237,18 @@ int ctl_cmd_query(struct ctl *ctl)
     int status = ctl_watch(ctl, run_round, &query, false);
     password_free(query.password);
     return status;
+}
+
+int ctl_cmd_dsn(struct ctl *ctl)
+{
+    auto_cluster struct ctl_cluster cluster = { 0 };
+    if (!ctl_check_member_options(&ctl->args))
+        return CTL_FAILED;
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
+    const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
+    if (member == NULL)
+        return ctl_fail("Can not find a suitable member");
+    printf("host=%s port=%d\n", json_string_or_empty(member, "host"), member_port(member));
+    return CTL_OK;
 }

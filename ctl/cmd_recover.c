@@ -13,11 +13,6 @@
 
 enum { REQUEST_TIMEOUT_MS = 30000, FORM_WAIT_MS = 120000 };
 
-static void stop_loop(void *arg)
-{
-    loop_stop(arg);
-}
-
 /* Counts the members whose sidecar responds and whose etcd has data to restart with. */
 static size_t count_reachable_with_etcd_data(const struct recover_survey *survey)
 {
@@ -91,19 +86,17 @@ static bool confirm(struct ctl *ctl, const struct recover_member *chosen, bool j
 
 static bool request_recovery(struct ctl *ctl, const struct recover_member *chosen, bool joins)
 {
-    auto_free char *url = ctl_url(chosen->api_url, REST_ETCD_RECOVER);
-    auto_text struct text body = text_new(LIMIT_LOG_LINE);
-    text_addf(&body, "{\"member\": \"%s\", \"join\": %s, \"force\": %s}", chosen->name,
-              joins ? "true" : "false", ctl->args.force ? "true" : "false");
-    struct ctl_answer answer = ctl_rest(ctl, "POST", url, text_str(&body), REQUEST_TIMEOUT_MS);
+    auto_json json_t *body =
+        json_pack("{s:s,s:b,s:b}", "member", chosen->name, "join", joins, "force", ctl->args.force);
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, "POST", chosen->api_url, REST_ETCD_RECOVER, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && (answer.status == 200 || answer.status == 202);
     if (good)
         printf("%s: %s\n", chosen->name, answer.body);
     else if (answer.code != ERR_OK)
-        ctl_fail("%s: %s", url, answer.error);
+        ctl_fail("%s: %s", answer.url, answer.error);
     else
         ctl_fail("%s refused: %d, %s", chosen->name, answer.status, answer.body);
-    ctl_answer_done(&answer);
     return good;
 }
 
@@ -112,20 +105,15 @@ static bool request_recovery(struct ctl *ctl, const struct recover_member *chose
 static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover_member *former,
                           struct text *last)
 {
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, 3000);
-    auto_json json_t *body = NULL;
-    bool votes = false;
-    if (answer.code == ERR_OK &&
-        json_parse(answer.body, strlen(answer.body), url, &body, NULL) == ERR_OK) {
-        votes = recover_is_voter(body, former);
-        const char *status_message = json_string_or_empty(body, "says");
-        if (strcmp(status_message, text_str(last)) != 0)
-            printf("  %s\n", status_message);
-        text_clear(last);
-        text_add(last, status_message);
-    }
-    ctl_answer_done(&answer);
-    return votes;
+    auto_json json_t *body = ctl_get_json(ctl, url, NULL, 3000);
+    if (body == NULL)
+        return false;
+    const char *status_message = json_string_or_empty(body, "says");
+    if (strcmp(status_message, text_str(last)) != 0)
+        printf("  %s\n", status_message);
+    text_clear(last);
+    text_add(last, status_message);
+    return recover_is_voter(body, former);
 }
 
 static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen, bool joins)
@@ -133,10 +121,8 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen,
     auto_free char *url = ctl_url(chosen->api_url, REST_ETCD);
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
     struct mono until = mono_add(clock_mono(), FORM_WAIT_MS);
-    auto_source struct source *timer = loop_timer(ctl->loop, stop_loop, ctl->loop);
     do {
-        source_arm_in(timer, 1000);
-        loop_run(ctl->loop);
+        loop_run_for(ctl->loop, 1000);
         if (poll_is_voter(ctl, url, joins ? chosen : NULL, &last)) {
             printf(joins ? "Success: %s has rejoined as a voting member.\n"
                          : "Success: %s has formed a quorum. Erased members join it when they "

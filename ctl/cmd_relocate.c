@@ -68,8 +68,7 @@ static bool any_member_has_flag(const json_t *members, const char *flag)
  * itself. */
 static bool original_cluster_is_running(struct ctl *ctl, const json_t *facts)
 {
-    const char *api_url = json_string_or_empty(facts, "api_url"),
-               *former = json_string_or_empty(facts, "former");
+    const char *api_url = ctl_member_url(facts), *former = json_string_or_empty(facts, "former");
     auto_text struct text url = text_new(2 * LIMIT_URL);
     text_addf(&url, "%.*s://%s", (int)strcspn(api_url, ":"), api_url, former);
     auto_json json_t *status =
@@ -103,8 +102,7 @@ static bool confirm(const struct relocate *relocate, const json_t *members)
             continue;
         if (!copy && original_cluster_is_running(relocate->ctl, facts))
             return false;
-        printf("%s is now at %s.\n", json_string_or_empty(facts, "name"),
-               json_string_or_empty(facts, "api_url"));
+        printf("%s is now at %s.\n", json_string_or_empty(facts, "name"), ctl_member_url(facts));
     }
     puts(
         copy
@@ -112,7 +110,7 @@ static bool confirm(const struct relocate *relocate, const json_t *members)
               "data and the settings are kept."
             : "The member must never run at its former address again. If it did, two members would\n"
               "have one identity and write to one archive.");
-    if (relocate->ctl->args.force || ctl_confirm("Are you sure you want to continue?"))
+    if (ctl_confirm(relocate->ctl, "Are you sure you want to continue?"))
         return true;
     ctl_fail("Aborted");
     return false;
@@ -126,8 +124,7 @@ static bool request_relocation(struct relocate *relocate, const json_t *members)
     json_array_foreach (members, i, facts) {
         auto_text struct text why = text_new(LIMIT_LOG_LINE);
         if (json_true_at(facts, "held") &&
-            !relocate_post(relocate->ctl, json_string_or_empty(facts, "api_url"), REST_RELOCATE,
-                           body, &why)) {
+            !relocate_post(relocate->ctl, ctl_member_url(facts), REST_RELOCATE, body, &why)) {
             ctl_fail("%s", text_str(&why));
             return false;
         }
@@ -141,8 +138,7 @@ static enum relocate_step await_members_step(struct relocate *relocate, void *ar
     json_t *before;
     json_array_foreach ((json_t *)arg, i, before) {
         auto_text struct text ignored = text_new(LIMIT_LOG_LINE);
-        auto_json json_t *facts =
-            relocate_check(relocate, json_string_or_empty(before, "api_url"), &ignored);
+        auto_json json_t *facts = relocate_check(relocate, ctl_member_url(before), &ignored);
         if (!json_is_false(json_object_get(facts, "held"))) {
             text_addf(why, "waiting for %s to start", json_string_or_empty(before, "name"));
             return RELOCATE_WAITS;

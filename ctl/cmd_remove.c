@@ -15,8 +15,6 @@ struct removing {
     struct removal found;
     int64_t revision;        /* etcd revision at which `found` was read */
     struct mono quiet_since; /* when found.renewed_at was first seen */
-    bool deleted;
-    struct err err; /* result of the last request */
 };
 
 /* ---- confirmations --------------------------------------------------------------------------- */
@@ -52,10 +50,6 @@ static bool confirm(const struct ctl *ctl, const struct ctl_cluster *cluster)
 static void on_keys(void *arg, const struct etcd_range_result *result)
 {
     struct removing *removing = arg;
-    err_set(&removing->err, result->outcome.code, "%s", result->outcome.error);
-    loop_stop(removing->ctl->loop);
-    if (result->outcome.code != ERR_OK)
-        return;
     struct removal found = removal_read(result->kvs, result->n_kvs, strlen(removing->ctl->prefix));
     if (removing->revision == 0 || found.renewed_at != removing->found.renewed_at)
         removing->quiet_since = clock_mono();
@@ -68,21 +62,12 @@ static bool read_keys(struct removing *removing)
 {
     struct ctl *ctl = removing->ctl;
     const struct etcd_range range = { .key = ctl->prefix, .prefix = true };
-    struct etcd_call *call = etcd_range(
-        ctl->etcd, &range, (struct etcd_options){ ETCD_MS, ETCD_ANY }, on_keys, removing);
-    loop_run(ctl->loop);
-    etcd_call_free(call);
-    if (removing->err.code != ERR_OK)
-        ctl_fail("cannot read the cluster from etcd: %s", removing->err.text);
-    return removing->err.code == ERR_OK;
-}
-
-static void on_deleted(void *arg, const struct etcd_txn_result *result)
-{
-    struct removing *removing = arg;
-    err_set(&removing->err, result->outcome.code, "%s", result->outcome.error);
-    removing->deleted = result->outcome.code == ERR_OK && result->succeeded;
-    loop_stop(removing->ctl->loop);
+    const struct etcd_options options = { ETCD_MS, ETCD_ANY };
+    struct err err;
+    if (ctl_etcd_range(ctl, range, options, on_keys, removing, &err) == ERR_OK)
+        return true;
+    ctl_fail("cannot read the cluster from etcd: %s", err.text);
+    return false;
 }
 
 /* A member that has started since the keys were checked has written a key, so the comparison
@@ -93,15 +78,11 @@ static int delete_keys(struct removing *removing)
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare_unchanged(txn, ctl->prefix, removing->revision);
     etcd_txn_delete(txn, ETCD_THEN, &(struct etcd_delete){ .key = ctl->prefix, .prefix = true });
-    struct etcd_call *call = etcd_txn_send(
-        ctl->etcd, txn, (struct etcd_options){ ETCD_MS, ETCD_ANY }, on_deleted, removing);
-    loop_run(ctl->loop);
-    etcd_call_free(call);
-    etcd_txn_free(txn);
-    if (removing->err.code != ERR_OK)
-        return ctl_fail("the removal was not confirmed: %s; run the command again",
-                        removing->err.text);
-    if (!removing->deleted)
+    bool deleted;
+    struct err err;
+    if (ctl_etcd_txn(ctl, txn, ETCD_MS, &deleted, &err) != ERR_OK)
+        return ctl_fail("the removal was not confirmed: %s; run the command again", err.text);
+    if (!deleted)
         return ctl_fail("a key of cluster %s has just changed, so nothing was removed; stop every "
                         "member and run the command again",
                         ctl->scope);
@@ -117,11 +98,9 @@ static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
     const char *name;
     json_t *api_url;
     json_object_foreach (api_urls, name, api_url) {
-        auto_free char *url = ctl_url(json_string_or_empty(api_urls, name), REST_PATRONI);
-        struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ASK_MS);
-        auto_json json_t *status = NULL;
-        (void)json_parse(answer.body, strlen(answer.body), url, &status, NULL);
-        ctl_answer_done(&answer);
+        auto_answer struct ctl_answer answer =
+            ctl_rest(ctl, "GET", json_string_or_empty(api_urls, name), REST_PATRONI, NULL, ASK_MS);
+        auto_json json_t *status = json_parse_or_null(answer.body, strlen(answer.body));
         /* The address may belong to another cluster by now. */
         if (text_equal(json_string_or_empty(json_object_get(status, "patroni"), "scope"),
                        ctl->scope))
@@ -177,7 +156,7 @@ static int await_stopped(struct removing *removing)
         if (first)
             fprintf(stderr, "Waiting up to %lld s for the members' leases to expire\n",
                     (long long)((found->ttl_ms + EXPIRY_SLACK_MS) / 1000));
-        ctl_sleep(ctl, POLL_MS);
+        loop_run_for(ctl->loop, POLL_MS);
     }
 }
 
@@ -200,15 +179,14 @@ static void print_outcome(const struct ctl *ctl, const struct removal *found)
 int ctl_cmd_remove(struct ctl *ctl)
 {
     struct removing removing = { .ctl = ctl };
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     if (ctl->etcd == NULL)
         return ctl_fail("remove needs etcd; use -c or -e instead of -d");
-    if (ctl_cluster_load(ctl, &cluster, &removing.err) != ERR_OK)
-        return ctl_fail("%s", removing.err.text);
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     ctl_cluster_print(ctl, &cluster);
     fflush(stdout);
     bool confirmed = read_keys(&removing) && (ctl->args.force || confirm(ctl, &cluster));
-    ctl_cluster_done(&cluster);
     int status = confirmed ? await_stopped(&removing) : CTL_FAILED;
     if (status == CTL_OK)
         status = delete_keys(&removing);

@@ -14,19 +14,15 @@ enum { ASK_MS = 5000, POLL_MS = 1000 };
 struct rollout {
     struct ctl *ctl;
     enum err_code code;
-    char error[ERR_TEXT_MAX];
+    struct err err;
     json_t *value; /* NULL if the key does not exist */
 };
 
 static void on_key(void *arg, const struct etcd_range_result *result)
 {
     struct rollout *rollout = arg;
-    rollout->code = result->outcome.code;
-    text_copy(rollout->error, sizeof(rollout->error), result->outcome.error);
-    if (rollout->code == ERR_OK && result->n_kvs > 0)
-        (void)json_parse(result->kvs[0].value, result->kvs[0].value_len, KEY_ROLLOUT,
-                         &rollout->value, NULL);
-    loop_stop(rollout->ctl->loop);
+    if (result->n_kvs > 0)
+        rollout->value = json_parse_or_null(result->kvs[0].value, result->kvs[0].value_len);
 }
 
 static void read_rollout(struct rollout *rollout)
@@ -38,9 +34,7 @@ static void read_rollout(struct rollout *rollout)
     rollout->value = NULL;
     const struct etcd_range range = { .key = text_str(&key) };
     const struct etcd_options options = { .timeout_ms = ASK_MS, .endpoint = ETCD_ANY };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_key, rollout);
-    loop_run(ctl->loop);
-    etcd_call_free(call);
+    rollout->code = ctl_etcd_range(ctl, range, options, on_key, rollout, &rollout->err);
 }
 
 /* If a revision was given, it must match, because the key may still describe the previous
@@ -58,7 +52,7 @@ static void print_progress(const struct rollout *rollout, char *last_line, size_
 {
     auto_text struct text line = text_new(size - 1);
     if (rollout->code != ERR_OK)
-        text_addf(&line, "could not read from etcd: %s", rollout->error);
+        text_addf(&line, "could not read from etcd: %s", rollout->err.text);
     else if (rollout->value == NULL)
         text_add(&line, "the controller has not reported a rollout yet");
     else
@@ -89,7 +83,7 @@ static int follow_rollout(struct rollout *rollout)
             return CTL_FAILED;
         if (!mono_before(clock_mono(), end))
             return ctl_fail("the rollout did not complete within %s s", args->timeout);
-        ctl_sleep(rollout->ctl, POLL_MS);
+        loop_run_for(rollout->ctl->loop, POLL_MS);
     }
 }
 

@@ -99,8 +99,6 @@ static void pick_time(struct ctl *ctl, struct switchover_request *request)
 static bool confirm(struct ctl *ctl, const struct ctl_cluster *cluster,
                     const struct switchover_request *request)
 {
-    if (ctl->args.force)
-        return true;
     auto_text struct text question = text_new(LIMIT_LOG_LINE);
     const char *leader = cluster->leader;
     const json_t *member = ctl_cluster_member(cluster, request->candidate);
@@ -119,24 +117,10 @@ static bool confirm(struct ctl *ctl, const struct ctl_cluster *cluster,
         text_addf(&question, "Are you sure you want to %s cluster %s%s%s?",
                   request->failover ? "failover" : "switchover", ctl->scope,
                   leader != NULL ? ", demoting current leader " : "", leader != NULL ? leader : "");
-    if (ctl_confirm(text_str(&question)))
+    if (ctl_confirm(ctl, "%s", text_str(&question)))
         return true;
     ctl_fail("Aborting %s", request->failover ? "failover" : "switchover");
     return false;
-}
-
-static char *build_request_body(const struct switchover_request *request)
-{
-    auto_json json_t *body = json_object();
-    if (request->leader[0] != '\0')
-        json_object_set_new(body, "leader", json_string(request->leader));
-    if (request->candidate[0] != '\0')
-        json_object_set_new(body, "candidate", json_string(request->candidate));
-    if (request->scheduled[0] != '\0')
-        json_object_set_new(body, "scheduled_at", json_string(request->scheduled));
-    struct text text = text_new(LIMIT_LOG_LINE);
-    json_write(&text, body);
-    return text_take(&text);
 }
 
 /* The request goes to the leader or, if there is none, to the candidate. */
@@ -144,29 +128,27 @@ static const char *request_target_url(struct ctl *ctl, const struct ctl_cluster 
                                       const struct switchover_request *request)
 {
     const char *name = cluster->leader != NULL ? cluster->leader : request->candidate;
-    const char *url = json_string_or_empty(ctl_cluster_member(cluster, name), "api_url");
+    const char *url = ctl_member_url(ctl_cluster_member(cluster, name));
     return url[0] == '\0' && ctl->args.rest != NULL ? ctl->args.rest : url;
 }
 
 static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
                         const struct switchover_request *request)
 {
-    auto_free char *body = build_request_body(request);
-    auto_free char *url = ctl_url(request_target_url(ctl, cluster, request),
-                                  request->failover ? REST_FAILOVER : REST_SWITCHOVER);
-    struct ctl_answer answer = ctl_rest(ctl, "POST", url, body, SWITCHOVER_TIMEOUT_MS);
-    int status = CTL_OK;
+    const char *what = request->failover ? "Failover" : "Switchover";
+    auto_json json_t *body = json_object();
+    json_set_nonempty(body, "leader", request->leader);
+    json_set_nonempty(body, "candidate", request->candidate);
+    json_set_nonempty(body, "scheduled_at", request->scheduled);
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, "POST", request_target_url(ctl, cluster, request),
+                 request->failover ? REST_FAILOVER : REST_SWITCHOVER, body, SWITCHOVER_TIMEOUT_MS);
     if (answer.code != ERR_OK)
-        status = ctl_fail("%s failed: %s: %s", request->failover ? "Failover" : "Switchover", url,
-                          answer.error);
-    else if (answer.status == 200 || answer.status == 202)
-        puts(answer.body);
-    else
-        status =
-            ctl_fail("%s failed, details: %d, %s", request->failover ? "Failover" : "Switchover",
-                     answer.status, answer.body);
-    ctl_answer_done(&answer);
-    return status;
+        return ctl_fail("%s failed: %s: %s", what, answer.url, answer.error);
+    if (answer.status != 200 && answer.status != 202)
+        return ctl_fail("%s failed, details: %d, %s", what, answer.status, answer.body);
+    puts(answer.body);
+    return CTL_OK;
 }
 
 static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster,
@@ -184,19 +166,16 @@ static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster,
 
 static int run_switchover(struct ctl *ctl, bool failover)
 {
-    struct err err;
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     struct switchover_request request = { .failover = failover };
-    if (ctl_cluster_load(ctl, &cluster, &err) != ERR_OK)
-        return ctl_fail("%s", err.text);
+    if (!ctl_cluster_require(ctl, &cluster))
+        return CTL_FAILED;
     int status = ask_and_send(ctl, &cluster, &request);
-    ctl_cluster_done(&cluster);
     request_done(&request);
+    auto_cluster struct ctl_cluster after = { 0 };
     if (status == CTL_OK && ctl->args.format == CTL_PRETTY &&
-        ctl_cluster_load(ctl, &cluster, &err) == ERR_OK) {
-        ctl_cluster_print(ctl, &cluster);
-        ctl_cluster_done(&cluster);
-    }
+        ctl_cluster_load(ctl, &after, NULL) == ERR_OK)
+        ctl_cluster_print(ctl, &after);
     return status;
 }
 

@@ -124,7 +124,7 @@ static enum err_code await_endpoints(struct ctl *ctl, struct err *err)
     bool fallback = etcd_endpoint_current(ctl->etcd) != ETCD_ANY;
     struct mono end = mono_add(clock_mono(), fallback ? SRV_SHORT_MS : SRV_MS);
     while (etcd_is_discovering(ctl->etcd) && mono_before(clock_mono(), end))
-        ctl_sleep(ctl, SRV_POLL_MS);
+        loop_run_for(ctl->loop, SRV_POLL_MS);
     if (etcd_endpoint_current(ctl->etcd) != ETCD_ANY)
         return ERR_OK;
     return err_set(err, ERR_NOT_FOUND,

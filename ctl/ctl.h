@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "etcd/etcd.h"
+#include "etcd/kv.h"
 #include "http/http.h"
 #include "loop/loop.h"
 #include "json/json.h"
@@ -70,13 +71,29 @@ void ctl_set_scope(struct ctl *ctl, const char *scope);
 struct ctl_answer {
     enum err_code code; /* ERR_OK if a response arrived, with any HTTP status */
     int status;
+    char *url;
     char *body; /* never NULL */
     char error[ERR_TEXT_MAX];
 };
-struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *url, const char *body,
-                           int64_t timeout_ms);
 void ctl_answer_done(struct ctl_answer *answer);
-void ctl_sleep(struct ctl *ctl, int64_t ms);
+#define auto_answer __attribute__((cleanup(ctl_answer_done)))
+
+/* Sends a request to a member. `path` replaces the path of `api_url`, unless it is NULL. `body` may
+ * be NULL. */
+struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *api_url,
+                           const char *path, const json_t *body, int64_t timeout_ms);
+/* The JSON body of a response with status 200 (new reference), or NULL. */
+json_t *ctl_answer_json(const struct ctl_answer *answer);
+/* The JSON body of a GET, whatever the HTTP status (new reference), or NULL. */
+json_t *ctl_get_json(struct ctl *ctl, const char *api_url, const char *path, int64_t timeout_ms);
+
+/* Blocking etcd requests. `read` is called only if the request succeeds. */
+enum err_code ctl_etcd_range(struct ctl *ctl, struct etcd_range range, struct etcd_options options,
+                             etcd_range_fn *read, void *arg, struct err *err);
+/* Frees `txn`. `ret_succeeded` tells whether its comparisons held. */
+enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeout_ms,
+                           bool *ret_succeeded, struct err *err);
+
 /* Replaces the path of a member's URL, for example "/patroni" with "/restart". The caller frees the
  * result. */
 char *ctl_url(const char *api_url, const char *path);
@@ -99,18 +116,26 @@ struct ctl_cluster {
     bool fencing_suspension_pending;
 };
 enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster, struct err *err);
+/* Like ctl_cluster_load, but prints the error and returns false. */
+bool ctl_cluster_require(struct ctl *ctl, struct ctl_cluster *ret_cluster);
 void ctl_cluster_done(struct ctl_cluster *cluster);
+#define auto_cluster __attribute__((cleanup(ctl_cluster_done)))
 /* Sends a request that any member can serve: to the leader first, then to the others until one
  * returns 200. `reply` receives the response body, or the last error. */
 bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
-                  const char *path, const char *body, struct text *reply);
+                  const char *path, const json_t *body, struct text *reply);
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name); /* borrowed */
+json_t *ctl_cluster_leader(const struct ctl_cluster *cluster); /* borrowed; NULL: none */
+const char *ctl_member_url(const json_t *member);              /* its api_url, or "" */
+bool ctl_member_is_up(const json_t *member);
 bool ctl_member_leads(const json_t *member); /* as primary or standby leader */
 /* Prints the table of `list`. */
 void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster);
 
-/* Asks a yes/no question, as patronictl does. */
-bool ctl_confirm(const char *question);
+/* Asks a yes/no question, as patronictl does. With --force, returns true without asking. */
+bool ctl_confirm(const struct ctl *ctl, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+
 /* Prompts for a line. Returns `fallback` for an empty line or at the end of input. The caller frees
  * the result. */
 char *ctl_ask(const char *question, const char *fallback);
@@ -124,8 +149,6 @@ int ctl_watch(struct ctl *ctl, ctl_round_fn *round, void *arg, bool clear);
  * indented name under this key. */
 #define CTL_TREE_LABEL "tree_label"
 void ctl_order_as_tree(json_t *members);
-/* Returns the PostgreSQL port of an entry of /cluster. */
-int ctl_member_port(const json_t *member);
 /* ctl_local_time() formats the current local time as "2030-01-05 03:00:00". */
 enum { CTL_LOCAL_TIME_MAX = 32 };
 const char *ctl_local_time(char buffer[CTL_LOCAL_TIME_MAX]);
@@ -157,9 +180,8 @@ json_t *ctl_merge_patch(const json_t *before, const json_t *after);
  * name is accepted. */
 bool ctl_consume_cluster_name(struct ctl *ctl, bool names);
 /* Selects the members for a subcommand by name, or else by role, and prompts where patronictl does.
- * Returns false after printing an error. `ret_members` receives a new array of entries of
- * /cluster. */
-bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t **ret_members);
+ * Returns a new array of entries of /cluster, or NULL after printing an error. */
+json_t *ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster);
 /* dsn and query: the member that -m or -r selects, by default the leader. Borrowed; NULL: none. */
 const json_t *ctl_pick_one_member(const struct ctl_args *args, const struct ctl_cluster *cluster);
 /* Validates -m and -r. Returns false after printing an error. */
@@ -169,6 +191,9 @@ bool ctl_check_member_options(const struct ctl_args *args);
 void ctl_filter_restart_members(json_t *members, bool pending, bool any);
 /* Moves the leader to the end, so that a setting that prevents startup affects a standby first. */
 void ctl_move_leader_last(json_t *members);
+
+/* The body of a request to accept an etcd, with the members of --dead (new reference). */
+json_t *ctl_accept_body(const struct ctl_args *args);
 
 typedef int ctl_cmd_fn(struct ctl *ctl);
 ctl_cmd_fn ctl_cmd_list;

@@ -53,16 +53,6 @@ static bool role_fits(const char *role, const json_t *member)
     return false;
 }
 
-static bool is_role(const char *role)
-{
-    static const char *const roles[] = { "any",     "leader", "primary", "standby-leader",
-                                         "replica", "standby" };
-    for (size_t i = 0; role != NULL && i < sizeof(roles) / sizeof(roles[0]); i++)
-        if (strcmp(roles[i], role) == 0)
-            return true;
-    return role == NULL;
-}
-
 static bool add_named_member(struct ctl *ctl, const struct ctl_cluster *cluster, const char *name,
                              json_t *list)
 {
@@ -88,35 +78,39 @@ static bool prompt_for_member(struct ctl *ctl, const struct ctl_cluster *cluster
     return add_named_member(ctl, cluster, answer, list);
 }
 
-bool ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster, json_t **ret_members)
+static bool check_role(const char *role)
+{
+    static const char *const roles[] = { "any",     "leader", "primary", "standby-leader",
+                                         "replica", "standby" };
+    for (size_t i = 0; i < sizeof(roles) / sizeof(roles[0]); i++)
+        if (role == NULL || strcmp(roles[i], role) == 0)
+            return true;
+    ctl_fail("unknown role: %s (leader, primary, standby-leader, replica, standby, any)", role);
+    return false;
+}
+
+json_t *ctl_pick_members(struct ctl *ctl, const struct ctl_cluster *cluster)
 {
     const struct ctl_args *args = &ctl->args;
-    json_t *list = json_array();
-    bool good = is_role(args->role);
-    if (!good)
-        ctl_fail("unknown role: %s (leader, primary, standby-leader, replica, standby, any)",
-                 args->role);
-    for (size_t i = 0; good && i < args->n_names; i++)
-        good = add_named_member(ctl, cluster, args->names[i], list);
-    if (good && args->n_names == 0 && strcmp(args->subcommand, "reinit") == 0 && !args->force)
-        good = prompt_for_member(ctl, cluster, list);
-    else if (good && args->n_names == 0) {
-        size_t i;
-        json_t *member;
-        json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-            if (role_fits(args->role, member))
-                json_array_append(list, member);
-        }
-    }
-    if (good && json_array_size(list) == 0) {
-        ctl_fail("No members found in cluster %s", ctl->scope);
-        good = false;
-    }
-    if (good)
-        *ret_members = list;
-    else
-        json_decref(list);
-    return good;
+    auto_json json_t *list = json_array();
+    if (!check_role(args->role))
+        return NULL;
+    for (size_t i = 0; i < args->n_names; i++)
+        if (!add_named_member(ctl, cluster, args->names[i], list))
+            return NULL;
+    if (args->n_names > 0)
+        return take(list);
+    if (strcmp(args->subcommand, "reinit") == 0 && !args->force)
+        return prompt_for_member(ctl, cluster, list) ? take(list) : NULL;
+    size_t i;
+    json_t *member;
+    json_array_foreach (json_object_get(cluster->cluster, "members"), i, member)
+        if (role_fits(args->role, member))
+            json_array_append(list, member);
+    if (json_array_size(list) > 0)
+        return take(list);
+    ctl_fail("No members found in cluster %s", ctl->scope);
+    return NULL;
 }
 
 void ctl_filter_restart_members(json_t *members, bool pending, bool any)
@@ -140,13 +134,9 @@ void ctl_move_leader_last(json_t *members)
 
 bool ctl_check_member_options(const struct ctl_args *args)
 {
-    if (args->member != NULL && args->role != NULL)
-        ctl_fail("--role and --member are mutually exclusive options");
-    else if (!is_role(args->role))
-        ctl_fail("unknown role: %s (leader, primary, standby-leader, replica, standby, any)",
-                 args->role);
-    else
-        return true;
+    if (args->member == NULL || args->role == NULL)
+        return check_role(args->role);
+    ctl_fail("--role and --member are mutually exclusive options");
     return false;
 }
 
@@ -156,14 +146,12 @@ const json_t *ctl_pick_one_member(const struct ctl_args *args, const struct ctl_
     size_t i;
     json_t *member;
     json_array_foreach (json_object_get(cluster->cluster, "members"), i, member) {
-        const char *state = json_string_or_empty(member, "state");
         bool fits = args->member != NULL
                         ? strcmp(json_string_or_empty(member, "name"), args->member) == 0
                         : role_fits(args->role != NULL ? args->role : "leader", member);
         if (!fits || json_string_or_empty(member, "host")[0] == '\0')
             continue;
-        if (strcmp(state, "running") == 0 || strcmp(state, "streaming") == 0 ||
-            strcmp(state, "in archive recovery") == 0)
+        if (ctl_member_is_up(member))
             return member;
         first = first != NULL ? first : member;
     }

@@ -48,10 +48,15 @@ char *ctl_ask_required(const char *question)
     return mem_strdup(line);
 }
 
-bool ctl_confirm(const char *question)
+bool ctl_confirm(const struct ctl *ctl, const char *format, ...)
 {
-    auto_text struct text text = text_new(LIMIT_LOG_LINE);
-    text_add(&text, question);
-    auto_free char *answer = ctl_ask(text_str(&text), "y/N");
+    if (ctl->args.force)
+        return true;
+    auto_text struct text question = text_new(LIMIT_LOG_LINE);
+    va_list args;
+    va_start(args, format);
+    text_vaddf(&question, format, args);
+    va_end(args);
+    auto_free char *answer = ctl_ask(text_str(&question), "y/N");
     return strcasecmp(answer, "y") == 0 || strcasecmp(answer, "yes") == 0;
 }

@@ -21,13 +21,9 @@ enum { ASK_TIMEOUT_MS = 3000 };
 /* Returns a new reference, or NULL unless the response is a 200 with valid JSON. */
 static json_t *get_json(struct ctl *ctl, const char *api_url, const char *path)
 {
-    auto_free char *url = ctl_url(api_url, path);
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, ASK_TIMEOUT_MS);
-    json_t *body = NULL;
-    if (answer.code == ERR_OK && answer.status == 200)
-        (void)json_parse(answer.body, strlen(answer.body), url, &body, NULL);
-    ctl_answer_done(&answer);
-    return body;
+    auto_answer struct ctl_answer answer =
+        ctl_rest(ctl, "GET", api_url, path, NULL, ASK_TIMEOUT_MS);
+    return ctl_answer_json(&answer);
 }
 
 static int64_t highest_lsn(const json_t *xlog)
@@ -98,11 +94,10 @@ static void ask_etcd(struct ctl *ctl, struct recover_member *peer)
 static void on_sync(void *arg, const struct etcd_range_result *result)
 {
     struct etcd_query *etcd_query = arg;
-    if (result->outcome.code == ERR_OK && result->n_kvs == 1)
-        etcd_query->answered =
-            sync_state_from_json(result->kvs[0].value, result->kvs[0].value_len,
-                                 result->kvs[0].mod_revision, etcd_query->sync, NULL) == ERR_OK;
-    loop_stop(etcd_query->ctl->loop);
+    const struct etcd_kv *kv = result->kvs;
+    if (result->n_kvs == 1)
+        etcd_query->answered = sync_state_from_json(kv->value, kv->value_len, kv->mod_revision,
+                                                    etcd_query->sync, NULL) == ERR_OK;
 }
 
 /* The read is serializable, so a member without a quorum serves it from its local data. */
@@ -115,9 +110,7 @@ static bool read_sync(struct ctl *ctl, const struct recover_member *peer,
     struct etcd_range range = { .key = text_str(&key), .serializable = true };
     struct etcd_options options = { .timeout_ms = ASK_TIMEOUT_MS,
                                     .endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url) };
-    struct etcd_call *call = etcd_range(ctl->etcd, &range, options, on_sync, &etcd_query);
-    loop_run(ctl->loop);
-    etcd_call_free(call);
+    (void)ctl_etcd_range(ctl, range, options, on_sync, &etcd_query, NULL);
     return etcd_query.answered;
 }
 

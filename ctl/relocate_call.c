@@ -12,46 +12,32 @@ enum { GET_MS = 5000, POST_MS = 20000, POLL_MS = 500 };
 static struct ctl_answer post(struct ctl *ctl, const char *api_url, const char *path,
                               const json_t *body, struct text *why)
 {
-    auto_free char *url = ctl_url(api_url, path);
-    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
-    json_write(&text, body);
-    struct ctl_answer answer = ctl_rest(ctl, "POST", url, text_str(&text), POST_MS);
+    struct ctl_answer answer = ctl_rest(ctl, "POST", api_url, path, body, POST_MS);
     if (answer.code != ERR_OK)
-        text_addf(why, "%s: %s", url, answer.error);
+        text_addf(why, "%s: %s", answer.url, answer.error);
     else if (answer.status >= 300)
-        text_addf(why, "%s: status %d, %s", url, answer.status, answer.body);
+        text_addf(why, "%s: status %d, %s", answer.url, answer.status, answer.body);
     return answer;
-}
-
-static json_t *consume_json_reply(struct ctl_answer *answer)
-{
-    json_t *json = NULL;
-    if (answer->code == ERR_OK && answer->status == 200)
-        (void)json_parse(answer->body, strlen(answer->body), "reply", &json, NULL);
-    ctl_answer_done(answer);
-    return json;
 }
 
 json_t *relocate_check(const struct relocate *relocate, const char *api_url, struct text *why)
 {
     auto_json json_t *body = json_pack("{s:s,s:b}", "as", relocate->as, "check", true);
-    struct ctl_answer answer = post(relocate->ctl, api_url, REST_RELOCATE, body, why);
-    return consume_json_reply(&answer);
+    auto_answer struct ctl_answer answer = post(relocate->ctl, api_url, REST_RELOCATE, body, why);
+    return ctl_answer_json(&answer);
 }
 
 bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const json_t *body,
                    struct text *why)
 {
-    struct ctl_answer answer = post(ctl, api_url, path, body, why);
-    ctl_answer_done(&answer);
+    auto_answer struct ctl_answer answer = post(ctl, api_url, path, body, why);
     return answer.code == ERR_OK && answer.status < 300;
 }
 
 json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path)
 {
-    auto_free char *url = ctl_url(api_url, path);
-    struct ctl_answer answer = ctl_rest(ctl, "GET", url, NULL, GET_MS);
-    return consume_json_reply(&answer);
+    auto_answer struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, path, NULL, GET_MS);
+    return ctl_answer_json(&answer);
 }
 
 bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg)
@@ -72,6 +58,6 @@ bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg
         (void)fflush(stdout);
         text_clear(&relocate->waiting_for);
         text_add(&relocate->waiting_for, text_str(&why));
-        ctl_sleep(relocate->ctl, POLL_MS);
+        loop_run_for(relocate->ctl->loop, POLL_MS);
     }
 }

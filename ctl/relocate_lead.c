@@ -24,19 +24,18 @@ static bool is_declared_dead(const struct ctl_args *args, const char *name)
  * NULL with the cause in `why`. */
 static json_t *survey_members(const struct relocate *relocate, struct text *why)
 {
-    struct ctl_cluster cluster;
+    auto_cluster struct ctl_cluster cluster = { 0 };
     struct err err;
     if (ctl_cluster_load(relocate->ctl, &cluster, &err) != ERR_OK) {
         text_add(why, err.text);
         return NULL;
     }
-    auto_json json_t *entries = json_incref(json_object_get(cluster.cluster, "members"));
+    const json_t *entries = json_object_get(cluster.cluster, "members");
     auto_json json_t *members = json_object();
-    ctl_cluster_done(&cluster);
     size_t i;
     json_t *entry;
     json_array_foreach (entries, i, entry) {
-        json_t *facts = relocate_check(relocate, json_string_or_empty(entry, "api_url"), why);
+        json_t *facts = relocate_check(relocate, ctl_member_url(entry), why);
         if (facts == NULL)
             return NULL;
         json_object_set(facts, "api_url", json_object_get(entry, "api_url"));
@@ -118,11 +117,8 @@ static const json_t *find_newest_member(const struct relocate *relocate, json_t 
 
 static bool accept_member(struct ctl *ctl, const json_t *facts, struct text *why)
 {
-    json_t *dead = json_array();
-    for (size_t i = 0; i < ctl->args.n_dead; i++)
-        json_array_append_new(dead, json_string(ctl->args.dead[i]));
-    auto_json json_t *body = json_pack("{s:o}", "dead", dead);
-    return relocate_post(ctl, json_string_or_empty(facts, "api_url"), REST_ACCEPT, body, why);
+    auto_json json_t *body = ctl_accept_body(&ctl->args);
+    return relocate_post(ctl, ctl_member_url(facts), REST_ACCEPT, body, why);
 }
 
 static enum relocate_step accept_newest(struct relocate *relocate, json_t *members,

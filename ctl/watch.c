@@ -20,6 +20,6 @@ int ctl_watch(struct ctl *ctl, ctl_round_fn *round, void *arg, bool clear)
         if (fflush(stdout) != 0 || ferror(stdout))
             return CTL_FAILED;
         int64_t left_ms = mono_diff(next, clock_mono());
-        ctl_sleep(ctl, left_ms > 0 ? left_ms : 0);
+        loop_run_for(ctl->loop, left_ms > 0 ? left_ms : 0);
     }
 }

@@ -181,8 +181,7 @@ static void read_key(const struct request *request, const char *key, const struc
     json_t *members = request->collector->members;
     const char *member = strip_prefix(key, KEY_MEMBERS), *witness = strip_prefix(key, KEY_WITNESS);
     const char *has_data = strip_prefix(key, KEY_DATA); /* outlives the member's lease */
-    auto_json json_t *value = NULL;
-    (void)json_parse(kv->value, kv->value_len, key, &value, NULL);
+    auto_json json_t *value = json_parse_or_null(kv->value, kv->value_len);
     if (member != NULL || witness != NULL)
         roster_merge_key(members, member != NULL ? member : witness, value, member == NULL);
     else if (has_data != NULL)
