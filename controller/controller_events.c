@@ -51,16 +51,12 @@ static void event_reason(const char *kind, const char *text, char ret_reason[LIM
 
 static void copy_sidecar_event(struct controller *controller, const struct etcd_entry *entry)
 {
-    auto_json json_t *json = NULL;
-    const char *at, *member, *kind, *text;
+    auto_json json_t *json = json_parse_or_null(entry->value, entry->len);
+    const char *member = json_string_at(json, "member"), *kind = json_string_at(json, "kind");
+    const char *text = json_string_at(json, "text");
     struct wall wall;
-    if (json_parse(entry->value, entry->len, entry->name, &json, NULL) != ERR_OK)
-        return;
-    struct json_reader reader = { .object = json, .name = entry->name };
-    if (json_get_string(reader, "at", &at, NULL) != ERR_OK ||
-        json_get_string(reader, "member", &member, NULL) != ERR_OK ||
-        json_get_string(reader, "kind", &kind, NULL) != ERR_OK ||
-        json_get_string(reader, "text", &text, NULL) != ERR_OK || iso_parse(at, &wall) != ISO_OK)
+    if (member == NULL || kind == NULL || text == NULL ||
+        iso_parse(json_string_or_empty(json, "at"), &wall) != ISO_OK)
         return;
     if (clock_wall().ms - wall.ms > MAX_AGE_MS)
         return;

@@ -44,10 +44,10 @@ static bool reports_failure(const json_t *status)
 static void on_status(void *arg, const struct http_result *result)
 {
     struct reading *reading = arg;
-    auto_json json_t *status = NULL;
     reading->call = http_call_free(reading->call);
-    if (result->code != ERR_OK ||
-        json_parse(result->body, result->body_len, "status", &status, NULL) != ERR_OK) {
+    auto_json json_t *status =
+        result->code == ERR_OK ? json_parse_or_null(result->body, result->body_len) : NULL;
+    if (status == NULL) {
         log_debug("fleet: cannot read the alarms of %s (status %d): %s", reading->member,
                   result->status, result->error);
         return;

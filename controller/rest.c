@@ -63,10 +63,8 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_request *
                             http_done_fn *done, void *arg)
 {
     auto_text struct text url = text_new(LIMIT_PATH);
-    auto_text struct text text = text_new(LIMIT_API_BODY);
+    auto_text struct text text = json_to_text(rest_request->body, LIMIT_API_BODY);
     (void)url_with_path(&url, rest_request->api_url, rest_request->path);
-    if (rest_request->body != NULL)
-        json_write(&text, rest_request->body);
     static const char *const headers[] = { "Content-Type: application/json", NULL };
     const struct http_request request = {
         .method = rest_request->method,

@@ -28,14 +28,13 @@ enum {
 struct roles {
     struct roles_spec spec;
     bool active;
-    struct kube_watch *watch;
+    struct kube_config_map map;
     struct kube_refresh *refresh;
     struct source *timer;
     json_t *declared; /* roles.json from the ConfigMap, or NULL */
     /* OwnerReference to the ConfigMap, so that a later installation does not find a stale
      * Secret. */
     json_t *owner;
-    bool map_seen, listed;
     json_t *member; /* owns the string that roles_wait_reason returns */
     char last_error[ERR_TEXT_MAX];
 
@@ -53,10 +52,7 @@ static void process_next_secret(struct roles *roles);
 
 static json_t *parse_roles_json(const char *text)
 {
-    json_t *json = NULL;
-    if (text != NULL)
-        (void)json_parse(text, strlen(text), FILE_KEY, &json, NULL);
-    return json;
+    return text != NULL ? json_parse_or_null(text, strlen(text)) : NULL;
 }
 
 static void open_secret(struct roles *roles, const char *name, json_t *owner, kube_secret_fn *fn,
@@ -198,14 +194,18 @@ static void restart_round(struct roles *roles)
 /* ---- the ConfigMap ---- */
 
 /* Applies the ConfigMap's content. `object` is NULL if it does not exist. */
-static void apply_config_map(struct roles *roles, const json_t *object)
+static void on_config_map(void *arg, const json_t *object)
 {
+    struct roles *roles = arg;
     const json_t *metadata = json_object_get(object, "metadata");
     auto_json json_t *declared =
         parse_roles_json(json_string_at(json_object_get(object, "data"), FILE_KEY));
     auto_json json_t *owner =
         json_pack("{s:s,s:s,s:s,s:s}", "apiVersion", "v1", "kind", "ConfigMap", "name",
                   json_string_at(metadata, "name"), "uid", json_string_at(metadata, "uid"));
+    if (object != NULL && declared == NULL)
+        log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
+                 roles->spec.options->release);
     if (json_equal(declared, roles->declared) && json_equal(owner, roles->owner))
         return;
     json_decref(roles->declared);
@@ -215,43 +215,13 @@ static void apply_config_map(struct roles *roles, const json_t *object)
     restart_round(roles);
 }
 
-static void on_config_map(void *arg, enum kube_change change, const json_t *object)
-{
-    struct roles *roles = arg;
-    switch (change) {
-    case KUBE_CHANGE_LIST_BEGIN:
-        roles->map_seen = false;
-        break;
-    case KUBE_CHANGE_PUT:
-        roles->map_seen = true;
-        apply_config_map(roles, object);
-        if (roles->declared == NULL)
-            log_warn("roles: the ConfigMap %s-roles has no valid " FILE_KEY "; run helm upgrade",
-                     roles->spec.options->release);
-        break;
-    case KUBE_CHANGE_DELETED:
-        apply_config_map(roles, NULL);
-        break;
-    case KUBE_CHANGE_LIST_END:
-        roles->listed = true;
-        if (!roles->map_seen)
-            apply_config_map(roles, NULL);
-        break;
-    }
-}
-
 const char *roles_wait_reason(struct roles *roles, const char *revision, const struct dcs *dcs,
                               const char *leader)
 {
-    if (roles == NULL || (roles->listed && roles->declared == NULL))
+    if (roles == NULL || (roles->map.listed && roles->declared == NULL))
         return NULL;
-    auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, KEY_MEMBERS "%s", leader);
-    const struct etcd_entry *entry = dcs_get(dcs, text_str(&key));
     json_decref(roles->member);
-    roles->member = NULL;
-    if (entry != NULL)
-        (void)json_parse(entry->value, entry->len, entry->name, &roles->member, NULL);
+    roles->member = dcs_get_json(dcs, KEY_MEMBERS, leader);
     return roles_file_wait_reason(roles->declared, revision, roles->member);
 }
 
@@ -269,17 +239,9 @@ struct roles *roles_new(const struct roles_spec *spec)
     roles->spec = *spec;
     roles->timer = loop_timer(spec->loop, on_timer, roles);
     roles->refresh = kube_refresh_new(spec->loop, spec->kube, spec->ns, spec->pods);
-    auto_text struct text path = text_new(LIMIT_PATH);
-    auto_text struct text query = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/configmaps", spec->ns);
-    text_addf(&query, "fieldSelector=metadata.name%%3D%s-roles", spec->options->release);
-    roles->watch = kube_watch_new(&(struct kube_watch_spec){ .loop = spec->loop,
-                                                             .kube = spec->kube,
-                                                             .what = "roles",
-                                                             .path = text_str(&path),
-                                                             .query = text_str(&query),
-                                                             .fn = on_config_map,
-                                                             .arg = roles });
+    roles->map = (struct kube_config_map){ .fn = on_config_map, .arg = roles };
+    kube_config_map_watch(&roles->map, spec->loop, spec->kube, spec->ns, spec->options->release,
+                          "roles");
     return roles;
 }
 
@@ -288,7 +250,7 @@ struct roles *roles_free(struct roles *roles)
     if (roles == NULL)
         return NULL;
     kube_secret_free(roles->current);
-    kube_watch_free(roles->watch);
+    kube_watch_free(roles->map.watch);
     kube_refresh_free(roles->refresh);
     source_free(roles->timer);
     json_decref(roles->declared);

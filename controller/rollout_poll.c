@@ -5,25 +5,15 @@
 #include "base/log.h"
 #include "controller/rollout_runner_internal.h"
 
-enum { POLL_MS = 3000, ANSWER_MS = 5000 };
+#define REVISION_ANNOTATION "metadata.annotations.pgvigil/revision"
 
-static int number_at(const json_t *object, const char *key)
-{
-    return (int)json_int_at(object, key);
-}
+enum { POLL_MS = 3000, ANSWER_MS = 5000 };
 
 /* Returns true if the object's status reflects its latest generation. */
 static bool is_observed(const json_t *object)
 {
-    const json_t *metadata = json_object_get(object, "metadata");
-    const json_t *status = json_object_get(object, "status");
-    return number_at(status, "observedGeneration") >= number_at(metadata, "generation");
-}
-
-static const char *revision_annotation(const json_t *object)
-{
-    const json_t *metadata = json_object_get(object, "metadata");
-    return json_string_or_empty(json_object_get(metadata, "annotations"), "pgvigil/revision");
+    return json_int_at_path(object, "status.observedGeneration") >=
+           json_int_at_path(object, "metadata.generation");
 }
 
 static void apply_stateful_set(struct rollout_runner *runner, const json_t *object)
@@ -34,11 +24,11 @@ static void apply_stateful_set(struct rollout_runner *runner, const json_t *obje
     runner->set_known = object != NULL && is_observed(object);
     if (!runner->set_known)
         return;
-    runner->replicas = number_at(json_object_get(object, "spec"), "replicas");
+    runner->replicas = (int)json_int_at_path(object, "spec.replicas");
     (void)text_copy(runner->revision, sizeof(runner->revision),
                     json_string_or_empty(json_object_get(object, "status"), "updateRevision"));
     (void)text_copy(runner->chart_revision, sizeof(runner->chart_revision),
-                    revision_annotation(object));
+                    json_text_at_path(object, REVISION_ANNOTATION));
     /* Pods are compared with updateRevision, so nothing can be decided without it. */
     runner->set_known = runner->revision[0] != '\0';
 }
@@ -50,13 +40,13 @@ static void apply_witness(struct rollout_runner *runner, const json_t *object)
     if (object == NULL)
         return;
     const json_t *status = json_object_get(object, "status");
-    int replicas = number_at(json_object_get(object, "spec"), "replicas");
+    int replicas = (int)json_int_at_path(object, "spec.replicas");
     runner->witness_complete = is_observed(object) &&
-                               number_at(status, "updatedReplicas") == replicas &&
-                               number_at(status, "replicas") == replicas &&
-                               number_at(status, "availableReplicas") == replicas;
+                               json_int_at(status, "updatedReplicas") == replicas &&
+                               json_int_at(status, "replicas") == replicas &&
+                               json_int_at(status, "availableReplicas") == replicas;
     (void)text_copy(runner->witness_chart_revision, sizeof(runner->witness_chart_revision),
-                    revision_annotation(object));
+                    json_text_at_path(object, REVISION_ANNOTATION));
 }
 
 static void apply_node(struct rollout_runner *runner, const json_t *object)
@@ -79,8 +69,6 @@ static void apply_object(struct rollout_runner *runner, const json_t *object)
         break;
     case ROLLOUT_POLL_NODES:
         apply_node(runner, object);
-        break;
-    case ROLLOUT_POLL_MAX:
         break;
     }
 }
@@ -122,44 +110,29 @@ static const char *next_node(struct rollout_runner *runner)
     return NULL;
 }
 
-/* Builds the API path of the next object. Returns false if there is nothing more to read. */
-static bool next_object_path(struct rollout_runner *runner, struct text *path)
-{
-    const char *release = runner->spec.options->release;
-    const char *node;
-    switch (runner->object) {
-    case ROLLOUT_POLL_STATEFUL_SET:
-        text_addf(path, "/apis/apps/v1/namespaces/%s/statefulsets/%s", runner->spec.ns, release);
-        return true;
-    case ROLLOUT_POLL_WITNESS:
-        text_addf(path, "/apis/apps/v1/namespaces/%s/deployments/%s-witness", runner->spec.ns,
-                  release);
-        return true;
-    case ROLLOUT_POLL_NODES:
-        node = next_node(runner);
-        if (node != NULL)
-            text_addf(path, "/api/v1/nodes/%s", node);
-        return node != NULL;
-    case ROLLOUT_POLL_MAX:
-        break;
-    }
-    return false;
-}
-
 static void poll_next_object(struct rollout_runner *runner)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    if (runner->object == ROLLOUT_POLL_MAX || !next_object_path(runner, &path)) {
+    struct kube *kube = runner->spec.kube;
+    const char *ns = runner->spec.ns, *release = runner->spec.options->release;
+    const char *node = runner->object == ROLLOUT_POLL_NODES ? next_node(runner) : NULL;
+    if (runner->object == ROLLOUT_POLL_STATEFUL_SET) {
+        runner->poll_call = kube_get(kube, ANSWER_MS, on_object, runner,
+                                     "/apis/apps/v1/namespaces/%s/statefulsets/%s", ns, release);
+    } else if (runner->object == ROLLOUT_POLL_WITNESS) {
+        runner->poll_call =
+            kube_get(kube, ANSWER_MS, on_object, runner,
+                     "/apis/apps/v1/namespaces/%s/deployments/%s-witness", ns, release);
+    } else if (node != NULL) {
+        runner->poll_call = kube_get(kube, ANSWER_MS, on_object, runner, "/api/v1/nodes/%s", node);
+    } else {
         source_arm_in(runner->timer, POLL_MS);
         runner->spec.changed(runner->spec.arg);
-        return;
     }
-    const struct kube_request request = { .path = text_str(&path), .timeout_ms = ANSWER_MS };
-    runner->poll_call = kube_send(runner->spec.kube, &request, on_object, runner);
 }
 
-void rollout_poll_begin(struct rollout_runner *runner)
+void rollout_poll_begin(void *arg)
 {
+    struct rollout_runner *runner = arg;
     if (runner->poll_call != NULL)
         return;
     if (!runner->active) { /* the cached state would become stale */

@@ -138,13 +138,13 @@ static void on_written(void *arg, const struct etcd_write_result *result)
 
 static void write_rollout(struct rollout_runner *runner, const struct rollout_decision *decision)
 {
-    char summary[LIMIT_REASON];
-    auto_text struct text line = text_new(sizeof(summary) - 1);
-    text_addf(&line, "%s %s %s", runner->revision, runner->chart_revision, decision->reason);
-    (void)text_copy(summary, sizeof(summary), text_str(&line));
-    if (runner->write != NULL || !runner->set_known || strcmp(summary, runner->last_written) == 0)
+    auto_text struct text summary =
+        text_newf(sizeof(runner->last_written) - 1, "%s %s %s", runner->revision,
+                  runner->chart_revision, decision->reason);
+    if (runner->write != NULL || !runner->set_known ||
+        strcmp(text_str(&summary), runner->last_written) == 0)
         return;
-    memcpy(runner->last_written, summary, sizeof(summary));
+    (void)text_copy(runner->last_written, sizeof(runner->last_written), text_str(&summary));
     auto_json json_t *json =
         json_pack("{s:s,s:s,s:b,s:s}", "revision", runner->chart_revision, "pods", runner->revision,
                   "done", decision->action == ROLLOUT_DONE, "text", decision->reason);
@@ -392,17 +392,12 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
         (void)step_rollout(runner, cluster, tls);
 }
 
-static void on_poll_timer(void *arg)
-{
-    rollout_poll_begin(arg);
-}
-
 struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec)
 {
     struct rollout_runner *runner = mem_struct(struct rollout_runner);
     runner->spec = *spec;
     runner->alarms = member_alarms_new(spec->rest);
-    runner->timer = loop_timer(spec->loop, on_poll_timer, runner);
+    runner->timer = loop_timer(spec->loop, rollout_poll_begin, runner);
     runner->pause = loop_timer(spec->loop, spec->changed, spec->arg);
     source_arm_in(runner->timer, 0);
     return runner;

@@ -5,12 +5,7 @@
 #include "controller/member_alarms.h"
 #include "controller/rollout_runner.h"
 
-enum rollout_poll_object {
-    ROLLOUT_POLL_STATEFUL_SET,
-    ROLLOUT_POLL_WITNESS,
-    ROLLOUT_POLL_NODES,
-    ROLLOUT_POLL_MAX
-};
+enum rollout_poll_object { ROLLOUT_POLL_STATEFUL_SET, ROLLOUT_POLL_WITNESS, ROLLOUT_POLL_NODES };
 
 struct rollout_runner {
     struct rollout_runner_spec spec;
@@ -52,5 +47,6 @@ struct rollout_runner {
     char last_written[LIMIT_REASON]; /* summary of the value last written to pgvigil/rollout */
 };
 
-/* Starts a round of reading the StatefulSet, the witness's Deployment and the nodes. */
-void rollout_poll_begin(struct rollout_runner *runner);
+/* Starts a round of reading the StatefulSet, the witness's Deployment and the nodes. `arg` is
+ * the runner. */
+void rollout_poll_begin(void *arg);

@@ -73,20 +73,20 @@ struct secrets {
 
 static void process_next_secret(struct secrets *secrets);
 
-static void name_of(const struct secrets *secrets, enum kind kind, struct text *to)
+static struct text name_of(const struct secrets *secrets, enum kind kind)
 {
+    const struct options *options = secrets->spec.options;
     if (kind == KIND_EXISTING)
-        text_add(to, secrets->spec.options->existing_secret);
-    else
-        text_addf(to, "%s-%s", secrets->spec.options->release, kinds[kind].suffix);
+        return text_newf(LIMIT_PATH, "%s", options->existing_secret);
+    return text_newf(LIMIT_PATH, "%s-%s", options->release, kinds[kind].suffix);
 }
 
 static void report_invalid(struct secrets *secrets, enum kind kind, const char *problem)
 {
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_add(&line, kind == KIND_EXISTING ? "existingSecret " : "Secret ");
-    name_of(secrets, kind, &line);
-    text_addf(&line, ": %s", problem);
+    auto_text struct text name = name_of(secrets, kind);
+    auto_text struct text line =
+        text_newf(LIMIT_LOG_LINE, "%s %s: %s", kind == KIND_EXISTING ? "existingSecret" : "Secret",
+                  text_str(&name), problem);
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "SecretInvalid" }, "secrets: %s",
              text_str(&line));
     secrets->spec.write_event(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
@@ -111,8 +111,7 @@ static const char *existing_name(const struct secrets *secrets)
  * Secret. */
 static bool existing_is_own(const struct secrets *secrets)
 {
-    auto_text struct text own = text_new(LIMIT_PATH);
-    name_of(secrets, KIND_CREDENTIALS, &own);
+    auto_text struct text own = name_of(secrets, KIND_CREDENTIALS);
     return text_equal(text_str(&own), existing_name(secrets));
 }
 
@@ -230,8 +229,7 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
 static json_t *leaf_updates(struct secrets *secrets, const json_t *data)
 {
     enum kind kind = secrets->kind;
-    auto_text struct text name = text_new(LIMIT_PATH);
-    name_of(secrets, kind, &name);
+    auto_text struct text name = name_of(secrets, kind);
     const struct tls_leaf leaf = {
         .use = kind == KIND_SERVER   ? TLS_LEAF_SERVER
                : kind == KIND_CLIENT ? TLS_LEAF_CLIENT
@@ -344,8 +342,7 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
     int64_t retry_after_ms = kube_secret_retry_ms(secrets->current);
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
-        auto_text struct text name = text_new(LIMIT_PATH);
-        name_of(secrets, kind, &name);
+        auto_text struct text name = name_of(secrets, kind);
         if (strcmp(secrets->last_error, err->text) != 0)
             log_warn("secrets: %s: %s; will retry", text_str(&name), err->text);
         (void)text_copy(secrets->last_error, sizeof(secrets->last_error), err->text);
@@ -401,8 +398,7 @@ static void process_next_secret(struct secrets *secrets)
         source_arm_in(secrets->timer, secrets->missing || secrets->changed ? RETRY_MS : IDLE_MS);
         return;
     }
-    auto_text struct text name = text_new(LIMIT_PATH);
-    name_of(secrets, secrets->kind, &name);
+    auto_text struct text name = name_of(secrets, secrets->kind);
     const struct kube_secret_spec spec = { .kube = secrets->spec.kube,
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
@@ -442,18 +438,14 @@ static void on_watch_event(void *arg, enum kube_change change, const json_t *obj
 
 static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)
 {
-    auto_text struct text name = text_new(LIMIT_PATH);
+    auto_text struct text name = name_of(secrets, kind);
     auto_text struct text path = text_new(LIMIT_PATH);
-    auto_text struct text query = text_new(LIMIT_PATH);
-    name_of(secrets, kind, &name);
     text_addf(&path, "/api/v1/namespaces/%s/secrets", secrets->spec.ns);
-    text_add(&query, "fieldSelector=metadata.name%3D"); /* required by RBAC resourceNames */
-    kube_add_query(&query, text_str(&name));
     return kube_watch_new(&(struct kube_watch_spec){ .loop = secrets->spec.loop,
                                                      .kube = secrets->spec.kube,
                                                      .what = "secrets",
                                                      .path = text_str(&path),
-                                                     .query = text_str(&query),
+                                                     .name = text_str(&name),
                                                      .fn = on_watch_event,
                                                      .arg = secrets });
 }

@@ -10,17 +10,16 @@
 #include "http/certificate.h"
 #include "json/json.h"
 
-static void generated_ca_name(const struct tls_secrets *tls, struct text *to)
+static struct text generated_ca_name(const struct tls_secrets *tls)
 {
-    text_addf(to, "pgvigil %s", tls->options->release);
+    return text_newf(LIMIT_PATH, "pgvigil %s", tls->options->release);
 }
 
 static json_t *make_ca(const struct tls_secrets *tls, const char *cert_key, const char *key_key)
 {
     struct pki_pair pair;
     struct err err;
-    auto_text struct text name = text_new(LIMIT_PATH);
-    generated_ca_name(tls, &name);
+    auto_text struct text name = generated_ca_name(tls);
     if (pki_make_ca(text_str(&name), clock_wall(), &pair, &err) != ERR_OK) {
         log_error("secrets: %s", err.text);
         return json_object();
@@ -60,8 +59,7 @@ static json_t *promote_next_ca(const json_t *data)
 
 static json_t *ca_rotation_updates(struct tls_secrets *tls, const json_t *data)
 {
-    auto_text struct text name = text_new(LIMIT_PATH);
-    generated_ca_name(tls, &name);
+    auto_text struct text name = generated_ca_name(tls);
     const struct authority authority = authority_of(data, text_str(&name));
     enum authority_action move = authority_action(&authority, clock_wall(), tls->oldest_pod);
     switch (move) {
@@ -160,8 +158,7 @@ bool tls_secrets_is_foreign(const struct tls_secrets *tls, const json_t *ca_data
     struct pki_facts leaf, ca;
     const char *cert = json_string_at(data, "tls.crt"),
                *ca_cert = json_string_at(ca_data, "tls.crt");
-    auto_text struct text name = text_new(LIMIT_PATH);
-    generated_ca_name(tls, &name);
+    auto_text struct text name = generated_ca_name(tls);
     return tls->options->keeps_foreign && cert != NULL && ca_cert != NULL &&
            pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
            strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;

@@ -27,14 +27,12 @@ enum {
 struct values {
     struct values_spec spec;
     const struct dcs *dcs;
-    struct kube_watch *watch;
+    struct kube_config_map map;
     json_t *sent; /* all values patched since pgvigil/values was last current; NULL: none */
     json_t *now;  /* the settings in the ConfigMap; NULL if it is absent or was never valid */
     struct source *timer;
     struct http_call *call;
     struct etcd_call *write;
-    bool map_seen;              /* the ConfigMap has been seen since the current list began */
-    bool listed;                /* a list has completed, so its existence is known */
     char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
     struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
     struct wall modified;
@@ -128,17 +126,8 @@ bool values_cause_restart(const json_t *recorded, const json_t *reason)
 
 static enum tls_mode tls_mode_of(const json_t *object)
 {
-    const json_t *annotations = json_object_get(json_object_get(object, "metadata"), "annotations");
-    return tls_mode_from_name(json_string_at(annotations, "pgvigil/tls"));
-}
-
-static void read_annotations(struct values *values, const json_t *object)
-{
-    const json_t *metadata = json_object_get(object, "metadata");
-    const json_t *annotations = json_object_get(metadata, "annotations");
-    const char *revision = json_string_or_empty(annotations, "pgvigil/revision");
-    (void)text_copy(values->revision, sizeof(values->revision), revision);
-    values->tls_mode = tls_mode_of(object);
+    return tls_mode_from_name(
+        json_string_at(json_at_path(object, "metadata.annotations"), "pgvigil/tls"));
 }
 
 enum tls_mode values_tls_mode(const struct values *values)
@@ -165,15 +154,13 @@ struct wall values_modified(const struct values *values)
     return values->modified;
 }
 
-/* An uninstall removes nothing from /config. */
-static void forget_config_map(struct values *values)
+static void on_config_map(void *arg, const json_t *object)
 {
-    json_decref(values->now);
-    values->now = NULL;
-}
-
-static void apply_config_map(struct values *values, const json_t *object)
-{
+    struct values *values = arg;
+    if (object == NULL) { /* an uninstall removes nothing from /config */
+        json_decref(take(values->now));
+        return;
+    }
     /* Settings that need TLS use a separate key, because older controllers would apply them before
      * TLS is on. */
     const char *key = tls_mode_of(object) == TLS_MODE_HTTPS ? "config-tls.yml" : "config.yml";
@@ -192,70 +179,16 @@ static void apply_config_map(struct values *values, const json_t *object)
         source_disarm(values->timer);
         values->since = (struct mono){ 0 };
     }
-    read_annotations(values, object);
+    (void)text_copy(values->revision, sizeof(values->revision),
+                    json_text_at_path(object, "metadata.annotations.pgvigil/revision"));
+    values->tls_mode = tls_mode_of(object);
     values->modified = modification_time(object);
     json_decref(values->now);
     values->now = tree;
     values->spec.changed(values->spec.arg);
 }
 
-static void on_config_map(void *arg, enum kube_change change, const json_t *object)
-{
-    struct values *values = arg;
-    switch (change) {
-    case KUBE_CHANGE_LIST_BEGIN:
-        values->map_seen = false;
-        break;
-    case KUBE_CHANGE_PUT:
-        values->map_seen = true;
-        apply_config_map(values, object);
-        break;
-    case KUBE_CHANGE_DELETED:
-        forget_config_map(values);
-        break;
-    case KUBE_CHANGE_LIST_END:
-        values->listed = true;
-        if (!values->map_seen)
-            forget_config_map(values);
-        break;
-    }
-}
-
-static void watch_config_map(struct values *values)
-{
-    auto_text struct text path = text_new(LIMIT_PATH);
-    auto_text struct text query = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/configmaps", values->spec.ns);
-    text_addf(&query, "fieldSelector=metadata.name%%3D%s-settings", values->spec.release);
-    const struct kube_watch_spec spec = { .loop = values->spec.loop,
-                                          .kube = values->spec.kube,
-                                          .what = "settings",
-                                          .path = text_str(&path),
-                                          .query = text_str(&query),
-                                          .fn = on_config_map,
-                                          .arg = values };
-    values->watch = kube_watch_new(&spec);
-}
-
 /* ---- applying the settings ------------------------------------------------------------------- */
-
-static void on_timer(void *arg)
-{
-    struct values *values = arg;
-    values->spec.changed(values->spec.arg);
-}
-
-static void report_refused(const struct values *values, const char *why)
-{
-    auto_text struct text text = text_new(LIMIT_LOG_LINE);
-    text_addf(&text, "the settings in ConfigMap %s-settings were rejected: %s",
-              values->spec.release, why);
-    const struct kube_event_text event = { .reason = "SettingsRefused",
-                                           .message = text_str(&text),
-                                           .warning = true };
-    if (values->spec.events != NULL)
-        kube_events_add(values->spec.events, &event);
-}
 
 static void on_patched(void *arg, const struct http_result *result)
 {
@@ -272,8 +205,16 @@ static void on_patched(void *arg, const struct http_result *result)
         log_with(LOG_LEVEL_WARN,
                  (struct log_fields){ .event = code == ERR_REFUSED ? "SettingsRefused" : NULL },
                  "settings: could not apply the chart's settings: %s; will retry", err.text);
-    if (code == ERR_REFUSED)
-        report_refused(values, err.text);
+    if (code == ERR_REFUSED) {
+        auto_text struct text text =
+            text_newf(LIMIT_LOG_LINE, "the settings in ConfigMap %s-settings were rejected: %s",
+                      values->spec.release, err.text);
+        const struct kube_event_text event = { .reason = "SettingsRefused",
+                                               .message = text_str(&text),
+                                               .warning = true };
+        if (values->spec.events != NULL)
+            kube_events_add(values->spec.events, &event);
+    }
     /* After a success, the etcd watch delivers the new /config before the timer fires. */
     source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
 }
@@ -285,16 +226,6 @@ static void on_recorded(void *arg, const struct etcd_write_result *result)
     if (result->outcome.code != ERR_OK)
         log_debug("settings: %s", result->outcome.error);
     source_arm_in(values->timer, RETRY_MS);
-}
-
-/* Parses an etcd key as JSON. Returns a new reference, or NULL if it is absent or invalid. */
-static json_t *read_key(const struct dcs *dcs, const char *name)
-{
-    const struct etcd_entry *entry = dcs_get(dcs, name);
-    json_t *json = NULL;
-    if (entry != NULL)
-        (void)json_parse(entry->value, entry->len, name, &json, NULL);
-    return json;
 }
 
 /* Merges two objects recursively into a new one. Either may be NULL. */
@@ -312,8 +243,8 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
         source_armed(values->timer) || target == NULL)
         return;
-    auto_json json_t *config = read_key(values->dcs, KEY_CONFIG);
-    auto_json json_t *stored = read_key(values->dcs, KEY_VALUES);
+    auto_json json_t *config = dcs_get_json(values->dcs, "", KEY_CONFIG);
+    auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_VALUES);
     /* A rollback may arrive before the upgrade was recorded, and must still remove what that
      * added. */
     auto_json json_t *before = merge_objects(stored, values->sent);
@@ -350,7 +281,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
 bool values_current(const struct values *values, const char *revision, struct mono now)
 {
     if (values->now == NULL)
-        return values->listed;
+        return values->map.listed;
     return (values->revision[0] == '\0' || strcmp(values->revision, revision) == 0) &&
            values->since.ms != 0 && mono_diff(now, values->since) >= PROPAGATION_MS;
 }
@@ -358,15 +289,13 @@ bool values_current(const struct values *values, const char *revision, struct mo
 void values_pending_restarts(const struct values *values, const struct cluster_view *cluster,
                              struct names *ret_names)
 {
-    auto_json json_t *recorded = read_key(values->dcs, KEY_VALUES);
+    auto_json json_t *recorded = dcs_get_json(values->dcs, "", KEY_VALUES);
     *ret_names = (struct names){ 0 };
     for (size_t i = 0; i < cluster->n_members; i++) {
         const struct member *member = &cluster->members[i];
         if (!member->pending_restart)
             continue;
-        auto_text struct text key = text_new(LIMIT_PATH);
-        text_addf(&key, KEY_MEMBERS "%s", member->name);
-        auto_json json_t *member_json = read_key(values->dcs, text_str(&key));
+        auto_json json_t *member_json = dcs_get_json(values->dcs, KEY_MEMBERS, member->name);
         if (values_cause_restart(recorded, json_object_get(member_json, "pending_restart_reason")))
             names_add(ret_names, member->name);
     }
@@ -376,8 +305,10 @@ struct values *values_new(const struct values_spec *spec)
 {
     struct values *values = mem_struct(struct values);
     values->spec = *spec;
-    values->timer = loop_timer(values->spec.loop, on_timer, values);
-    watch_config_map(values);
+    values->timer = loop_timer(spec->loop, spec->changed, spec->arg);
+    values->map = (struct kube_config_map){ .fn = on_config_map, .arg = values };
+    kube_config_map_watch(&values->map, spec->loop, spec->kube, spec->ns, spec->release,
+                          "settings");
     return values;
 }
 
@@ -391,7 +322,7 @@ struct values *values_free(struct values *values)
 {
     if (values == NULL)
         return NULL;
-    kube_watch_free(values->watch);
+    kube_watch_free(values->map.watch);
     http_call_free(values->call);
     etcd_call_free(values->write);
     source_free(values->timer);

@@ -200,6 +200,13 @@ const struct etcd_entry *dcs_get(const struct dcs *dcs, const char *name)
     return feed != NULL ? etcd_table_find(etcd_feed_table(feed), name) : NULL;
 }
 
+json_t *dcs_get_json(const struct dcs *dcs, const char *prefix, const char *name)
+{
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s%s", prefix, name);
+    const struct etcd_entry *entry = dcs_get(dcs, text_str(&key));
+    return entry != NULL ? json_parse_or_null(entry->value, entry->len) : NULL;
+}
+
 const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, const char *after)
 {
     struct etcd_feed *feed = newest_feed(dcs);
@@ -210,9 +217,8 @@ struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t 
                           etcd_write_fn *done, void *arg)
 {
     auto_text struct text key = text_new(LIMIT_PATH);
-    auto_text struct text text = text_new(LIMIT_API_BODY);
+    auto_text struct text text = json_to_text(value, LIMIT_API_BODY);
     text_addf(&key, "%s%s", dcs->spec.prefix, name);
-    json_write(&text, value);
     const struct etcd_put put = { .key = text_str(&key),
                                   .value = text_str(&text),
                                   .value_len = text.len };

@@ -98,15 +98,12 @@ static enum err_code find_entry(const struct kubeconfig *kubeconfig, const char 
                                 const char *inner, const char *name, struct json_reader *ret_entry,
                                 struct err *err)
 {
-    const json_t *array = json_object_get(kubeconfig->tree, list);
     size_t at;
     const json_t *entry;
-    json_array_foreach (array, at, entry) {
-        const char *found = json_string_at(entry, "name");
-        if (found == NULL || strcmp(found, name) != 0)
+    json_array_foreach (json_object_get(kubeconfig->tree, list), at, entry) {
+        if (!text_equal(json_string_at(entry, "name"), name))
             continue;
-        *ret_entry = (struct json_reader){ .object = json_object_get(entry, inner),
-                                           .name = kubeconfig->name };
+        *ret_entry = (struct json_reader){ json_object_get(entry, inner), kubeconfig->name };
         return ERR_OK;
     }
     return err_set(err, ERR_INVALID, "%s: %s has no entry \"%s\"", kubeconfig->name, list, name);
@@ -133,12 +130,10 @@ static enum err_code decode_base64_field(struct json_reader from, const char *ke
 static enum err_code read_pem(const struct kubeconfig *kubeconfig, struct json_reader from,
                               const char *key, char **ret_pem, struct err *err)
 {
-    char data_key[64];
-    (void)text_copy(data_key, sizeof(data_key) - 5, key);
-    memcpy(data_key + strlen(data_key), "-data", sizeof("-data"));
-    const char *data = json_string_at(from.object, data_key);
+    auto_text struct text data_key = text_newf(LIMIT_NAME, "%s-data", key);
+    const char *data = json_string_at(from.object, text_str(&data_key));
     if (data != NULL)
-        return decode_base64_field(from, data_key, data, ret_pem, err);
+        return decode_base64_field(from, text_str(&data_key), data, ret_pem, err);
     const char *file = json_string_at(from.object, key);
     if (file == NULL)
         return ERR_OK;

@@ -29,7 +29,7 @@ struct kube_events {
     char uid[LIMIT_UID]; /* the StatefulSet's UID; "" until it is known */
 };
 
-static void send_first(struct kube_events *events);
+static void send_first(void *arg);
 
 static void drop_first(struct kube_events *events)
 {
@@ -57,8 +57,9 @@ static void on_sent(void *arg, const struct http_result *result)
     source_arm_in(events->timer, kube_retry_ms(result, RETRY_MS));
 }
 
-static void send_first(struct kube_events *events)
+static void send_first(void *arg)
 {
+    struct kube_events *events = arg;
     if (events->n == 0 || events->call != NULL || source_armed(events->timer))
         return;
     auto_text struct text path = text_new(LIMIT_PATH);
@@ -68,11 +69,6 @@ static void send_first(struct kube_events *events)
         .method = "POST", .path = text_str(&path), .body = events->queue[0], .timeout_ms = WRITE_MS
     };
     events->call = kube_send(events->spec.kube, &request, on_sent, events);
-}
-
-static void on_timer(void *arg)
-{
-    send_first(arg);
 }
 
 static json_t *involved_object(const struct kube_events *events, const struct pod *pod)
@@ -122,7 +118,7 @@ struct kube_events *kube_events_new(const struct kube_events_spec *spec)
 {
     struct kube_events *events = mem_struct(struct kube_events);
     events->spec = *spec;
-    events->timer = loop_timer(spec->loop, on_timer, events);
+    events->timer = loop_timer(spec->loop, send_first, events);
     return events;
 }
 

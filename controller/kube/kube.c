@@ -141,13 +141,10 @@ const char *kube_namespace(const struct kube *kube)
 struct http_call *kube_send(struct kube *kube, const struct kube_request *request,
                             http_done_fn *done, void *arg)
 {
-    auto_text struct text url = text_new(LIMIT_HTTP_HEADER);
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    bool patch = request->method != NULL && strcmp(request->method, "PATCH") == 0;
-    text_add(&url, kube->config->server);
-    text_add(&url, request->path);
-    if (request->body != NULL)
-        json_write(&body, request->body);
+    auto_text struct text url =
+        text_newf(LIMIT_HTTP_HEADER, "%s%s", kube->config->server, request->path);
+    auto_text struct text body = json_to_text(request->body, LIMIT_HTTP_BODY);
+    bool patch = text_equal(request->method, "PATCH");
     static const char agent[] = "User-Agent: pgvigil-controller/" PGVIGIL_VERSION;
     const char *headers[] = {
         "Accept: application/json",
@@ -170,6 +167,18 @@ struct http_call *kube_send(struct kube *kube, const struct kube_request *reques
     return http_start(kube->http, &http, done, arg);
 }
 
+struct http_call *kube_get(struct kube *kube, int64_t timeout_ms, http_done_fn *done, void *arg,
+                           const char *format, ...)
+{
+    auto_text struct text path = text_new(LIMIT_PATH);
+    va_list args;
+    va_start(args, format);
+    text_vaddf(&path, format, args);
+    va_end(args);
+    const struct kube_request request = { .path = text_str(&path), .timeout_ms = timeout_ms };
+    return kube_send(kube, &request, done, arg);
+}
+
 static enum err_code status_to_err_code(int status)
 {
     if (status / 100 == 2)
@@ -190,8 +199,7 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
         return ERR_OK;
     if (result->status == 401)
         source_arm_in(kube->timer, RELOAD_AFTER_401_MS);
-    auto_json json_t *status = NULL;
-    (void)json_parse(result->body, result->body_len, "status", &status, NULL);
+    auto_json json_t *status = json_parse_or_null(result->body, result->body_len);
     const char *message = json_string_at(status, "message");
     return err_set(err, code, "kubernetes: %d: %.300s", result->status,
                    message != NULL ? message : "no message");

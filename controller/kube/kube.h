@@ -27,6 +27,10 @@ struct kube_request {
 struct http_call *kube_send(struct kube *kube, const struct kube_request *request,
                             http_done_fn *done, void *arg);
 
+/* Sends a GET for the formatted path. */
+struct http_call *kube_get(struct kube *kube, int64_t timeout_ms, http_done_fn *done, void *arg,
+                           const char *format, ...) __attribute__((format(printf, 5, 6)));
+
 /* Maps a response to ERR_OK (2xx), ERR_NOT_FOUND (404, 410), ERR_CONFLICT (409), ERR_UNREACHABLE
  * (429, 5xx; retry later) or ERR_REFUSED (other 4xx). A transport error keeps its own code. The
  * error text includes the message of the Status object. */

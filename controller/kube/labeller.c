@@ -20,7 +20,6 @@ struct patch {
     struct patch *next;
     char name[LIMIT_KUBE_NAME];
     char uid[LIMIT_UID];
-    bool to_primary;
     struct http_call *call;
     struct source *timer; /* ends the backoff */
     struct mono sent;
@@ -41,7 +40,7 @@ struct labeller {
     struct labeller_counts counts;
 };
 
-static struct patch *patch_free(struct patch *patch)
+static void patch_free(struct patch *patch)
 {
     struct patch **link = &patch->labeller->first;
     while (*link != patch)
@@ -50,7 +49,6 @@ static struct patch *patch_free(struct patch *patch)
     http_call_free(patch->call);
     source_free(patch->timer);
     free(patch);
-    return NULL;
 }
 
 /* ---- backoff --------------------------------------------------------------------------------- */
@@ -67,19 +65,15 @@ static struct failures *find_or_add_failures(struct labeller *labeller, const ch
 }
 
 /* Frees the patch, so that the pod may be patched again. */
-static void finish_patch(struct patch *patch)
+static void finish_patch(void *arg)
 {
+    struct patch *patch = arg;
     struct labeller *labeller = patch->labeller;
     struct pod *pod = pod_table_find(labeller->spec.table, patch->name, patch->uid);
     if (pod != NULL)
         pod->patching = false;
     source_trigger(labeller->changed);
     patch_free(patch);
-}
-
-static void on_backoff_end(void *arg)
-{
-    finish_patch(arg);
 }
 
 static void patch_failed(struct patch *patch, const struct http_result *result, const char *why)
@@ -128,19 +122,6 @@ static void on_pod_fetched(void *arg, const struct http_result *result)
                      code == ERR_OK ? "conflict with a concurrent update" : err.text);
 }
 
-static void pod_path(const struct patch *patch, struct text *to)
-{
-    text_addf(to, "/api/v1/namespaces/%s/pods/%s", patch->labeller->spec.ns, patch->name);
-}
-
-static void fetch_pod(struct patch *patch)
-{
-    auto_text struct text path = text_new(LIMIT_PATH);
-    pod_path(patch, &path);
-    const struct kube_request request = { .path = text_str(&path), .timeout_ms = PATCH_MS };
-    patch->call = kube_send(patch->labeller->spec.kube, &request, on_pod_fetched, patch);
-}
-
 static void patch_succeeded(struct patch *patch, const struct pod *answer)
 {
     struct labeller *labeller = patch->labeller;
@@ -168,7 +149,9 @@ static void on_patched(void *arg, const struct http_result *result)
     else if (code == ERR_NOT_FOUND)
         handle_pod_gone(patch);
     else if (code == ERR_CONFLICT || (result->code == ERR_OK && result->status == 422))
-        fetch_pod(patch);
+        patch->call =
+            kube_get(patch->labeller->spec.kube, PATCH_MS, on_pod_fetched, patch,
+                     "/api/v1/namespaces/%s/pods/%s", patch->labeller->spec.ns, patch->name);
     else
         patch_failed(patch, result, err.text);
 }
@@ -183,16 +166,15 @@ void labeller_send(struct labeller *labeller, struct pod *pod, const char *value
     labeller->first = patch;
     memcpy(patch->name, pod->name, sizeof(patch->name));
     memcpy(patch->uid, pod->uid, sizeof(patch->uid));
-    patch->to_primary = value != NULL && strcmp(value, labeller->spec.primary) == 0;
-    patch->timer = loop_timer(labeller->spec.loop, on_backoff_end, patch);
+    patch->timer = loop_timer(labeller->spec.loop, finish_patch, patch);
     pod->patching = true;
-    pod->maybe_primary |= patch->to_primary;
+    pod->maybe_primary |= text_equal(value, labeller->spec.primary);
     auto_json json_t *body = json_pack("{s:{s:s,s:{s:s?}}}", "metadata", "uid", patch->uid,
                                        "labels", labeller->spec.key, value);
-    auto_text struct text path = text_new(LIMIT_PATH);
-    pod_path(patch, &path);
     int64_t timeout_ms = kube_lease_write_timeout_ms(labeller->spec.lease, PATCH_MS);
-    text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)timeout_ms);
+    auto_text struct text path = text_newf(
+        LIMIT_PATH, "/api/v1/namespaces/%s/pods/%s?fieldManager=pgvigil-controller&timeout=%dms",
+        labeller->spec.ns, patch->name, (int)timeout_ms);
     const struct kube_request request = {
         .method = "PATCH", .path = text_str(&path), .body = body, .timeout_ms = timeout_ms
     };

@@ -61,7 +61,7 @@ static bool same_version(const json_t *a, const json_t *b)
 {
     const char *in_a = json_string_at(json_object_get(a, "metadata"), "resourceVersion");
     const char *in_b = json_string_at(json_object_get(b, "metadata"), "resourceVersion");
-    return in_a != NULL && in_b != NULL && strcmp(in_a, in_b) == 0;
+    return in_a != NULL && text_equal(in_a, in_b);
 }
 
 /* Stores the Lease object, stealing the reference. NULL means that it does not exist. */
@@ -217,11 +217,8 @@ static void on_read(void *arg, const struct http_result *result)
 
 static void read_record(struct kube_lease *lease)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "%s/%s", lease->path, lease->name);
-    const struct kube_request request = { .path = text_str(&path),
-                                          .timeout_ms = lease->times.deadline_ms };
-    lease->call = kube_send(lease->spec.kube, &request, on_read, lease);
+    lease->call = kube_get(lease->spec.kube, lease->times.deadline_ms, on_read, lease, "%s/%s",
+                           lease->path, lease->name);
 }
 
 static void run_election(struct kube_lease *lease)

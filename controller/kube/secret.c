@@ -43,11 +43,6 @@ static json_t *decode_data(const json_t *object)
     return texts;
 }
 
-static void call_done(struct kube_secret *secret, const json_t *data, const struct err *err)
-{
-    secret->spec.done(secret->spec.arg, data, err);
-}
-
 static void on_written(void *arg, const struct http_result *result)
 {
     struct kube_secret *secret = arg;
@@ -61,7 +56,7 @@ static void on_written(void *arg, const struct http_result *result)
         return;
     }
     auto_json json_t *data = code == ERR_OK ? decode_data(object) : NULL;
-    call_done(secret, data, code == ERR_OK ? NULL : &err);
+    secret->spec.done(secret->spec.arg, data, code == ERR_OK ? NULL : &err);
 }
 
 static void write_secret(struct kube_secret *secret, json_t *texts)
@@ -95,7 +90,7 @@ static void on_read(void *arg, const struct http_result *result)
     secret->retry_after_ms = kube_retry_ms(result, 0);
     enum err_code code = kube_parse_response(secret->spec.kube, result, "secret", &object, &err);
     if (code != ERR_OK && code != ERR_NOT_FOUND) {
-        call_done(secret, NULL, &err);
+        secret->spec.done(secret->spec.arg, NULL, &err);
         return;
     }
     auto_json json_t *data = object != NULL ? decode_data(object) : NULL;
@@ -104,17 +99,15 @@ static void on_read(void *arg, const struct http_result *result)
     secret->version = mem_strdup(json_string_at(metadata, "resourceVersion"));
     auto_json json_t *updates = secret->spec.fn(secret->spec.arg, data);
     if (updates == NULL)
-        call_done(secret, data, NULL);
+        secret->spec.done(secret->spec.arg, data, NULL);
     else
         write_secret(secret, updates);
 }
 
 static void read_secret(struct kube_secret *secret)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "%s/%s", secret->path, secret->name);
-    const struct kube_request request = { .path = text_str(&path), .timeout_ms = REQUEST_MS };
-    secret->call = kube_send(secret->spec.kube, &request, on_read, secret);
+    secret->call = kube_get(secret->spec.kube, REQUEST_MS, on_read, secret, "%s/%s", secret->path,
+                            secret->name);
 }
 
 struct kube_secret *kube_secret_new(const struct kube_secret_spec *spec)

@@ -266,7 +266,12 @@ struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec)
     if (watch->spec.silence_ms == 0)
         watch->spec.silence_ms = SILENCE_MS;
     watch->path = mem_strdup(spec->path);
-    watch->query = mem_strdup(spec->query != NULL ? spec->query : "");
+    struct text query = text_newf(LIMIT_HTTP_HEADER, "%s", spec->query != NULL ? spec->query : "");
+    if (spec->name != NULL) {
+        text_add(&query, "fieldSelector=metadata.name%3D"); /* required by RBAC resourceNames */
+        kube_add_query(&query, spec->name);
+    }
+    watch->query = text_take(&query);
     watch->timer = loop_timer(spec->loop, on_timer, watch);
     start_request(watch);
     return watch;
@@ -288,4 +293,31 @@ struct kube_watch *kube_watch_free(struct kube_watch *watch)
 bool kube_watch_current(const struct kube_watch *watch)
 {
     return watch->open;
+}
+
+static void on_config_map(void *arg, enum kube_change change, const json_t *object)
+{
+    struct kube_config_map *map = arg;
+    if (change == KUBE_CHANGE_LIST_BEGIN || change == KUBE_CHANGE_PUT)
+        map->seen = change == KUBE_CHANGE_PUT;
+    map->listed |= change == KUBE_CHANGE_LIST_END;
+    if (change == KUBE_CHANGE_PUT)
+        map->fn(map->arg, object);
+    else if (change == KUBE_CHANGE_DELETED || (change == KUBE_CHANGE_LIST_END && !map->seen))
+        map->fn(map->arg, NULL);
+}
+
+void kube_config_map_watch(struct kube_config_map *map, struct loop *loop, struct kube *kube,
+                           const char *ns, const char *release, const char *what)
+{
+    auto_text struct text path = text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/configmaps", ns);
+    auto_text struct text name = text_newf(LIMIT_PATH, "%s-%s", release, what);
+    const struct kube_watch_spec spec = { .loop = loop,
+                                          .kube = kube,
+                                          .what = what,
+                                          .path = text_str(&path),
+                                          .name = text_str(&name),
+                                          .fn = on_config_map,
+                                          .arg = map };
+    map->watch = kube_watch_new(&spec);
 }

@@ -27,6 +27,7 @@ struct kube_watch_spec {
     const char *what;   /* for the log: "pods"; static */
     const char *path;   /* "/api/v1/namespaces/x/pods"; copied */
     const char *query;  /* encoded, "labelSelector=a%3Db"; "" or NULL: none; copied */
+    const char *name;   /* instead of `query`: watch only the object with this name; copied */
     int64_t silence_ms; /* how long the watch may be silent before a new list; 0 means 90 s */
     kube_watch_fn *fn;
     void *arg;
@@ -39,3 +40,17 @@ struct kube_watch *kube_watch_free(struct kube_watch *watch);
 /* Returns true if the list is complete and a watch is open or being reopened. The reported objects
  * are then current, unless the connection was lost unnoticed. */
 bool kube_watch_current(const struct kube_watch *watch);
+
+/* Watches the ConfigMap <release>-<what>. `fn` receives each new state of it, or NULL if it was
+ * deleted or is missing from a list. */
+typedef void kube_config_map_fn(void *arg, const json_t *object);
+struct kube_config_map {
+    kube_config_map_fn *fn;
+    void *arg;
+    struct kube_watch *watch; /* the owner frees it */
+    bool seen;                /* the ConfigMap has been seen since the current list began */
+    bool listed;              /* a list has completed, so its existence is known */
+};
+/* The caller has set `fn` and `arg`. `what` is static. */
+void kube_config_map_watch(struct kube_config_map *map, struct loop *loop, struct kube *kube,
+                           const char *ns, const char *release, const char *what);
