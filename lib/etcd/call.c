@@ -86,18 +86,11 @@ static void start_login(struct etcd *etcd)
     json_write_string(&body, etcd->password == NULL ? "" : etcd->password);
     text_add(&body, "}");
     struct call_spec spec = { .path = "/v3/auth/authenticate",
-                              .body = &body,
                               .read = true, /* safe to repeat: a second token is harmless */
                               .login = true,
                               .reply = on_login };
-    etcd->login = call_start(etcd, &spec, (struct etcd_options){ LOGIN_MS, ETCD_ANY });
-}
-
-/* Starts a login unless one is in progress. */
-static void ensure_login_started(struct etcd_call *call)
-{
-    if (call->etcd->login == NULL)
-        start_login(call->etcd);
+    etcd->login =
+        call_start(etcd, spec, (struct etcd_options){ LOGIN_MS, ETCD_ANY }, "%s", text_str(&body));
 }
 
 /* --- completion --- */
@@ -157,7 +150,7 @@ static int count_untried(const struct etcd_call *call)
 {
     int count = 0;
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)
-        if (call->etcd->endpoints[i].url != NULL && (call->tried & (1U << i)) == 0)
+        if (call->etcd->endpoints[i] != NULL && (call->tried & (1U << i)) == 0)
             count++;
     return count;
 }
@@ -200,7 +193,8 @@ static void call_advance(struct etcd_call *call)
 {
     if (!call->login && login_needed(call->etcd)) {
         set_state_and_timer(call, CALL_AWAITING_LOGIN, call->deadline);
-        ensure_login_started(call);
+        if (call->etcd->login == NULL)
+            start_login(call->etcd);
         return;
     }
     int endpoint = choose_endpoint(call);
@@ -339,7 +333,7 @@ static void send_to_endpoint(struct etcd_call *call, int endpoint)
      * connect timeout is shortened. */
     int64_t share = call->pinned != ETCD_ANY || untried < 2 ? left : left / untried;
     auto_text struct text url = text_new(2 * LIMIT_URL);
-    text_addf(&url, "%s%s", etcd->endpoints[endpoint].url, call->path);
+    text_addf(&url, "%s%s", etcd->endpoints[endpoint], call->path);
     auto_text struct text authorization = text_new(LIMIT_HTTP_HEADER);
     if (etcd->token != NULL && !call->login)
         text_addf(&authorization, "Authorization: %s", etcd->token);
@@ -389,22 +383,30 @@ static void on_timer(void *arg)
     }
 }
 
-struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec,
-                             struct etcd_options options)
+struct etcd_call *call_start(struct etcd *etcd, struct call_spec spec, struct etcd_options options,
+                             const char *format, ...)
 {
+    struct text body = text_new(LIMIT_HTTP_BODY);
+    va_list args;
+    va_start(args, format);
+    text_vaddf(&body, format, args);
+    va_end(args);
+
     struct etcd_call *call = mem_struct(struct etcd_call);
     call->etcd = etcd;
     call->next = etcd->first;
     if (call->next != NULL)
         call->next->prev = call;
     etcd->first = call;
-    call->path = spec->path;
-    call->body_len = spec->body->len;
-    call->body = text_take(spec->body);
-    call->read = spec->read;
-    call->stream = spec->stream;
-    call->login = spec->login;
-    call->reply = spec->reply;
+    call->path = spec.path;
+    call->body_len = body.len;
+    call->body = text_take(&body);
+    call->read = spec.read;
+    call->stream = spec.stream;
+    call->login = spec.login;
+    call->reply = spec.reply;
+    call->done = spec.done;
+    call->arg = spec.arg;
     call->pinned = options.endpoint;
     call->endpoint = ETCD_ANY;
     call->deadline = mono_add(clock_mono(), options.timeout_ms);

@@ -36,7 +36,7 @@ struct etcd *etcd_free(struct etcd *etcd)
     while (etcd->first != NULL)
         etcd_call_free(etcd->first);
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)
-        free(etcd->endpoints[i].url);
+        free(etcd->endpoints[i]);
     clear_credentials(etcd);
     free(etcd);
     return NULL;

@@ -1,6 +1,9 @@
 #include "etcd/codec.h"
+#include "base/clean.h"
+#include "base/mem.h"
 
 #include <errno.h>
+#include <openssl/evp.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,23 +19,10 @@ const char *etcd_failure_name(enum etcd_failure failure)
 
 /* --- base64 --- */
 
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 void codec_add_base64(struct text *to, const void *bytes, size_t len)
 {
-    const unsigned char *from = bytes;
-    for (size_t at = 0; at < len; at += 3) {
-        size_t left = len - at;
-        uint32_t three = (uint32_t)from[at] << 16;
-        if (left > 1)
-            three |= (uint32_t)from[at + 1] << 8;
-        if (left > 2)
-            three |= from[at + 2];
-        char four[4] = { alphabet[three >> 18], alphabet[(three >> 12) & 63],
-                         left > 1 ? alphabet[(three >> 6) & 63] : '=',
-                         left > 2 ? alphabet[three & 63] : '=' };
-        text_add_bytes(to, four, sizeof(four));
-    }
+    auto_free unsigned char *encoded = mem_new((len + 2) / 3 * 4 + 1);
+    text_add_bytes(to, encoded, (size_t)EVP_EncodeBlock(encoded, bytes, (int)len));
 }
 
 static int base64_digit_value(char c)

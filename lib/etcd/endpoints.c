@@ -23,7 +23,7 @@ static bool same_url(const char *stored_url, const char *url)
 int etcd_endpoint_find(const struct etcd *etcd, const char *url)
 {
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)
-        if (etcd->endpoints[i].url != NULL && same_url(etcd->endpoints[i].url, url))
+        if (etcd->endpoints[i] != NULL && same_url(etcd->endpoints[i], url))
             return i;
     return ETCD_ANY;
 }
@@ -39,8 +39,8 @@ static bool is_listed(const char *const *endpoints, const char *stored_url)
 static void add_endpoint(struct etcd *etcd, const char *url)
 {
     for (int i = 0; i < LIMIT_ENDPOINTS; i++) {
-        if (etcd->endpoints[i].url == NULL) {
-            etcd->endpoints[i].url = mem_strndup(url, trimmed_url_len(url));
+        if (etcd->endpoints[i] == NULL) {
+            etcd->endpoints[i] = mem_strndup(url, trimmed_url_len(url));
             return;
         }
     }
@@ -49,10 +49,10 @@ static void add_endpoint(struct etcd *etcd, const char *url)
 void etcd_set_endpoints(struct etcd *etcd, const char *const *endpoints)
 {
     for (int i = 0; i < LIMIT_ENDPOINTS; i++) {
-        char *url = etcd->endpoints[i].url;
+        char *url = etcd->endpoints[i];
         if (url != NULL && !is_listed(endpoints, url)) {
             free(url);
-            etcd->endpoints[i].url = NULL;
+            etcd->endpoints[i] = NULL;
         }
     }
     for (size_t i = 0; endpoints != NULL && endpoints[i] != NULL; i++)
@@ -65,7 +65,7 @@ void etcd_set_endpoints(struct etcd *etcd, const char *const *endpoints)
 const char *etcd_endpoint_url(const struct etcd *etcd, int endpoint)
 {
     bool in_range = endpoint >= 0 && endpoint < LIMIT_ENDPOINTS;
-    return in_range ? etcd->endpoints[endpoint].url : NULL;
+    return in_range ? etcd->endpoints[endpoint] : NULL;
 }
 
 int etcd_endpoint_current(const struct etcd *etcd)
@@ -77,7 +77,7 @@ int etcd_endpoint_after(const struct etcd *etcd, int endpoint)
 {
     for (int step = 1; step <= LIMIT_ENDPOINTS; step++) {
         int next = (endpoint + step) % LIMIT_ENDPOINTS;
-        if (next >= 0 && etcd->endpoints[next].url != NULL)
+        if (next >= 0 && etcd->endpoints[next] != NULL)
             return next;
     }
     return ETCD_ANY;

@@ -24,6 +24,18 @@ enum call_state {
     CALL_DONE,
 };
 
+/* The owner's callback. */
+union call_done {
+    etcd_range_fn *range;
+    etcd_write_fn *write;
+    etcd_txn_fn *txn;
+    etcd_lease_fn *lease;
+    etcd_members_fn *members;
+    etcd_status_fn *status;
+    etcd_alarms_fn *alarms;
+    etcd_plain_fn *plain;
+};
+
 struct etcd_call {
     struct etcd *etcd;
     struct etcd_call *next;
@@ -47,28 +59,15 @@ struct etcd_call {
     enum etcd_failure failure; /* failure of the last attempt */
     struct err error;
     reply_fn *reply;
-    union {
-        etcd_range_fn *range;
-        etcd_write_fn *write;
-        etcd_txn_fn *txn;
-        etcd_lease_fn *lease;
-        etcd_members_fn *members;
-        etcd_status_fn *status;
-        etcd_alarms_fn *alarms;
-        etcd_plain_fn *plain;
-    } done;
+    union call_done done;
     void *arg;
-};
-
-struct endpoint {
-    char *url; /* NULL: unused */
 };
 
 struct etcd {
     struct loop *loop;
     struct http *http;
     const struct http_tls *tls;
-    struct endpoint endpoints[LIMIT_ENDPOINTS];
+    char *endpoints[LIMIT_ENDPOINTS]; /* URLs; NULL: unused */
     bool managed;
     int current;
     char *user;
@@ -90,16 +89,17 @@ struct etcd {
 
 struct call_spec {
     const char *path;
-    struct text *body; /* call_start takes over its content */
     bool read;
     bool stream;
     bool login;
     reply_fn *reply;
+    union call_done done;
+    void *arg;
 };
 
-/* The caller sets done and arg before it returns to the loop. */
-struct etcd_call *call_start(struct etcd *etcd, const struct call_spec *spec,
-                             struct etcd_options options);
+/* Starts a request with the formatted body. */
+struct etcd_call *call_start(struct etcd *etcd, struct call_spec spec, struct etcd_options options,
+                             const char *format, ...) __attribute__((format(printf, 4, 5)));
 /* Returns the Accept header that every request carries. */
 const char *accept_header(const struct etcd *etcd);
 bool login_needed(const struct etcd *etcd);
@@ -149,7 +149,7 @@ enum err_code kv_decode(const json_t *object, char **at, struct etcd_kv *ret_kv,
 void add_range(struct text *to, const struct etcd_range *range);
 void add_put(struct text *to, const struct etcd_put *put);
 void add_delete(struct text *to, const struct etcd_delete *del);
-/* Writes the transaction's request body to `to`, and returns the content of `to`. */
-const char *txn_body(const struct etcd_txn *txn, struct text *to);
+/* Returns the transaction's request body, which the caller frees. */
+char *txn_body(const struct etcd_txn *txn);
 struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_options options,
                                 etcd_txn_fn *done, void *arg);

@@ -143,13 +143,9 @@ struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range,
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_range(&body, range);
-    struct call_spec spec = {
-        .path = "/v3/kv/range", .body = &body, .read = true, .reply = on_range
-    };
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.range = done;
-    call->arg = arg;
-    return call;
+    const struct call_spec spec = { "/v3/kv/range", .read = true, .reply = on_range,
+                                    .done.range = done, .arg = arg };
+    return call_start(etcd, spec, options, "%s", text_str(&body));
 }
 
 static void on_write(struct etcd_call *call, const struct etcd_outcome *outcome,
@@ -163,22 +159,14 @@ static void on_write(struct etcd_call *call, const struct etcd_outcome *outcome,
     call->done.write(call->arg, &result);
 }
 
-static struct etcd_call *start_write(struct etcd *etcd, const char *path, struct text *body,
-                                     struct etcd_options options, etcd_write_fn *done, void *arg)
-{
-    struct call_spec spec = { .path = path, .body = body, .reply = on_write };
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.write = done;
-    call->arg = arg;
-    return call;
-}
-
 struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put,
                            struct etcd_options options, etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_put(&body, put);
-    return start_write(etcd, "/v3/kv/put", &body, options, done, arg);
+    const struct call_spec spec = { "/v3/kv/put", .reply = on_write, .done.write = done,
+                                    .arg = arg };
+    return call_start(etcd, spec, options, "%s", text_str(&body));
 }
 
 struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
@@ -186,5 +174,7 @@ struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_delete(&body, del);
-    return start_write(etcd, "/v3/kv/deleterange", &body, options, done, arg);
+    const struct call_spec spec = { "/v3/kv/deleterange", .reply = on_write, .done.write = done,
+                                    .arg = arg };
+    return call_start(etcd, spec, options, "%s", text_str(&body));
 }

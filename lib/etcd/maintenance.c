@@ -55,15 +55,9 @@ static void on_status(struct etcd_call *call, const struct etcd_outcome *outcome
 struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_options options, etcd_status_fn *done,
                               void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_add(&body, "{}");
-    struct call_spec spec = {
-        .path = "/v3/maintenance/status", .body = &body, .read = true, .reply = on_status
-    };
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.status = done;
-    call->arg = arg;
-    return call;
+    const struct call_spec spec = { "/v3/maintenance/status", .read = true, .reply = on_status,
+                                    .done.status = done, .arg = arg };
+    return call_start(etcd, spec, options, "{}");
 }
 
 /* --- alarms --- */
@@ -104,34 +98,22 @@ static void on_alarms(struct etcd_call *call, const struct etcd_outcome *outcome
     call->done.alarms(call->arg, &result);
 }
 
-static struct etcd_call *start_alarm_request(struct etcd *etcd, struct text *body,
-                                             struct etcd_options options, etcd_alarms_fn *done,
-                                             void *arg)
-{
-    struct call_spec spec = {
-        .path = "/v3/maintenance/alarm", .body = body, .read = true, .reply = on_alarms
-    };
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.alarms = done;
-    call->arg = arg;
-    return call;
-}
-
 struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_options options,
                                   etcd_alarms_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_add(&body, "{\"action\":\"GET\"}");
-    return start_alarm_request(etcd, &body, options, done, arg);
+    const struct call_spec spec = { "/v3/maintenance/alarm", .read = true, .reply = on_alarms,
+                                    .done.alarms = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"action\":\"GET\"}");
 }
 
 struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
                                     struct etcd_options options, etcd_alarms_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"action\":\"DEACTIVATE\",\"memberID\":\"%llu\",\"alarm\":\"%s\"}",
-              (unsigned long long)alarm.member_id, alarm_names[alarm.kind]);
-    return start_alarm_request(etcd, &body, options, done, arg);
+    const struct call_spec spec = { "/v3/maintenance/alarm", .read = true, .reply = on_alarms,
+                                    .done.alarms = done, .arg = arg };
+    return call_start(etcd, spec, options,
+                      "{\"action\":\"DEACTIVATE\",\"memberID\":\"%llu\",\"alarm\":\"%s\"}",
+                      (unsigned long long)alarm.member_id, alarm_names[alarm.kind]);
 }
 
 /* --- requests that return no data --- */
@@ -143,40 +125,27 @@ static void on_empty_reply(struct etcd_call *call, const struct etcd_outcome *ou
     call->done.plain(call->arg, outcome);
 }
 
-static struct etcd_call *start_request_without_result(struct etcd *etcd, const char *path,
-                                                      struct text *body,
-                                                      struct etcd_options options,
-                                                      etcd_plain_fn *done, void *arg)
-{
-    struct call_spec spec = { .path = path, .body = body, .reply = on_empty_reply };
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.plain = done;
-    call->arg = arg;
-    return call;
-}
-
 struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_options options,
                                   etcd_plain_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_add(&body, "{}");
-    return start_request_without_result(etcd, "/v3/maintenance/defragment", &body, options, done,
-                                        arg);
+    const struct call_spec spec = { "/v3/maintenance/defragment", .reply = on_empty_reply,
+                                    .done.plain = done, .arg = arg };
+    return call_start(etcd, spec, options, "{}");
 }
 
 struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id,
                                    struct etcd_options options, etcd_plain_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"targetID\":\"%llu\"}", (unsigned long long)target_id);
-    return start_request_without_result(etcd, "/v3/maintenance/transfer-leadership", &body, options,
-                                        done, arg);
+    const struct call_spec spec = { "/v3/maintenance/transfer-leadership", .reply = on_empty_reply,
+                                    .done.plain = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"targetID\":\"%llu\"}",
+                      (unsigned long long)target_id);
 }
 
 struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_options options,
                                etcd_plain_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"revision\":\"%lld\"}", (long long)revision);
-    return start_request_without_result(etcd, "/v3/kv/compaction", &body, options, done, arg);
+    const struct call_spec spec = { "/v3/kv/compaction", .reply = on_empty_reply,
+                                    .done.plain = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"revision\":\"%lld\"}", (long long)revision);
 }

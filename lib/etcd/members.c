@@ -61,62 +61,49 @@ static void on_members(struct etcd_call *call, const struct etcd_outcome *outcom
 
 /* --- requests --- */
 
-static struct etcd_call *start_member_request(struct etcd *etcd, struct call_spec spec,
-                                              struct etcd_options options, etcd_members_fn *done,
-                                              void *arg)
-{
-    spec.reply = on_members;
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.members = done;
-    call->arg = arg;
-    return call;
-}
-
 struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable,
                                    struct etcd_options options, etcd_members_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"linearizable\":%s}", linearizable ? "true" : "false");
-    struct call_spec spec = { .path = "/v3/cluster/member/list", .body = &body, .read = true };
-    return start_member_request(etcd, spec, options, done, arg);
+    const struct call_spec spec = { "/v3/cluster/member/list", .read = true, .reply = on_members,
+                                    .done.members = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"linearizable\":%s}",
+                      linearizable ? "true" : "false");
 }
 
 struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url,
                                   struct etcd_options options, etcd_members_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_add(&body, "{\"isLearner\":true,\"peerURLs\":[");
-    json_write_string(&body, peer_url);
-    text_add(&body, "]}");
-    struct call_spec spec = { .path = "/v3/cluster/member/add", .body = &body };
-    return start_member_request(etcd, spec, options, done, arg);
+    auto_text struct text url = text_new(LIMIT_HTTP_BODY);
+    json_write_string(&url, peer_url);
+    const struct call_spec spec = { "/v3/cluster/member/add", .reply = on_members,
+                                    .done.members = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"isLearner\":true,\"peerURLs\":[%s]}",
+                      text_str(&url));
 }
 
 struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                      etcd_members_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"ID\":\"%llu\"}", (unsigned long long)id);
-    struct call_spec spec = { .path = "/v3/cluster/member/remove", .body = &body };
-    return start_member_request(etcd, spec, options, done, arg);
+    const struct call_spec spec = { "/v3/cluster/member/remove", .reply = on_members,
+                                    .done.members = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"ID\":\"%llu\"}", (unsigned long long)id);
 }
 
 struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                       etcd_members_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"ID\":\"%llu\"}", (unsigned long long)id);
-    struct call_spec spec = { .path = "/v3/cluster/member/promote", .body = &body };
-    return start_member_request(etcd, spec, options, done, arg);
+    const struct call_spec spec = { "/v3/cluster/member/promote", .reply = on_members,
+                                    .done.members = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"ID\":\"%llu\"}", (unsigned long long)id);
 }
 
 struct etcd_call *etcd_member_update(struct etcd *etcd, struct etcd_member_change change,
                                      struct etcd_options options, etcd_members_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_addf(&body, "{\"ID\":\"%llu\",\"peerURLs\":[", (unsigned long long)change.id);
-    json_write_string(&body, change.peer_url);
-    text_add(&body, "]}");
-    struct call_spec spec = { .path = "/v3/cluster/member/update", .body = &body };
-    return start_member_request(etcd, spec, options, done, arg);
+    auto_text struct text url = text_new(LIMIT_HTTP_BODY);
+    json_write_string(&url, change.peer_url);
+    const struct call_spec spec = { "/v3/cluster/member/update", .reply = on_members,
+                                    .done.members = done, .arg = arg };
+    return call_start(etcd, spec, options, "{\"ID\":\"%llu\",\"peerURLs\":[%s]}",
+                      (unsigned long long)change.id, text_str(&url));
 }

@@ -147,10 +147,7 @@ struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_ren
     renewal->lease = spec->lease;
     renewal->endpoint = spec->endpoint;
     renewal->deadline = mono_add(clock_mono(), spec->timeout_ms);
-    if (spec->txn != NULL) {
-        auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-        renewal->txn_body = mem_strdup(txn_body(spec->txn, &body));
-    }
+    renewal->txn_body = spec->txn != NULL ? txn_body(spec->txn) : NULL;
     renewal->sequence = lease_sequence_begin(spec->known_member_id, spec->known_term);
     send_next_request(renewal);
     return renewal;

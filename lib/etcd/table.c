@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/list.h"
 #include "base/mem.h"
 #include "base/text.h"
 
@@ -80,10 +81,7 @@ static struct etcd_entry *insert_entry(struct etcd_table *table, const char *nam
 {
     if (etcd_table_full(table))
         return NULL;
-    if (table->n == table->capacity) {
-        table->capacity = table->capacity == 0 ? 32 : table->capacity * 2;
-        table->entries = mem_grow(table->entries, table->capacity * sizeof(*table->entries));
-    }
+    list_reserve(table->entries, table->capacity, table->n + 1);
     size_t at = lower_bound(table, name);
     memmove(&table->entries[at + 1], &table->entries[at],
             (table->n - at) * sizeof(*table->entries));

@@ -98,16 +98,13 @@ void etcd_txn_range(struct etcd_txn *txn, enum etcd_branch branch, const struct 
     text_add(to, "}");
 }
 
-const char *txn_body(const struct etcd_txn *txn, struct text *to)
+char *txn_body(const struct etcd_txn *txn)
 {
-    text_add(to, "{\"compare\":[");
-    text_add(to, text_str(&txn->compares));
-    text_add(to, "],\"success\":[");
-    text_add(to, text_str(&txn->branches[ETCD_THEN]));
-    text_add(to, "],\"failure\":[");
-    text_add(to, text_str(&txn->branches[ETCD_ELSE]));
-    text_add(to, "]}");
-    return text_str(to);
+    struct text body =
+        text_newf(LIMIT_HTTP_BODY, "{\"compare\":[%s],\"success\":[%s],\"failure\":[%s]}",
+                  text_str(&txn->compares), text_str(&txn->branches[ETCD_THEN]),
+                  text_str(&txn->branches[ETCD_ELSE]));
+    return text_take(&body);
 }
 
 /* --- sending --- */
@@ -176,18 +173,13 @@ static void on_txn(struct etcd_call *call, const struct etcd_outcome *outcome, c
 struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn,
                                 struct etcd_options options, etcd_txn_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    return txn_send_body(etcd, txn_body(txn, &body), options, done, arg);
+    auto_free char *body = txn_body(txn);
+    return txn_send_body(etcd, body, options, done, arg);
 }
 
 struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_options options,
                                 etcd_txn_fn *done, void *arg)
 {
-    auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    text_add(&body, json);
-    struct call_spec spec = { .path = "/v3/kv/txn", .body = &body, .reply = on_txn };
-    struct etcd_call *call = call_start(etcd, &spec, options);
-    call->done.txn = done;
-    call->arg = arg;
-    return call;
+    const struct call_spec spec = { "/v3/kv/txn", .reply = on_txn, .done.txn = done, .arg = arg };
+    return call_start(etcd, spec, options, "%s", json);
 }
