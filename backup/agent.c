@@ -49,7 +49,7 @@ static void apply_role_change(struct agent *agent)
 static enum err_code refresh_catalog(struct agent *agent, struct err *err)
 {
     enum err_code code = agent_read_repository(agent, err);
-    const char *before = agent_text(agent->status, "repository_error");
+    const char *before = json_text_at_path(agent->status, "repository_error");
     if (code == ERR_CANCELLED)
         return code;
     set_number(agent->status, "read", agent_now_s());
@@ -100,7 +100,7 @@ static struct due update_next_backup(struct agent *agent)
     struct due_input input = {
         .now_s = agent_now_s(),
         .continuous = json_at_path(agent->status, "catalog.recoverable_from") != NULL,
-        .interrupted = backup_type_parse(agent_text(agent->status, "interrupted")),
+        .interrupted = backup_type_parse(json_text_at_path(agent->status, "interrupted")),
     };
     json_t *newest = json_at_path(agent->status, "catalog.newest");
     for (enum backup_type type = BACKUP_INCR; type < BACKUP_TYPES; type++)
@@ -170,7 +170,7 @@ static json_t *find_backup(const struct agent *agent, enum backup_type type, int
  * backup. */
 static enum err_code serve_request(struct agent *agent, json_t *request, struct err *err)
 {
-    enum backup_type type = backup_type_parse(agent_text(request, "type"));
+    enum backup_type type = backup_type_parse(json_text_at_path(request, "type"));
     int64_t since_s = json_int_at_path(request, "since");
     enum err_code code = refresh_catalog(agent, err);
     if (code == ERR_OK && find_backup(agent, type, since_s) == NULL) {
@@ -179,10 +179,11 @@ static enum err_code serve_request(struct agent *agent, json_t *request, struct 
     }
     if (code == ERR_CANCELLED)
         return code;
-    json_t *answer = json_pack("{s:s}", "id", agent_text(request, "id"));
+    json_t *answer = json_pack("{s:s}", "id", json_text_at_path(request, "id"));
     if (code == ERR_OK)
-        json_object_set_new(answer, "label",
-                            json_string(agent_text(find_backup(agent, type, since_s), "label")));
+        json_object_set_new(
+            answer, "label",
+            json_string(json_text_at_path(find_backup(agent, type, since_s), "label")));
     else
         json_object_set_new(answer, "error", json_string(err->text));
     json_object_set_new(agent->status, "request", answer);

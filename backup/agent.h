@@ -24,8 +24,6 @@ void agent_done(struct agent *agent);
 
 /* agent_files.c */
 int64_t agent_now_s(void);
-/* Returns the string at a dotted path, or "" if it is absent. */
-const char *agent_text(json_t *object, const char *path);
 /* Reads a JSON file in the state directory. New reference; NULL if it cannot be read. */
 json_t *agent_read(const struct agent *agent, const char *name);
 /* Writes the status if it has changed, or to show that the program is alive. */

@@ -16,12 +16,6 @@ int64_t agent_now_s(void)
     return clock_wall().ms / 1000;
 }
 
-const char *agent_text(json_t *object, const char *path)
-{
-    const char *text = json_string_value(json_at_path(object, path));
-    return text != NULL ? text : "";
-}
-
 json_t *agent_read(const struct agent *agent, const char *name)
 {
     char path[2 * LIMIT_PATH];
@@ -37,8 +31,7 @@ json_t *agent_read(const struct agent *agent, const char *name)
 /* No fsync: everything in the status can be read from the repository again. */
 static enum err_code write_status(const struct agent *agent, struct err *err)
 {
-    auto_text struct text text = text_new(BACKUP_STATUS_MAX);
-    json_write(&text, agent->status);
+    auto_text struct text text = json_to_text(agent->status, BACKUP_STATUS_MAX);
     return file_publish(agent->config->backup.state_dir, BACKUP_STATUS_FILE, &text, err);
 }
 

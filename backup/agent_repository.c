@@ -78,12 +78,13 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
     const struct config_login *login = &agent->config->postgresql.superuser;
     char path[2 * LIMIT_PATH], port[LIMIT_NAME], user[2 * LIMIT_NAME];
     (void)snprintf(path, sizeof(path), "--pg1-path=%s",
-                   agent_text(agent->instructions, "data_dir"));
+                   json_text_at_path(agent->instructions, "data_dir"));
     (void)snprintf(port, sizeof(port), "--pg1-port=%d",
                    (int)json_int_at_path(agent->instructions, "port"));
-    (void)snprintf(user, sizeof(user), "--pg1-user=%s", agent_text(agent->instructions, "user"));
-    set_variable("PGHOST", agent_text(agent->instructions, "host"));
-    set_variable("PGPASSFILE", agent_text(agent->instructions, "pgpass"));
+    (void)snprintf(user, sizeof(user), "--pg1-user=%s",
+                   json_text_at_path(agent->instructions, "user"));
+    set_variable("PGHOST", json_text_at_path(agent->instructions, "host"));
+    set_variable("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
     set_variable("PGSSLCERT", login->sslcert);
     set_variable("PGSSLKEY", login->sslkey);
     const char *const args[] = { command, option, path, port, user, extra_option, NULL };
@@ -95,11 +96,6 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
                                                      .proceed = may_continue,
                                                      .arg = agent },
                           err);
-}
-
-static void on_waited(void *arg)
-{
-    loop_stop(arg);
 }
 
 /* pgBackRest can notice a lost server before the sidecar has reported it. After an error, wait
@@ -118,10 +114,8 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
                                        verification != NULL ? text_str(&annotation) : NULL, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
-    auto_source struct source *timer = loop_timer(agent->loop, on_waited, agent->loop);
-    source_arm_in(timer, ROLE_CHANGE_WAIT_MS);
     if (may_continue(agent))
-        loop_run(agent->loop);
+        loop_run_for(agent->loop, ROLE_CHANGE_WAIT_MS);
     return may_continue(agent) ? code : ERR_CANCELLED;
 }
 
@@ -132,10 +126,10 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
     enum err_code code = query_json(agent, args, &info, err);
     if (code != ERR_OK)
         return code;
-    return output_catalog(info,
-                          strtoull(agent_text(agent->instructions, "role.system_id"), NULL, 10),
-                          (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
-                          json_at_path(agent->instructions, "history"), ret_catalog, err);
+    return output_catalog(
+        info, strtoull(json_text_at_path(agent->instructions, "role.system_id"), NULL, 10),
+        (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
+        json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
 /* A backup that a former primary did not finish has a directory, but is not in the catalog. */
@@ -145,7 +139,8 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     (void)snprintf(path, sizeof(path), "backup/%s", agent->config->backup.stanza);
     const char *const args[] = { "repo-ls", "--output=json", IO_TIMEOUT, path, NULL };
     const json_t *backups = json_at_path(catalog, "backups");
-    const char *newest = agent_text(json_array_get(backups, json_array_size(backups) - 1), "label");
+    const char *newest =
+        json_text_at_path(json_array_get(backups, json_array_size(backups) - 1), "label");
     enum backup_type found = BACKUP_NONE;
     auto_json json_t *listing = NULL;
     enum err_code code = query_json(agent, args, &listing, err);
@@ -189,7 +184,7 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     char directory[4 * LIMIT_NAME], file[5 * LIMIT_NAME];
     uint32_t own = (uint32_t)json_int_at_path(agent->instructions, "role.timeline");
     (void)snprintf(directory, sizeof(directory), "archive/%s/%s", agent->config->backup.stanza,
-                   agent_text(catalog, "archive_id"));
+                   json_text_at_path(catalog, "archive_id"));
     (void)snprintf(file, sizeof(file), "%s/%08X.history", directory, own);
     const char *const list[] = { "repo-ls", "--output=json", IO_TIMEOUT, directory, NULL };
     const char *const get[] = { "repo-get", IO_TIMEOUT, file, NULL };
@@ -237,7 +232,7 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     /* The configuration has returned to an earlier repository, which lacks the WAL written since
      * then. Make a new backup due. */
     if (primary && last_stop(catalog) < last_stop(json_at_path(agent->status, "catalog")) &&
-        backup_type_parse(agent_text(agent->status, "interrupted")) == BACKUP_NONE)
+        backup_type_parse(json_text_at_path(agent->status, "interrupted")) == BACKUP_NONE)
         json_object_set_new(agent->status, "interrupted", json_string("incr"));
     json_object_set_new(catalog, "time", json_integer(agent_now_s()));
     json_object_set(agent->status, "catalog", catalog);

@@ -31,11 +31,6 @@ static void on_signal(void *arg, int signum)
     loop_stop(agent->loop);
 }
 
-static void on_timer(void *arg)
-{
-    loop_stop(arg);
-}
-
 /* Watches for new instructions from the sidecar. Without inotify (fd -1), they are found after
  * PAUSE_MS. */
 struct watch {
@@ -59,11 +54,9 @@ static void on_renamed(void *arg, int events)
 
 static void wait_for_instructions(struct watch *watch)
 {
-    auto_source struct source *timer = loop_timer(watch->loop, on_timer, watch->loop);
     auto_source struct source *renamed =
         watch->fd >= 0 ? loop_fd(watch->loop, watch->fd, LOOP_READ, on_renamed, watch) : NULL;
-    source_arm_in(timer, PAUSE_MS);
-    loop_run(watch->loop);
+    loop_run_for(watch->loop, PAUSE_MS);
 }
 
 /* The configuration file is read for each pass, so a change needs no signal. */

@@ -65,20 +65,10 @@ enum err_code output_error(const char *output, struct err *err)
     return ERR_REFUSED;
 }
 
-static const json_t *get_nested(const json_t *object, const char *outer, const char *inner)
-{
-    return json_object_get(json_object_get(object, outer), inner);
-}
-
-static const char *text_of(const json_t *value)
-{
-    return json_is_string(value) ? json_string_value(value) : "";
-}
-
-static json_t *truncated_string(const json_t *value, size_t max)
+static json_t *truncated_string(const char *value, size_t max)
 {
     char text[ERR_TEXT_MAX];
-    (void)text_copy(text, max, text_of(value));
+    (void)text_copy(text, max, value);
     text_make_printable(text);
     return json_string(text);
 }
@@ -87,13 +77,13 @@ static json_t *catalog_entry(const json_t *backup)
 {
     const json_t *info = json_object_get(backup, "info");
     return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o}", "label",
-                     truncated_string(json_object_get(backup, "label"), LIMIT_NAME), "type",
-                     backup_type_name(backup_type_parse(text_of(json_object_get(backup, "type")))),
-                     "start", json_integer_value(get_nested(backup, "timestamp", "start")), "stop",
-                     json_integer_value(get_nested(backup, "timestamp", "stop")), "size",
+                     truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "type",
+                     backup_type_name(backup_type_parse(json_string_or_empty(backup, "type"))),
+                     "start", json_integer_value(json_at_path(backup, "timestamp.start")), "stop",
+                     json_integer_value(json_at_path(backup, "timestamp.stop")), "size",
                      json_integer_value(json_object_get(info, "size")), "repository_size",
-                     json_integer_value(get_nested(info, "repository", "delta")), "lsn",
-                     truncated_string(get_nested(backup, "lsn", "stop"), LSN_TEXT_MAX));
+                     json_integer_value(json_at_path(info, "repository.delta")), "lsn",
+                     truncated_string(json_text_at_path(backup, "lsn.stop"), LSN_TEXT_MAX));
 }
 
 /* After a failover to a standby that lagged, a backup can end past the point where the cluster left
@@ -102,7 +92,7 @@ static bool is_abandoned(const json_t *backup, lsn_t stop, json_t *history)
 {
     char timeline[sizeof("00000001")];
     const char *oldest = json_object_iter_key(json_object_iter(history));
-    (void)text_copy(timeline, sizeof(timeline), text_of(get_nested(backup, "archive", "stop")));
+    (void)text_copy(timeline, sizeof(timeline), json_text_at_path(backup, "archive.stop"));
     if (oldest == NULL || strcmp(timeline, oldest) < 0)
         return false;
     return stop > (lsn_t)json_integer_value(json_object_get(history, timeline));
@@ -114,23 +104,24 @@ static bool starts_recovery_window(const json_t *backup, const json_t *archive,
                                    lsn_t archived_since, json_t *history)
 {
     lsn_t stop;
-    const char *oldest = text_of(json_object_get(archive, "min"));
-    return lsn_parse(text_of(get_nested(backup, "lsn", "stop")), &stop) && stop >= archived_since &&
+    const char *oldest = json_string_or_empty(archive, "min");
+    return lsn_parse(json_text_at_path(backup, "lsn.stop"), &stop) && stop >= archived_since &&
            !is_abandoned(backup, stop, history) && oldest[0] != '\0' &&
-           strcmp(oldest, text_of(get_nested(backup, "archive", "start"))) <= 0;
+           strcmp(oldest, json_text_at_path(backup, "archive.start")) <= 0;
 }
 
 /* Keeps the newest verification result. Backups are listed oldest first, and a later one may carry
  * a copy of an earlier result. */
 static void record_verification(json_t *catalog, const json_t *backup)
 {
-    const char *text = text_of(get_nested(backup, "annotation", BACKUP_VERIFY_ANNOTATION));
+    const char *text =
+        json_string_or_empty(json_object_get(backup, "annotation"), BACKUP_VERIFY_ANNOTATION);
     auto_json json_t *stored = json_loads(text, 0, NULL);
     auto_json json_t *result = output_verification(stored);
     if (strcmp(text, "off") == 0)
         json_object_del(catalog, "verification");
     else if (result != NULL && json_integer_value(json_object_get(result, "time")) >=
-                                   json_integer_value(get_nested(catalog, "verification", "time")))
+                                   json_integer_value(json_at_path(catalog, "verification.time")))
         json_object_set(catalog, "verification", result);
 }
 
@@ -143,14 +134,14 @@ static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t
     json_int_t count = 0;
     size_t i;
     json_array_foreach (json_object_get(stanza, "archive"), i, item)
-        if (archive == NULL && json_equal(get_nested(item, "database", "id"), id))
+        if (archive == NULL && json_equal(json_at_path(item, "database.id"), id))
             archive = item;
     json_array_foreach (json_object_get(stanza, "backup"), i, item) {
-        if (!json_equal(get_nested(item, "database", "id"), id))
+        if (!json_equal(json_at_path(item, "database.id"), id))
             continue; /* from before a major upgrade */
         record_verification(catalog, item);
         json_t *entry = catalog_entry(item);
-        json_object_set(newest, text_of(json_object_get(entry, "type")), entry);
+        json_object_set(newest, json_string_or_empty(entry, "type"), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
             starts_recovery_window(item, archive, archived_since, history))
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
@@ -159,7 +150,7 @@ static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t
             json_array_remove(list, 0);
     }
     json_object_set_new(catalog, "archive_id",
-                        truncated_string(json_object_get(archive, "id"), LIMIT_NAME));
+                        truncated_string(json_string_or_empty(archive, "id"), LIMIT_NAME));
     json_object_set_new(catalog, "count", json_integer(count));
     return catalog;
 }
@@ -172,12 +163,12 @@ enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archi
     if (stanza == NULL)
         return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
     json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
-        json_int_t code = json_integer_value(get_nested(repo, "status", "code"));
+        json_int_t code = json_integer_value(json_at_path(repo, "status.code"));
         if (code == INFO_NO_STANZA || code == INFO_NO_STANZA_DATA)
             return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
         if (code != INFO_OK && code != INFO_NO_BACKUP &&
             json_array_size(json_object_get(stanza, "db")) == 0)
-            return output_error(text_of(get_nested(repo, "status", "message")), err);
+            return output_error(json_text_at_path(repo, "status.message"), err);
     }
     const json_t *databases = json_object_get(stanza, "db");
     const json_t *database = json_array_get(databases, json_array_size(databases) - 1);
@@ -223,6 +214,7 @@ json_t *output_verification(const json_t *result)
     return json_pack("{s:b,s:I,s:I,s:o,s:o}", "ok", json_is_true(ok), "time",
                      json_integer_value(json_object_get(result, "time")), "duration_seconds",
                      (json_int_t)json_number_value(json_object_get(result, "duration_seconds")),
-                     "backup", truncated_string(json_object_get(result, "backup"), LIMIT_NAME),
-                     "message", truncated_string(json_object_get(result, "message"), ERR_TEXT_MAX));
+                     "backup", truncated_string(json_string_or_empty(result, "backup"), LIMIT_NAME),
+                     "message",
+                     truncated_string(json_string_or_empty(result, "message"), ERR_TEXT_MAX));
 }

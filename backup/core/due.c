@@ -2,7 +2,8 @@
 
 enum { RETRY_FIRST_S = 10, RETRY_MAX_S = 1800, STAMP_LEN = sizeof("20300105-030000") - 1 };
 
-int64_t due_last_start(const struct due_input *input, enum backup_type type)
+/* The start time of the newest backup of this type or a more complete one; 0: none. */
+static int64_t due_last_start(const struct due_input *input, enum backup_type type)
 {
     int64_t last = 0;
     for (; type < BACKUP_TYPES; type++)

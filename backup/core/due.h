@@ -21,8 +21,6 @@ struct due {
 };
 
 struct due due_next(const struct due_input *input);
-/* The start time of the newest backup of this type or a more complete one; 0: none. */
-int64_t due_last_start(const struct due_input *input, enum backup_type type);
 /* How long to wait after this many consecutive failures. */
 int64_t due_retry_s(int64_t failures);
 /* If the repository directory `name` is a backup that began after the one labelled `newest`,

@@ -83,18 +83,12 @@ enum err_code confirmed_from_json(const char *bytes, size_t len, struct timeline
 
 void confirmed_write(struct text *to, const struct timeline *timeline, lsn_t lsn)
 {
-    auto_json json_t *object = json_object();
     json_t *history = json_array();
-    for (uint32_t i = 0; i < timeline->n; i++) {
-        const struct timeline_entry *entry = &timeline->entries[i];
-        json_t *pair = json_array();
-        json_array_append_new(pair, json_integer(entry->tli));
-        json_array_append_new(pair, json_integer((json_int_t)entry->switch_at));
-        json_array_append_new(history, pair);
-    }
-    json_object_set_new(object, "timeline", json_integer(timeline->tli));
-    json_object_set_new(object, "history", history);
-    json_object_set_new(object, "lsn", json_integer((json_int_t)lsn));
+    for (uint32_t i = 0; i < timeline->n; i++)
+        json_array_append_new(history, json_pack("[I,I]", (json_int_t)timeline->entries[i].tli,
+                                                 (json_int_t)timeline->entries[i].switch_at));
+    auto_json json_t *object = json_pack("{s:I,s:o,s:I}", "timeline", (json_int_t)timeline->tli,
+                                         "history", history, "lsn", (json_int_t)lsn);
     json_write(to, object);
 }
 

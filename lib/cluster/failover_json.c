@@ -80,19 +80,14 @@ enum err_code failover_from_json(const char *bytes, size_t len, int64_t mod_revi
     return ERR_OK;
 }
 
-static void put_text(json_t *object, const char *key, const char *text)
-{
-    if (text[0] != '\0')
-        json_object_set_new(object, key, json_string(text));
-}
-
 void failover_write(struct text *to, const struct failover *failover)
 {
     auto_json json_t *object = json_object();
     if (failover->exists) {
-        put_text(object, "leader", failover->leader);
-        put_text(object, "member", failover->candidate);
-        put_text(object, "scheduled_at", failover->scheduled ? failover->scheduled_text : "");
+        json_set_nonempty(object, "leader", failover->leader);
+        json_set_nonempty(object, "member", failover->candidate);
+        json_set_nonempty(object, "scheduled_at",
+                          failover->scheduled ? failover->scheduled_text : "");
     }
     json_write(to, object);
 }

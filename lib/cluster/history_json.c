@@ -1,3 +1,4 @@
+#include <stdio.h>
 #include <string.h>
 
 #include "base/clean.h"
@@ -26,18 +27,13 @@ static struct history_entry *append_entry(struct history *history)
 static void copy_reason(const char *line, char ret_reason[LIMIT_REASON])
 {
     static const char blanks[] = " \t\r";
-    char reason[LIMIT_REASON];
     for (int field = 0; field < 2; field++) {
         line += strspn(line, blanks);
         line += strcspn(line, " \t\r\n");
     }
     line += strspn(line, blanks);
     size_t len = strcspn(line, "\r\n");
-    if (len >= sizeof(reason))
-        len = sizeof(reason) - 1;
-    memcpy(reason, line, len);
-    reason[len] = '\0';
-    text_copy(ret_reason, LIMIT_REASON, reason);
+    (void)snprintf(ret_reason, LIMIT_REASON, "%.*s", (int)len, line);
 }
 
 static bool is_entry_line(const char *line)

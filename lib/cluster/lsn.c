@@ -2,32 +2,18 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 
 /* Parses one to eight hex digits. Returns the rest of the text, or NULL if there are none or
  * more. */
 static const char *parse_lsn_half(const char *text, uint32_t *ret_value)
 {
-    uint32_t value = 0;
-    size_t digits = 0;
-
-    for (;; text++, digits++) {
-        unsigned digit;
-        if (*text >= '0' && *text <= '9')
-            digit = (unsigned)(*text - '0');
-        else if (*text >= 'A' && *text <= 'F')
-            digit = (unsigned)(*text - 'A') + 10;
-        else if (*text >= 'a' && *text <= 'f')
-            digit = (unsigned)(*text - 'a') + 10;
-        else
-            break;
-        if (digits == 8)
-            return NULL;
-        value = value << 4 | digit;
-    }
-    if (digits == 0)
+    size_t digits = strspn(text, "0123456789ABCDEFabcdef");
+    if (digits == 0 || digits > 8)
         return NULL;
-    *ret_value = value;
-    return text;
+    *ret_value = (uint32_t)strtoul(text, NULL, 16);
+    return text + digits;
 }
 
 bool lsn_parse(const char *text, lsn_t *ret_lsn)

@@ -151,12 +151,6 @@ enum err_code member_from_json(const char *name, const char *bytes, size_t len,
     return code;
 }
 
-static void put_text(json_t *object, const char *key, const char *text)
-{
-    if (text[0] != '\0')
-        json_object_set_new(object, key, json_string(text));
-}
-
 static void put_lsn(json_t *object, const char *key, lsn_t lsn)
 {
     if (lsn != LSN_NONE)
@@ -175,11 +169,11 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     json_t *object = json_object();
     json_t *tags = tags_to_json(&member->tags);
 
-    put_text(object, "conn_url", member->conn_url);
-    put_text(object, "api_url", member->api_url);
-    put_text(object, "state", member_state_name(member->state));
-    put_text(object, "role", member_role_name(member->role));
-    put_text(object, "version", member->version);
+    json_set_nonempty(object, "conn_url", member->conn_url);
+    json_set_nonempty(object, "api_url", member->api_url);
+    json_set_nonempty(object, "state", member_state_name(member->state));
+    json_set_nonempty(object, "role", member_role_name(member->role));
+    json_set_nonempty(object, "version", member->version);
     if (member->checkpoint_pending)
         json_object_set_new(object, "checkpoint_after_promote", json_false());
     if (tags != NULL)
@@ -188,7 +182,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_lsn(object, "xlog_location", member->xlog_location);
     put_lsn(object, "replay_lsn", member->replay_lsn);
     put_lsn(object, "receive_lsn", member->receive_lsn);
-    put_text(object, "replication_state", member->streaming ? streaming : "");
+    json_set_nonempty(object, "replication_state", member->streaming ? streaming : "");
     if (member->timeline != 0)
         json_object_set_new(object, "timeline", json_integer(member->timeline));
     put_flag(object, "pause", member->pause);

@@ -20,16 +20,14 @@ void tls_report_to_json(const struct tls_report *report, json_t *key)
 
 struct tls_report tls_report_from_json(const char *value)
 {
-    json_t *key = NULL;
-    (void)json_parse(value, strlen(value), "member", &key, NULL);
+    auto_json json_t *key = json_parse_or_null(value, strlen(value));
     const json_t *tls = json_object_get(key, "tls");
-    struct tls_report report = { .rest = json_equal(json_object_get(tls, "rest"), json_true()) != 0,
+    struct tls_report report = { .rest = json_true_at(tls, "rest"),
                                  .https = text_starts_with(json_string_or_empty(key, "api_url"),
                                                            "https:") };
     for (enum tls_stage stage = TLS_STAGE_NONE; stage <= TLS_STAGE_ON; stage++)
         if (strcmp(json_string_or_empty(tls, "stage"), stage_names[stage]) == 0)
             report.stage = stage;
     (void)text_copy(report.ca, sizeof(report.ca), json_string_or_empty(tls, "ca"));
-    json_decref(key);
     return report;
 }

@@ -96,7 +96,9 @@ enum err_code config_read_files(const char *path, json_t **ret_tree, struct text
 
 /* ---- older names -------------------------------------------------------------------- */
 
-json_t *config_section(json_t *parent, const char *key, size_t key_len)
+/* Returns a section of the tree (borrowed), and creates it if it is missing or null. Returns NULL
+ * if the value is not an object. */
+static json_t *config_section(json_t *parent, const char *key, size_t key_len)
 {
     json_t *section = json_object_getn(parent, key, key_len);
     if (section != NULL && !json_is_null(section))

@@ -22,6 +22,3 @@ void config_rename_aliases(json_t *tree);
 /* Converts `auth: user:password` in restapi and ctl to an `authentication` section, unless that is
  * already set. Returns ERR_INVALID if the value has another format. */
 enum err_code config_split_auth(json_t *tree, struct err *err);
-/* Returns a section of the tree (borrowed), and creates it if it is missing or null. Returns NULL
- * if the value is not an object. */
-json_t *config_section(json_t *parent, const char *key, size_t key_len);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
@@ -81,7 +82,7 @@ struct etcd_child {
     char last_error[LIMIT_REASON];
 };
 
-static void probe_version(struct etcd_child *child);
+static void probe_version(void *arg);
 
 static void notify_change(struct etcd_child *child)
 {
@@ -90,25 +91,12 @@ static void notify_change(struct etcd_child *child)
 
 /* --- a guard of our own --- */
 
-static void make_dirs(const char *path)
-{
-    char part[LIMIT_PATH];
-    if (!text_copy(part, sizeof(part), path))
-        return;
-    for (char *slash = strchr(part + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        (void)mkdir(part, 0700);
-        *slash = '/';
-    }
-    (void)mkdir(part, 0700);
-}
-
 static void spawn_work(void *arg)
 {
     struct spawn_job *job = arg;
     if (job->if_missing && guard_client_listens(job->socket))
         return;
-    make_dirs(job->dir);
+    (void)dir_make_all(job->dir, 0700, NULL);
     struct mono give_up = mono_add(clock_mono(), KILL_TREE_MS);
     /* The error text may describe processes that have exited since, so check only the code. */
     job->failed = guard_client_kill_tree(job->lock, give_up, &job->err) != ERR_OK;
@@ -263,8 +251,9 @@ static void probe_done(void *arg, enum err_code code, int wait_status)
     notify_change(child);
 }
 
-static void probe_version(struct etcd_child *child)
+static void probe_version(void *arg)
 {
+    struct etcd_child *child = arg;
     if (child->known || child->probing || !guard_client_status(child->guard)->connected)
         return;
     if (child->n_paths == 0) {
@@ -285,11 +274,6 @@ static void probe_version(struct etcd_child *child)
                                 .done = probe_done,
                                 .arg = child,
                             });
-}
-
-static void on_probe_again(void *arg)
-{
-    probe_version(arg);
 }
 
 size_t etcd_child_max_learners(const struct etcd_child *child)
@@ -483,7 +467,7 @@ struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
     child->answering_since = MONO_NEVER;
     child->disconnected_since = loop_now(spec->loop);
     child->guard_timer = loop_timer(spec->loop, check_own_guard, child);
-    child->probe_again = loop_timer(spec->loop, on_probe_again, child);
+    child->probe_again = loop_timer(spec->loop, probe_version, child);
     child->output = text_new(LIMIT_LOG_LINE);
     find_program_paths(child);
     if (child->own) {

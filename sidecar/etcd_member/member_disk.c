@@ -222,25 +222,13 @@ static enum err_code sync_dir(const char *dir, struct err *err)
     return ERR_OK;
 }
 
-static void make_dirs(const char *path)
-{
-    char part[LIMIT_PATH];
-    (void)snprintf(part, sizeof(part), "%s", path);
-    for (char *slash = strchr(part + 1, '/'); slash != NULL; slash = strchr(slash + 1, '/')) {
-        *slash = '\0';
-        (void)mkdir(part, 0700);
-        *slash = '/';
-    }
-    (void)mkdir(part, 0700);
-}
-
 static enum err_code write_marker(const char *dir, const struct member_marker *marker,
                                   struct err *err)
 {
     char path[LIMIT_PATH];
     char temp_path[LIMIT_PATH];
     char content[MARKER_BYTES];
-    make_dirs(dir);
+    (void)dir_make_all(dir, 0700, NULL);
     int len =
         snprintf(content, sizeof(content),
                  "{\"cluster\": \"%" PRIx64 "\", \"member\": \"%" PRIx64
