@@ -2,13 +2,25 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "http_internal.h"
-#include "lookup.h"
 
 enum {
     REFRESH_WAIT_MS = 100,  /* wait for a newer address when an older one is known */
     REFRESH_SHARE = 4,      /* that wait takes at most a quarter of the connect timeout */
     LOOKUP_WAIT_MS = 60000, /* DNS wait of a request that has no timeout */
 };
+
+void http_call_fail(struct http_call *call, enum err_code code, const char *text)
+{
+    call->failed = true;
+    err_set(&call->failure, code, "%s", text);
+}
+
+void http_call_reject(struct http_call *call, enum err_code code, const char *text)
+{
+    http_call_fail(call, code, text);
+    call->finished = true;
+    source_trigger(call->http->defer);
+}
 
 /* The wait for DNS counts towards the timeouts. 0 means no timeout. */
 static long remaining_ms(const struct http_call *call, int64_t timeout_ms)

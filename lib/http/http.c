@@ -158,8 +158,9 @@ static struct http_call *next_ready_call(const struct http *http)
 static void finish_transfer(struct http_call *call, CURLcode code);
 
 /* There are at most about LIMIT_HTTP_CALLS calls, so rescanning the list is cheap. */
-static void deliver_pending(struct http *http)
+static void deliver_pending(void *arg)
 {
+    struct http *http = arg;
     const CURLMsg *message;
     int left;
     while ((message = curl_multi_info_read(http->multi, &left)) != NULL) {
@@ -339,11 +340,6 @@ static void on_timer(void *arg)
     deliver_pending(http);
 }
 
-static void on_defer(void *arg)
-{
-    deliver_pending(arg);
-}
-
 /* --- the client --- */
 
 struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
@@ -352,7 +348,7 @@ struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
     http->loop = loop;
     http->dead_peer_ms = dead_peer_ms;
     http->timer = loop_timer(loop, on_timer, http);
-    http->defer = loop_defer(loop, on_defer, http);
+    http->defer = loop_defer(loop, deliver_pending, http);
     http->resolver = resolver_new(loop, http_dispatch_resolved, http);
     http->multi = curl_multi_init();
     assert(http->multi != NULL);

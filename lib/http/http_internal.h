@@ -59,7 +59,6 @@ struct http_call {
     http_line_fn *line;
     http_done_fn *done;
     void *arg;
-    bool new_connection;
     bool released; /* the owner has called http_call_release */
     bool lines_waiting;
     bool finished;

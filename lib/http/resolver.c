@@ -5,11 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "lookup.h"
+#include "loop/detached.h"
 
 enum {
     NAMES_MAX = 64,
@@ -25,7 +26,7 @@ struct name {
     char addresses[LOOKUP_TEXT_MAX]; /* from the last successful look-up */
     int error;                       /* result of the last look-up */
     bool suspect;
-    struct lookup *lookup; /* NULL: none is running */
+    struct detached *lookup; /* NULL: none is running */
     struct mono started, finished, used;
 };
 
@@ -79,7 +80,7 @@ struct resolver *resolver_new(struct loop *loop, loop_fn *changed, void *arg)
 void resolver_free(struct resolver *resolver)
 {
     for (size_t i = 0; i < resolver->n; i++) {
-        lookup_free(resolver->names[i]->lookup);
+        detached_free(resolver->names[i]->lookup);
         free(resolver->names[i]);
     }
     free(resolver);
@@ -141,8 +142,42 @@ static struct name *find_or_add_name(struct resolver *resolver, const char *host
     return name;
 }
 
-static void on_lookup(void *arg, const struct lookup_result *result)
+/* One getaddrinfo call, which runs on a dedicated thread. */
+struct lookup {
+    char host[LIMIT_URL];
+    int error;                       /* result of getaddrinfo; 0: success */
+    char addresses[LOOKUP_TEXT_MAX]; /* "10.0.0.1,[fd00::1]" */
+};
+
+static void format_addresses(const struct addrinfo *at, struct lookup *result)
 {
+    auto_text struct text all = text_new(LOOKUP_TEXT_MAX);
+    for (int n = 0; at != NULL && n < LOOKUP_ADDRESSES; at = at->ai_next, n++) {
+        char one[INET6_ADDRSTRLEN];
+        if (getnameinfo(at->ai_addr, at->ai_addrlen, one, sizeof(one), NULL, 0, NI_NUMERICHOST) !=
+            0)
+            continue;
+        one[strcspn(one, "%")] = '\0'; /* libcurl accepts no zone here */
+        text_addf(&all, at->ai_family == AF_INET6 ? "%s[%s]" : "%s%s", all.len > 0 ? "," : "", one);
+    }
+    (void)text_copy(result->addresses, sizeof(result->addresses), text_str(&all));
+}
+
+static void run_getaddrinfo(void *value)
+{
+    struct lookup *lookup = value;
+    const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+    struct addrinfo *list = NULL;
+    lookup->error = getaddrinfo(lookup->host, NULL, &hints, &list);
+    if (lookup->error == 0) {
+        format_addresses(list, lookup);
+        freeaddrinfo(list);
+    }
+}
+
+static void on_lookup(void *arg, const void *value)
+{
+    const struct lookup *result = value;
     struct name *name = arg;
     bool known = name->addresses[0] != '\0';
     if (known && result->error != 0 && name->error == 0)
@@ -155,7 +190,7 @@ static void on_lookup(void *arg, const struct lookup_result *result)
     name->error = result->error;
     name->suspect = false;
     name->finished = clock_mono();
-    name->lookup = lookup_free(name->lookup);
+    name->lookup = detached_free(name->lookup);
     name->resolver->changed(name->resolver->arg);
 }
 
@@ -171,7 +206,10 @@ void resolver_refresh(struct resolver *resolver, const struct host_port *target)
     if (name->lookup != NULL || (recent && name->addresses[0] != '\0'))
         return;
     name->started = name->used;
-    name->lookup = lookup_start(resolver->loop, name->host, on_lookup, name);
+    struct lookup lookup = { .error = EAI_SYSTEM };
+    (void)text_copy(lookup.host, sizeof(lookup.host), name->host);
+    name->lookup =
+        detached_start(resolver->loop, run_getaddrinfo, &lookup, sizeof(lookup), on_lookup, name);
     if (name->lookup == NULL)
         name->error = EAI_SYSTEM;
 }

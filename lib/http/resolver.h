@@ -2,12 +2,15 @@
 /* A DNS cache. libcurl discards a look-up together with its request and forgets an address when it
  * expires. Here a look-up always finishes, at most one runs per name, and the last good addresses
  * stay in use while DNS is slow or down. */
+#include <netinet/in.h>
 #include <stdbool.h>
 
 #include "base/limits.h"
 #include "http/http.h"
 
 struct resolver;
+
+enum { LOOKUP_ADDRESSES = 16, LOOKUP_TEXT_MAX = LOOKUP_ADDRESSES * (INET6_ADDRSTRLEN + 3) };
 
 struct host_port {
     char host[LIMIT_URL];

@@ -37,8 +37,9 @@ struct status_server {
     int n;
 };
 
-static void connection_free(struct connection *connection)
+static void connection_free(void *arg)
 {
+    struct connection *connection = arg;
     struct status_server *server = connection->server;
     struct connection **link = &server->first;
     while (*link != connection)
@@ -51,11 +52,6 @@ static void connection_free(struct connection *connection)
     text_done(&connection->in);
     text_done(&connection->out);
     free(connection);
-}
-
-static void on_timeout(void *arg)
-{
-    connection_free(arg);
 }
 
 /* ---- one request ----------------------------------------------------------------------------- */
@@ -134,7 +130,7 @@ static void on_connection(void *arg, int events)
     connection->out = text_new(LIMIT_HTTP_BODY + LIMIT_HTTP_HEADER);
     connection->source =
         loop_fd(server->spec.loop, connection->fd, LOOP_READ, on_ready, connection);
-    connection->timer = loop_timer(server->spec.loop, on_timeout, connection);
+    connection->timer = loop_timer(server->spec.loop, connection_free, connection);
     source_arm_in(connection->timer, REQUEST_TIMEOUT_MS);
     connection->next = server->first;
     server->first = connection;
