@@ -7,6 +7,7 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "cluster/rest.h"
+#include "ctl/alarms.h"
 #include "ctl/ctl.h"
 #include "settings/standby_cluster.h"
 
@@ -26,14 +27,10 @@ static bool has_role(const struct ctl_cluster *cluster, const struct change *cha
 /* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
 static void report_wait(const json_t *status, struct text *message)
 {
-    const json_t *ours = json_object_get(status, "pgvigil"), *alarm;
-    const char *why = json_string_or_empty(ours, "reason");
-    size_t at;
-    if (strstr(why, "the promotion waits") == NULL)
-        why = "";
-    json_array_foreach (json_object_get(ours, "alarms"), at, alarm)
-        if (strcmp(json_string_or_empty(alarm, "code"), "promotion-blocked") == 0)
-            why = json_string_or_empty(alarm, "message");
+    const char *reason = json_text_at_path(status, "pgvigil.reason");
+    const char *why = ctl_alarm_message(status, "promotion-blocked");
+    if (why == NULL)
+        why = strstr(reason, "the promotion waits") != NULL ? reason : "";
     if (why[0] == '\0' || strcmp(why, text_str(message)) == 0)
         return;
     text_clear(message);

@@ -20,17 +20,24 @@ int ctl_fail(const char *format, ...)
     return CTL_FAILED;
 }
 
+/* Reads the answer to a prompt. Returns false at the end of input. */
+static bool read_line(char line[LIMIT_PATH])
+{
+    fflush(stdout);
+    if (fgets(line, LIMIT_PATH, stdin) == NULL) {
+        printf("\n");
+        return false;
+    }
+    line[strcspn(line, "\r\n")] = '\0';
+    return true;
+}
+
 char *ctl_ask(const char *question, const char *fallback)
 {
     char line[LIMIT_PATH];
     printf("%s [%s]: ", question, fallback);
-    fflush(stdout);
-    if (fgets(line, sizeof(line), stdin) == NULL) {
-        printf("\n");
-        return mem_strdup(fallback); /* end of input; a confirmation then defaults to no */
-    }
-    line[strcspn(line, "\r\n")] = '\0';
-    return mem_strdup(line[0] != '\0' ? line : fallback);
+    /* At the end of input, a confirmation defaults to no. */
+    return mem_strdup(read_line(line) && line[0] != '\0' ? line : fallback);
 }
 
 char *ctl_ask_required(const char *question)
@@ -38,12 +45,8 @@ char *ctl_ask_required(const char *question)
     char line[LIMIT_PATH] = "";
     while (line[0] == '\0') {
         printf("%s: ", question);
-        fflush(stdout);
-        if (fgets(line, sizeof(line), stdin) == NULL) {
-            printf("\n");
+        if (!read_line(line))
             return NULL;
-        }
-        line[strcspn(line, "\r\n")] = '\0';
     }
     return mem_strdup(line);
 }

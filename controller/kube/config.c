@@ -8,19 +8,13 @@
 #include "base/limits.h"
 #include "base/mem.h"
 #include "etcd/codec.h"
+#include "settings/password.h"
 #include "settings/yaml.h"
 #include "json/json.h"
 
 #define ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
 
 /* ---- strings --------------------------------------------------------------------------------- */
-
-static void free_secret(char *secret)
-{
-    if (secret != NULL)
-        explicit_bzero(secret, strlen(secret));
-    free(secret);
-}
 
 struct kube_config *kube_config_free(struct kube_config *config)
 {
@@ -30,8 +24,8 @@ struct kube_config *kube_config_free(struct kube_config *config)
     free(config->ns);
     free(config->ca);
     free(config->cert);
-    free_secret(config->token);
-    free_secret(config->key);
+    password_free(config->token);
+    password_free(config->key);
     free(config);
     return NULL;
 }

@@ -236,11 +236,10 @@ bool pod_table_put(struct pod_table *table, const struct pod *pod)
 
 bool pod_table_remove(struct pod_table *table, const char *name, const char *uid)
 {
-    size_t at = index_of(table, name);
-    if (at == table->pods.n || strcmp(table->pods.pod[at].uid, uid) != 0)
-        return false;
-    remove_at(table, at);
-    return true;
+    const struct pod *pod = pod_table_find(table, name, uid);
+    if (pod != NULL)
+        remove_at(table, (size_t)(pod - table->pods.pod));
+    return pod != NULL;
 }
 
 void pod_table_begin(struct pod_table *table)

@@ -126,11 +126,10 @@ static void add_configured(json_t *members, const struct config *config)
 static void on_cluster(void *arg, const struct http_result *result)
 {
     const struct request *request = arg;
-    auto_json json_t *cluster = NULL;
+    bool good = result->code == ERR_OK && result->status == 200;
+    auto_json json_t *cluster = good ? json_parse_or_null(result->body, result->body_len) : NULL;
     size_t i;
     json_t *entry;
-    if (result->code == ERR_OK && result->status == 200 && result->body != NULL)
-        (void)json_parse(result->body, result->body_len, "cluster", &cluster, NULL);
     json_array_foreach (json_object_get(cluster, "members"), i, entry)
         roster_merge(request->target, entry);
     json_array_foreach (json_object_get(cluster, "witness"), i, entry)

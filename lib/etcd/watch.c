@@ -24,11 +24,6 @@ struct etcd_watch {
     const char *start_error; /* error for the timer to report; NULL: none */
 };
 
-static void notify_owner(struct etcd_watch *watch, const struct etcd_notification *notification)
-{
-    watch->fn(watch->arg, notification);
-}
-
 static void notify_lost(struct etcd_watch *watch, const struct etcd_outcome *outcome,
                         const struct err *error)
 {
@@ -41,10 +36,10 @@ static void notify_lost(struct etcd_watch *watch, const struct etcd_outcome *out
         login_discard_token(watch->etcd);
     else
         endpoint_failed(watch->etcd, watch->endpoint);
-    notify_owner(watch, &(struct etcd_notification){ .kind = ETCD_WATCH_LOST,
-                                                     .code = outcome->code,
-                                                     .failure = outcome->failure,
-                                                     .reason = error->text });
+    watch->fn(watch->arg, &(struct etcd_notification){ .kind = ETCD_WATCH_LOST,
+                                                       .code = outcome->code,
+                                                       .failure = outcome->failure,
+                                                       .reason = error->text });
 }
 
 static void fail_watch(struct etcd_watch *watch, enum etcd_failure failure, const char *reason)
@@ -122,12 +117,12 @@ static void notify_events(struct etcd_watch *watch, const json_t *array,
         fail_watch(watch, ETCD_FAIL_PROTOCOL, err.text);
         return;
     }
-    notify_owner(watch, &(struct etcd_notification){ .kind = list.n > 0 ? ETCD_WATCH_EVENTS
-                                                                        : ETCD_WATCH_PROGRESS,
-                                                     .header = *header,
-                                                     .events = list.events,
-                                                     .n_events = list.n,
-                                                     .reason = "" });
+    watch->fn(watch->arg, &(struct etcd_notification){ .kind = list.n > 0 ? ETCD_WATCH_EVENTS
+                                                                          : ETCD_WATCH_PROGRESS,
+                                                       .header = *header,
+                                                       .events = list.events,
+                                                       .n_events = list.n,
+                                                       .reason = "" });
 }
 
 /* --- lines --- */
@@ -145,8 +140,8 @@ static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
         return;
     }
     watch->ended = true;
-    notify_owner(watch, &(struct etcd_notification){
-                            .kind = ETCD_WATCH_COMPACTED, .header = *header, .reason = "" });
+    watch->fn(watch->arg, &(struct etcd_notification){
+                              .kind = ETCD_WATCH_COMPACTED, .header = *header, .reason = "" });
 }
 
 /* One line may report both "created" and "canceled", so cancellation is checked first. */
@@ -160,8 +155,8 @@ static void on_reply(struct etcd_watch *watch, const json_t *reply,
     if (json_true_at(reply, "created")) {
         watch->created = true;
         source_disarm(watch->timer);
-        notify_owner(watch, &(struct etcd_notification){
-                                .kind = ETCD_WATCH_CREATED, .header = *header, .reason = "" });
+        watch->fn(watch->arg, &(struct etcd_notification){
+                                  .kind = ETCD_WATCH_CREATED, .header = *header, .reason = "" });
         return;
     }
     notify_events(watch, json_object_get(reply, "events"), header);

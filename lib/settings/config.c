@@ -7,7 +7,6 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "config_complete.h"
 #include "config_read.h"
 #include "config_sections.h"
 #include "settings/backup.h"

@@ -1,5 +1,3 @@
-#include "config_complete.h"
-
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

@@ -1,6 +1,14 @@
 #pragma once
-/* Defaults and checks of single sections of the configuration, each in its own config_*.c. */
+/* Defaults and checks that the option table cannot express. config_complete.c applies them, and
+ * the other config_*.c files have those of single sections. */
 #include "settings/config.h"
+
+/* Fills in defaults that depend on other values, and validates the configuration. Returns
+ * ERR_INVALID with the key and the remedy in the message. */
+enum err_code config_complete(struct config *config, bool witness, struct text *warnings,
+                              struct err *err);
+/* Completes only what pgvigilctl needs to connect to etcd and to the members. */
+enum err_code config_complete_ctl(struct config *config, struct err *err);
 
 /* Reads the managed etcd members from pgvigil.etcd, and derives the endpoints of managed or external
  * etcd. */

@@ -116,13 +116,6 @@ bool option_read_bool(const json_t *value, bool *ret_truth)
     return true;
 }
 
-static enum err_code set_bool(const struct option *option, bool *field, const json_t *value,
-                              struct err *err)
-{
-    return option_read_bool(value, field) ? ERR_OK
-                                          : report_expected(option, "true or false", value, err);
-}
-
 static enum err_code set_number(const struct option *option, int64_t *field, const json_t *value,
                                 struct err *err)
 {
@@ -319,7 +312,9 @@ enum err_code option_set(const struct option *option, void *base, const json_t *
     case OPTION_SECRET:
         return set_text(option, field, value, err);
     case OPTION_BOOL:
-        return set_bool(option, field, value, err);
+        return option_read_bool(value, field)
+                   ? ERR_OK
+                   : report_expected(option, "true or false", value, err);
     case OPTION_INT:
     case OPTION_DURATION:
     case OPTION_BYTES:

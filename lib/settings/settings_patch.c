@@ -7,19 +7,16 @@
 
 /* ---- PATCH ---------------------------------------------------------------------------- */
 
+static struct text as_text(const json_t *value)
+{
+    return json_is_string(value) ? text_newf(LIMIT_FILE, "%s", json_string_value(value))
+                                 : json_to_text(value, LIMIT_FILE);
+}
+
 /* Compares as text, as Patroni does, so that "5" does not replace 5. */
 static bool same_text(const json_t *a, const json_t *b)
 {
-    auto_text struct text text_a = text_new(LIMIT_FILE);
-    auto_text struct text text_b = text_new(LIMIT_FILE);
-    if (json_is_string(a))
-        text_add(&text_a, json_string_value(a));
-    else
-        json_write(&text_a, a);
-    if (json_is_string(b))
-        text_add(&text_b, json_string_value(b));
-    else
-        json_write(&text_b, b);
+    auto_text struct text text_a = as_text(a), text_b = as_text(b);
     return strcmp(text_str(&text_a), text_str(&text_b)) == 0;
 }
 

@@ -327,9 +327,7 @@ void settings_repair_describe(const struct settings_repair *repair, struct text 
 
 static size_t json_text_size(const json_t *config)
 {
-    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
-    if (config != NULL)
-        json_write(&text, config);
+    auto_text struct text text = json_to_text(config, LIMIT_HTTP_BODY);
     return text.len;
 }
 

@@ -67,38 +67,17 @@ static void emit_object(yaml_emitter_t *emitter, const json_t *object)
     emit(emitter, &event);
 }
 
-static void emit_number(yaml_emitter_t *emitter, const json_t *value)
-{
-    auto_text struct text number = text_new(64);
-    json_write(&number, value);
-    emit_scalar(emitter, text_str(&number), YAML_PLAIN_SCALAR_STYLE);
-}
-
 static void emit_value(yaml_emitter_t *emitter, const json_t *value)
 {
-    switch (json_typeof(value)) {
-    case JSON_OBJECT:
+    if (json_is_object(value)) {
         emit_object(emitter, value);
-        return;
-    case JSON_ARRAY:
+    } else if (json_is_array(value)) {
         emit_array(emitter, value);
-        return;
-    case JSON_STRING:
+    } else if (json_is_string(value)) {
         emit_string(emitter, json_string_value(value));
-        return;
-    case JSON_INTEGER:
-    case JSON_REAL:
-        emit_number(emitter, value);
-        return;
-    case JSON_TRUE:
-        emit_scalar(emitter, "true", YAML_PLAIN_SCALAR_STYLE);
-        return;
-    case JSON_FALSE:
-        emit_scalar(emitter, "false", YAML_PLAIN_SCALAR_STYLE);
-        return;
-    case JSON_NULL:
-        emit_scalar(emitter, "null", YAML_PLAIN_SCALAR_STYLE);
-        return;
+    } else { /* numbers, booleans and null are spelled as in JSON */
+        auto_text struct text scalar = json_to_text(value, 64);
+        emit_scalar(emitter, text_str(&scalar), YAML_PLAIN_SCALAR_STYLE);
     }
 }
 

@@ -57,8 +57,6 @@ struct etcd_child {
     bool was_connected;
     struct mono disconnected_since;
     struct source *work;
-    struct spawn_job *job;
-
     size_t n_paths;
     char paths[PATHS_MAX][LIMIT_PATH]; /* candidate paths of the etcd program */
     size_t path_index;
@@ -122,7 +120,6 @@ static void spawn_done(void *arg)
         log_warn("etcd-member: could not start etcd's guard: %s; retrying", job->err.text);
         (void)text_copy(child->last_error, sizeof(child->last_error), job->err.text);
     }
-    child->job = NULL;
     free(job);
     source_arm_in(child->guard_timer, GUARD_CHECK_MS);
 }
@@ -142,7 +139,6 @@ static void spawn_start(struct etcd_child *child, bool if_missing)
     if (!fits)
         log_error(
             "etcd-member: the guard's path or pgvigil.state_dir is too long; use a shorter path");
-    child->job = job;
     child->work = loop_work(child->spec.loop, spawn_work, spawn_done, free, job);
 }
 
@@ -278,12 +274,9 @@ static void probe_version(void *arg)
 
 size_t etcd_child_max_learners(const struct etcd_child *child)
 {
-    long major = 0;
-    long minor = 0;
-    char *end = NULL;
-    major = strtol(child->version, &end, 10);
-    if (*end == '.')
-        minor = strtol(end + 1, NULL, 10);
+    char *end;
+    long major = strtol(child->version, &end, 10);
+    long minor = *end == '.' ? strtol(end + 1, NULL, 10) : 0;
     return major > 3 || (major == 3 && minor >= 6) ? 2 : 1;
 }
 

@@ -91,9 +91,8 @@ struct observer {
     struct {
         struct etcd_call *call;
         struct mono asked;
-        struct mono sent;  /* when the cached list was requested */
-        bool wanted;       /* something changed, so read the list again */
-        bool linearizable; /* the request in progress is linearizable */
+        struct mono sent; /* when the cached list was requested */
+        bool wanted;      /* something changed, so read the list again */
         bool known;
         int attempts_left; /* failed reads left before we proceed without the list */
         bool is_quorum;
@@ -228,7 +227,7 @@ static void on_list(void *arg, const struct etcd_members_result *result)
     struct observer *observer = arg;
     if (result->outcome.code == ERR_OK) {
         observer->list.known = true;
-        observer->list.is_quorum = observer->list.linearizable;
+        observer->list.is_quorum = true; /* the read was linearizable */
         observer->list.sent = observer->list.asked;
         observer->list.cluster_id = result->outcome.header.cluster_id;
         observer->list.n = result->n_members;
@@ -256,7 +255,6 @@ static void poll_member_list(struct observer *observer, int64_t interval_ms)
         return;
     observer->list.asked = now;
     observer->list.wanted = false;
-    observer->list.linearizable = true;
     observer->list.call =
         etcd_member_list(observer->io->etcd, true,
                          (struct etcd_options){ REQUEST_MS, ours ? observer->endpoint : ETCD_ANY },

@@ -72,17 +72,12 @@ static enum err_code parse_id(struct json_reader reader, const char *key, uint64
 
 static void parse_contacts(const json_t *object, struct member_peer_status *status)
 {
-    const char *key = NULL;
-    json_t *value = NULL;
-    void *at = json_object_iter((json_t *)(uintptr_t)object);
-    for (; at != NULL && status->n_contacts < LIMIT_MEMBERS;
-         at = json_object_iter_next((json_t *)(uintptr_t)object, at)) {
-        key = json_object_iter_key(at);
-        value = json_object_iter_value(at);
-        if (json_is_integer(value))
+    const char *key;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)object, key, value)
+        if (json_is_integer(value) && status->n_contacts < LIMIT_MEMBERS)
             status->contacts[status->n_contacts++] =
                 (struct member_contact){ strtoull(key, NULL, 16), json_integer_value(value) };
-    }
 }
 
 static enum err_code parse_flags(struct json_reader reader, struct member_peer_status *status,
