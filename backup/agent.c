@@ -17,7 +17,7 @@ enum {
 
 static bool is_primary(const struct agent *agent)
 {
-    return json_is_true(json_at_path(agent->instructions, "role.primary"));
+    return json_true_at_path(agent->instructions, "role.primary");
 }
 
 static void set_number(json_t *object, const char *key, int64_t value)
@@ -70,7 +70,7 @@ static enum err_code refresh_catalog(struct agent *agent, struct err *err)
 static bool refresh_is_due(const struct agent *agent)
 {
     bool failing = json_at_path(agent->status, "repository_error") != NULL ||
-                   json_is_true(json_at_path(agent->instructions, "archive_stuck"));
+                   json_true_at_path(agent->instructions, "archive_stuck");
     int64_t period_s = failing ? READ_RETRY_S : READ_PRIMARY_S;
     return is_older(json_int_at_path(agent->status, "read"),
                     is_primary(agent) ? period_s : READ_STANDBY_S);

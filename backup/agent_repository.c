@@ -212,7 +212,7 @@ static int64_t last_stop(json_t *catalog)
 
 enum err_code agent_read_repository(struct agent *agent, struct err *err)
 {
-    bool primary = json_is_true(json_at_path(agent->instructions, "role.primary"));
+    bool primary = json_true_at_path(agent->instructions, "role.primary");
     auto_json json_t *catalog = NULL;
     enum err_code code = read_catalog(agent, &catalog, err);
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)

@@ -328,9 +328,9 @@ static void build_secrets(struct controller *controller)
 
 static void watch_pods(struct controller *controller)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text query = text_new(LIMIT_HTTP_HEADER);
-    text_addf(&path, "/api/v1/namespaces/%s/pods", controller->ns);
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/pods", controller->ns);
     text_add(&query, "labelSelector=");
     kube_add_query(&query, controller->options->selector);
     const struct kube_watch_spec spec = { .loop = controller->loop,
@@ -345,8 +345,8 @@ static void watch_pods(struct controller *controller)
 
 static void build_lease(struct controller *controller)
 {
-    auto_text struct text name = text_new(LIMIT_PATH);
-    text_addf(&name, "%s-controller", controller->options->release);
+    auto_text struct text name =
+        text_newf(LIMIT_PATH, "%s-controller", controller->options->release);
     const struct kube_lease_spec lease = { .loop = controller->loop,
                                            .kube = controller->kube,
                                            .ns = controller->ns,

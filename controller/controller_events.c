@@ -62,9 +62,9 @@ static void copy_sidecar_event(struct controller *controller, const struct etcd_
         return;
     char reason[LIMIT_NAME];
     event_reason(kind, text, reason);
-    auto_text struct text name = text_new(LIMIT_KUBE_NAME);
-    text_addf(&name, "%s.event.%" PRIx64 ".%" PRIx64, controller->options->release,
-              (uint64_t)wall.ms, (uint64_t)entry->mod_revision);
+    auto_text struct text name =
+        text_newf(LIMIT_KUBE_NAME, "%s.event.%" PRIx64 ".%" PRIx64, controller->options->release,
+                  (uint64_t)wall.ms, (uint64_t)entry->mod_revision);
     const struct kube_event_text event = { .name = text_str(&name),
                                            .reason = reason,
                                            .message = text,

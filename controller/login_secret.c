@@ -42,8 +42,7 @@ static const char *value_or_default(json_t *updates, const json_t *data, const c
  * if the URI has none for this user. */
 static const char *find_password(const char *uri, const char *user, size_t *ret_len)
 {
-    auto_text struct text prefix = text_new(LIMIT_PATH);
-    text_addf(&prefix, "://%s:", user);
+    auto_text struct text prefix = text_newf(LIMIT_PATH, "://%s:", user);
     const char *at = strstr(uri, text_str(&prefix));
     if (at != NULL && at[prefix.len + strcspn(at + prefix.len, "@/")] == '@') {
         *ret_len = strcspn(at + prefix.len, "@");

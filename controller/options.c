@@ -65,8 +65,7 @@ static enum err_code read_prefix(const struct input *in, struct err *err)
     int len = (int)strlen(folder);
     while (len > 0 && folder[len - 1] == '/')
         len--;
-    struct text prefix = text_new(LIMIT_PATH);
-    text_addf(&prefix, "/%.*s/%s/", len, folder, in->options->scope);
+    struct text prefix = text_newf(LIMIT_PATH, "/%.*s/%s/", len, folder, in->options->scope);
     in->options->prefix = text_take(&prefix);
     return ERR_OK;
 }

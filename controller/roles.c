@@ -86,8 +86,7 @@ static json_t *file_updates(void *arg, const json_t *data)
     auto_json json_t *file = roles_file_make(roles->declared, roles->secrets, previous);
     if (json_equal(file, previous))
         return NULL;
-    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
-    json_write(&text, file);
+    auto_text struct text text = json_to_text(file, LIMIT_HTTP_BODY);
     if (roles->last_error[0] == '\0')
         log_info("roles: writing the Secret %s-roles", roles->spec.options->release);
     roles->written = true;
@@ -163,8 +162,8 @@ static void process_next_secret(struct roles *roles)
         source_arm_in(roles->timer, RETRY_MS);
         return;
     }
-    auto_text struct text name = text_new(LIMIT_KUBE_NAME);
-    text_addf(&name, "%s-roles", roles->spec.options->release);
+    auto_text struct text name =
+        text_newf(LIMIT_KUBE_NAME, "%s-roles", roles->spec.options->release);
     open_secret(roles, text_str(&name), roles->owner, file_updates, on_file);
 }
 

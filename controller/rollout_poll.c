@@ -19,14 +19,13 @@ static bool is_observed(const json_t *object)
 static void apply_stateful_set(struct rollout_runner *runner, const json_t *object)
 {
     if (object != NULL && runner->spec.events != NULL)
-        kube_events_set_uid(runner->spec.events,
-                            json_string_or_empty(json_object_get(object, "metadata"), "uid"));
+        kube_events_set_uid(runner->spec.events, json_text_at_path(object, "metadata.uid"));
     runner->set_known = object != NULL && is_observed(object);
     if (!runner->set_known)
         return;
     runner->replicas = (int)json_int_at_path(object, "spec.replicas");
     (void)text_copy(runner->revision, sizeof(runner->revision),
-                    json_string_or_empty(json_object_get(object, "status"), "updateRevision"));
+                    json_text_at_path(object, "status.updateRevision"));
     (void)text_copy(runner->chart_revision, sizeof(runner->chart_revision),
                     json_text_at_path(object, REVISION_ANNOTATION));
     /* Pods are compared with updateRevision, so nothing can be decided without it. */
@@ -52,7 +51,7 @@ static void apply_witness(struct rollout_runner *runner, const json_t *object)
 static void apply_node(struct rollout_runner *runner, const json_t *object)
 {
     struct pods *pods = runner->spec.pods;
-    const char *name = json_string_or_empty(json_object_get(object, "metadata"), "name");
+    const char *name = json_text_at_path(object, "metadata.name");
     for (size_t i = 0; i < pods->n; i++)
         if (strcmp(pods->pod[i].node, name) == 0)
             pods->pod[i].cordoned = json_true_at(json_object_get(object, "spec"), "unschedulable");

@@ -98,8 +98,8 @@ static void switch_over(struct rollout_runner *runner, const struct cluster_view
 /* The UID precondition protects a replacement pod with the same name. */
 static void delete_pod(struct rollout_runner *runner, const struct pod *pod, const char *why)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/pods/%s", runner->spec.ns, pod->name);
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/pods/%s", runner->spec.ns, pod->name);
     auto_json json_t *body = json_pack("{s:s,s:s,s:{s:s}}", "apiVersion", "v1", "kind",
                                        "DeleteOptions", "preconditions", "uid", pod->uid);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "pod deletion"),
@@ -288,8 +288,7 @@ static bool is_scaled_in(const struct rollout_runner *runner, const struct clust
         has_pod(runner, member) || strcmp(member, runner->removed) == 0 ||
         strcmp(member, cluster->leader) == 0 || strlen(member) >= LIMIT_NAME)
         return false;
-    auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, KEY_MEMBERS "%s", member);
+    auto_text struct text key = text_newf(LIMIT_PATH, KEY_MEMBERS "%s", member);
     const struct etcd_entry *entry = dcs_get(runner->dcs, text_str(&key));
     return entry == NULL || entry->lease == 0;
 }
@@ -298,8 +297,7 @@ static bool is_scaled_in(const struct rollout_runner *runner, const struct clust
 static void remove_member(struct rollout_runner *runner, const struct cluster_view *cluster,
                           const char *member)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, REST_MEMBERS "%s", member);
+    auto_text struct text path = text_newf(LIMIT_PATH, REST_MEMBERS "%s", member);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "member removal"),
              "fleet: removing member %s from the cluster after scale-in", member);
     (void)text_copy(runner->removed, sizeof(runner->removed), member);

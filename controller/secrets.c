@@ -214,9 +214,8 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
             text_addf(&changed, "%s%s", changed.len > 0 ? ", " : "", key);
     if (changed.len == 0)
         return;
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_addf(
-        &line,
+    auto_text struct text line = text_newf(
+        LIMIT_LOG_LINE,
         "Secret %s-credentials has new values for %s; the members apply them without a restart",
         secrets->spec.options->release, text_str(&changed));
     log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "PasswordChanged" }, "secrets: %s",
@@ -439,8 +438,8 @@ static void on_watch_event(void *arg, enum kube_change change, const json_t *obj
 static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)
 {
     auto_text struct text name = name_of(secrets, kind);
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/secrets", secrets->spec.ns);
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/secrets", secrets->spec.ns);
     return kube_watch_new(&(struct kube_watch_spec){ .loop = secrets->spec.loop,
                                                      .kube = secrets->spec.kube,
                                                      .what = "secrets",

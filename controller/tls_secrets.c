@@ -44,8 +44,8 @@ static void report_ca_step(struct tls_secrets *tls, enum authority_action move, 
     if (tls->ca_step_reported == move)
         return;
     tls->ca_step_reported = move;
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_addf(&line, "%s-ca: %s", tls->options->release, text);
+    auto_text struct text line =
+        text_newf(LIMIT_LOG_LINE, "%s-ca: %s", tls->options->release, text);
     tls->report(tls->arg, move != AUTHORITY_PROMOTE, text_str(&line));
 }
 
@@ -119,21 +119,18 @@ static void server_names(const struct tls_secrets *tls, struct text *to)
     static const char *const suffixes[] = { "", "-primary", "-replicas" };
     text_add(to, "DNS:localhost,IP:127.0.0.1,IP:::1");
     for (size_t i = 0; i < sizeof(suffixes) / sizeof(suffixes[0]); i++) {
-        auto_text struct text host = text_new(LIMIT_PATH);
-        text_addf(&host, "%s%s", release, suffixes[i]);
+        auto_text struct text host = text_newf(LIMIT_PATH, "%s%s", release, suffixes[i]);
         text_addf(to, ",DNS:%s", text_str(&host));
         add_service_names(tls, to, text_str(&host));
     }
-    auto_text struct text pods = text_new(LIMIT_PATH);
-    text_addf(&pods, "*.%s", release);
+    auto_text struct text pods = text_newf(LIMIT_PATH, "*.%s", release);
     add_service_names(tls, to, text_str(&pods));
     add_given_names(tls, to);
 }
 
 static void pooler_names(const struct tls_secrets *tls, struct text *to)
 {
-    auto_text struct text host = text_new(LIMIT_PATH);
-    text_addf(&host, "%s-pooler", tls->options->release);
+    auto_text struct text host = text_newf(LIMIT_PATH, "%s-pooler", tls->options->release);
     text_addf(to, "DNS:%s", text_str(&host));
     add_service_names(tls, to, text_str(&host));
     add_given_names(tls, to);
@@ -175,9 +172,8 @@ static bool members_may_use_other_ca(const struct tls_secrets *tls, const json_t
     if (pem.ca == NULL || pem.cert == NULL || pem.key == NULL || strstr(pem.ca, ca) != NULL)
         return false;
     const struct options *options = tls->options;
-    auto_text struct text host = text_new(LIMIT_PATH);
-    text_addf(&host, "%s-0.%s.%s.svc.%s", options->release, options->release, tls->ns,
-              options->cluster_domain);
+    auto_text struct text host = text_newf(LIMIT_PATH, "%s-0.%s.%s.svc.%s", options->release,
+                                           options->release, tls->ns, options->cluster_domain);
     const char *const hosts[] = { text_str(&host), NULL };
     const struct certificate_requirements needs = { .server = true, .hosts = hosts };
     struct err err;
@@ -197,9 +193,8 @@ static bool is_orphaned(struct tls_secrets *tls, const struct tls_leaf *secret, 
     if (tls->orphans_reported)
         return true;
     tls->orphans_reported = true;
-    auto_text struct text line = text_new(LIMIT_LOG_LINE);
-    text_addf(
-        &line,
+    auto_text struct text line = text_newf(
+        LIMIT_LOG_LINE,
         "%s-ca is not the CA of the certificates in use, so they are not replaced or renewed. "
         "Restore that Secret or tls.mode=given, or delete %s-server and %s-client and then all "
         "pods at once",

@@ -34,8 +34,7 @@ static void print_explanation(struct ctl *ctl, const char *base)
 {
     auto_json json_t *body = ctl_get_json(ctl, base, REST_PATRONI, ACCEPT_TIMEOUT_MS);
     if (body != NULL)
-        printf("Member status: %s\n",
-               json_string_or_empty(json_object_get(body, "pgvigil"), "reason"));
+        printf("Member status: %s\n", json_text_at_path(body, "pgvigil.reason"));
     puts(
         "\nUse this command only if the member reports that etcd was replaced, restored or is empty.\n"
         "If etcd is empty, this member's data becomes the cluster's data.\n"

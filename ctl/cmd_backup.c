@@ -66,11 +66,10 @@ static void print_summary(json_t *report)
                ctl_utc(json_int_at_path(report, "recoverable_from"), from),
                ctl_utc(json_int_at_path(report, "recoverable_until"), until));
     if (json_object_get(report, "running") != NULL)
-        printf("Running: %s, %d%%\n",
-               json_string_or_empty(json_object_get(report, "running"), "type"),
+        printf("Running: %s, %d%%\n", json_text_at_path(report, "running.type"),
                (int)json_int_at_path(report, "running.percent"));
     else if (json_object_get(report, "next") != NULL)
-        printf("Next: %s at %s\n", json_string_or_empty(json_object_get(report, "next"), "type"),
+        printf("Next: %s at %s\n", json_text_at_path(report, "next.type"),
                ctl_utc(json_int_at_path(report, "next.time"), from));
     if (verification != NULL)
         printf("Verification: %s %s at %s, in %lld s\n",
@@ -132,7 +131,7 @@ static int list_backups(struct ctl *ctl)
     auto_json json_t *report = fetch_list(ctl, &cluster, &err);
     if (report == NULL)
         return ctl_fail("%s", err.text);
-    const char *failure = json_string_or_empty(json_object_get(report, "failure"), "message");
+    const char *failure = json_text_at_path(report, "failure.message");
     if (json_object_get(report, "repository_read") == NULL)
         return ctl_fail("%s",
                         failure[0] != '\0' ? failure : "the repository has not been read yet");

@@ -45,7 +45,7 @@ static bool is_leader(const json_t *member)
 
 static const char *upstream_of(const json_t *member)
 {
-    return json_string_or_empty(json_object_get(member, "tags"), "replicatefrom");
+    return json_text_at_path(member, "tags.replicatefrom");
 }
 
 static bool has_upstream_standby(const json_t *members, const json_t *member)
@@ -163,9 +163,9 @@ static json_t *reason_cell(const json_t *reasons, bool hide_long)
     const char *name;
     json_t *values;
     json_object_foreach ((json_t *)(uintptr_t)reasons, name, values) {
-        auto_text struct text line = text_new(LIMIT_FILE);
-        text_addf(&line, "%s: %s->%s", name, json_string_or_empty(values, "old_value"),
-                  json_string_or_empty(values, "new_value"));
+        auto_text struct text line =
+            text_newf(LIMIT_FILE, "%s: %s->%s", name, json_string_or_empty(values, "old_value"),
+                      json_string_or_empty(values, "new_value"));
         if (hide_long && line.len > 50) {
             text_clear(&line);
             text_addf(&line, "%s: [hidden - too long]", name);
@@ -276,8 +276,7 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
     const char *id = !cluster->initialized            ? "uninitialized"
                      : cluster->initialize[0] == '\0' ? "initializing"
                                                       : cluster->initialize;
-    auto_text struct text title = text_new(LIMIT_LOG_LINE);
-    text_addf(&title, " Cluster: %s (%s) ", ctl->scope, id);
+    auto_text struct text title = text_newf(LIMIT_LOG_LINE, " Cluster: %s (%s) ", ctl->scope, id);
     struct ctl_table table = { .title = text_str(&title), .skip = 1 };
     for (size_t c = 0; c < N_COLUMNS; c++) {
         if (!is_column_shown(ctl, members, c))

@@ -196,9 +196,9 @@ int ctl_cmd_reload(struct ctl *ctl)
 
 static void print_progress(const json_t *status, struct text *last)
 {
-    auto_text struct text now = text_new(LIMIT_LOG_LINE);
-    text_addf(&now, "%s %s", json_string_or_empty(status, "state"),
-              json_string_or_empty(json_object_get(status, "pgvigil"), "progress"));
+    auto_text struct text now =
+        text_newf(LIMIT_LOG_LINE, "%s %s", json_string_or_empty(status, "state"),
+                  json_text_at_path(status, "pgvigil.progress"));
     if (strcmp(text_str(&now), text_str(last)) != 0)
         printf("  %s\n", text_str(&now));
     text_clear(last);
@@ -345,8 +345,7 @@ static bool print_version(struct ctl *ctl, const json_t *member)
         return false;
     }
     int64_t server = json_int_at(body, "server_version");
-    printf("%s: Patroni %s", name,
-           json_string_or_empty(json_object_get(body, "patroni"), "version"));
+    printf("%s: Patroni %s", name, json_text_at_path(body, "patroni.version"));
     if (server > 0)
         printf(" PostgreSQL %d.%d", (int)(server / 10000), (int)(server % 10000));
     puts("");

@@ -151,8 +151,8 @@ static int report_no_member(const struct ctl *ctl)
 static int report_error(const struct ctl *ctl, const PGconn *conn, const PGresult *result)
 {
     const char *state = PQresultErrorField(result, PG_DIAG_SQLSTATE);
-    auto_text struct text row = text_new(LIMIT_LOG_LINE);
-    text_addf(&row, "ERROR, SQLSTATE: %s", state != NULL ? state : PQerrorMessage(conn));
+    auto_text struct text row = text_newf(LIMIT_LOG_LINE, "ERROR, SQLSTATE: %s",
+                                          state != NULL ? state : PQerrorMessage(conn));
     text_make_printable(row.data);
     return report_failure(ctl, text_str(&row), PQerrorMessage(conn));
 }

@@ -69,14 +69,13 @@ static bool any_member_has_flag(const json_t *members, const char *flag)
 static bool original_cluster_is_running(struct ctl *ctl, const json_t *facts)
 {
     const char *api_url = ctl_member_url(facts), *former = json_string_or_empty(facts, "former");
-    auto_text struct text url = text_new(2 * LIMIT_URL);
-    text_addf(&url, "%.*s://%s", (int)strcspn(api_url, ":"), api_url, former);
+    auto_text struct text url =
+        text_newf(2 * LIMIT_URL, "%.*s://%s", (int)strcspn(api_url, ":"), api_url, former);
     auto_json json_t *status =
         former[0] != '\0' ? relocate_get(ctl, text_str(&url), REST_PATRONI) : NULL;
     const json_t *identity = json_object_get(status, "patroni");
     if (!text_equal(json_string_or_empty(identity, "scope"), ctl->scope) ||
-        text_equal(json_string_or_empty(json_object_get(status, "pgvigil"), "rule"),
-                   "address-changed"))
+        text_equal(json_text_at_path(status, "pgvigil.rule"), "address-changed"))
         return false;
     if (!text_equal(json_string_or_empty(identity, "name"), json_string_or_empty(facts, "name"))) {
         ctl_fail("These volumes were last used at %s, where %s runs. To add %s to that cluster, "

@@ -29,11 +29,11 @@ static bool prompt_and_match(const char *question, const char *expected, const c
 
 static bool confirm(const struct ctl *ctl, const struct ctl_cluster *cluster)
 {
-    auto_text struct text warning = text_new(LIMIT_LOG_LINE);
-    text_addf(&warning,
-              "You are about to remove all information in DCS for %s, please type: "
-              "\"Yes I am aware\"",
-              ctl->scope);
+    auto_text struct text warning =
+        text_newf(LIMIT_LOG_LINE,
+                  "You are about to remove all information in DCS for %s, please type: "
+                  "\"Yes I am aware\"",
+                  ctl->scope);
     return prompt_and_match("Please confirm the cluster name to remove", ctl->scope,
                             "Cluster names specified do not match") &&
            prompt_and_match(text_str(&warning), "Yes I am aware",
@@ -102,8 +102,7 @@ static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
             ctl_rest(ctl, "GET", json_string_or_empty(api_urls, name), REST_PATRONI, NULL, ASK_MS);
         auto_json json_t *status = json_parse_or_null(answer.body, strlen(answer.body));
         /* The address may belong to another cluster by now. */
-        if (text_equal(json_string_or_empty(json_object_get(status, "patroni"), "scope"),
-                       ctl->scope))
+        if (text_equal(json_text_at_path(status, "patroni.scope"), ctl->scope))
             return name;
     }
     return NULL;

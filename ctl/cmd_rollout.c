@@ -28,8 +28,7 @@ static void on_key(void *arg, const struct etcd_range_result *result)
 static void read_rollout(struct rollout *rollout)
 {
     struct ctl *ctl = rollout->ctl;
-    auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, "%s" KEY_ROLLOUT, ctl->prefix);
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s" KEY_ROLLOUT, ctl->prefix);
     json_decref(rollout->value);
     rollout->value = NULL;
     const struct etcd_range range = { .key = text_str(&key) };

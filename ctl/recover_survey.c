@@ -105,8 +105,7 @@ static bool read_sync(struct ctl *ctl, const struct recover_member *peer,
                       struct sync_state *ret_sync)
 {
     struct etcd_query etcd_query = { .ctl = ctl, .sync = ret_sync };
-    auto_text struct text key = text_new(LIMIT_PATH);
-    text_addf(&key, "%s" KEY_SYNC, ctl->prefix);
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s" KEY_SYNC, ctl->prefix);
     struct etcd_range range = { .key = text_str(&key), .serializable = true };
     struct etcd_options options = { .timeout_ms = ASK_TIMEOUT_MS,
                                     .endpoint = etcd_endpoint_find(ctl->etcd, peer->client_url) };

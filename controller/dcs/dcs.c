@@ -216,9 +216,8 @@ const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, con
 struct etcd_call *dcs_put(const struct dcs *dcs, const char *name, const json_t *value,
                           etcd_write_fn *done, void *arg)
 {
-    auto_text struct text key = text_new(LIMIT_PATH);
     auto_text struct text text = json_to_text(value, LIMIT_API_BODY);
-    text_addf(&key, "%s%s", dcs->spec.prefix, name);
+    auto_text struct text key = text_newf(LIMIT_PATH, "%s%s", dcs->spec.prefix, name);
     const struct etcd_put put = { .key = text_str(&key),
                                   .value = text_str(&text),
                                   .value_len = text.len };

@@ -62,9 +62,9 @@ static void send_first(void *arg)
     struct kube_events *events = arg;
     if (events->n == 0 || events->call != NULL || source_armed(events->timer))
         return;
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/events?fieldManager=pgvigil-controller",
-              events->spec.ns);
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/events?fieldManager=pgvigil-controller",
+                  events->spec.ns);
     const struct kube_request request = {
         .method = "POST", .path = text_str(&path), .body = events->queue[0], .timeout_ms = WRITE_MS
     };

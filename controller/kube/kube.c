@@ -50,8 +50,7 @@ static void adopt_config(struct kube *kube, struct kube_config *config)
     kube->authorization = NULL;
     if (config->token == NULL)
         return;
-    struct text header = text_new(LIMIT_HTTP_HEADER);
-    text_addf(&header, "Authorization: Bearer %s", config->token);
+    struct text header = text_newf(LIMIT_HTTP_HEADER, "Authorization: Bearer %s", config->token);
     kube->authorization = text_take(&header);
 }
 

@@ -269,8 +269,8 @@ static void on_timer(void *arg)
 struct kube_lease *kube_lease_new(const struct kube_lease_spec *spec)
 {
     struct kube_lease *lease = mem_struct(struct kube_lease);
-    struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/apis/coordination.k8s.io/v1/namespaces/%s/leases", spec->ns);
+    struct text path =
+        text_newf(LIMIT_PATH, "/apis/coordination.k8s.io/v1/namespaces/%s/leases", spec->ns);
     lease->spec = *spec;
     lease->path = text_take(&path);
     lease->name = mem_strdup(spec->name);

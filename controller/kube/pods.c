@@ -101,8 +101,7 @@ static void read_claims(const json_t *spec, struct pod *pod)
     json_array_foreach (json_object_get(spec, "volumes"), at, volume) {
         pod->password_files |=
             strcmp(json_string_or_empty(volume, "name"), "pgvigil-passwords") == 0;
-        const char *name =
-            json_string_or_empty(json_object_get(volume, "persistentVolumeClaim"), "claimName");
+        const char *name = json_text_at_path(volume, "persistentVolumeClaim.claimName");
         /* Never truncate a name, because the result could name another claim. */
         bool fits = names.len + strlen(name) + 2 < sizeof(pod->claims);
         if (fits && is_own_claim(name, json_string_or_empty(volume, "name"), pod->name))

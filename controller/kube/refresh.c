@@ -45,9 +45,9 @@ static void on_timer(void *arg)
         if ((pod->component != COMPONENT_DATA && pod->component != COMPONENT_WITNESS) ||
             pod->deleting)
             continue;
-        auto_text struct text path = text_new(LIMIT_PATH);
-        text_addf(&path, "/api/v1/namespaces/%s/pods/%s?fieldManager=pgvigil-controller",
-                  refresh->ns, pod->name);
+        auto_text struct text path =
+            text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/pods/%s?fieldManager=pgvigil-controller",
+                      refresh->ns, pod->name);
         const struct kube_request request = {
             .method = "PATCH", .path = text_str(&path), .body = body, .timeout_ms = REQUEST_MS
         };

@@ -113,8 +113,7 @@ static void read_secret(struct kube_secret *secret)
 struct kube_secret *kube_secret_new(const struct kube_secret_spec *spec)
 {
     struct kube_secret *secret = mem_struct(struct kube_secret);
-    struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/api/v1/namespaces/%s/secrets", spec->ns);
+    struct text path = text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/secrets", spec->ns);
     secret->spec = *spec;
     secret->path = text_take(&path);
     secret->name = mem_strdup(spec->name);

@@ -73,8 +73,7 @@ static json_t *build_endpoints(const struct slice *slice)
 static json_t *slice_body(const struct slice *slice)
 {
     const struct slices_spec *spec = &slice->slices->spec;
-    auto_text struct text name = text_new(LIMIT_KUBE_NAME);
-    text_addf(&name, "%s-%s", spec->service, slice->suffix);
+    auto_text struct text name = text_newf(LIMIT_KUBE_NAME, "%s-%s", spec->service, slice->suffix);
     return json_pack("{s:s,s:s,s:s,s:{s:s,s:{s:s,s:s}},s:o,s:[{s:s,s:i,s:s}]}", "apiVersion",
                      "discovery.k8s.io/v1", "kind", "EndpointSlice", "addressType", slice->type,
                      "metadata", "name", text_str(&name), "labels", "kubernetes.io/service-name",
@@ -123,8 +122,8 @@ static void send_request(struct slice *slice, const char *method, const json_t *
 {
     const struct slices_spec *spec = &slice->slices->spec;
     int64_t timeout_ms = kube_lease_write_timeout_ms(spec->lease, WRITE_MS);
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "/apis/discovery.k8s.io/v1/namespaces/%s/endpointslices", spec->ns);
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "/apis/discovery.k8s.io/v1/namespaces/%s/endpointslices", spec->ns);
     if (strcmp(method, "POST") != 0)
         text_addf(&path, "/%s-%s", spec->service, slice->suffix);
     text_addf(&path, "?fieldManager=pgvigil-controller&timeout=%dms", (int)timeout_ms);

@@ -33,10 +33,10 @@ static void check_certificate(struct check *check, const json_t *certificate)
     int64_t now = json_int_at_path(check->survey, "now"),
             from = json_int_at_path(certificate, "not_before"),
             until = json_int_at_path(certificate, "not_after");
-    auto_text struct text what = text_new(LIMIT_LOG_LINE);
-    text_addf(&what, "the %s certificate %s%s%s(%s)", text_at(certificate, "kind"),
-              member != NULL ? "of " : "", member != NULL ? member : "", member != NULL ? " " : "",
-              text_at(certificate, "where"));
+    auto_text struct text what =
+        text_newf(LIMIT_LOG_LINE, "the %s certificate %s%s%s(%s)", text_at(certificate, "kind"),
+                  member != NULL ? "of " : "", member != NULL ? member : "",
+                  member != NULL ? " " : "", text_at(certificate, "where"));
     if (json_at_path(certificate, "error") != NULL)
         check_add(
             check,

@@ -48,8 +48,8 @@ static void set_result(json_t *entry, const struct tls_result *result)
 static void probe_server(struct probes *probes, const char *kind, const char *member,
                          const char *host, const char *port)
 {
-    auto_text struct text where = text_new(LIMIT_PATH);
-    text_addf(&where, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port);
+    auto_text struct text where =
+        text_newf(LIMIT_PATH, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port);
     json_t *entry = add_entry(probes->list, kind, member, text_str(&where));
     if (entry == NULL)
         return;

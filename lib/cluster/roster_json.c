@@ -128,7 +128,7 @@ void roster_merge_aliases(json_t *roster)
 {
     for (size_t i = json_array_size(roster); i-- > 0;) {
         json_t *entry = json_array_get(roster, i);
-        const json_t *identity = json_object_get(json_object_get(entry, "status"), "patroni");
+        const json_t *identity = json_at_path(entry, "status.patroni");
         json_t *member = roster_find(roster, json_string_or_empty(identity, "name"));
         if (member == NULL || member == entry)
             continue;

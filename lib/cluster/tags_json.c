@@ -147,8 +147,7 @@ static enum err_code check_tag_type(const json_t *object, const char *name,
     const json_t *value = json_object_get(object, name);
     if (value == NULL || is_kind(value, JSON_NULL) || fits(value))
         return ERR_OK;
-    auto_text struct text written = text_new(LIMIT_NAME - 1);
-    json_write(&written, value);
+    auto_text struct text written = json_to_text(value, LIMIT_NAME - 1);
     return err_set(err, ERR_INVALID, "tags.%s: %s is not %s", name, text_str(&written), wanted);
 }
 

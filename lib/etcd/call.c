@@ -332,8 +332,8 @@ static void send_to_endpoint(struct etcd_call *call, int endpoint)
     /* A write may use all the remaining time, because it cannot be retried once sent. Only its
      * connect timeout is shortened. */
     int64_t share = call->pinned != ETCD_ANY || untried < 2 ? left : left / untried;
-    auto_text struct text url = text_new(2 * LIMIT_URL);
-    text_addf(&url, "%s%s", etcd->endpoints[endpoint], call->path);
+    auto_text struct text url =
+        text_newf(2 * LIMIT_URL, "%s%s", etcd->endpoints[endpoint], call->path);
     auto_text struct text authorization = text_new(LIMIT_HTTP_HEADER);
     if (etcd->token != NULL && !call->login)
         text_addf(&authorization, "Authorization: %s", etcd->token);

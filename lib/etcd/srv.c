@@ -98,8 +98,8 @@ static void ask_next_peer(struct etcd_srv *srv)
                             "_etcd-client records");
         return;
     }
-    auto_text struct text url = text_new(2 * LIMIT_URL);
-    text_addf(&url, "%s/members", srv->query.urls[srv->next_peer++]);
+    auto_text struct text url =
+        text_newf(2 * LIMIT_URL, "%s/members", srv->query.urls[srv->next_peer++]);
     const struct http_request request = { .url = text_str(&url),
                                           .timeout_ms = PEER_TIMEOUT_MS,
                                           .tls = srv->etcd->tls,

@@ -208,8 +208,8 @@ static void on_timer(void *arg)
 static void send_request(struct etcd_watch *watch)
 {
     const struct etcd *etcd = watch->etcd;
-    auto_text struct text url = text_new(2 * LIMIT_URL);
-    text_addf(&url, "%s/v3/watch", etcd_endpoint_url(etcd, watch->endpoint));
+    auto_text struct text url =
+        text_newf(2 * LIMIT_URL, "%s/v3/watch", etcd_endpoint_url(etcd, watch->endpoint));
     auto_text struct text authorization = text_new(LIMIT_HTTP_HEADER);
     if (etcd->token != NULL)
         text_addf(&authorization, "Authorization: %s", etcd->token);

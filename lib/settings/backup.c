@@ -35,8 +35,8 @@ enum err_code config_complete_backup(struct config *config, struct err *err)
         return err_set(err, ERR_INVALID,
                        "backup.stanza: set it to a name of letters, digits, '_', '-' and '.'");
     if (backup->state_dir == NULL && data_dir != NULL) {
-        struct text path = text_new(2 * LIMIT_PATH);
-        text_addf(&path, "%.*s.backup", (int)path_length(data_dir), data_dir);
+        struct text path =
+            text_newf(2 * LIMIT_PATH, "%.*s.backup", (int)path_length(data_dir), data_dir);
         backup->state_dir = text_take(&path);
     }
     if (backup->state_dir == NULL || backup->state_dir[0] != '/' ||

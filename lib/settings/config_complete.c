@@ -292,8 +292,7 @@ static void complete_port(char **address)
     int port;
     if (!config_split_address(*address, 0, host, &port) || port != 0)
         return;
-    struct text whole = text_new(LIMIT_URL + 16);
-    text_addf(&whole, "%s:5432", *address);
+    struct text whole = text_newf(LIMIT_URL + 16, "%s:5432", *address);
     free(*address);
     *address = text_take(&whole);
 }
@@ -330,14 +329,13 @@ static enum err_code complete_state(struct config *config, struct err *err)
         return err_set(err, ERR_INVALID,
                        "pgvigil.state_dir: must be set when no data directory is configured");
     if (config->state_dir == NULL) {
-        struct text path = text_new(LIMIT_PATH);
-        text_addf(&path, "%.*s/pgvigil", (int)(strrchr(data, '/') - data), data);
+        struct text path =
+            text_newf(LIMIT_PATH, "%.*s/pgvigil", (int)(strrchr(data, '/') - data), data);
         config->state_dir = text_take(&path);
     }
     enum err_code code = check_absolute("pgvigil.state_dir", config->state_dir, err);
     if (code == ERR_OK && config->postgresql.pgpass == NULL) {
-        struct text path = text_new(LIMIT_PATH);
-        text_addf(&path, "%s/pgpass", config->state_dir);
+        struct text path = text_newf(LIMIT_PATH, "%s/pgpass", config->state_dir);
         config->postgresql.pgpass = text_take(&path);
     }
     return code;

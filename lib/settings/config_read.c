@@ -166,8 +166,7 @@ static char *read_variable(const char *name, int n_prefixes, bool unset)
 {
     char *found = NULL;
     for (int i = 0; i < n_prefixes; i++) {
-        auto_text struct text variable = text_new(LIMIT_NAME * 2);
-        text_addf(&variable, "%s%s", prefixes[i], name);
+        auto_text struct text variable = text_newf(LIMIT_NAME * 2, "%s%s", prefixes[i], name);
         const char *value = getenv(text_str(&variable));
         if (value == NULL)
             continue;
@@ -214,8 +213,8 @@ static enum err_code parse_variable(const struct option *option, const char *tex
 {
     const char *brackets = missing_brackets(option, text);
     if (brackets != NULL) {
-        auto_text struct text yaml = text_new(LIMIT_FILE);
-        text_addf(&yaml, "%.1s%s%.1s", brackets, text, brackets[0] != '\0' ? brackets + 1 : "");
+        auto_text struct text yaml = text_newf(LIMIT_FILE, "%.1s%s%.1s", brackets, text,
+                                               brackets[0] != '\0' ? brackets + 1 : "");
         return yaml_parse(text_str(&yaml), yaml.len, option->env, ret_value, err);
     }
     *ret_value = json_string(text);

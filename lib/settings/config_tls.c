@@ -19,8 +19,7 @@ static enum err_code make_https(char **url, struct err *err)
         return ERR_OK;
     if (strlen(*url) + 1 >= LIMIT_URL)
         return err_set(err, ERR_INVALID, "pgvigil.etcd.members: %s is too long", *url);
-    struct text secure = text_new(LIMIT_URL);
-    text_addf(&secure, "https%s", *url + strlen("http"));
+    struct text secure = text_newf(LIMIT_URL, "https%s", *url + strlen("http"));
     free(*url);
     *url = text_take(&secure);
     return ERR_OK;

@@ -62,8 +62,8 @@ static void check_object(const struct check *check, const json_t *object, const 
     const char *key;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)object, key, value) {
-        auto_text struct text path = text_new(LIMIT_PATH);
-        text_addf(&path, "%s%s%s", above, above[0] == '\0' ? "" : ".", key);
+        auto_text struct text path =
+            text_newf(LIMIT_PATH, "%s%s%s", above, above[0] == '\0' ? "" : ".", key);
         check_key(check, text_str(&path), key, value);
     }
 }

@@ -88,8 +88,7 @@ static char *scalar_text(const json_t *value)
         return mem_strdup(json_string_value(value));
     if (!json_is_number(value))
         return NULL;
-    struct text number = text_new(64);
-    json_write(&number, value);
+    struct text number = json_to_text(value, 64);
     return text_take(&number);
 }
 

@@ -45,8 +45,7 @@ static char *value_text(const json_t *value)
         return mem_strdup(json_is_true(value) ? "on" : "off");
     if (!json_is_number(value))
         return NULL;
-    struct text number = text_new(64);
-    json_write(&number, value);
+    struct text number = json_to_text(value, 64);
     return text_take(&number);
 }
 
@@ -122,8 +121,7 @@ static bool is_acceptable(struct builder *builder, const char *name, const char 
     if (known == NULL || builder->version >= 180000 ||
         known_parameter_check(known, value, &err) == ERR_OK)
         return true;
-    auto_text struct text what = text_new(ERR_TEXT_MAX);
-    text_addf(&what, "ignored: %s", err.text);
+    auto_text struct text what = text_newf(ERR_TEXT_MAX, "ignored: %s", err.text);
     warn(builder, name, text_str(&what));
     if (last_valid(builder, name) != NULL)
         put_parameter(builder, name, last_valid(builder, name));
@@ -215,11 +213,10 @@ static int64_t at_least_floor(const struct builder *builder, const char *name, i
 static const char *replace_invalid_value(struct builder *builder, const struct command_line *row)
 {
     const char *last = last_valid(builder, row->name);
-    auto_text struct text what = text_new(ERR_TEXT_MAX);
-    text_addf(&what, "%s; using %s",
-              row->kind == COMMAND_LINE_INT ? "not a number in the valid range"
-                                            : "unsupported value",
-              last != NULL ? "the last valid value" : "the default");
+    auto_text struct text what = text_newf(
+        ERR_TEXT_MAX, "%s; using %s",
+        row->kind == COMMAND_LINE_INT ? "not a number in the valid range" : "unsupported value",
+        last != NULL ? "the last valid value" : "the default");
     warn(builder, row->name, text_str(&what));
     return last != NULL ? last : row->fallback;
 }

@@ -96,8 +96,7 @@ static bool has_misspelled_source(const json_t *section)
     const char *key;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)section, key, value) {
-        auto_text struct text path = text_new(LIMIT_PATH);
-        text_addf(&path, STANDBY ".%s", key);
+        auto_text struct text path = text_newf(LIMIT_PATH, STANDBY ".%s", key);
         if (option_find(settings_options(), text_str(&path)) == NULL && !json_is_null(value))
             return !standby_cluster_is_set(config);
     }
@@ -245,8 +244,7 @@ static void repair_parameters(struct settings_repair *repair, const json_t *last
             continue;
         json_t *former = json_object_get(json_at_path(last, PARAMETERS), name);
         bool known = former != NULL && check_parameter("", name, former, &ignored) == ERR_OK;
-        auto_text struct text path = text_new(LIMIT_FILE);
-        text_addf(&path, PARAMETERS ".%s", name);
+        auto_text struct text path = text_newf(LIMIT_FILE, PARAMETERS ".%s", name);
         add_problem(repair, text_str(&path), value, err.text, known ? kept : "skipped");
         repair->guessed |= last == NULL;
         if (known) {
