@@ -33,7 +33,7 @@ enum wake {
     WAKE_MAX
 };
 
-struct proto_status guard_status_now(const struct guard *guard)
+static struct proto_status guard_status_now(const struct guard *guard)
 {
     const struct deadline *deadline = &guard->deadline;
     const struct child *child = &guard->child;
@@ -150,7 +150,9 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
     }
 }
 
-void guard_enforce(struct guard *guard)
+/* Enforces the fencing deadline (L3), reaps and kills processes (G1), and advances a stop (G2).
+ * Call before handling each message. */
+static void guard_enforce(struct guard *guard)
 {
     struct mono now = os_now();
     if (deadline_check(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {

@@ -41,14 +41,8 @@ struct guard {
  * not 0. */
 int guard_main(struct guard *guard, const struct guard_options *options);
 
-/* Enforces the fencing deadline (L3), reaps and kills processes (G1), and advances a stop (G2).
- * Call before handling each message. */
-void guard_enforce(struct guard *guard);
-
 /* Executes one request from the sidecar and queues the reply. */
 void guard_request(struct guard *guard, struct frame *request);
-
-struct proto_status guard_status_now(const struct guard *guard);
 
 enum { ETCD_STOP_TIMEOUT_MS = 5000 };
 

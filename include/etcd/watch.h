@@ -18,9 +18,8 @@ enum etcd_notification_kind {
 };
 
 struct etcd_event {
-    bool deleted;               /* false for a put; the value of a deleted key is "" */
-    struct etcd_kv kv;          /* for a deletion, mod_revision is its revision */
-    const struct etcd_kv *prev; /* previous value; NULL if not requested or none */
+    bool deleted;      /* false for a put; the value of a deleted key is "" */
+    struct etcd_kv kv; /* for a deletion, mod_revision is its revision */
 };
 
 struct etcd_notification {
@@ -38,7 +37,6 @@ typedef void etcd_watch_fn(void *arg, const struct etcd_notification *notificati
 struct etcd_watch_spec {
     const char *key;
     bool prefix;
-    bool previous;          /* events include the previous value */
     int64_t start_revision; /* 0: from now */
     int64_t timeout_ms;     /* limit for creating the watch */
     int endpoint;           /* ETCD_ANY: the current endpoint */

@@ -54,7 +54,6 @@ static void fail_watch(struct etcd_watch *watch, enum etcd_failure failure, cons
 
 struct event_list {
     struct etcd_event *events;
-    struct etcd_kv *prev;
     char *bytes;
     size_t n;
 };
@@ -62,26 +61,19 @@ struct event_list {
 static void event_list_done(struct event_list *list)
 {
     free(list->events);
-    free(list->prev);
     free(list->bytes);
 }
 
-static enum err_code decode_event(const json_t *json, char **at, struct etcd_kv *prev,
-                                  struct etcd_event *ret_event, struct err *err)
+static enum err_code decode_event(const json_t *json, char **at, struct etcd_event *ret_event,
+                                  struct err *err)
 {
     struct json_reader reader = { json, "event" };
     const char *type = "";
     enum err_code code = json_opt_string(reader, "type", "PUT", &type, err);
     if (code == ERR_OK)
         code = kv_decode(json_object_get(json, "kv"), at, &ret_event->kv, err);
-    if (code != ERR_OK)
-        return code;
     ret_event->deleted = type[0] == 'D';
-    const json_t *previous = json_object_get(json, "prev_kv");
-    if (previous == NULL)
-        return ERR_OK;
-    ret_event->prev = prev;
-    return kv_decode(previous, at, prev, err);
+    return code;
 }
 
 static enum err_code decode_events(const json_t *array, struct event_list *ret_list,
@@ -89,18 +81,13 @@ static enum err_code decode_events(const json_t *array, struct event_list *ret_l
 {
     size_t n = json_array_size(array);
     size_t room = 0;
-    for (size_t i = 0; i < n; i++) {
-        const json_t *event = json_array_get(array, i);
-        room += kv_decoded_size(json_object_get(event, "kv")) +
-                kv_decoded_size(json_object_get(event, "prev_kv"));
-    }
+    for (size_t i = 0; i < n; i++)
+        room += kv_decoded_size(json_object_get(json_array_get(array, i), "kv"));
     ret_list->events = mem_array(n, sizeof(*ret_list->events));
-    ret_list->prev = mem_array(n, sizeof(*ret_list->prev));
     ret_list->bytes = mem_new(room);
     char *at = ret_list->bytes;
     for (size_t i = 0; i < n; i++) {
-        enum err_code code = decode_event(json_array_get(array, i), &at, &ret_list->prev[i],
-                                          &ret_list->events[i], err);
+        enum err_code code = decode_event(json_array_get(array, i), &at, &ret_list->events[i], err);
         if (code != ERR_OK)
             return code;
     }
@@ -273,8 +260,8 @@ struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spe
     struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{\"create_request\":{");
     codec_add_key(&body, spec->key, spec->prefix);
-    text_addf(&body, ",\"start_revision\":\"%lld\",\"progress_notify\":true,\"prev_kv\":%s}}",
-              (long long)spec->start_revision, spec->previous ? "true" : "false");
+    text_addf(&body, ",\"start_revision\":\"%lld\",\"progress_notify\":true,\"prev_kv\":false}}",
+              (long long)spec->start_revision);
     watch->body = text_take(&body);
     start_watch(watch, spec->key);
     return watch;

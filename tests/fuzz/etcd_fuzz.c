@@ -147,8 +147,6 @@ static void on_news(void *arg, const struct etcd_notification *news)
     seen += strlen(news->reason);
     for (size_t i = 0; i < news->n_events; i++) {
         see_kvs(&news->events[i].kv, 1);
-        if (news->events[i].prev != NULL)
-            see_kvs(news->events[i].prev, 1);
     }
 }
 
@@ -215,12 +213,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct etcd *etcd = etcd_new(loop, NULL, &config);
     char *body = fuzz_text(data + 2, size - 2);
     bool over = false;
-    const struct etcd_watch_spec spec = { .key = "a",
-                                          .prefix = true,
-                                          .previous = true,
-                                          .timeout_ms = 1000,
-                                          .fn = on_news,
-                                          .arg = &over };
+    const struct etcd_watch_spec spec = {
+        .key = "a", .prefix = true, .timeout_ms = 1000, .fn = on_news, .arg = &over
+    };
     struct etcd_watch *watch = data[0] == 'w' ? etcd_watch_new(etcd, &spec) : NULL;
     struct etcd_call *call = watch == NULL ? start(etcd, data[0]) : NULL;
     if (calls != NULL)

@@ -70,9 +70,8 @@ static void note_events(struct seen *seen, const struct etcd_notification *news)
     for (size_t i = 0; i < news->n_events; i++) {
         const struct etcd_event *event = &news->events[i];
         char line[200];
-        (void)snprintf(line, sizeof(line), "%s %s=%s was %s;", event->deleted ? "del" : "put",
-                       event->kv.key, event->kv.value,
-                       event->prev == NULL ? "-" : event->prev->value);
+        (void)snprintf(line, sizeof(line), "%s %s=%s;", event->deleted ? "del" : "put",
+                       event->kv.key, event->kv.value);
         say(seen, line);
         ck_assert_int_le(event->kv.mod_revision, news->header.revision);
     }
@@ -138,18 +137,16 @@ START_TEST(events_without_gaps)
     struct seen seen = { 0 };
     int64_t revision = write_key("/w/a", "1");
     write_key("/w/a", "2");
-    start(&seen, (struct etcd_watch_spec){ .key = "/w/",
-                                           .prefix = true,
-                                           .previous = true,
-                                           .start_revision = revision,
-                                           .endpoint = ETCD_ANY });
+    start(&seen,
+          (struct etcd_watch_spec){
+              .key = "/w/", .prefix = true, .start_revision = revision, .endpoint = ETCD_ANY });
     wait_created(&seen);
     write_key("/x/other", "no");
     write_key("/w/b", "");
     int64_t last = delete_key("/w/a");
     wait_revision(&seen, last);
-    ck_assert_str_eq(seen.text, "put /w/a=1 was -;put /w/a=2 was 1;put /w/b= was -;"
-                                "del /w/a= was 2;");
+    ck_assert_str_eq(seen.text, "put /w/a=1;put /w/a=2;put /w/b=;"
+                                "del /w/a=;");
     ck_assert_int_lt(mono_diff(clock_mono(), etcd_watch_last_message_at(seen.watch)), 1000);
     etcd_watch_free(seen.watch);
 }
@@ -201,7 +198,7 @@ START_TEST(freed_by_its_callback)
     write_key("/w/f", "2");
     WAIT_UNTIL(loop, seen.watch == NULL);
     run_for(loop, 30); /* no second event */
-    ck_assert_str_eq(seen.text, "put /w/f=1 was -;");
+    ck_assert_str_eq(seen.text, "put /w/f=1;");
     ck_assert_ptr_null(seen.watch);
 }
 END_TEST
