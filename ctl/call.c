@@ -126,6 +126,7 @@ enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeou
     loop_run(ctl->loop);
     etcd_call_free(call);
     etcd_txn_free(txn);
-    *ret_succeeded = wait.succeeded;
+    if (wait.code == ERR_OK)
+        *ret_succeeded = wait.succeeded;
     return wait.code;
 }

@@ -12,36 +12,26 @@ const char *const level_names[] = { [LEVEL_SKIPPED] = "skipped",
                                     [LEVEL_WARNING] = "warning",
                                     [LEVEL_CRITICAL] = "critical" };
 
-const char *text_at(const json_t *object, const char *path)
-{
-    const char *text = json_string_value(json_at_path(object, path));
-    return text != NULL ? text : "";
-}
-
-bool true_at(const json_t *object, const char *path)
-{
-    return json_is_true(json_at_path(object, path));
-}
-
 const char *name_of(const json_t *member)
 {
-    return text_at(member, "name");
+    return json_string_or_empty(member, "name");
 }
 
 bool is_running(const json_t *member)
 {
-    return strcmp(text_at(member, "status.state"), "running") == 0;
+    return strcmp(json_text_at_path(member, "status.state"), "running") == 0;
 }
 
 bool is_standby_leader(const json_t *member)
 {
-    return strcmp(text_at(member, "status.role"), "standby_leader") == 0;
+    return strcmp(json_text_at_path(member, "status.role"), "standby_leader") == 0;
 }
 
 bool is_primary(const json_t *member)
 {
     return is_running(member) &&
-           (strcmp(text_at(member, "status.role"), "primary") == 0 || is_standby_leader(member));
+           (strcmp(json_text_at_path(member, "status.role"), "primary") == 0 ||
+            is_standby_leader(member));
 }
 
 const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX])

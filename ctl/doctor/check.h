@@ -32,10 +32,6 @@ bool check_running(struct check *check, const json_t *member);
 const json_t *check_details(struct check *check, const json_t *member);
 const json_t *check_primary_details(struct check *check);
 
-/* A value by its dotted path, such as "status.pgvigil.reason". "" or false if it is absent. */
-const char *text_at(const json_t *object, const char *path);
-bool true_at(const json_t *object, const char *path);
-
 const char *name_of(const json_t *member);
 bool is_running(const json_t *member);
 bool is_standby_leader(const json_t *member);

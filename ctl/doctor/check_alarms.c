@@ -71,7 +71,7 @@ void check_add_alarms(struct check *check, const char *id)
     json_t *member, *alarm;
     json_array_foreach (check->members, i, member) {
         json_array_foreach (json_at_path(member, "status.pgvigil.alarms"), j, alarm) {
-            const char *code = text_at(alarm, "code");
+            const char *code = json_string_or_empty(alarm, "code");
             const struct known_alarm *kind = find_alarm(code);
             if (strcmp(kind->check, id) != 0)
                 continue;
@@ -79,7 +79,7 @@ void check_add_alarms(struct check *check, const char *id)
             text_addf(&remedy, "%s; see docs/runbook.md#%s.", kind->remedy, code);
             check_add(check,
                       (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
-                      "%s: %s", name_of(member), text_at(alarm, "message"));
+                      "%s: %s", name_of(member), json_string_or_empty(alarm, "message"));
         }
     }
 }
@@ -89,7 +89,8 @@ void check_other_alarms(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        const char *uncoded = text_at(member, "status.pgvigil.alarm"); /* from an older version */
+        const char *uncoded =
+            json_text_at_path(member, "status.pgvigil.alarm"); /* from an older version */
         if (check_answered(check, member) && uncoded[0] != '\0' &&
             json_at_path(member, "status.pgvigil.alarms") == NULL)
             check_add(check,

@@ -12,7 +12,7 @@ static void summarize(struct check *check, const json_t *backup)
               ctl_utc(json_int_at_path(backup, "last.stop"), last),
               ctl_utc(json_int_at_path(backup, "recoverable_from"), from),
               ctl_utc(json_int_at_path(backup, "recoverable_until"), until));
-    if (true_at(backup, "verification.ok"))
+    if (json_true_at_path(backup, "verification.ok"))
         text_addf(&check->summary, "; verified %s in %" PRId64 " s",
                   ctl_utc(json_int_at_path(backup, "verification.time"), last),
                   json_int_at_path(backup, "verification.duration_seconds"));

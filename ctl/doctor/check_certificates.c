@@ -33,16 +33,16 @@ static void check_certificate(struct check *check, const json_t *certificate)
     int64_t now = json_int_at_path(check->survey, "now"),
             from = json_int_at_path(certificate, "not_before"),
             until = json_int_at_path(certificate, "not_after");
-    auto_text struct text what =
-        text_newf(LIMIT_LOG_LINE, "the %s certificate %s%s%s(%s)", text_at(certificate, "kind"),
-                  member != NULL ? "of " : "", member != NULL ? member : "",
-                  member != NULL ? " " : "", text_at(certificate, "where"));
+    auto_text struct text what = text_newf(
+        LIMIT_LOG_LINE, "the %s certificate %s%s%s(%s)", json_string_or_empty(certificate, "kind"),
+        member != NULL ? "of " : "", member != NULL ? member : "", member != NULL ? " " : "",
+        json_string_or_empty(certificate, "where"));
     if (json_at_path(certificate, "error") != NULL)
         check_add(
             check,
             (struct finding){ LEVEL_UNKNOWN, "not-checked", member,
                               "Run doctor where it can reach that server or read that file." },
-            "could not read %s: %s", text_str(&what), text_at(certificate, "error"));
+            "could not read %s: %s", text_str(&what), json_string_or_empty(certificate, "error"));
     else if (until < now)
         check_add(check, (struct finding){ LEVEL_CRITICAL, "certificate-expired", member, renew },
                   "%s expired on %s", text_str(&what), date_text(until, date));
@@ -65,8 +65,8 @@ void check_certificates(struct check *check)
     json_t *item;
     json_array_foreach (check->members, i, item) {
         (void)check_answered(check, item);
-        external_tls |= true_at(item, "status.details.etcd.external") &&
-                        true_at(item, "status.details.etcd.tls");
+        external_tls |= json_true_at_path(item, "status.details.etcd.external") &&
+                        json_true_at_path(item, "status.details.etcd.tls");
     }
     if (external_tls && json_at_path(check->survey, "etcd") == NULL)
         check_add(check,
@@ -74,7 +74,7 @@ void check_certificates(struct check *check)
                                     "Run doctor with -c or -e so that it can ask etcd." },
                   "-d does not reach the certificates of an external etcd");
     json_array_foreach (json_at_path(check->survey, "certificates"), i, item) {
-        if (true_at(item, "plaintext"))
+        if (json_true_at(item, "plaintext"))
             continue;
         check_certificate(check, item);
         n++;

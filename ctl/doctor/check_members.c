@@ -8,7 +8,7 @@
 static void check_data_member(struct check *check, const json_t *member)
 {
     const char *name = name_of(member);
-    const char *collations = text_at(member, "status.pgvigil.other_collations");
+    const char *collations = json_text_at_path(member, "status.pgvigil.other_collations");
     if (json_is_false(json_at_path(member, "status.details.guard_connected")))
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "guard-disconnected", name,
@@ -21,7 +21,8 @@ static void check_data_member(struct check *check, const json_t *member)
                                     "Wait if it is starting or cloning; otherwise see the member's "
                                     "alarms and its PostgreSQL log." },
                   "PostgreSQL on %s is not ready (state: %s): %s", name,
-                  text_at(member, "status.state"), text_at(member, "status.pgvigil.reason"));
+                  json_text_at_path(member, "status.state"),
+                  json_text_at_path(member, "status.pgvigil.reason"));
     if (collations[0] != '\0')
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "collation-version", name,
@@ -56,8 +57,9 @@ void check_members(struct check *check)
                                         "unreachable", name_of(member),
                                         "Check the member's node, network and sidecar log, and "
                                         "start it if it is stopped." },
-                      "%s does not answer: %s", name_of(member), text_at(member, "error"));
-        else if (!true_at(member, "witness"))
+                      "%s does not answer: %s", name_of(member),
+                      json_string_or_empty(member, "error"));
+        else if (!json_true_at(member, "witness"))
             check_data_member(check, member);
     }
     text_addf(&check->summary, "%zu of %zu members are up", answered,
@@ -72,12 +74,12 @@ static const char *leader_key_holder(const struct check *check)
 {
     const json_t *etcd = json_at_path(check->survey, "etcd");
     if (etcd != NULL && json_at_path(etcd, "error") == NULL)
-        return text_at(etcd, "leader");
+        return json_string_or_empty(etcd, "leader");
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        if (true_at(member, "status.details.etcd.reachable"))
-            return text_at(member, "status.details.leader");
+        if (json_true_at_path(member, "status.details.etcd.reachable"))
+            return json_text_at_path(member, "status.details.leader");
     return NULL;
 }
 
@@ -98,9 +100,9 @@ static void report_no_primary(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        if (json_at_path(member, "status") != NULL && !true_at(member, "witness"))
+        if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness"))
             text_addf(&reasons, "; %s reports: %s", name_of(member),
-                      text_at(member, "status.pgvigil.reason"));
+                      json_text_at_path(member, "status.pgvigil.reason"));
     check_add(
         check,
         (struct finding){ LEVEL_CRITICAL, "no-primary", NULL,
@@ -113,8 +115,9 @@ static void report_no_primary(struct check *check)
 static bool may_fail_over_to(const json_t *member)
 {
     const json_t *priority = json_at_path(member, "status.tags.failover_priority");
-    return !true_at(member, "witness") && !true_at(member, "status.tags.nofailover") &&
-           !true_at(member, "status.watchdog_failed") &&
+    return !json_true_at(member, "witness") &&
+           !json_true_at_path(member, "status.tags.nofailover") &&
+           !json_true_at_path(member, "status.watchdog_failed") &&
            !(json_is_integer(priority) && json_integer_value(priority) <= 0);
 }
 
@@ -176,7 +179,7 @@ void check_pause(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        paused |= true_at(member, "status.pause");
+        paused |= json_true_at_path(member, "status.pause");
         known |= json_at_path(member, "status.details.settings") != NULL;
     }
     if (paused)
@@ -214,9 +217,9 @@ void check_pending_restart(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        if (true_at(member, "witness") || !check_answered(check, member))
+        if (json_true_at(member, "witness") || !check_answered(check, member))
             continue;
-        if (true_at(member, "status.pending_restart"))
+        if (json_true_at_path(member, "status.pending_restart"))
             report_restart(check, member);
         else
             (void)check_running(check, member);

@@ -25,7 +25,7 @@ static struct tally tally_members(const json_t *members)
         tally.n_reachable += json_is_true(reachable);
         tally.n_unreachable += json_is_false(reachable);
         tally.voters += json_at_path(member, "etcd_url") != NULL;
-        tally.external |= true_at(member, "status.details.etcd.external");
+        tally.external |= json_true_at_path(member, "status.details.etcd.external");
     }
     return tally;
 }
@@ -36,24 +36,26 @@ static const char *endpoint_owner(const struct check *check, const json_t *endpo
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        if (strcmp(text_at(member, "etcd_url"), text_at(endpoint, "url")) == 0)
+        if (strcmp(json_string_or_empty(member, "etcd_url"),
+                   json_string_or_empty(endpoint, "url")) == 0)
             return name_of(member);
     return NULL;
 }
 
 static void check_endpoint(struct check *check, const json_t *endpoint, bool quorum)
 {
-    const char *url = text_at(endpoint, "url"), *owner = endpoint_owner(check, endpoint);
-    const char *alarms = text_at(endpoint, "alarms");
+    const char *url = json_string_or_empty(endpoint, "url"),
+               *owner = endpoint_owner(check, endpoint);
+    const char *alarms = json_string_or_empty(endpoint, "alarms");
     const struct finding down = { LEVEL_WARNING, "etcd-member-down", owner,
                                   "Start it or repair its network. Do not stop another etcd member "
                                   "until it is back." };
     if (json_at_path(endpoint, "error") != NULL)
         check_add(check, down, "etcd%s%s does not answer: %s", owner != NULL ? " on " : "",
-                  owner != NULL ? owner : "", text_at(endpoint, "error"));
-    else if (quorum && !true_at(endpoint, "has_leader"))
+                  owner != NULL ? owner : "", json_string_or_empty(endpoint, "error"));
+    else if (quorum && !json_true_at(endpoint, "has_leader"))
         check_add(check, down, "etcd at %s is cut off from the quorum", url);
-    else if (true_at(endpoint, "learner") && owner == NULL)
+    else if (json_true_at(endpoint, "learner") && owner == NULL)
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "etcd-not-voting", NULL,
                                     "Promote it with \"etcdctl member promote\"." },
@@ -76,14 +78,15 @@ static void check_one_cluster(struct check *check, const json_t *endpoints)
         if (json_at_path(endpoint, "cluster") == NULL)
             continue;
         first = first != NULL ? first : endpoint;
-        if (strcmp(text_at(first, "cluster"), text_at(endpoint, "cluster")) != 0)
+        if (strcmp(json_string_or_empty(first, "cluster"),
+                   json_string_or_empty(endpoint, "cluster")) != 0)
             check_add(check,
                       (struct finding){ LEVEL_CRITICAL, "etcd-split",
                                         endpoint_owner(check, endpoint),
                                         "Check the endpoint list. If it is right, stop the members "
                                         "that use the outdated etcd cluster." },
-                      "%s and %s belong to different etcd clusters", text_at(first, "url"),
-                      text_at(endpoint, "url"));
+                      "%s and %s belong to different etcd clusters",
+                      json_string_or_empty(first, "url"), json_string_or_empty(endpoint, "url"));
     }
 }
 
@@ -96,12 +99,12 @@ static bool check_directly(struct check *check, const json_t *etcd, struct tally
     json_t *endpoint;
     json_array_foreach (endpoints, i, endpoint)
         answered += json_at_path(endpoint, "error") == NULL;
-    if (!read && (true_at(etcd, "denied") || (answered == 0 && tally.n_reachable > 0))) {
+    if (!read && (json_true_at(etcd, "denied") || (answered == 0 && tally.n_reachable > 0))) {
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
                                     "Check the endpoints, credentials and certificates that "
                                     "pgvigilctl uses for etcd." },
-                  "pgvigilctl cannot read from etcd: %s", text_at(etcd, "error"));
+                  "pgvigilctl cannot read from etcd: %s", json_string_or_empty(etcd, "error"));
         return tally.n_reachable > 0;
     }
     if (!read)
@@ -138,7 +141,8 @@ static bool check_through_members(struct check *check, struct tally tally)
 
 static void check_member(struct check *check, const json_t *member, bool quorum)
 {
-    const char *name = name_of(member), *etcd_error = text_at(member, "status.pgvigil.etcd");
+    const char *name = name_of(member),
+               *etcd_error = json_text_at_path(member, "status.pgvigil.etcd");
     if (etcd_error[0] != '\0')
         check_add(check,
                   (struct finding){ LEVEL_CRITICAL, "etcd-trouble", name,

@@ -22,7 +22,7 @@ void check_sync_standby(struct check *check)
         check_skip(check, "a standby cluster has no synchronous standby");
         return;
     }
-    if (!true_at(details, "settings.synchronous_mode")) {
+    if (!json_true_at_path(details, "settings.synchronous_mode")) {
         check_skip(check, "synchronous_mode is off; a failover can lose commits");
         return;
     }
@@ -30,13 +30,13 @@ void check_sync_standby(struct check *check)
     size_t i;
     json_t *link;
     json_array_foreach (json_at_path(details, "replication"), i, link)
-        if (true_at(link, "sync"))
+        if (json_true_at(link, "sync"))
             text_addf(&check->summary, "%s%s", n++ > 0 ? ", " : "", name_of(link));
-    if (true_at(details, "settings.quorum_commit"))
+    if (json_true_at_path(details, "settings.quorum_commit"))
         text_addf(&check->summary, ": commits wait for any %" PRId64, n < wanted ? n : wanted);
     else
         text_add(&check->summary, n == 1 ? " is synchronous" : " are synchronous");
-    bool strict = true_at(details, "settings.synchronous_mode_strict");
+    bool strict = json_true_at_path(details, "settings.synchronous_mode_strict");
     if (n == 0)
         check_add(check,
                   (struct finding){ strict ? LEVEL_CRITICAL : LEVEL_WARNING, "no-sync-standby",
@@ -77,24 +77,24 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
     const struct finding lagging = { LEVEL_WARNING, "lagging", name,
                                      "If the lag does not shrink, check the standby's disk and "
                                      "network, and queries that block replay." };
-    if (true_at(standby, "status.xlog.paused"))
+    if (json_true_at_path(standby, "status.xlog.paused"))
         check_add(check,
                   (struct finding){ LEVEL_WARNING, "replay-paused", name,
                                     "Run SELECT pg_wal_replay_resume() on it." },
                   "WAL replay is paused on %s", name);
-    else if (json_at_path(link, "replay_lag") == NULL && !true_at(link, "streaming"))
+    else if (json_at_path(link, "replay_lag") == NULL && !json_true_at(link, "streaming"))
         report_not_streaming(check, standby);
     else if (json_at_path(link, "replay_lag") == NULL)
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "not-checked", name, "Run doctor again." },
                   "%s has not reported its position yet", name);
-    else if (!true_at(details, "settings.synchronous_mode") && failover_limit > 0 &&
+    else if (!json_true_at_path(details, "settings.synchronous_mode") && failover_limit > 0 &&
              flush > failover_limit)
         check_add(
             check, lagging,
             "%s is %s behind, which exceeds maximum_lag_on_failover and prevents its promotion",
             name, size_text(flush, size));
-    else if (replay > LAG_BYTES || !true_at(link, "streaming"))
+    else if (replay > LAG_BYTES || !json_true_at(link, "streaming"))
         check_add(check, lagging, "replay on %s is %s behind the primary", name,
                   size_text(replay, size));
     return replay;
@@ -118,7 +118,7 @@ void check_lag(struct check *check)
                               "and this member's PostgreSQL log." },
             "the standby leader %s receives no WAL", name_of(check->primary));
     json_array_foreach (check->members, i, member) {
-        if (member == check->primary || true_at(member, "witness"))
+        if (member == check->primary || json_true_at(member, "witness"))
             continue;
         int64_t lag = check_standby(check, member, details);
         most = lag > most ? lag : most;

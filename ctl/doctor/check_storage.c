@@ -20,7 +20,7 @@ static int64_t check_volumes(struct check *check, const json_t *member, const js
     const struct {
         const char *name;
         bool expected;
-    } volumes[] = { { "data", !true_at(member, "witness") },
+    } volumes[] = { { "data", !json_true_at(member, "witness") },
                     { "wal", false },
                     { "etcd", json_at_path(member, "etcd_url") != NULL } };
     int64_t lowest = 100;
@@ -66,7 +66,7 @@ void check_disk(struct check *check)
 void check_archive(struct check *check)
 {
     const json_t *details = check_primary_details(check);
-    if (details != NULL && !true_at(details, "archiving")) {
+    if (details != NULL && !json_true_at(details, "archiving")) {
         check_skip(check, "WAL archiving is off");
         return;
     }
@@ -74,7 +74,7 @@ void check_archive(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        if (details != NULL && !true_at(member, "witness"))
+        if (details != NULL && !json_true_at(member, "witness"))
             pending += json_int_at_path(check_details(check, member), "archive_pending");
     text_addf(&check->summary, "no archiving alarm; files waiting: %" PRId64, pending);
     if (json_int_at_path(details, "archive_lag_seconds") > 0)
@@ -110,7 +110,7 @@ void check_slots(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        if (true_at(member, "witness") || !check_running(check, member))
+        if (json_true_at(member, "witness") || !check_running(check, member))
             continue;
         int64_t retained = check_member_slots(check, member, check_details(check, member));
         most = retained > most ? retained : most;

@@ -41,9 +41,9 @@ static json_t *summary_of(const struct check *check)
     size_t n = json_array_size(check->findings);
     for (size_t i = 0; i < n; i++) {
         const json_t *finding = json_array_get(check->findings, i);
-        if (strcmp(text_at(finding, "status"), level_names[check->level]) != 0)
+        if (strcmp(json_string_or_empty(finding, "status"), level_names[check->level]) != 0)
             continue;
-        const char *message = text_at(finding, "message");
+        const char *message = json_string_or_empty(finding, "message");
         return n == 1 ? json_string(message) : json_sprintf("%s (and %zu more)", message, n - 1);
     }
     return printable(text_str(&check->summary));
@@ -74,13 +74,13 @@ json_t *doctor_evaluate(const json_t *survey)
         worst = check.level > worst ? check.level : worst;
         text_done(&check.summary);
     }
-    return json_pack("{s:o,s:s,s:o}", "scope", printable(text_at(survey, "scope")), "status",
-                     level_names[worst], "checks", results);
+    return json_pack("{s:o,s:s,s:o}", "scope", printable(json_string_or_empty(survey, "scope")),
+                     "status", level_names[worst], "checks", results);
 }
 
 int doctor_exit_status(const json_t *report)
 {
-    const char *status = text_at(report, "status");
+    const char *status = json_string_or_empty(report, "status");
     if (strcmp(status, level_names[LEVEL_OK]) == 0)
         return CTL_OK;
     if (strcmp(status, level_names[LEVEL_WARNING]) == 0)

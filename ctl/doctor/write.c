@@ -6,7 +6,7 @@
 
 static bool has_status(const json_t *object, const char *status)
 {
-    return strcmp(text_at(object, "status"), status) == 0;
+    return strcmp(json_string_or_empty(object, "status"), status) == 0;
 }
 
 static void write_check(struct text *to, const json_t *check)
@@ -14,19 +14,21 @@ static void write_check(struct text *to, const json_t *check)
     static const char *const labels[][2] = { { "warning", "WARNING" },
                                              { "critical", "CRITICAL" },
                                              { "unknown", "UNKNOWN" } };
-    const char *label = text_at(check, "status"), *id = text_at(check, "id");
+    const char *label = json_string_or_empty(check, "status"),
+               *id = json_string_or_empty(check, "id");
     for (size_t i = 0; i < sizeof(labels) / sizeof(labels[0]); i++)
         label = has_status(check, labels[i][0]) ? labels[i][1] : label;
     const json_t *findings = json_at_path(check, "findings");
     if (json_array_size(findings) == 0)
-        text_addf(to, "%-9s %-16s %s\n", label, id, text_at(check, "summary"));
+        text_addf(to, "%-9s %-16s %s\n", label, id, json_string_or_empty(check, "summary"));
     for (size_t i = 0; i < json_array_size(findings); i++) {
         const json_t *finding = json_array_get(findings, i);
-        const char *remedy = text_at(finding, "remedy");
+        const char *remedy = json_string_or_empty(finding, "remedy");
         bool unknown = has_status(finding, "unknown");
         text_addf(to, "%-9s %-16s %s%s\n", i == 0 ? label : "", i == 0 ? id : "",
-                  unknown ? "not checked: " : "", text_at(finding, "message"));
-        if (strcmp(text_at(finding, "code"), "blocked") != 0) /* another check has the remedy */
+                  unknown ? "not checked: " : "", json_string_or_empty(finding, "message"));
+        if (strcmp(json_string_or_empty(finding, "code"), "blocked") !=
+            0) /* another check has the remedy */
             text_addf(to, "%-26s   Remedy: %s\n", "", remedy);
     }
 }
@@ -41,7 +43,7 @@ static void write_pretty(struct text *to, const json_t *report)
         warning += has_status(check, "warning");
         unknown += has_status(check, "unknown");
     }
-    const char *scope = text_at(report, "scope");
+    const char *scope = json_string_or_empty(report, "scope");
     text_addf(to, "\nCluster%s%s: ", scope[0] != '\0' ? " " : "", scope);
     if (has_status(report, "ok"))
         text_add(to, "no problems found\n");
@@ -56,13 +58,15 @@ static void write_tsv(struct text *to, const json_t *report)
     text_add(to, "Check\tStatus\tCode\tMember\tMessage\tRemedy\n");
     json_array_foreach (json_at_path(report, "checks"), i, check) {
         if (json_array_size(json_at_path(check, "findings")) == 0)
-            text_addf(to, "%s\t%s\t\t\t%s\t\n", text_at(check, "id"), text_at(check, "status"),
-                      text_at(check, "summary"));
+            text_addf(to, "%s\t%s\t\t\t%s\t\n", json_string_or_empty(check, "id"),
+                      json_string_or_empty(check, "status"),
+                      json_string_or_empty(check, "summary"));
         json_array_foreach (json_at_path(check, "findings"), j, finding)
-            text_addf(to, "%s\t%s\t%s\t%s\t%s\t%s\n", text_at(check, "id"),
-                      text_at(finding, "status"), text_at(finding, "code"),
-                      text_at(finding, "member"), text_at(finding, "message"),
-                      text_at(finding, "remedy"));
+            text_addf(
+                to, "%s\t%s\t%s\t%s\t%s\t%s\n", json_string_or_empty(check, "id"),
+                json_string_or_empty(finding, "status"), json_string_or_empty(finding, "code"),
+                json_string_or_empty(finding, "member"), json_string_or_empty(finding, "message"),
+                json_string_or_empty(finding, "remedy"));
     }
 }
 

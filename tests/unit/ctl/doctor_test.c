@@ -203,14 +203,14 @@ START_TEST(findings)
     size_t i, j;
     json_t *check, *finding;
     json_array_foreach (json_at_path(report, "checks"), i, check) {
-        ck_assert_str_ne(text_at(check, "summary"), "");
-        if (strcmp(text_at(check, "status"), "ok") == 0)
+        ck_assert_str_ne(json_text_at_path(check, "summary"), "");
+        if (strcmp(json_text_at_path(check, "status"), "ok") == 0)
             continue;
-        text_addf(&seen, "%s%s=%s(", seen.len > 0 ? " " : "", text_at(check, "id"),
-                  text_at(check, "status"));
+        text_addf(&seen, "%s%s=%s(", seen.len > 0 ? " " : "", json_text_at_path(check, "id"),
+                  json_text_at_path(check, "status"));
         json_array_foreach (json_at_path(check, "findings"), j, finding) {
-            ck_assert_str_ne(text_at(finding, "remedy"), "");
-            text_addf(&seen, "%s%s", j > 0 ? "," : "", text_at(finding, "code"));
+            ck_assert_str_ne(json_text_at_path(finding, "remedy"), "");
+            text_addf(&seen, "%s%s", j > 0 ? "," : "", json_text_at_path(finding, "code"));
         }
         text_add(&seen, ")");
     }
@@ -230,7 +230,7 @@ START_TEST(nothing_is_ok_without_answers)
     size_t i;
     json_t *check;
     json_array_foreach (json_at_path(report, "checks"), i, check)
-        ck_assert_str_eq(text_at(check, "status"), i == 0 ? "critical" : "unknown");
+        ck_assert_str_eq(json_text_at_path(check, "status"), i == 0 ? "critical" : "unknown");
     ck_assert_uint_eq(i, 13);
 }
 END_TEST
