@@ -1,5 +1,4 @@
 /* list and topology: the members as patronictl prints them. */
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <time.h>
@@ -106,13 +105,18 @@ static bool any_member_has(const json_t *members, const char *key)
     return false;
 }
 
+static char upper(char c)
+{
+    return c >= 'a' && c <= 'z' ? (char)(c - 'a' + 'A') : c;
+}
+
 /* Converts "sync_standby" to "Sync Standby". */
 static json_t *title_case(const char *role)
 {
     auto_text struct text text = text_new(LIMIT_NAME);
     char before = '_';
     for (; *role != '\0'; role++) {
-        char c = before == '_' ? (char)toupper((unsigned char)*role) : *role;
+        char c = before == '_' ? upper(*role) : *role;
         text_add_bytes(&text, c == '_' ? " " : &c, 1);
         before = *role;
     }

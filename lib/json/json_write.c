@@ -36,7 +36,7 @@ static size_t decode_utf8(const char *from, uint32_t *ret_character)
 static void write_escaped(struct text *to, uint32_t character)
 {
     static const char special[] = "\"\\\b\f\n\r\t", letters[] = "\"\\bfnrt";
-    const char *found = character < 0x80 ? memchr(special, (int)character, strlen(special)) : NULL;
+    const char *found = character > 0 && character < 0x80 ? strchr(special, (int)character) : NULL;
     if (found != NULL) {
         text_addf(to, "\\%c", letters[found - special]);
     } else if (character >= 0x10000) {
