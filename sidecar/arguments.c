@@ -7,42 +7,26 @@
 struct arguments arguments_parse(int argc, char **argv)
 {
     static const struct option options[] = {
-        { "witness", no_argument, NULL, 'w' },      { "check-config", no_argument, NULL, 'c' },
-        { "print-rules", no_argument, NULL, 'r' },  { "print-options", no_argument, NULL, 'o' },
-        { "replay", required_argument, NULL, 'p' }, { "version", no_argument, NULL, 'V' },
-        { "help", no_argument, NULL, 'h' },         { NULL, 0, NULL, 0 },
+        { "witness", no_argument, NULL, 'w' },
+        { "check-config", no_argument, NULL, ARG_CHECK },
+        { "print-rules", no_argument, NULL, ARG_RULES },
+        { "print-options", no_argument, NULL, ARG_OPTIONS },
+        { "replay", required_argument, NULL, ARG_REPLAY },
+        { "version", no_argument, NULL, ARG_VERSION },
+        { "help", no_argument, NULL, ARG_HELP },
+        { NULL, 0, NULL, 0 },
     };
     struct arguments args = { .mode = ARG_RUN };
     int option;
     while ((option = getopt_long(argc, argv, "h", options, NULL)) != -1) {
-        switch (option) {
-        case 'w':
+        if (option == 'w')
             args.witness = true;
-            break;
-        case 'c':
-            args.mode = ARG_CHECK;
-            break;
-        case 'r':
-            args.mode = ARG_RULES;
-            break;
-        case 'o':
-            args.mode = ARG_OPTIONS;
-            break;
-        case 'p':
-            args.mode = ARG_REPLAY;
+        else
+            args.mode = (enum arg_mode)option;
+        if (option == ARG_REPLAY)
             args.file = optarg;
-            break;
-        case 'V':
-            args.mode = ARG_VERSION;
-            break;
-        case 'h':
-            args.mode = ARG_HELP;
-            break;
-        default:
-            args.mode = ARG_BAD;
+        if (option == ARG_BAD)
             optind = argc;
-            break;
-        }
     }
     if (optind < argc)
         args.file = argv[optind++];

@@ -1,16 +1,18 @@
 #pragma once
-/* The command line of pgvigil-sidecar. */
+/* The command line of pgvigil-sidecar. It is parsed in a file of its own, because <getopt.h> and
+ * settings/option.h both define struct option. */
 #include <stdbool.h>
 
+/* The values are also what getopt_long returns; it reports an unknown option as '?'. */
 enum arg_mode {
-    ARG_RUN,
+    ARG_RUN = 1,
     ARG_CHECK,
     ARG_RULES,
     ARG_OPTIONS,
     ARG_REPLAY,
     ARG_VERSION,
-    ARG_HELP,
-    ARG_BAD
+    ARG_HELP = 'h',
+    ARG_BAD = '?'
 };
 
 struct arguments {

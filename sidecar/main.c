@@ -7,14 +7,15 @@
 
 #include "base/clean.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "http/http.h"
 #include "settings/settings.h"
+#include "sidecar/api/server.h"
 #include "sidecar/arguments.h"
 #include "sidecar/config/cpu_limit.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/relocation/hold.h"
-#include "sidecar/replay/replay.h"
-#include "sidecar/rest_settings.h"
+#include "sidecar/replay/view_json.h"
 #include "sidecar/sidecar.h"
 #include "sidecar/state/state_dir.h"
 #include "json/json.h"
@@ -50,6 +51,29 @@ static int check_config(const struct arguments *args)
     return code == ERR_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
+/* Prints the rule, action and reason for a recorded view. */
+static int replay_file(const char *path)
+{
+    json_error_t where;
+    auto_json json_t *json = json_load_file(path, 0, &where);
+    if (json == NULL) {
+        fprintf(stderr,
+                where.line > 0 ? "pgvigil-sidecar: %s: %s (line %d)\n"
+                               : "pgvigil-sidecar: %s: %s\n",
+                path, where.text, where.line);
+        return EXIT_FAILURE;
+    }
+    auto_free struct view *view = mem_struct(struct view);
+    struct err err;
+    if (view_from_json(json, view, &err) != ERR_OK) {
+        fprintf(stderr, "pgvigil-sidecar: %s: %s\n", path, err.text);
+        return EXIT_FAILURE;
+    }
+    struct decision decision = decide(view);
+    printf("%s (action: %s)\n%s\n", decision.rule, action_name(decision.action), decision.reason);
+    return EXIT_SUCCESS;
+}
+
 static void on_stop(void *arg, int signum)
 {
     (void)signum;
@@ -82,13 +106,13 @@ static const char *guard_path(char *buffer, size_t size)
  * Returns ERR_CANCELLED if a signal stopped the sidecar meanwhile. */
 static enum err_code prepare_startup(struct config *config, struct err *err)
 {
-    struct listen_address at;
+    char host[LIMIT_URL];
+    struct api_settings rest;
     enum err_code code = state_dir_claim(config, err);
     if (code == ERR_OK)
-        code = parse_listen(config->restapi.listen, &at, err);
+        code = api_settings_from_config(config, host, &rest, err);
     if (code != ERR_OK)
         return code;
-    const struct api_settings rest = api_settings_of(config, &at);
     struct loop *loop = loop_new();
     code = hold_until_address_confirmed(loop, config, &rest, err);
     loop_free(loop);

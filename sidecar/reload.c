@@ -3,7 +3,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/tags_json.h"
-#include "sidecar/rest_settings.h"
 #include "sidecar/sidecar_internal.h"
 #include "sidecar/state/state_dir.h"
 
@@ -76,7 +75,10 @@ static void use_config(struct sidecar *sidecar, struct config *config)
     if (sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, config);
     control_dcs_set_config(sidecar->control_dcs, config, sidecar->peer_tls);
-    if (sidecar_rest_reload(sidecar, &err) != ERR_OK)
+    char host[LIMIT_URL];
+    struct api_settings rest;
+    if (api_settings_from_config(config, host, &rest, &err) != ERR_OK ||
+        api_server_reload(sidecar->server, &rest, &err) != ERR_OK)
         log_error("reload: %s; keeping the previous REST API settings", err.text);
     scripts_forget_failures(&sidecar->scripts);
     live_settings_invalidate(sidecar->settings);

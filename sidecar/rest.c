@@ -4,7 +4,6 @@
 #include "sidecar/api/control_failsafe.h"
 #include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"
-#include "sidecar/rest_settings.h"
 #include "sidecar/sidecar_internal.h"
 
 static const struct api_state *known_state(void *arg)
@@ -146,19 +145,16 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .etcd_member = sidecar->etcd_member,
         .etcd_health = sidecar->etcd_health,
     });
-    struct listen_address at;
-    enum err_code code = parse_listen(sidecar->config->restapi.listen, &at, err);
-    if (code != ERR_OK)
-        return code;
-    const struct api_server_spec spec = {
+    char host[LIMIT_URL];
+    struct api_server_spec spec = {
         .loop = sidecar->loop,
-        .settings = api_settings_of(sidecar->config, &at),
         .state = newest_state,
         .cached_state = known_state,
         .state_arg = sidecar,
         .control = &sidecar->control,
     };
-    return api_server_new(&spec, &sidecar->server, err);
+    enum err_code code = api_settings_from_config(sidecar->config, host, &spec.settings, err);
+    return code == ERR_OK ? api_server_new(&spec, &sidecar->server, err) : code;
 }
 
 void sidecar_rest_free(struct sidecar *sidecar)

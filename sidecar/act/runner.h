@@ -3,7 +3,7 @@
  * (core/machine.h), and logs plans and steps. It makes no decisions. */
 #include "sidecar/act/steps_dcs.h"
 #include "sidecar/core/machine.h"
-#include "sidecar/hooks/steps_script.h"
+#include "sidecar/hooks/script.h"
 #include "sidecar/postgres/steps/steps_postgres.h"
 
 struct runner;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster/backup.h"
 #include "cluster/failover.h"
 #include "cluster/rest.h"
 #include "settings/option.h"
@@ -415,6 +416,21 @@ struct reply api_post_failsafe(const struct api_state *state, const struct reque
     if (api_holds_lock(state, request->now))
         return reply_text(500, "Running as a leader");
     return reply_with_control_request(API_FAILSAFE);
+}
+
+struct reply api_post_backup(const struct api_state *state, const struct request *request)
+{
+    const json_t *type = json_object_get(request->json, "type");
+    const json_t *since = json_object_get(request->json, "since");
+    if (json_object_size(request->json) > (size_t)(type != NULL) + (since != NULL))
+        return reply_text(400, "unknown key; the keys are type and since");
+    if (type != NULL && backup_type_parse(json_string_value(type)) == BACKUP_NONE)
+        return reply_text(400, "type must be full, diff or incr");
+    if (since != NULL && !json_is_integer(since))
+        return reply_text(400, "since must be a time in seconds since 1970");
+    if (state->witness)
+        return reply_text(503, "this member is a witness; ask the leader");
+    return reply_with_control_request(API_BACKUP);
 }
 
 /* {"check": "true"} must not be taken for a real recovery. */

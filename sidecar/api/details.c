@@ -5,7 +5,6 @@
 #include "cluster/cluster_json.h"
 #include "cluster/rest.h"
 #include "cluster/roster_json.h"
-#include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/cluster_kind.h"
 #include "json/json.h"
@@ -93,6 +92,16 @@ static void add_volume(json_t *volumes, const char *name, struct volume volume)
         json_object_set_new(volumes, name,
                             json_pack("{s:I,s:I}", "size", (json_int_t)volume.size, "free",
                                       (json_int_t)volume.free));
+}
+
+/* The backup status without the parts that need authentication. */
+static json_t *backup_summary(const struct api_state *state)
+{
+    json_t *summary = json_copy(state->backup);
+    json_object_del(summary, "backups");
+    json_object_del(summary, "request");
+    json_object_del(summary, "queued");
+    return summary;
 }
 
 static void add_storage(json_t *details, const struct details_input *input)

@@ -5,9 +5,9 @@
 #include <string.h>
 
 #include "base/clean.h"
-#include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
 #include "status/prometheus.h"
+#include "json/json.h"
 
 struct metrics {
     struct text text;
@@ -215,12 +215,53 @@ static void add_storage(struct metrics *to, const struct storage_usage *usage)
               "Data directories that an automatic reclone has moved aside.", usage->set_aside);
 }
 
-static void add_backups(struct metrics *to, const struct api_state *state)
+/* Only a primary with backups reports these. */
+static void add_backups(struct metrics *to, const json_t *report)
 {
-    struct backup_gauge gauges[BACKUP_GAUGES_MAX];
-    size_t n = backup_gauges(state, gauges);
-    for (size_t i = 0; i < n; i++)
-        add_gauge(to, gauges[i].name, gauges[i].help, gauges[i].value);
+    if (!json_true_at(report, "primary"))
+        return;
+    bool verified = json_object_get(report, "verification") != NULL;
+    bool read = json_object_get(report, "repository_read") != NULL;
+    int64_t next_s = json_int_at_path(report, "next.time");
+    const struct {
+        const char *name, *help;
+        bool known;
+        int64_t value;
+    } rows[] = {
+        { "pgvigil_backup_running", "Value is 1 while a backup is being taken, 0 otherwise.", true,
+          json_object_get(report, "running") != NULL },
+        { "pgvigil_backup_overdue_seconds", "For how long a backup has been due, 0 if none is.",
+          true, next_s != 0 ? json_int_at_path(report, "time") - next_s : 0 },
+        { "pgvigil_backup_retained", "Backups in the repository.", read,
+          json_int_at_path(report, "count") },
+        { "pgvigil_backup_last_timestamp_seconds",
+          "When the last backup ended, 0 if there is none.", read,
+          json_int_at_path(report, "last.stop") },
+        { "pgvigil_backup_last_full_timestamp_seconds",
+          "When the last full backup ended, 0 if there is none.", read,
+          json_int_at_path(report, "last_full.stop") },
+        { "pgvigil_backup_last_duration_seconds", "How long the last backup took.", read,
+          json_int_at_path(report, "last.stop") - json_int_at_path(report, "last.start") },
+        { "pgvigil_backup_last_size_bytes", "What the last backup added to the repository.", read,
+          json_int_at_path(report, "last.repository_size") },
+        { "pgvigil_backup_recoverable_from_timestamp_seconds",
+          "Start of the recoverable window, 0 if there is none.", read,
+          json_int_at_path(report, "recoverable_from") },
+        { "pgvigil_backup_recoverable_until_timestamp_seconds",
+          "End of the recoverable window, 0 if there is none.", read,
+          json_int_at_path(report, "recoverable_until") },
+        { "pgvigil_backup_verify_success",
+          "Value is 1 if the last verification succeeded, 0 otherwise.", verified,
+          json_is_true(json_at_path(report, "verification.ok")) },
+        { "pgvigil_backup_verify_timestamp_seconds", "When the last verification ended.", verified,
+          json_int_at_path(report, "verification.time") },
+        { "pgvigil_backup_verify_duration_seconds", "How long the last verification took.",
+          verified, json_int_at_path(report, "verification.duration_seconds") },
+    };
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
+        if (rows[i].known)
+            add_gauge(to, rows[i].name, rows[i].help,
+                      rows[i].value > 0 ? (uint64_t)rows[i].value : 0);
 }
 
 static void add_pgvigil(struct metrics *to, const struct api_state *state, struct mono now)
@@ -256,7 +297,7 @@ static void add_pgvigil(struct metrics *to, const struct api_state *state, struc
     add_alarms(to, &state->alarms);
     if (!state->witness)
         add_storage(to, &state->storage);
-    add_backups(to, state);
+    add_backups(to, state->backup);
     add_sample(to, "pgvigil_log_lines_dropped_total", "counter",
                "Log lines dropped because the log output was blocked.", state->log_lines_lost);
     add_rules(to, state);

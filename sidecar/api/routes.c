@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "cluster/rest.h"
-#include "sidecar/api/backup.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
 

@@ -111,6 +111,7 @@ api_handler_fn api_cluster;
 api_handler_fn api_history;
 api_handler_fn api_config;
 api_handler_fn api_failsafe;
+api_handler_fn api_get_backup;
 api_handler_fn api_pgvigil_get; /* /pgvigil/views, /pgvigil/etcd, /pgvigil/overview */
 /* Returns a new reference to the body of /patroni, which every health check also returns. */
 json_t *status_json(const struct api_state *state, const struct request *request);
@@ -142,5 +143,6 @@ api_handler_fn api_post_switchover;
 api_handler_fn api_post_failover;
 api_handler_fn api_delete_switchover;
 api_handler_fn api_post_failsafe;
+api_handler_fn api_post_backup;
 api_handler_fn api_pgvigil_post;
 api_handler_fn api_pgvigil_delete;

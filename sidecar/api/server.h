@@ -10,6 +10,7 @@
 
 #include "base/err.h"
 #include "loop/loop.h"
+#include "settings/config.h"
 #include "sidecar/api/control.h"
 #include "sidecar/api/state.h"
 
@@ -39,6 +40,10 @@ struct api_settings {
     /* "Name: value": http_extra_headers, and https_extra_headers with TLS */
     const char *const *headers;
 };
+
+/* The result points into `config` and into `host`, which this function fills. */
+enum err_code api_settings_from_config(const struct config *config, char host[LIMIT_URL],
+                                       struct api_settings *ret_settings, struct err *err);
 
 /* Called for each request, so it can refresh borrowed data that changes between cycles, such as
  * etcd keys and the etcd member's status. Must not block or fail. */

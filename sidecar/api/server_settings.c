@@ -1,24 +1,62 @@
-/* The server's own copy of its settings, because a reload may free the original. */
+/* The server's settings. It keeps its own copy, because a reload may free the original. */
 #include <stdlib.h>
 
 #include "base/mem.h"
 #include "server_internal.h"
 
-/* One list of all string settings, so that copying and freeing cannot miss one. */
-enum { SETTINGS_TEXTS = 10 };
-
-static void list_string_fields(struct api_settings *settings,
-                               const char **ret_texts[SETTINGS_TEXTS])
+enum err_code api_settings_from_config(const struct config *config, char host[LIMIT_URL],
+                                       struct api_settings *ret_settings, struct err *err)
 {
-    const char **const texts[SETTINGS_TEXTS] = {
+    const struct config_restapi *rest = &config->restapi;
+    int port;
+    if (!config_split_address(rest->listen, 0, host, &port))
+        return err_set(err, ERR_INVALID, "restapi.listen: expected host:port, not \"%s\"",
+                       rest->listen);
+    *ret_settings = (struct api_settings){
+        .host = host,
+        .port = port,
+        .certfile = rest->certfile,
+        .keyfile = rest->keyfile,
+        .keyfile_password = rest->keyfile_password,
+        .cafile = rest->cafile,
+        .ciphers = rest->ciphers,
+        .verify_client = rest->verify_client == CONFIG_VERIFY_REQUIRED   ? API_VERIFY_REQUIRED
+                         : rest->verify_client == CONFIG_VERIFY_OPTIONAL ? API_VERIFY_OPTIONAL
+                                                                         : API_VERIFY_NONE,
+        .may_serve_plaintext = config->tls.mode != CONFIG_TLS_OFF,
+        .username = rest->username,
+        .password = rest->password,
+        .previous_password = rest->previous_password,
+        .previous_until = rest->previous_until,
+        .authenticate_config = rest->authenticate_config,
+        .n_allowlist = rest->allowlist.n,
+        .allowlist = (const char *const *)rest->allowlist.item,
+        .allowlist_include_members = rest->allowlist_include_members,
+        .server_tokens = rest->server_tokens,
+        .n_headers = rest->headers.n,
+        .headers = (const char *const *)rest->headers.item,
+    };
+    return ERR_OK;
+}
+
+/* One list of all string settings, so that copying and freeing cannot miss one. */
+static void replace_strings(struct api_settings *settings, char *(*replace)(const char *))
+{
+    const char **const texts[] = {
         &settings->host,          &settings->certfile,
         &settings->keyfile,       &settings->cafile,
         &settings->ciphers,       &settings->keyfile_password,
         &settings->username,      &settings->password,
         &settings->server_tokens, &settings->previous_password,
     };
-    for (size_t i = 0; i < SETTINGS_TEXTS; i++)
-        ret_texts[i] = texts[i];
+    for (size_t i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+        *texts[i] = replace(*texts[i]);
+}
+
+static char *free_string(const char *text)
+{
+    free((void *)(uintptr_t)text);
+    return NULL;
 }
 
 static const char *const *copy_list(const char *const *list, size_t n)
@@ -39,10 +77,7 @@ static void free_list(const char *const *list, size_t n)
 struct api_settings server_settings_copy(const struct api_settings *settings)
 {
     struct api_settings copy = *settings;
-    const char **texts[SETTINGS_TEXTS];
-    list_string_fields(&copy, texts);
-    for (size_t i = 0; i < SETTINGS_TEXTS; i++)
-        *texts[i] = mem_strdup(*texts[i]);
+    replace_strings(&copy, mem_strdup);
     copy.allowlist = copy_list(settings->allowlist, settings->n_allowlist);
     copy.headers = copy_list(settings->headers, settings->n_headers);
     return copy;
@@ -50,10 +85,7 @@ struct api_settings server_settings_copy(const struct api_settings *settings)
 
 void server_settings_done(struct api_settings *settings)
 {
-    const char **texts[SETTINGS_TEXTS];
-    list_string_fields(settings, texts);
-    for (size_t i = 0; i < SETTINGS_TEXTS; i++)
-        free((void *)(uintptr_t)*texts[i]);
+    replace_strings(settings, free_string);
     free_list(settings->allowlist, settings->n_allowlist);
     free_list(settings->headers, settings->n_headers);
     *settings = (struct api_settings){ 0 };

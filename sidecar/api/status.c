@@ -6,6 +6,7 @@
 #include <sys/time.h>
 
 #include "base/clock.h"
+#include "cluster/backup.h"
 #include "cluster/pooler.h"
 #include "cluster/rest.h"
 #include "sidecar/api/routes.h"
@@ -302,6 +303,13 @@ struct reply api_history(const struct api_state *state, const struct request *re
     (void)request;
     return reply_with_stored_json(state->dcs.history != NULL ? state->dcs.history : "[]",
                                   "history");
+}
+
+struct reply api_get_backup(const struct api_state *state, const struct request *request)
+{
+    (void)request;
+    return state->backup != NULL ? reply_json(200, state->backup)
+                                 : reply_text(404, BACKUP_DISABLED);
 }
 
 static struct reply recorded_views(const struct api_state *state)

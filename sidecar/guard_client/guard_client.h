@@ -67,6 +67,9 @@ struct guard_client *guard_client_new(struct loop *loop, const char *socket_path
                                       guard_changed_fn *changed, void *arg);
 struct guard_client *guard_client_free(struct guard_client *client);
 const struct guard_status *guard_client_status(const struct guard_client *client);
+/* Why the last postmaster exited, for alarms: the captured FATAL or PANIC message, else the exit
+ * status or signal. "" while a postmaster runs and after a clean exit. Returns `ret_text`. */
+const char *guard_failure_text(const struct guard_status *status, char ret_text[GUARD_FAILURE_MAX]);
 /* Records that neither the guard nor any process that it started is running, as proven by
  * guard_client_tree_gone. The status shows this until a guard connects again. `losses` is the
  * status's count of lost connections from before the proof; the call is ignored if a guard has

@@ -6,7 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/guard_client/guard_client_failure.h"
+#include "sidecar/guard_client/guard_client.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/conf/conf_saved.h"
