@@ -5,6 +5,7 @@
 #include "sidecar/relocation/progress.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/sidecar_internal.h"
+#include "json/json.h"
 
 static const struct api_state *known_state(void *arg)
 {
@@ -40,8 +41,7 @@ static void answer_failsafe(void *arg, const struct api_control_request *request
     sidecar->view.now = clock_mono();
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
     if (sidecar->postgres != NULL &&
-        text_equal(json_string_value(json_object_get(request->body, "name")),
-                   sidecar->view.dcs.leader))
+        text_equal(json_string_at(request->body, "name"), sidecar->view.dcs.leader))
         slot_upkeep_set_failsafe_slots(postgres_slot_upkeep(sidecar->postgres),
                                        json_object_get(request->body, "slots"));
     control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, request, pending);
@@ -76,7 +76,6 @@ static void new_controls(struct sidecar *sidecar)
         .tls = sidecar->peer_tls,
         .config = sidecar->config,
         .state = newest_state,
-        .state_arg = sidecar,
         .changed = sidecar_schedule_urgent_cycle,
         .drop_slot = drop_slot,
         .arg = sidecar,
@@ -87,30 +86,28 @@ static void new_controls(struct sidecar *sidecar)
     relocation_progress_install(&sidecar->machine, &sidecar->control);
     if (sidecar->options.witness)
         return;
-    sidecar->control_local = control_local_new(&(struct control_local_spec){
+    const struct control_local_spec local = {
         .loop = sidecar->loop,
         .requests = &sidecar->view.requests,
         .send = sidecar_send,
         .state = newest_state,
-        .state_arg = sidecar,
         .changed = sidecar_schedule_urgent_cycle,
         .reload = reload_everything,
         .arg = sidecar,
-    });
-    control_local_install(sidecar->control_local, &sidecar->control);
+    };
+    sidecar->control_local = control_local_new(&local, &sidecar->control);
     backups_install(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
-    sidecar->control_accept = control_accept_new(&(struct control_accept_spec){
+    const struct control_accept_spec accept = {
         .loop = sidecar->loop,
         .http = sidecar->http,
         .tls = sidecar->peer_tls,
         .state = newest_state,
-        .state_arg = sidecar,
         .members = list_members_to_check,
         .accepted = on_accepted,
         .arg = sidecar,
-    });
-    control_accept_install(sidecar->control_accept, &sidecar->control);
+    };
+    sidecar->control_accept = control_accept_new(&accept, &sidecar->control);
     const struct pooler_polls_spec poolers = {
         .loop = sidecar->loop,
         .machine = &sidecar->machine,

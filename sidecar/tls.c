@@ -10,6 +10,7 @@
 #include "cluster/tls_json.h"
 #include "sidecar/config/tls_files.h"
 #include "sidecar/sidecar_internal.h"
+#include "json/json.h"
 
 struct sidecar_tls {
     struct tls_certificate certificate;
@@ -47,8 +48,7 @@ static const char *absent_member(const struct sidecar *sidecar, const struct tls
 
 static bool names_our_certificate(const struct sidecar *sidecar, const json_t *parameters)
 {
-    return text_equal(json_string_value(json_object_get(parameters, "ssl_cert_file")),
-                      sidecar->config->tls.cert);
+    return text_equal(json_string_at(parameters, "ssl_cert_file"), sidecar->config->tls.cert);
 }
 
 static bool is_off(const json_t *value)

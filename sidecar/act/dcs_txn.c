@@ -85,14 +85,6 @@ struct dcs_txn *dcs_txn_free(struct dcs_txn *txn)
     return NULL;
 }
 
-static struct text full_key(const struct dcs_txn *txn, const char *name)
-{
-    struct text key = text_new(LIMIT_PATH);
-    text_add(&key, cluster_prefix(txn->cluster));
-    text_add(&key, name);
-    return key;
-}
-
 /* --- building --- */
 
 static void add_comparison(struct dcs_txn *txn, const char *name, struct expectation expectation)
@@ -100,10 +92,10 @@ static void add_comparison(struct dcs_txn *txn, const char *name, struct expecta
     assert(txn->n_expected < TXN_COMPARES_MAX);
     expectation.name = mem_strdup(name);
     txn->expected[txn->n_expected++] = expectation;
-    auto_text struct text key = full_key(txn, name);
+    auto_free char *key = cluster_full_key(txn->cluster, name);
     enum etcd_relation relation = expectation.at_most ? ETCD_LESS : ETCD_EQUAL;
     int64_t number = expectation.at_most ? expectation.number + 1 : expectation.number;
-    etcd_txn_compare(txn->txn, text_str(&key), expectation.target, relation, number);
+    etcd_txn_compare(txn->txn, key, expectation.target, relation, number);
 }
 
 void dcs_txn_expect(struct dcs_txn *txn, const char *name, enum etcd_target target, int64_t number)
@@ -124,18 +116,17 @@ void dcs_txn_put(struct dcs_txn *txn, const char *name, const char *value, int64
     struct write *own = write_new(txn, name);
     own->value = mem_strdup(value);
     own->lease = lease;
-    auto_text struct text key = full_key(txn, name);
-    etcd_txn_put(
-        txn->txn, ETCD_THEN,
-        &(struct etcd_put){
-            .key = text_str(&key), .value = value, .value_len = strlen(value), .lease = lease });
+    auto_free char *key = cluster_full_key(txn->cluster, name);
+    etcd_txn_put(txn->txn, ETCD_THEN,
+                 &(struct etcd_put){
+                     .key = key, .value = value, .value_len = strlen(value), .lease = lease });
 }
 
 void dcs_txn_delete(struct dcs_txn *txn, const char *name)
 {
     (void)write_new(txn, name);
-    auto_text struct text key = full_key(txn, name);
-    etcd_txn_delete(txn->txn, ETCD_THEN, &(struct etcd_delete){ .key = text_str(&key) });
+    auto_free char *key = cluster_full_key(txn->cluster, name);
+    etcd_txn_delete(txn->txn, ETCD_THEN, &(struct etcd_delete){ .key = key });
 }
 
 void dcs_txn_add(struct dcs_txn *txn, const struct txn *built, const char *given)
@@ -183,8 +174,8 @@ static void add_else_reads(struct dcs_txn *txn)
     const char *names[KEYS_MAX];
     size_t n = list_key_names(txn, names);
     for (size_t at = 0; at < n; at++) {
-        auto_text struct text key = full_key(txn, names[at]);
-        etcd_txn_range(txn->txn, ETCD_ELSE, &(struct etcd_range){ .key = text_str(&key) });
+        auto_free char *key = cluster_full_key(txn->cluster, names[at]);
+        etcd_txn_range(txn->txn, ETCD_ELSE, &(struct etcd_range){ .key = key });
     }
 }
 
@@ -223,13 +214,9 @@ static void update_cluster_cache(struct dcs_txn *txn, const struct seen *seen, s
             cluster_cache_absence(txn->cluster, seen[at].name, revision);
             continue;
         }
-        cluster_cache_key(txn->cluster,
-                          &(struct cluster_key){ .name = seen[at].name,
-                                                 .value = kv->value,
-                                                 .len = kv->value_len,
-                                                 .create_revision = kv->create_revision,
-                                                 .mod_revision = kv->mod_revision,
-                                                 .lease = kv->lease });
+        struct etcd_kv unprefixed = *kv;
+        unprefixed.key = seen[at].name;
+        cluster_cache_key(txn->cluster, &unprefixed);
     }
 }
 
@@ -321,11 +308,7 @@ static void on_success(struct dcs_txn *txn, int64_t revision)
         if (write->value == NULL)
             cluster_cache_absence(txn->cluster, write->name, revision);
         else
-            cluster_cache_key(txn->cluster, &(struct cluster_key){ .name = write->name,
-                                                                   .value = write->value,
-                                                                   .len = strlen(write->value),
-                                                                   .mod_revision = revision,
-                                                                   .lease = write->lease });
+            cluster_cache_write(txn->cluster, write->name, write->value, revision, write->lease);
     }
     finish(txn, ERR_OK, NULL, revision);
 }

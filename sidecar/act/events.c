@@ -75,22 +75,13 @@ struct events *events_free(struct events *events)
     return NULL;
 }
 
-static int64_t event_number(const struct cluster_key *key)
-{
-    auto_json json_t *json = NULL;
-    int64_t number = 0;
-    if (json_parse(key->value, key->len, key->name, &json, NULL) == ERR_OK)
-        (void)json_get_int((struct json_reader){ .object = json, .name = key->name }, "n", &number,
-                           NULL);
-    return number;
-}
-
 static int64_t last_event_number(const struct events *events)
 {
     int64_t last = 0;
     struct cluster_key key = { .name = "" };
     while (cluster_next(events->cluster, KEY_EVENTS, key.name, &key)) {
-        int64_t number = event_number(&key);
+        auto_json json_t *json = json_loadb(key.value, key.len, 0, NULL);
+        int64_t number = json_int_at(json, "n");
         if (number > last)
             last = number;
     }

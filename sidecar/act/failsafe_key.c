@@ -11,11 +11,7 @@
  * missing or invalid. */
 static json_t *stored_failsafe(const struct cluster *cluster)
 {
-    const char *value = cluster_value(cluster, KEY_FAILSAFE);
-    json_t *json = NULL;
-    if (value == NULL || json_parse(value, strlen(value), KEY_FAILSAFE, &json, NULL) != ERR_OK)
-        return NULL;
-    return json;
+    return json_loads(cluster_value(cluster, KEY_FAILSAFE), JSON_DECODE_ANY, NULL);
 }
 
 static const char *member_api_url(const struct view *view, const json_t *present, const char *name,
@@ -26,8 +22,7 @@ static const char *member_api_url(const struct view *view, const json_t *present
     const struct peer *peer = view_peer(view, name);
     if (peer != NULL && peer->has_key && peer->member.api_url[0] != '\0')
         return peer->member.api_url;
-    const char *url = json_string_value(json_object_get(present, name));
-    return url != NULL ? url : "";
+    return json_string_or_empty(present, name);
 }
 
 /* Builds the value of /failsafe in Patroni's format, a map from name to api_url. Returns false if
@@ -68,9 +63,9 @@ static void fill_list(const struct cluster *cluster, const struct member *self,
     (void)text_copy(list->api_url, sizeof(list->api_url), self->api_url);
     for (size_t i = 0; i < others->n; i++) {
         struct failsafe_member *member = &list->members[list->n++];
-        const char *url = json_string_value(json_object_get(present, others->name[i]));
+        const char *url = json_string_or_empty(present, others->name[i]);
         (void)text_copy(member->name, sizeof(member->name), others->name[i]);
-        (void)text_copy(member->api_url, sizeof(member->api_url), url != NULL ? url : "");
+        (void)text_copy(member->api_url, sizeof(member->api_url), url);
     }
 }
 

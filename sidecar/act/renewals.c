@@ -49,10 +49,10 @@ static void update_cluster_cache(const struct attempt *attempt,
     struct cluster *cluster = attempt->renewals->cluster;
     cluster_record_response(cluster, attempt->began, result->revision, result->term_read);
     if (result->key_exists)
-        cluster_cache_key(cluster, &(struct cluster_key){
-                                       .name = KEY_LEADER,
+        cluster_cache_key(cluster, &(struct etcd_kv){
+                                       .key = KEY_LEADER,
                                        .value = result->key_value,
-                                       .len = strlen(result->key_value),
+                                       .value_len = strlen(result->key_value),
                                        .create_revision = result->key_create_revision,
                                        .mod_revision = result->key_mod_revision,
                                        .lease = result->key_lease,
@@ -60,10 +60,7 @@ static void update_cluster_cache(const struct attempt *attempt,
     else
         cluster_cache_absence(cluster, KEY_LEADER, result->revision);
     if (attempt->confirmed != NULL && result->txn_succeeded)
-        cluster_cache_key(cluster, &(struct cluster_key){ .name = KEY_CONFIRMED,
-                                                          .value = attempt->confirmed,
-                                                          .len = strlen(attempt->confirmed),
-                                                          .mod_revision = result->revision });
+        cluster_cache_write(cluster, KEY_CONFIRMED, attempt->confirmed, result->revision, 0);
 }
 
 static void log_denial(struct renewals *renewals, const struct etcd_outcome *outcome)
@@ -113,14 +110,6 @@ static void on_result(void *arg, const struct etcd_renewal_result *result)
 
 /* --- requests --- */
 
-static struct text full_key(const struct renewals *renewals, const char *name)
-{
-    struct text key = text_new(LIMIT_PATH);
-    text_add(&key, cluster_prefix(renewals->cluster));
-    text_add(&key, name);
-    return key;
-}
-
 /* A renewal compares for equality and only puts. Both branches end with a read of the leader
  * key. */
 static struct etcd_txn *encode_txn(const struct renewals *renewals, const struct txn *txn,
@@ -131,19 +120,17 @@ static struct etcd_txn *encode_txn(const struct renewals *renewals, const struct
     for (size_t at = 0; at < txn->n_compares; at++) {
         const struct txn_compare *compare = &txn->compares[at];
         txn_compare_name(txn, compare, name);
-        auto_text struct text key = full_key(renewals, name);
-        etcd_txn_compare(encoded, text_str(&key), txn_compare_target(compare), ETCD_EQUAL,
-                         compare->number);
+        auto_free char *key = cluster_full_key(renewals->cluster, name);
+        etcd_txn_compare(encoded, key, txn_compare_target(compare), ETCD_EQUAL, compare->number);
     }
     for (size_t at = 0; at < txn->n_writes; at++) {
         txn_write_name(txn, &txn->writes[at], name);
-        auto_text struct text key = full_key(renewals, name);
+        auto_free char *key = cluster_full_key(renewals->cluster, name);
         auto_text struct text value = text_new(LIMIT_FILE);
         txn_write_value(txn, &txn->writes[at], confirmed, &value);
-        etcd_txn_put(encoded, ETCD_THEN,
-                     &(struct etcd_put){ .key = text_str(&key),
-                                         .value = text_str(&value),
-                                         .value_len = value.len });
+        etcd_txn_put(
+            encoded, ETCD_THEN,
+            &(struct etcd_put){ .key = key, .value = text_str(&value), .value_len = value.len });
     }
     struct etcd_range leader = { .key = leader_key };
     etcd_txn_range(encoded, ETCD_THEN, &leader);
@@ -200,11 +187,11 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
                                  .began = clock_mono(),
                                  .confirmed = mem_strdup(confirmed),
                                  .recorded_ttl_ms = txn->renewal_record.lease.ttl_ms };
-    auto_text struct text leader_key = full_key(renewals, KEY_LEADER);
+    auto_free char *leader_key = cluster_full_key(renewals->cluster, KEY_LEADER);
     struct etcd_txn *encoded =
-        txn->n_writes > 0 ? encode_txn(renewals, txn, confirmed, text_str(&leader_key)) : NULL;
+        txn->n_writes > 0 ? encode_txn(renewals, txn, confirmed, leader_key) : NULL;
     struct etcd_renewal_spec spec = {
-        .leader_key = text_str(&leader_key),
+        .leader_key = leader_key,
         .lease = lease->id,
         .endpoint = endpoint,
         .timeout_ms = lease->ttl_ms / 2,

@@ -67,10 +67,8 @@ bool access_is_address(const char *pattern)
 
 bool access_member_host(const struct api_key *member, char ret_host[LIMIT_URL])
 {
-    auto_json json_t *json = NULL;
-    if (json_parse(member->json, strlen(member->json), "member", &json, NULL) != ERR_OK)
-        return false;
-    const char *url = json_string_value(json_object_get(json, "api_url"));
+    auto_json json_t *json = json_loads(member->json, JSON_DECODE_ANY, NULL);
+    const char *url = json_string_at(json, "api_url");
     struct url parts;
     return url != NULL && url_parse(url, &parts) && text_copy(ret_host, LIMIT_URL, parts.host);
 }

@@ -1,5 +1,4 @@
 /* GET /cluster in Patroni's format, built from the member keys in etcd. */
-#include <string.h>
 
 #include "cluster/cluster_json.h"
 #include "sidecar/api/routes.h"
@@ -7,9 +6,8 @@
 
 static json_t *parse_key(const struct api_key *key)
 {
-    json_t *value = NULL;
-    if (json_parse(key->json, strlen(key->json), key->name, &value, NULL) == ERR_OK &&
-        json_is_object(value))
+    json_t *value = json_loads(key->json, JSON_DECODE_ANY, NULL);
+    if (json_is_object(value))
         return value;
     json_decref(value);
     return json_object();
@@ -34,14 +32,6 @@ static json_t *members_list(const struct api_state *state)
     return list;
 }
 
-static void add_schedule(json_t *body, const char *failover)
-{
-    auto_json json_t *request = NULL;
-    if (failover != NULL &&
-        json_parse(failover, strlen(failover), "failover", &request, NULL) == ERR_OK)
-        cluster_add_schedule(body, request);
-}
-
 /* A witness has no key under members/, so witnesses are listed separately. */
 static void add_witnesses(json_t *body, const struct api_state *state)
 {
@@ -59,7 +49,9 @@ struct reply api_cluster(const struct api_state *state, const struct request *re
     json_object_set_new(body, "members", members_list(state));
     if (api_paused(state))
         json_object_set_new(body, "pause", json_true());
-    add_schedule(body, state->dcs.failover);
+    auto_json json_t *failover = json_loads(state->dcs.failover, JSON_DECODE_ANY, NULL);
+    if (failover != NULL)
+        cluster_add_schedule(body, failover);
     json_object_set_new(body, "scope", json_string(state->scope));
     add_witnesses(body, state);
     json_t *ours = status_pgvigil(state, request->now);

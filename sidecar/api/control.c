@@ -35,7 +35,7 @@ static bool is_given(const json_t *body, const char *key)
 static bool is_on(const json_t *body, const char *key)
 {
     bool truth;
-    const char *text = json_string_value(json_object_get(body, key));
+    const char *text = json_string_at(body, key);
     return text != NULL && option_parse_bool(text, &truth) ? truth : is_given(body, key);
 }
 
@@ -56,27 +56,6 @@ static bool has_unknown_key(const struct request *request, const char *const *kn
         }
     }
     return false;
-}
-
-struct reply api_patch_config(const struct api_state *state, const struct request *request)
-{
-    (void)state;
-    (void)request;
-    return reply_with_control_request(API_CONFIG_PATCH);
-}
-
-struct reply api_put_config(const struct api_state *state, const struct request *request)
-{
-    (void)state;
-    (void)request;
-    return reply_with_control_request(API_CONFIG_PUT);
-}
-
-struct reply api_post_reload(const struct api_state *state, const struct request *request)
-{
-    (void)state;
-    (void)request;
-    return reply_with_control_request(API_RELOAD);
 }
 
 /* Returns true if the key holds a valid timestamp that is not in the past. */
@@ -209,13 +188,12 @@ struct reply api_post_restart(const struct api_state *state, const struct reques
     const json_t *body = request->json;
     if (api_paused(state) && json_object_get(body, "schedule") != NULL)
         return reply_text(500, "Can't schedule restart in the paused state");
-    void *iter = body == NULL ? NULL : json_object_iter((json_t *)(uintptr_t)body);
-    while (iter != NULL) {
+    const char *key;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)body, key, value) {
         struct reply refusal;
-        if (!check_restart_key(request, json_object_iter_key(iter), json_object_iter_value(iter),
-                               &control, &refusal))
+        if (!check_restart_key(request, key, value, &control, &refusal))
             return refusal;
-        iter = json_object_iter_next((json_t *)(uintptr_t)body, iter);
     }
     if (control.schedule[0] != '\0')
         control.kind = API_RESTART_SCHEDULE;
@@ -397,13 +375,6 @@ struct reply api_post_failover(const struct api_state *state, const struct reque
     return validate_switchover(state, request, "failover");
 }
 
-struct reply api_delete_switchover(const struct api_state *state, const struct request *request)
-{
-    (void)state;
-    (void)request;
-    return reply_with_control_request(API_SWITCHOVER_CANCEL);
-}
-
 /* ---- failsafe and pgvigil's own routes ---- */
 
 struct reply api_post_failsafe(const struct api_state *state, const struct request *request)
@@ -438,7 +409,7 @@ static struct reply validate_recover(const json_t *body)
 {
     static const char *const flags[] = { "join", "check", "force" };
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
-        if (is_given(body, flags[i]) && !json_is_true(json_object_get(body, flags[i])))
+        if (is_given(body, flags[i]) && !json_true_at(body, flags[i]))
             return reply_textf(400, "%s must be true or false", flags[i]);
     return reply_with_control_request(API_ETCD_RECOVER);
 }
@@ -446,13 +417,13 @@ static struct reply validate_recover(const json_t *body)
 static struct reply validate_relocate(const struct request *request)
 {
     static const char *const keys[] = { "as", "check", NULL };
-    const char *as = json_string_value(json_object_get(request->json, "as"));
+    const char *as = json_string_at(request->json, "as");
     struct reply refusal;
     if (has_unknown_key(request, keys, &refusal))
         return refusal;
     if (!text_equal(as, "copy") && !text_equal(as, "moved"))
         return reply_text(400, "as must be \"copy\" or \"moved\"");
-    if (is_given(request->json, "check") && !json_is_true(json_object_get(request->json, "check")))
+    if (is_given(request->json, "check") && !json_true_at(request->json, "check"))
         return reply_text(400, "check must be true or false");
     return reply_with_control_request(API_RELOCATE);
 }

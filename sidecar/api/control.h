@@ -82,7 +82,7 @@ struct api_op {
 };
 
 /* The table of operations. Their modules fill it before the server starts (control_dcs_install,
- * control_local_install and others), and the server borrows it. */
+ * control_local_new and others), and the server borrows it. */
 struct api_control {
     struct api_op ops[API_CONTROL_MAX];
 };

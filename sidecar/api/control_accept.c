@@ -30,12 +30,6 @@ struct control_accept {
     size_t n_outstanding;
 };
 
-static void finish_request(struct control_accept *accept, int status, const char *text)
-{
-    struct api_pending *pending = take(accept->pending);
-    api_pending_reply(pending, status, text);
-}
-
 /* Lists the unreachable members that the administrator has declared dead, separated by commas. */
 static void list_dead(const struct control_accept *accept, struct text *to)
 {
@@ -49,18 +43,18 @@ static void list_dead(const struct control_accept *accept, struct text *to)
 static void evaluate_answers(void *arg)
 {
     struct control_accept *accept = arg;
-    const struct api_state *state = accept->spec.state(accept->spec.state_arg);
+    const struct api_state *state = accept->spec.state(accept->spec.arg);
     char why[ACCEPT_REASON_MAX];
     if (accept->pending == NULL)
         return;
     if (state->view == NULL || !state->view->dcs.loaded || !state->view->dcs.reachable) {
-        finish_request(accept, 503,
-                       "etcd is unreachable from this member; retry when it is available");
+        api_pending_reply(take(accept->pending), 503,
+                          "etcd is unreachable from this member; retry when it is available");
         return;
     }
     if (!accept_is_safe(state->view, accept->answers, accept->list.n, why)) {
         log_warn("accept refused: %s", why);
-        finish_request(accept, 409, why);
+        api_pending_reply(take(accept->pending), 409, why);
         return;
     }
     auto_text struct text dead = text_new(LIMIT_LOG_LINE);
@@ -68,7 +62,7 @@ static void evaluate_answers(void *arg)
     log_warn(
         "accept: administrator accepted the current etcd cluster ID and revision%s%s; this member can be promoted again",
         dead.len > 0 ? "; declared permanently down: " : "", text_str(&dead));
-    finish_request(accept, 200, "accepted");
+    api_pending_reply(take(accept->pending), 200, "accepted");
     accept->spec.accepted(accept->spec.arg);
 }
 
@@ -80,14 +74,14 @@ static void read_answer(const struct http_result *result, struct accept_answer *
     if (result->code != ERR_OK || result->status != 200 ||
         json_parse(result->body, result->body_len, "answer", &body, NULL) != ERR_OK)
         return;
-    const char *name = json_string_value(json_object_get(json_object_get(body, "patroni"), "name"));
+    const char *name = json_string_at(json_object_get(body, "patroni"), "name");
     const json_t *ours = json_object_get(body, "pgvigil");
-    const char *by = json_string_value(json_object_get(ours, "leads_by"));
+    const char *by = json_string_at(ours, "leads_by");
     if (name != NULL)
         (void)text_copy(answer->name, sizeof(answer->name), name);
     if (by != NULL)
         answer->leading.by = leading_from_name(by);
-    answer->leading.create_revision = json_integer_value(json_object_get(ours, "leader_key"));
+    answer->leading.create_revision = json_int_at(ours, "leader_key");
 }
 
 static void on_answer(void *arg, const struct http_result *result)
@@ -144,13 +138,15 @@ static void run_accept(void *arg, const struct api_control_request *request,
         source_trigger(accept->evaluate);
 }
 
-struct control_accept *control_accept_new(const struct control_accept_spec *spec)
+struct control_accept *control_accept_new(const struct control_accept_spec *spec,
+                                          struct api_control *control)
 {
     struct control_accept *accept = mem_struct(struct control_accept);
     accept->spec = *spec;
     accept->evaluate = loop_defer(spec->loop, evaluate_answers, accept);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
         accept->queries[at].accept = accept;
+    control->ops[API_ACCEPT] = (struct api_op){ .run = run_accept, .arg = accept };
     return accept;
 }
 
@@ -165,22 +161,13 @@ struct control_accept *control_accept_free(struct control_accept *accept)
     return NULL;
 }
 
-void control_accept_install(struct control_accept *accept, struct api_control *control)
-{
-    control->ops[API_ACCEPT] = (struct api_op){ .run = run_accept, .arg = accept };
-}
-
 static void add_failsafe(const struct cluster *cluster, struct known_members *list)
 {
-    const char *value = cluster_value(cluster, KEY_FAILSAFE);
-    auto_json json_t *failsafe = NULL;
-    if (value == NULL || json_parse(value, strlen(value), KEY_FAILSAFE, &failsafe, NULL) != ERR_OK)
-        return;
-    for (void *iter = json_object_iter(failsafe); iter != NULL;
-         iter = json_object_iter_next(failsafe, iter)) {
-        const char *url = json_string_value(json_object_iter_value(iter));
-        known_members_add(list, json_object_iter_key(iter), url != NULL ? url : "");
-    }
+    auto_json json_t *failsafe = json_loads(cluster_value(cluster, KEY_FAILSAFE), 0, NULL);
+    const char *name;
+    json_t *url;
+    json_object_foreach (failsafe, name, url)
+        known_members_add(list, name, json_is_string(url) ? json_string_value(url) : "");
 }
 
 static bool is_witness(const struct cluster *cluster, const char *name)

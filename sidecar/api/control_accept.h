@@ -18,17 +18,16 @@ struct control_accept_spec {
     struct http *http;
     const struct http_tls *tls; /* the settings for calls to peers; NULL: none; borrowed */
     api_state_fn *state;
-    void *state_arg;
     void (*members)(void *arg,
                     struct known_members *list); /* fills an empty list with the other members */
     loop_fn *accepted;
-    void *arg; /* passed to `members` and `accepted` */
+    void *arg; /* passed to the callbacks */
 };
 
-struct control_accept *control_accept_new(const struct control_accept_spec *spec);
+struct control_accept *control_accept_new(const struct control_accept_spec *spec,
+                                          struct api_control *control);
 /* Call it before freeing the server and the HTTP client. */
 struct control_accept *control_accept_free(struct control_accept *accept);
-void control_accept_install(struct control_accept *accept, struct api_control *control);
 
 /* Lists the members that POST /pgvigil/accept contacts: every other known
  * data member.

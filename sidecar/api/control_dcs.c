@@ -6,8 +6,8 @@
 
 #include "base/clean.h"
 #include "base/mem.h"
-#include "cluster/keys.h"
 #include "control_dcs_internal.h"
+#include "etcd/kv.h"
 #include "sidecar/api/overview.h"
 #include "json/json.h"
 
@@ -41,6 +41,7 @@ static void op_free(struct dcs_op *op)
     source_free(op->timer);
     json_decref(op->body);
     json_decref(op->value);
+    free(op->write_value);
     free(op);
 }
 
@@ -60,34 +61,51 @@ void dcs_op_endf(struct dcs_op *op, int status, const char *format, ...)
     dcs_op_end(op, status, text_str(&text));
 }
 
-char *dcs_op_key(const struct dcs_op *op, const char *name)
-{
-    struct text text = text_new(LIMIT_PATH);
-    text_add(&text, cluster_prefix(op->dcs->spec.cluster));
-    text_add(&text, name);
-    return text_take(&text);
-}
-
-char *dcs_op_member_key(const struct dcs_op *op)
-{
-    struct text text = text_new(LIMIT_PATH);
-    text_addf(&text, KEY_MEMBERS "%s", op->candidate);
-    return text_take(&text);
-}
-
 void control_dcs_notify_changed(struct control_dcs *control)
 {
     if (control->spec.changed != NULL)
         control->spec.changed(control->spec.arg);
 }
 
-void dcs_op_record_write(struct dcs_op *op, const char *name, const char *value, int64_t revision)
+static void end_write(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
 {
-    struct cluster_key key = {
-        .name = name, .value = value, .len = strlen(value), .mod_revision = revision
-    };
-    cluster_cache_key(op->dcs->spec.cluster, &key);
-    control_dcs_notify_changed(op->dcs);
+    if (applied) {
+        cluster_cache_write(op->dcs->spec.cluster, op->write_name, op->write_value,
+                            outcome->header.revision, 0);
+        control_dcs_notify_changed(op->dcs);
+    }
+    op->written(op, outcome, applied);
+}
+
+static void on_put(void *arg, const struct etcd_write_result *result)
+{
+    end_write(arg, &result->outcome, result->outcome.code == ERR_OK);
+}
+
+static void on_txn(void *arg, const struct etcd_txn_result *result)
+{
+    end_write(arg, &result->outcome, result->outcome.code == ERR_OK && result->succeeded);
+}
+
+void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_t mod_revision,
+                  dcs_op_written_fn *written)
+{
+    auto_free char *key = cluster_full_key(op->dcs->spec.cluster, name);
+    const struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
+    struct etcd_call *former = op->call;
+    op->write_name = name;
+    op->write_value = mem_strdup(value);
+    op->written = written;
+    if (mod_revision == ANY_REVISION) {
+        op->call = etcd_put(op->dcs->spec.etcd, &put, DCS_OP_OPTIONS, on_put, op);
+    } else {
+        struct etcd_txn *txn = etcd_txn_new();
+        etcd_txn_compare(txn, key, ETCD_MOD_REVISION, ETCD_EQUAL, mod_revision);
+        etcd_txn_put(txn, ETCD_THEN, &put);
+        op->call = etcd_txn_send(op->dcs->spec.etcd, txn, DCS_OP_OPTIONS, on_txn, op);
+        etcd_txn_free(txn);
+    }
+    etcd_call_free(former);
 }
 
 struct control_dcs *control_dcs_new(const struct control_dcs_spec *spec)

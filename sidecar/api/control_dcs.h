@@ -21,12 +21,11 @@ struct control_dcs_spec {
     const struct http_tls *tls;  /* for the candidates' REST APIs; may be NULL */
     const struct config *config; /* used to validate new settings; replaced on reload */
     api_state_fn *state;
-    void *state_arg;
     loop_fn *changed; /* requests a cycle after a write */
     /* Drops the slot that this primary created for a member, and returns false if there is none.
      * May be NULL. */
     bool (*drop_slot)(void *arg, const char *member);
-    void *arg; /* passed to `changed` and `drop_slot` */
+    void *arg; /* passed to the callbacks */
 };
 
 struct control_dcs *control_dcs_new(const struct control_dcs_spec *spec);

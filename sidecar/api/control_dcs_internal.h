@@ -4,10 +4,15 @@
 #include "sidecar/api/control_dcs.h"
 
 enum {
-    WRITE_TIMEOUT_MS = 5000, /* for one etcd request */
-    POLL_MS = 50,            /* interval at which a waiting operation checks again */
-    PEER_TIMEOUT_MS = 2000   /* for a candidate's response */
+    POLL_MS = 50,          /* interval at which a waiting operation checks again */
+    PEER_TIMEOUT_MS = 2000 /* for a candidate's response */
 };
+
+#define DCS_OP_OPTIONS ((struct etcd_options){ .timeout_ms = 5000, .endpoint = ETCD_ANY })
+
+struct dcs_op;
+/* `applied` is false if the request or its comparison failed. */
+typedef void dcs_op_written_fn(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied);
 
 /* One control request in progress. Each kind uses only some of the fields. */
 struct dcs_op {
@@ -16,6 +21,9 @@ struct dcs_op {
     struct api_pending *pending;
     enum api_control_kind kind;
     struct etcd_call *call;
+    const char *write_name; /* of the write in progress */
+    char *write_value;
+    dcs_op_written_fn *written;
     struct source *timer;
     struct mono until;
 
@@ -49,12 +57,11 @@ struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_
 void dcs_op_end(struct dcs_op *op, int status, const char *text);
 void dcs_op_endf(struct dcs_op *op, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Returns the key's full name, with the cluster's prefix; the caller frees it. */
-char *dcs_op_key(const struct dcs_op *op, const char *name);
-/* Returns "members/<candidate>"; the caller frees it. */
-char *dcs_op_member_key(const struct dcs_op *op);
-/* Records a successful write in the cached cluster state, and requests a cycle. */
-void dcs_op_record_write(struct dcs_op *op, const char *name, const char *value, int64_t revision);
+/* Writes a key if it is at `mod_revision`. A successful write enters the cached cluster state and
+ * requests a cycle. `name` is static and has no prefix. */
+enum { ANY_REVISION = -1 };
+void dcs_op_write(struct dcs_op *op, const char *name, const char *value, int64_t mod_revision,
+                  dcs_op_written_fn *written);
 void control_dcs_notify_changed(struct control_dcs *control);
 
 /* control_config.c, control_member.c, control_switchover.c */

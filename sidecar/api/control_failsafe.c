@@ -4,16 +4,15 @@
 
 #include "base/log.h"
 #include "base/text.h"
+#include "json/json.h"
 
 static void parse_failsafe_request(const json_t *body, struct failsafe_request *ask)
 {
-    const char *name = json_string_value(json_object_get(body, "name"));
     const json_t *ours = json_object_get(body, "pgvigil");
-    (void)text_copy(ask->name, sizeof(ask->name), name != NULL ? name : "");
-    ask->create_revision = json_integer_value(json_object_get(ours, "create_revision"));
-    const char *member = json_string_value(json_object_get(ours, "member"));
-    (void)text_copy(ask->member, sizeof(ask->member), member != NULL ? member : "");
-    ask->ttl_ms = json_integer_value(json_object_get(ours, "ttl_ms"));
+    (void)text_copy(ask->name, sizeof(ask->name), json_string_or_empty(body, "name"));
+    (void)text_copy(ask->member, sizeof(ask->member), json_string_or_empty(ours, "member"));
+    ask->create_revision = json_int_at(ours, "create_revision");
+    ask->ttl_ms = json_int_at(ours, "ttl_ms");
 }
 
 static void reply_accepted(const struct view *view, struct api_pending *pending)

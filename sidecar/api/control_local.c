@@ -39,7 +39,7 @@ struct control_local {
 
 static const struct api_state *get_api_state(const struct control_local *local)
 {
-    return local->spec.state(local->spec.state_arg);
+    return local->spec.state(local->spec.arg);
 }
 
 static void request_cycle(const struct control_local *local)
@@ -264,12 +264,19 @@ static void run_accept_loss(void *arg, const struct api_control_request *request
 
 /* ---- construction ---------------------------------------------------------------------------- */
 
-struct control_local *control_local_new(const struct control_local_spec *spec)
+struct control_local *control_local_new(const struct control_local_spec *spec,
+                                        struct api_control *control)
 {
     struct control_local *local = mem_struct(struct control_local);
     local->spec = *spec;
     local->poll = loop_timer(spec->loop, on_poll, local);
     local->schedule_timer = loop_timer(spec->loop, on_schedule_timer, local);
+    control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
+    control->ops[API_RESTART_SCHEDULE] = (struct api_op){ .run = run_schedule, .arg = local };
+    control->ops[API_RESTART_CANCEL] = (struct api_op){ .run = run_cancel_schedule, .arg = local };
+    control->ops[API_ACCEPT_LOSS] = (struct api_op){ .run = run_accept_loss, .arg = local };
+    control->ops[API_RELOAD] = (struct api_op){ .run = run_reload, .arg = local };
+    control->ops[API_REINITIALIZE] = (struct api_op){ .run = run_reinitialize, .arg = local };
     return local;
 }
 
@@ -282,14 +289,4 @@ struct control_local *control_local_free(struct control_local *local)
     source_free(local->schedule_timer);
     free(local);
     return NULL;
-}
-
-void control_local_install(struct control_local *local, struct api_control *control)
-{
-    control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
-    control->ops[API_RESTART_SCHEDULE] = (struct api_op){ .run = run_schedule, .arg = local };
-    control->ops[API_RESTART_CANCEL] = (struct api_op){ .run = run_cancel_schedule, .arg = local };
-    control->ops[API_ACCEPT_LOSS] = (struct api_op){ .run = run_accept_loss, .arg = local };
-    control->ops[API_RELOAD] = (struct api_op){ .run = run_reload, .arg = local };
-    control->ops[API_REINITIALIZE] = (struct api_op){ .run = run_reinitialize, .arg = local };
 }

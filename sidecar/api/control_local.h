@@ -14,16 +14,15 @@ struct control_local_spec {
     const struct admin_requests *requests; /* the pending administrator's requests */
     machine_send_fn *send;
     api_state_fn *state;
-    void *state_arg;
     loop_fn *changed; /* requests a cycle after the scheduled restart has changed */
     loop_fn *reload;  /* rereads the configuration for POST /reload, as SIGHUP does; may be NULL */
-    void *arg;        /* passed to send, changed and reload */
+    void *arg;        /* passed to the callbacks */
 };
 
-struct control_local *control_local_new(const struct control_local_spec *spec);
+struct control_local *control_local_new(const struct control_local_spec *spec,
+                                        struct api_control *control);
 /* Call it before freeing the server. Requests in progress get no reply. */
 struct control_local *control_local_free(struct control_local *local);
-void control_local_install(struct control_local *local, struct api_control *control);
 
 /* The scheduled restart as JSON, for api_state.scheduled_restart and the member key; NULL: none.
  * Valid until control returns to the loop. */

@@ -12,7 +12,7 @@
 /* If the member must not be removed, ends the operation with a refusal and returns false. */
 static bool may_remove(struct dcs_op *op, const struct cluster_key *key)
 {
-    const struct api_state *state = op->dcs->spec.state(op->dcs->spec.state_arg);
+    const struct api_state *state = op->dcs->spec.state(op->dcs->spec.arg);
     const struct sync_state *sync = &state->view->dcs.sync;
     if (strcmp(op->candidate, state->name) == 0)
         dcs_op_endf(op, 409, "%s is the leader: switch over and stop it first", op->candidate);
@@ -31,10 +31,11 @@ static bool may_remove(struct dcs_op *op, const struct cluster_key *key)
     return false;
 }
 
-static char *data_key(const struct dcs_op *op)
+/* Returns the name of the member's key under `folder`; the caller frees it. */
+static char *key_of_member(const struct dcs_op *op, const char *folder)
 {
     struct text text = text_new(LIMIT_PATH);
-    text_addf(&text, KEY_DATA "%s", op->candidate);
+    text_addf(&text, "%s%s", folder, op->candidate);
     return text_take(&text);
 }
 
@@ -63,8 +64,8 @@ static void on_deleted(void *arg, const struct etcd_txn_result *result)
         dcs_op_endf(op, 409, "%s was not removed: it has rejoined or the leader has changed",
                     op->candidate);
     } else {
-        auto_free char *key = dcs_op_member_key(op);
-        auto_free char *data = data_key(op);
+        auto_free char *key = key_of_member(op, KEY_MEMBERS);
+        auto_free char *data = key_of_member(op, KEY_DATA);
         cluster_cache_absence(op->dcs->spec.cluster, key, result->outcome.header.revision);
         cluster_cache_absence(op->dcs->spec.cluster, data, result->outcome.header.revision);
         finish_removal(op, true);
@@ -78,8 +79,8 @@ void control_member_remove(void *arg, const struct api_control_request *request,
     struct cluster *cluster = op->dcs->spec.cluster;
     struct cluster_key key = { .name = "" };
     struct cluster_key leader = { .name = "" };
-    auto_free char *name = dcs_op_member_key(op);
-    auto_free char *data_name = data_key(op);
+    auto_free char *name = key_of_member(op, KEY_MEMBERS);
+    auto_free char *data_name = key_of_member(op, KEY_DATA);
     bool exists = cluster_get(cluster, name, &key);
     if (!may_remove(op, &key))
         return;
@@ -88,15 +89,14 @@ void control_member_remove(void *arg, const struct api_control_request *request,
         return;
     }
     (void)cluster_get(cluster, KEY_LEADER, &leader);
-    auto_free char *member = dcs_op_key(op, name);
-    auto_free char *data = dcs_op_key(op, data_name);
-    auto_free char *leading = dcs_op_key(op, KEY_LEADER);
+    auto_free char *member = cluster_full_key(cluster, name);
+    auto_free char *data = cluster_full_key(cluster, data_name);
+    auto_free char *leading = cluster_full_key(cluster, KEY_LEADER);
     struct etcd_txn *txn = etcd_txn_new();
     etcd_txn_compare(txn, member, ETCD_MOD_REVISION, ETCD_EQUAL, exists ? key.mod_revision : 0);
     etcd_txn_compare(txn, leading, ETCD_CREATE_REVISION, ETCD_EQUAL, leader.create_revision);
     etcd_txn_delete(txn, ETCD_THEN, &(struct etcd_delete){ .key = member });
     etcd_txn_delete(txn, ETCD_THEN, &(struct etcd_delete){ .key = data });
-    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    op->call = etcd_txn_send(op->dcs->spec.etcd, txn, options, on_deleted, op);
+    op->call = etcd_txn_send(op->dcs->spec.etcd, txn, DCS_OP_OPTIONS, on_deleted, op);
     etcd_txn_free(txn);
 }

@@ -9,14 +9,8 @@
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
 #include "control_dcs_internal.h"
-#include "etcd/kv.h"
 #include "sidecar/core/stall.h"
 #include "json/json.h"
-
-static const char *action_of(const struct dcs_op *op)
-{
-    return op->failover ? "failover" : "switchover";
-}
 
 /* The action's name, capitalized for the start of a message. */
 static const char *action_title(const struct dcs_op *op)
@@ -26,7 +20,7 @@ static const char *action_title(const struct dcs_op *op)
 
 static const struct api_state *get_api_state(const struct dcs_op *op)
 {
-    return op->dcs->spec.state(op->dcs->spec.state_arg);
+    return op->dcs->spec.state(op->dcs->spec.arg);
 }
 
 /* ---- waiting for the outcome ---- */
@@ -105,39 +99,20 @@ static void on_poll(void *arg)
 /* Waits as long as Patroni does: 2 × max(10 s, loop_wait). */
 static int64_t outcome_timeout_ms(const struct api_state *state)
 {
-    auto_json json_t *config = NULL;
-    const char *text = state->dcs.config;
-    int64_t loop_wait = 10;
-    if (text != NULL && json_parse(text, strlen(text), "config", &config, NULL) == ERR_OK)
-        loop_wait = json_integer_value(json_object_get(config, "loop_wait"));
+    auto_json json_t *config = json_loads(state->dcs.config, JSON_DECODE_ANY, NULL);
+    int64_t loop_wait = json_int_at(config, "loop_wait");
     return 2000 * (loop_wait < 10 ? 10 : loop_wait > 300 ? 300 : loop_wait);
 }
 
 /* ---- writing the key ------------------------------------------------------------------------- */
 
-static char *failover_value(const struct dcs_op *op)
+static void on_written(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
 {
-    struct failover failover = { .exists = true, .scheduled = op->schedule[0] != '\0' };
-    text_copy(failover.leader, sizeof(failover.leader), op->leader);
-    text_copy(failover.candidate, sizeof(failover.candidate), op->candidate);
-    if (failover.scheduled) {
-        (void)iso_parse(op->schedule, &failover.scheduled_at);
-        text_copy(failover.scheduled_text, sizeof(failover.scheduled_text), op->schedule);
-    }
-    struct text text = text_new(LIMIT_LOG_LINE);
-    failover_write(&text, &failover);
-    return text_take(&text);
-}
-
-static void on_written(void *arg, const struct etcd_write_result *result)
-{
-    struct dcs_op *op = arg;
-    if (result->outcome.code != ERR_OK) {
+    (void)outcome;
+    if (!applied) {
         dcs_op_end(op, 503, "failed to write failover key into DCS");
         return;
     }
-    auto_free char *value = failover_value(op);
-    dcs_op_record_write(op, KEY_FAILOVER, value, result->outcome.header.revision);
     if (op->schedule[0] != '\0') {
         dcs_op_endf(op, 202, "%s scheduled", action_title(op));
         return;
@@ -152,11 +127,16 @@ static void write_failover_key(struct dcs_op *op)
     const struct api_state *state = get_api_state(op);
     if (state->view != NULL && state->view->dcs.leader_exists)
         text_copy(op->old_leader, sizeof(op->old_leader), state->view->dcs.leader);
-    auto_free char *key = dcs_op_key(op, KEY_FAILOVER);
-    auto_free char *value = failover_value(op);
-    struct etcd_put put = { .key = key, .value = value, .value_len = strlen(value) };
-    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    op->call = etcd_put(op->dcs->spec.etcd, &put, options, on_written, op);
+    struct failover failover = { .exists = true, .scheduled = op->schedule[0] != '\0' };
+    text_copy(failover.leader, sizeof(failover.leader), op->leader);
+    text_copy(failover.candidate, sizeof(failover.candidate), op->candidate);
+    if (failover.scheduled) {
+        (void)iso_parse(op->schedule, &failover.scheduled_at);
+        text_copy(failover.scheduled_text, sizeof(failover.scheduled_text), op->schedule);
+    }
+    auto_text struct text value = text_new(LIMIT_LOG_LINE);
+    failover_write(&value, &failover);
+    dcs_op_write(op, KEY_FAILOVER, text_str(&value), ANY_REVISION, on_written);
 }
 
 /* ---- asking the candidates ------------------------------------------------------------------- */
@@ -173,10 +153,15 @@ static bool can_be_promoted(const struct http_result *result)
         tags_from_json(json_object_get(body, "tags"), &tags, NULL) != ERR_OK || tags.nofailover)
         return false;
     /* Without a leader, an administrator may accept the loss. */
-    if (json_is_true(json_object_get(body, "replay_stalled")) &&
-        !json_is_true(json_object_get(body, "cluster_unlocked")))
+    if (json_true_at(body, "replay_stalled") && !json_true_at(body, "cluster_unlocked"))
         return false;
-    return !json_is_true(json_object_get(body, "watchdog_failed"));
+    return !json_true_at(body, "watchdog_failed");
+}
+
+static void end_without_candidate(struct dcs_op *op)
+{
+    dcs_op_endf(op, 412, "%s is not possible: no good candidates have been found",
+                op->failover ? "failover" : "switchover");
 }
 
 static void on_candidate(void *arg, const struct http_result *result)
@@ -187,8 +172,7 @@ static void on_candidate(void *arg, const struct http_result *result)
         op->has_good_candidate = true;
         write_failover_key(op);
     } else if (!op->has_good_candidate && op->n_answered == op->n_asked) {
-        dcs_op_endf(op, 412, "%s is not possible: no good candidates have been found",
-                    action_of(op));
+        end_without_candidate(op);
     }
 }
 
@@ -204,26 +188,17 @@ static bool is_candidate(const struct dcs_op *op, const struct api_state *state,
     return !sync_in_force(sync) || names_has(&sync->standbys, name);
 }
 
-static void query_candidate(struct dcs_op *op, const char *url)
-{
-    struct http_request request = { .url = url,
-                                    .timeout_ms = PEER_TIMEOUT_MS,
-                                    .tls = op->dcs->spec.tls };
-    op->asked[op->n_asked++] = http_start(op->dcs->spec.http, &request, on_candidate, op);
-}
-
 static void query_candidates(struct dcs_op *op)
 {
     const struct api_state *state = get_api_state(op);
     for (size_t i = 0; i < state->dcs.n_members && op->n_asked < LIMIT_MEMBERS; i++) {
         const struct api_key *key = &state->dcs.members[i];
-        auto_json json_t *member = NULL;
-        if (!is_candidate(op, state, key->name) ||
-            json_parse(key->json, strlen(key->json), "member", &member, NULL) != ERR_OK)
-            continue;
-        const char *url = json_string_value(json_object_get(member, "api_url"));
-        if (url != NULL)
-            query_candidate(op, url);
+        auto_json json_t *member = json_loads(key->json, JSON_DECODE_ANY, NULL);
+        const struct http_request request = { .url = json_string_at(member, "api_url"),
+                                              .timeout_ms = PEER_TIMEOUT_MS,
+                                              .tls = op->dcs->spec.tls };
+        if (request.url != NULL && is_candidate(op, state, key->name))
+            op->asked[op->n_asked++] = http_start(op->dcs->spec.http, &request, on_candidate, op);
     }
 }
 
@@ -237,25 +212,19 @@ void control_switchover(void *arg, const struct api_control_request *request,
     }
     query_candidates(op);
     if (op->n_asked == 0)
-        dcs_op_endf(op, 412, "%s is not possible: no good candidates have been found",
-                    action_of(op));
+        end_without_candidate(op);
 }
 
 /* ---- withdrawing a schedule ------------------------------------------------------------------ */
 
-static void on_cleared(void *arg, const struct etcd_txn_result *result)
+static void on_cleared(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
 {
-    struct dcs_op *op = arg;
-    if (result->outcome.code != ERR_OK) {
-        dcs_op_end(op, 503, "failed to write failover key into DCS");
-        return;
-    }
-    if (!result->succeeded) {
+    if (applied)
+        dcs_op_end(op, 200, "scheduled switchover deleted");
+    else if (outcome->code == ERR_OK)
         dcs_op_end(op, 409, "the failover key was modified concurrently; retry the request");
-        return;
-    }
-    dcs_op_record_write(op, KEY_FAILOVER, "{}", result->outcome.header.revision);
-    dcs_op_end(op, 200, "scheduled switchover deleted");
+    else
+        dcs_op_end(op, 503, "failed to write failover key into DCS");
 }
 
 void control_switchover_cancel(void *arg, const struct api_control_request *request,
@@ -270,12 +239,5 @@ void control_switchover_cancel(void *arg, const struct api_control_request *requ
         dcs_op_end(op, 404, "no switchover is scheduled");
         return;
     }
-    auto_free char *name = dcs_op_key(op, KEY_FAILOVER);
-    struct etcd_txn *txn = etcd_txn_new();
-    etcd_txn_compare(txn, name, ETCD_MOD_REVISION, ETCD_EQUAL, key.mod_revision);
-    struct etcd_put put = { .key = name, .value = "{}", .value_len = 2 };
-    etcd_txn_put(txn, ETCD_THEN, &put);
-    struct etcd_options options = { .timeout_ms = WRITE_TIMEOUT_MS, .endpoint = ETCD_ANY };
-    op->call = etcd_txn_send(op->dcs->spec.etcd, txn, options, on_cleared, op);
-    etcd_txn_free(txn);
+    dcs_op_write(op, KEY_FAILOVER, "{}", key.mod_revision, on_cleared);
 }

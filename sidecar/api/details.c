@@ -20,8 +20,7 @@ static void merge_new(json_t *roster, json_t *entry)
 static void merge_keys(json_t *roster, const struct api_key *keys, size_t n, bool witness)
 {
     for (size_t i = 0; i < n; i++) {
-        auto_json json_t *value = NULL;
-        (void)json_parse(keys[i].json, strlen(keys[i].json), keys[i].name, &value, NULL);
+        auto_json json_t *value = json_loads(keys[i].json, JSON_DECODE_ANY, NULL);
         roster_merge_key(roster, keys[i].name, value, witness);
     }
 }

@@ -7,75 +7,20 @@
 #include "sidecar/core/stall.h"
 #include "json/json.h"
 
-/* The conditions that the checks test, computed once for each request. */
-struct facts {
-    bool holds_lock;
-    bool serves;   /* holds the leader key, and PostgreSQL is not stalled */
-    bool writable; /* PostgreSQL is running as a primary */
-    bool standby_leader;
-    bool running;
-    bool standby_ok; /* a running replica that may serve reads */
-    bool sync;
-    bool quorum;
-    bool dcs_current; /* the view of etcd is not older than ttl */
+/* What a path asks about; health_status has the conditions. */
+enum check {
+    IS_LEADER,
+    IS_STANDBY_LEADER,
+    IS_PRIMARY,
+    IS_REPLICA,
+    IS_READABLE,
+    IS_RUNNING,
+    IS_SYNC,
+    IS_ASYNC,
+    IS_READABLE_SYNC,
+    IS_QUORUM,
+    IS_READABLE_QUORUM,
 };
-
-typedef bool check_fn(const struct facts *facts);
-
-static bool is_leader(const struct facts *facts)
-{
-    return facts->holds_lock;
-}
-
-static bool is_standby_leader(const struct facts *facts)
-{
-    return facts->serves && facts->standby_leader;
-}
-
-static bool is_primary(const struct facts *facts)
-{
-    return facts->serves && facts->writable;
-}
-
-static bool is_replica(const struct facts *facts)
-{
-    return facts->standby_ok;
-}
-
-static bool is_readable(const struct facts *facts)
-{
-    return facts->serves || facts->standby_ok;
-}
-
-static bool is_running(const struct facts *facts)
-{
-    return facts->running;
-}
-
-static bool is_sync(const struct facts *facts)
-{
-    return facts->dcs_current && facts->sync && facts->standby_ok;
-}
-
-static bool is_async(const struct facts *facts)
-{
-    return facts->dcs_current && !facts->sync && !facts->quorum && facts->standby_ok;
-}
-
-static bool is_readable_sync(const struct facts *facts)
-{
-    return facts->dcs_current && (facts->serves || (facts->sync && facts->standby_ok));
-}
-
-static bool is_quorum(const struct facts *facts)
-{
-    return facts->dcs_current && facts->quorum && facts->standby_ok;
-}
-
-static bool is_readable_quorum(const struct facts *facts)
-{
-    return (facts->dcs_current && facts->serves) || is_quorum(facts);
-}
 
 enum match {
     CONTAINS,
@@ -86,27 +31,27 @@ enum match {
 static const struct {
     enum match match;
     const char *text;
-    check_fn *check;
+    enum check check;
     bool tags; /* tag_* filters apply */
 } checks[] = {
-    { CONTAINS, "standby_leader", is_standby_leader, false },
-    { CONTAINS, "standby-leader", is_standby_leader, false },
-    { CONTAINS, "leader", is_leader, false },
-    { CONTAINS, "master", is_primary, false },
-    { CONTAINS, "primary", is_primary, false },
-    { CONTAINS, "read-write", is_primary, false },
-    { EXACTLY, "/", is_primary, false },
-    { CONTAINS, "replica", is_replica, true },
-    { PLAIN, "read-only", is_readable, true },
-    { CONTAINS, "health", is_running, true },
-    { EXACTLY, "/sync", is_sync, true },
-    { EXACTLY, "/synchronous", is_sync, true },
-    { EXACTLY, "/quorum", is_quorum, true },
-    { EXACTLY, "/async", is_async, true },
-    { EXACTLY, "/asynchronous", is_async, true },
-    { EXACTLY, "/read-only-quorum", is_readable_quorum, true },
-    { EXACTLY, "/read-only-sync", is_readable_sync, true },
-    { EXACTLY, "/read-only-synchronous", is_readable_sync, true },
+    { CONTAINS, "standby_leader", IS_STANDBY_LEADER, false },
+    { CONTAINS, "standby-leader", IS_STANDBY_LEADER, false },
+    { CONTAINS, "leader", IS_LEADER, false },
+    { CONTAINS, "master", IS_PRIMARY, false },
+    { CONTAINS, "primary", IS_PRIMARY, false },
+    { CONTAINS, "read-write", IS_PRIMARY, false },
+    { EXACTLY, "/", IS_PRIMARY, false },
+    { CONTAINS, "replica", IS_REPLICA, true },
+    { PLAIN, "read-only", IS_READABLE, true },
+    { CONTAINS, "health", IS_RUNNING, true },
+    { EXACTLY, "/sync", IS_SYNC, true },
+    { EXACTLY, "/synchronous", IS_SYNC, true },
+    { EXACTLY, "/quorum", IS_QUORUM, true },
+    { EXACTLY, "/async", IS_ASYNC, true },
+    { EXACTLY, "/asynchronous", IS_ASYNC, true },
+    { EXACTLY, "/read-only-quorum", IS_READABLE_QUORUM, true },
+    { EXACTLY, "/read-only-sync", IS_READABLE_SYNC, true },
+    { EXACTLY, "/read-only-synchronous", IS_READABLE_SYNC, true },
 };
 
 static bool path_matches(const char *path, enum match match, const char *text)
@@ -183,10 +128,8 @@ static bool is_standby_ok(const struct api_state *state, const struct request *r
  * as JSON text. */
 static bool tag_value_matches(const char *json, const char *wanted)
 {
-    auto_json json_t *value = NULL;
-    if (json_parse(json, strlen(json), "tag", &value, NULL) == ERR_OK && json_is_string(value))
-        return strcmp(json_string_value(value), wanted) == 0;
-    return strcmp(json, wanted) == 0;
+    auto_json json_t *value = json_loads(json, JSON_DECODE_ANY, NULL);
+    return strcmp(json_is_string(value) ? json_string_value(value) : json, wanted) == 0;
 }
 
 static bool has_tag(const struct api_state *state, const char *name, const char *wanted)
@@ -230,25 +173,35 @@ static bool is_up(const struct api_state *state)
     return !state->witness && api_postgres_state(state) == MEMBER_RUNNING && !is_stalled(state);
 }
 
-int health_status(const struct api_state *state, const struct request *request)
+static int health_status(const struct api_state *state, const struct request *request)
 {
+    const struct api_postgres *pg = &state->postgres;
     bool running = is_up(state);
-    struct facts facts = {
-        .holds_lock = api_holds_lock(state, request->now),
-        .serves = api_holds_lock(state, request->now) && !is_stalled(state),
-        .writable = state->postgres.role == MEMBER_ROLE_PRIMARY &&
-                    (state->postgres.state == MEMBER_RUNNING || state->postgres.unmonitored),
-        .standby_leader = state->postgres.role == MEMBER_ROLE_STANDBY_LEADER,
-        .running = running,
-        .standby_ok = is_standby_ok(state, request, running),
-        .sync = api_is_sync_standby(state),
-        .quorum = api_is_quorum_standby(state),
-        .dcs_current = dcs_view_is_current(state, request->now),
+    bool holds_lock = api_holds_lock(state, request->now);
+    bool serves = holds_lock && !is_stalled(state);
+    bool writable =
+        pg->role == MEMBER_ROLE_PRIMARY && (pg->state == MEMBER_RUNNING || pg->unmonitored);
+    bool standby_ok = is_standby_ok(state, request, running); /* a replica that may serve reads */
+    bool sync = api_is_sync_standby(state);
+    bool quorum = api_is_quorum_standby(state);
+    bool dcs_current = dcs_view_is_current(state, request->now); /* not older than ttl */
+    const bool passes[] = {
+        [IS_LEADER] = holds_lock,
+        [IS_STANDBY_LEADER] = serves && pg->role == MEMBER_ROLE_STANDBY_LEADER,
+        [IS_PRIMARY] = serves && writable,
+        [IS_REPLICA] = standby_ok,
+        [IS_READABLE] = serves || standby_ok,
+        [IS_RUNNING] = running,
+        [IS_SYNC] = dcs_current && sync && standby_ok,
+        [IS_ASYNC] = dcs_current && !sync && !quorum && standby_ok,
+        [IS_READABLE_SYNC] = dcs_current && (serves || (sync && standby_ok)),
+        [IS_QUORUM] = dcs_current && quorum && standby_ok,
+        [IS_READABLE_QUORUM] = dcs_current && (serves || (quorum && standby_ok)),
     };
     for (size_t i = 0; i < sizeof(checks) / sizeof(checks[0]); i++) {
         if (!path_matches(request->path, checks[i].match, checks[i].text))
             continue;
-        bool good = checks[i].check(&facts) && (!checks[i].tags || tags_match(state, request));
+        bool good = passes[checks[i].check] && (!checks[i].tags || tags_match(state, request));
         return good ? 200 : 503;
     }
     return 503;
@@ -283,8 +236,7 @@ static bool replica_is_ready(const struct api_state *state, const struct request
     const char *text = request_arg(request, "lag");
     if (text != NULL && !health_parse_size(text, &limit))
         limit = view->policy.max_lag_on_failover;
-    const char *mode = request_arg(request, "mode");
-    bool write = mode != NULL && strcmp(mode, "write") == 0;
+    bool write = text_equal(request_arg(request, "mode"), "write");
     lsn_t position = write ? state->postgres.received : state->postgres.replayed;
     return primary_wal_end(state) <= position + (lsn_t)limit;
 }

@@ -49,8 +49,7 @@ static void answer_details(void *arg, const struct api_control_request *request,
                            struct api_pending *pending)
 {
     const struct overview *overview = arg;
-    auto_json json_t *status =
-        own_status(overview, overview->spec->state(overview->spec->state_arg));
+    auto_json json_t *status = own_status(overview, overview->spec->state(overview->spec->arg));
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     (void)request;
     json_write_python(&body, status);
@@ -59,10 +58,8 @@ static void answer_details(void *arg, const struct api_control_request *request,
 
 static json_t *recent_history(const char *key)
 {
-    auto_json json_t *all = NULL;
+    auto_json json_t *all = json_loads(key, JSON_DECODE_ANY, NULL);
     json_t *recent = json_array();
-    if (key != NULL)
-        (void)json_parse(key, strlen(key), "history", &all, NULL);
     size_t n = json_array_size(all);
     for (size_t i = n > HISTORY_ROWS ? n - HISTORY_ROWS : 0; i < n; i++)
         json_array_append(recent, json_array_get(all, i));
@@ -71,7 +68,7 @@ static json_t *recent_history(const char *key)
 
 static void write_result(struct overview *overview)
 {
-    const struct api_state *state = overview->spec->state(overview->spec->state_arg);
+    const struct api_state *state = overview->spec->state(overview->spec->arg);
     json_t *roster = take(overview->roster);
     json_object_set_new(roster_find(roster, state->name), "status", own_status(overview, state));
     roster_merge_aliases(roster);
@@ -136,7 +133,7 @@ static void ask_member(struct overview *overview, json_t *member)
 
 static void start_round(struct overview *overview)
 {
-    const struct api_state *state = overview->spec->state(overview->spec->state_arg);
+    const struct api_state *state = overview->spec->state(overview->spec->arg);
     overview->roster = details_roster(state, overview->spec->config);
     const json_t *self = roster_find(overview->roster, state->name);
     for (size_t i = 0; i < json_array_size(overview->roster); i++)

@@ -21,69 +21,26 @@ static const struct {
     { METHOD(GET), REST_METRICS, { .handler = api_metrics } },
     { METHOD(GET), REST_LIVENESS, { .handler = api_liveness } },
     { METHOD(GET), REST_READINESS, { .handler = api_readiness } },
-    { METHOD(PATCH),
-      REST_CONFIG,
-      { .handler = api_patch_config,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_REQUIRED } },
-    { METHOD(PUT),
-      REST_CONFIG,
-      { .handler = api_put_config, .unsafe = true, .open_to_peers = true, .body = BODY_REQUIRED } },
-    { METHOD(POST),
-      REST_RELOAD,
-      { .handler = api_post_reload, .unsafe = true, .open_to_peers = true } },
-    { METHOD(POST),
-      REST_RESTART,
-      { .handler = api_post_restart,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_OPTIONAL } },
-    { METHOD(DELETE),
-      REST_RESTART,
-      { .handler = api_delete_restart, .unsafe = true, .open_to_peers = true } },
+    { METHOD(PATCH), REST_CONFIG, { ROUTE_CHECKED, BODY_REQUIRED, .control = API_CONFIG_PATCH } },
+    { METHOD(PUT), REST_CONFIG, { ROUTE_CHECKED, BODY_REQUIRED, .control = API_CONFIG_PUT } },
+    { METHOD(POST), REST_RELOAD, { ROUTE_CHECKED, .control = API_RELOAD } },
+    { METHOD(POST), REST_RESTART, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_post_restart } },
+    { METHOD(DELETE), REST_RESTART, { ROUTE_CHECKED, .handler = api_delete_restart } },
     { METHOD(POST),
       REST_REINITIALIZE,
-      { .handler = api_post_reinitialize,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_OPTIONAL } },
+      { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_post_reinitialize } },
     { METHOD(POST),
       REST_SWITCHOVER,
-      { .handler = api_post_switchover,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_REQUIRED } },
-    { METHOD(POST),
-      REST_FAILOVER,
-      { .handler = api_post_failover,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_REQUIRED } },
-    { METHOD(DELETE),
-      REST_SWITCHOVER,
-      { .handler = api_delete_switchover, .unsafe = true, .open_to_peers = true } },
+      { ROUTE_CHECKED, BODY_REQUIRED, .handler = api_post_switchover } },
+    { METHOD(POST), REST_FAILOVER, { ROUTE_CHECKED, BODY_REQUIRED, .handler = api_post_failover } },
+    { METHOD(DELETE), REST_SWITCHOVER, { ROUTE_CHECKED, .control = API_SWITCHOVER_CANCEL } },
     { METHOD(POST),
       REST_FAILSAFE,
-      { .handler = api_post_failsafe, .unsafe = true, .body = BODY_REQUIRED } },
-    { METHOD(GET),
-      REST_BACKUP,
-      { .handler = api_get_backup, .unsafe = true, .open_to_peers = true } },
-    { METHOD(POST),
-      REST_BACKUP,
-      { .handler = api_post_backup,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_OPTIONAL } },
-    { METHOD(POST),
-      REST_PGVIGIL,
-      { .handler = api_pgvigil_post,
-        .unsafe = true,
-        .open_to_peers = true,
-        .body = BODY_OPTIONAL } },
-    { METHOD(DELETE),
-      REST_PGVIGIL,
-      { .handler = api_pgvigil_delete, .unsafe = true, .open_to_peers = true } },
+      { ROUTE_NO_MEMBERS, BODY_REQUIRED, .handler = api_post_failsafe } },
+    { METHOD(GET), REST_BACKUP, { ROUTE_CHECKED, .handler = api_get_backup } },
+    { METHOD(POST), REST_BACKUP, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_post_backup } },
+    { METHOD(POST), REST_PGVIGIL, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_pgvigil_post } },
+    { METHOD(DELETE), REST_PGVIGIL, { ROUTE_CHECKED, .handler = api_pgvigil_delete } },
 };
 
 static bool first_segment_is(const char *path, const char *segment)
@@ -97,10 +54,9 @@ static bool first_segment_is(const char *path, const char *segment)
 static struct route find_pgvigil_get_route(const char *path)
 {
     if (strcmp(path, REST_POOLER) == 0)
-        return (struct route){ .handler = api_pgvigil_get, .own_login = true };
+        return (struct route){ ROUTE_OWN_LOGIN, .handler = api_pgvigil_get };
     bool anonymous = strcmp(path, REST_ETCD) == 0 || strcmp(path, REST_OVERVIEW) == 0;
-    return (
-        struct route){ .handler = api_pgvigil_get, .unsafe = !anonymous, .open_to_peers = true };
+    return (struct route){ anonymous ? ROUTE_OPEN : ROUTE_CHECKED, .handler = api_pgvigil_get };
 }
 
 struct route route_find(const struct request *request)
@@ -147,17 +103,16 @@ static bool read_body(const struct request *request, enum body_rule rule, json_t
 struct reply route_answer(const struct api_state *state, const struct request *request,
                           const struct route *route)
 {
-    if (route->handler == NULL)
+    if (route->handler == NULL && route->control == API_NONE)
         return reply_html(501, "Unsupported method");
-    if (!route->unsafe)
-        return route->handler(state, request);
     json_t *body = NULL;
     struct reply refusal;
     if (!read_body(request, route->body, &body, &refusal))
         return refusal;
     struct request parsed = *request;
     parsed.json = body;
-    struct reply reply = route->handler(state, &parsed);
+    struct reply reply = route->handler != NULL ? route->handler(state, &parsed)
+                                                : reply_with_control_request(route->control);
     if (reply.control.kind == API_NONE) {
         json_decref(body);
         return reply;

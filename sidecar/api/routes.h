@@ -33,11 +33,11 @@ struct request {
     const char *path; /* decoded, one leading slash, without the query */
     size_t n_args;
     struct request_arg args[REQUEST_ARGS];
-    const char *authorization; /* the header, for routes with own_login; else NULL */
+    const char *authorization; /* the header, for ROUTE_OWN_LOGIN; else NULL */
     bool has_length;           /* a Content-Length was given */
     const char *body;          /* 0-terminated; NULL without one */
     size_t body_len;
-    const json_t *json; /* the parsed body (an object) on an `unsafe` route; NULL: none */
+    const json_t *json; /* the parsed body (an object) if the route reads one; NULL: none */
     struct mono now;    /* CLOCK_BOOTTIME at arrival, for checking the lease (L1) */
     struct wall wall;
 };
@@ -68,13 +68,25 @@ typedef struct reply api_handler_fn(const struct api_state *state, const struct 
  * the handler does not run. */
 enum body_rule { BODY_IGNORED, BODY_OPTIONAL, BODY_REQUIRED };
 
-struct route {
-    api_handler_fn *handler; /* NULL: 501 */
-    bool unsafe;             /* access is checked first (access.h) */
-    bool open_to_peers;      /* the allow-list includes members (not for /failsafe) */
-    bool own_login;          /* the handler checks its own credential */
-    enum body_rule body;
+enum route_access {
+    ROUTE_OPEN,
+    ROUTE_OWN_LOGIN,  /* the handler checks its own credential */
+    ROUTE_CHECKED,    /* access is checked first (access.h) */
+    ROUTE_NO_MEMBERS, /* likewise, but the allow-list does not include the members (/failsafe) */
 };
+
+/* A route with neither a handler nor a control request gets status 501. */
+struct route {
+    enum route_access access;
+    enum body_rule body;
+    api_handler_fn *handler;
+    enum api_control_kind control; /* for a request that needs no handler to validate it */
+};
+
+static inline bool route_is_checked(const struct route *route)
+{
+    return route->access == ROUTE_CHECKED || route->access == ROUTE_NO_MEMBERS;
+}
 
 struct route route_find(const struct request *request);
 /* Runs the route's handler. The caller has already checked access. */
@@ -102,7 +114,6 @@ bool request_add_arg(struct request *request, char *text);
 api_handler_fn api_health;
 api_handler_fn api_liveness;
 api_handler_fn api_readiness;
-int health_status(const struct api_state *state, const struct request *request);
 bool health_parse_size(const char *text, int64_t *ret_bytes); /* "16kB", "1MB", "100" */
 
 /* status.c, cluster.c */
@@ -130,9 +141,6 @@ void page_add_headers(struct text *to);
 api_handler_fn api_metrics;
 
 /* control.c: these handlers only validate; control.h describes how the requests are executed. */
-api_handler_fn api_patch_config;
-api_handler_fn api_put_config;
-api_handler_fn api_post_reload;
 api_handler_fn api_post_restart;
 /* Returns why the conditions in a restart request do not match the running server, or NULL if they
  * match. */
@@ -141,7 +149,6 @@ api_handler_fn api_delete_restart;
 api_handler_fn api_post_reinitialize;
 api_handler_fn api_post_switchover;
 api_handler_fn api_post_failover;
-api_handler_fn api_delete_switchover;
 api_handler_fn api_post_failsafe;
 api_handler_fn api_post_backup;
 api_handler_fn api_pgvigil_post;

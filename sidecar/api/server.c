@@ -240,6 +240,7 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
     server->spec = *spec;
     server->spec.settings = server_settings_copy(&spec->settings);
     server->fd = -1;
+    TAILQ_INIT(&server->connections);
     enum err_code code = start_server(server, err);
     if (code != ERR_OK) {
         api_server_free(server);
@@ -248,16 +249,6 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
     server_hosts_start(server);
     *ret_server = server;
     return ERR_OK;
-}
-
-static void free_pending_requests(struct api_server *server)
-{
-    while (server->pendings != NULL) {
-        struct api_pending *pending = server->pendings;
-        server->pendings = pending->next;
-        json_decref(pending->body);
-        free(pending);
-    }
 }
 
 /* On a foreign loop, libwebsockets needs two destroy calls. The first closes its handles, which
@@ -283,7 +274,8 @@ struct api_server *api_server_free(struct api_server *server)
     if (server->fd >= 0)
         close(server->fd);
     destroy_context(server);
-    free_pending_requests(server);
+    while (!LIST_EMPTY(&server->pendings))
+        pending_free(LIST_FIRST(&server->pendings));
     server_settings_done(&server->spec.settings);
     free(server);
     return NULL;

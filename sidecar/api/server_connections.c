@@ -22,29 +22,11 @@ struct exchange *exchange_free(struct exchange *exchange)
     return NULL;
 }
 
-static void unlink_connection(struct connection *connection)
+void pending_free(struct api_pending *pending)
 {
-    struct api_server *server = connection->server;
-    if (connection->before != NULL)
-        connection->before->after = connection->after;
-    else
-        server->first = connection->after;
-    if (connection->after != NULL)
-        connection->after->before = connection->before;
-    else
-        server->last = connection->before;
-    connection->before = connection->after = NULL;
-}
-
-static void append_connection(struct connection *connection)
-{
-    struct api_server *server = connection->server;
-    connection->before = server->last;
-    if (server->last != NULL)
-        server->last->after = connection;
-    else
-        server->first = connection;
-    server->last = connection;
+    LIST_REMOVE(pending, link);
+    json_decref(pending->body);
+    free(pending);
 }
 
 void connection_open(struct lws *wsi)
@@ -53,20 +35,20 @@ void connection_open(struct lws *wsi)
     connection->server = lws_context_user(lws_get_context(wsi));
     connection->wsi = wsi;
     connection->server->n_connections++;
-    append_connection(connection);
+    TAILQ_INSERT_TAIL(&connection->server->connections, connection, link);
     lws_set_opaque_user_data(wsi, connection);
 }
 
 void connection_mark_idle(struct connection *connection)
 {
-    unlink_connection(connection);
-    append_connection(connection);
+    TAILQ_REMOVE(&connection->server->connections, connection, link);
+    TAILQ_INSERT_TAIL(&connection->server->connections, connection, link);
 }
 
 void connection_close(struct connection *connection)
 {
     lws_set_opaque_user_data(connection->wsi, NULL);
-    unlink_connection(connection);
+    TAILQ_REMOVE(&connection->server->connections, connection, link);
     connection->server->n_connections--;
     free(connection);
 }
@@ -86,9 +68,9 @@ static bool awaits_request_body(const struct connection *connection)
 static struct connection *find_oldest_matching(const struct api_server *server, size_t n,
                                                bool (*matches)(const struct connection *))
 {
-    struct connection *connection = server->first;
+    struct connection *connection = TAILQ_FIRST(&server->connections);
     for (; connection != NULL && n > 0 && !matches(connection); n--)
-        connection = connection->after;
+        connection = TAILQ_NEXT(connection, link);
     return n > 0 ? connection : NULL;
 }
 

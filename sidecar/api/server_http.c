@@ -110,23 +110,13 @@ static bool body_length(struct lws *wsi, size_t *ret_len)
 
 /* ---- answering ------------------------------------------------------------------------------- */
 
-static const char *content_type(enum reply_kind kind)
-{
-    switch (kind) {
-    case REPLY_BARE:
-        return NULL;
-    case REPLY_JSON:
-        return "application/json";
-    case REPLY_TEXT:
-        return "text/html"; /* Patroni's default for texts */
-    case REPLY_METRICS:
-        return "text/plain";
-    case REPLY_HTML:
-    case REPLY_PAGE:
-        return "text/html;charset=utf-8";
-    }
-    return NULL;
-}
+static const char *const content_types[] = {
+    [REPLY_JSON] = "application/json",
+    [REPLY_TEXT] = "text/html", /* Patroni's default for texts */
+    [REPLY_METRICS] = "text/plain",
+    [REPLY_HTML] = "text/html;charset=utf-8",
+    [REPLY_PAGE] = "text/html;charset=utf-8",
+};
 
 static const char *status_phrase(int status)
 {
@@ -179,7 +169,7 @@ static void add_response_headers(struct text *out, const struct exchange *exchan
         gmtime_r(&now, &parts);
         strftime(date, sizeof(date), "%a, %d %b %Y %H:%M:%S GMT", &parts);
         text_addf(out, "Server: %s\r\nDate: %s\r\nContent-Type: %s\r\n", server_name(settings),
-                  date, content_type(reply->kind));
+                  date, content_types[reply->kind]);
     }
     if (reply->kind == REPLY_PAGE)
         page_add_headers(out);
@@ -250,12 +240,10 @@ static void dispatch_control_request(struct exchange *exchange, struct reply *re
         return;
     }
     struct api_pending *pending = mem_struct(struct api_pending);
-    *pending = (struct api_pending){ .server = server,
-                                     .kind = reply->control.kind,
+    *pending = (struct api_pending){ .kind = reply->control.kind,
                                      .exchange = exchange,
-                                     .next = server->pendings,
                                      .body = take(reply->control_body) };
-    server->pendings = pending;
+    LIST_INSERT_HEAD(&server->pendings, pending, link);
     exchange->pending = pending;
     lws_set_timeout(exchange->wsi, PENDING_TIMEOUT_HTTP_CONTENT, PENDING_TIMEOUT_S);
     struct api_control_request request = reply->control;
@@ -289,7 +277,7 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
     };
     X509_free(certificate);
     if (!access_granted(&exchange->server->spec.settings, state, &origin,
-                        exchange->route.open_to_peers, &exchange->refusal) &&
+                        exchange->route.access == ROUTE_CHECKED, &exchange->refusal) &&
         exchange->refusal.status == 403)
         server_hosts_refresh_after_refusal(exchange->server);
 }
@@ -340,7 +328,7 @@ static bool expects_body(struct exchange *exchange)
     bool too_long = exchange->body_missing > LIMIT_API_BODY;
     if (exchange->refusal.status == 0 && too_long)
         exchange->refusal = reply_html(413, "Request Entity Too Large");
-    else if (exchange->refusal.status == 0 && chunked && exchange->route.unsafe)
+    else if (exchange->refusal.status == 0 && chunked && route_is_checked(&exchange->route))
         exchange->refusal = reply_html(411, "Length Required");
     return exchange->body_missing > 0 && !chunked && !too_long;
 }
@@ -375,12 +363,12 @@ static int on_request(struct lws *wsi)
     exchange->route = route_find(&exchange->request);
     if (exchange->route.handler == api_config &&
         exchange->server->spec.settings.authenticate_config)
-        exchange->route.unsafe = exchange->route.open_to_peers = true;
-    if (exchange->route.own_login &&
+        exchange->route.access = ROUTE_CHECKED;
+    if (exchange->route.access == ROUTE_OWN_LOGIN &&
         lws_hdr_copy(wsi, exchange->authorization, sizeof(exchange->authorization),
                      WSI_TOKEN_HTTP_AUTHORIZATION) > 0)
         exchange->request.authorization = exchange->authorization;
-    if (exchange->route.unsafe)
+    if (route_is_checked(&exchange->route))
         check_access(exchange, state_for_route(exchange->server, &exchange->route));
     /* Refuse too many parameters; otherwise a health check could pass on only some of its
      * conditions. */
@@ -409,7 +397,7 @@ static int on_body(struct lws *wsi, const void *bytes, size_t len)
     if (exchange == NULL || exchange->pending != NULL)
         return 0;
     size_t part = len < exchange->body_missing ? len : exchange->body_missing;
-    if (exchange->route.unsafe && exchange->refusal.status == 0)
+    if (route_is_checked(&exchange->route) && exchange->refusal.status == 0)
         text_add_bytes(&exchange->body, bytes, part);
     exchange->body_missing -= part;
     if (part == len)
@@ -433,16 +421,6 @@ static int on_upgrade(struct lws *wsi, char *name)
 
 /* ---- deferred replies to control requests ---- */
 
-static void remove_pending(struct api_pending *pending)
-{
-    struct api_pending **link = &pending->server->pendings;
-    while (*link != pending)
-        link = &(*link)->next;
-    *link = pending->next;
-    json_decref(pending->body);
-    free(pending);
-}
-
 void api_pending_reply_header(struct api_pending *pending, int status, const char *body,
                               const char *header, const char *value)
 {
@@ -457,16 +435,15 @@ void api_pending_reply_header(struct api_pending *pending, int status, const cha
         if (json)
             reply.kind = REPLY_JSON;
         if (header != NULL) {
-            text_copy(pending->header, sizeof(pending->header), header);
             text_copy(reply.header_value, sizeof(reply.header_value), value);
-            reply.header = pending->header;
+            reply.header = header;
         }
         exchange->pending = NULL;
         compose_response(exchange, &reply);
         if (exchange->deferred)
             send_deferred_response(exchange->wsi);
     }
-    remove_pending(pending);
+    pending_free(pending);
 }
 
 void api_pending_reply(struct api_pending *pending, int status, const char *body)

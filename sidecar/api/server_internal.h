@@ -2,6 +2,7 @@
 /* Declarations that are private to the REST server's files. */
 #include <libwebsockets.h>
 #include <openssl/ssl.h>
+#include <sys/queue.h>
 
 #include "base/text.h"
 #include "sidecar/api/access.h"
@@ -20,10 +21,9 @@ struct api_server {
     struct own_address *resolving; /* resolves the name in restapi.listen; NULL: not a name */
     struct err listen_error;       /* from the last lookup */
     size_t n_connections;
-    struct connection *first; /* ordered by last response or arrival, oldest first */
-    struct connection *last;
-    struct api_pending *pendings; /* control requests that await a reply */
-    json_t *hosts;                /* resolved names for access.h; NULL: none yet */
+    TAILQ_HEAD(, connection) connections; /* ordered by last response or arrival, oldest first */
+    LIST_HEAD(, api_pending) pendings;    /* control requests that await a reply */
+    json_t *hosts;                        /* resolved names for access.h; NULL: none yet */
     struct source *hosts_timer;
     struct source *hosts_work;
     struct host_lookup *hosts_lookup; /* the job that hosts_work runs */
@@ -35,19 +35,15 @@ struct api_server {
 struct connection {
     struct api_server *server;
     struct lws *wsi;
-    struct connection *before;
-    struct connection *after;
+    TAILQ_ENTRY(connection) link;
     struct exchange *exchange; /* NULL: waiting for a request */
 };
 
 struct api_pending {
-    struct api_server *server;
     enum api_control_kind kind;
     struct exchange *exchange; /* NULL: the client has disconnected */
-    struct api_pending *next;
+    LIST_ENTRY(api_pending) link;
     json_t *body; /* owns the body of the control request */
-    char header[64];
-    char header_value[64];
 };
 
 /* One request and its response. It exists from the end of the headers until the response is
@@ -75,6 +71,7 @@ lws_callback_function server_http_callback;
 /* server_connections.c */
 /* Accepts NULL. A control request still in progress continues, and its reply is discarded. */
 struct exchange *exchange_free(struct exchange *exchange);
+void pending_free(struct api_pending *pending);
 void connection_open(struct lws *wsi);
 /* Moves the connection to the end of the eviction order, after an exchange has ended. */
 void connection_mark_idle(struct connection *connection);

@@ -41,9 +41,10 @@ static json_t *text_or_null(const char *text)
     return text == NULL ? json_null() : json_string(text);
 }
 
-static json_t *lsn_json(lsn_t lsn)
+static void add_flag(json_t *object, const char *key, bool set)
 {
-    return json_integer((json_int_t)lsn);
+    if (set)
+        json_object_set_new(object, key, json_true());
 }
 
 /* Sets `key` to the parsed `json`, or leaves it out if that is missing or invalid. */
@@ -54,25 +55,14 @@ static void set_from_json_text(json_t *object, const char *key, const char *json
         json_object_set_new(object, key, value);
 }
 
-/* The member key also has the postmaster's start time, which Patroni omits from this reply. */
-static void add_scheduled_restart(json_t *body, const char *scheduled)
-{
-    set_from_json_text(body, "scheduled_restart", scheduled);
-    (void)json_object_del(json_object_get(body, "scheduled_restart"), "postmaster_start_time");
-}
-
 static json_t *xlog_json(const struct api_postgres *postgres)
 {
-    json_t *xlog = json_object();
-    if (postgres->role == MEMBER_ROLE_PRIMARY) {
-        json_object_set_new(xlog, "location", lsn_json(postgres->flushed));
-        return xlog;
-    }
-    json_object_set_new(xlog, "received_location", lsn_json(postgres->received));
-    json_object_set_new(xlog, "replayed_location", lsn_json(postgres->replayed));
-    json_object_set_new(xlog, "replayed_timestamp", time_or_null(postgres->replayed_timestamp_us));
-    json_object_set_new(xlog, "paused", json_boolean(postgres->replay_paused));
-    return xlog;
+    if (postgres->role == MEMBER_ROLE_PRIMARY)
+        return json_pack("{s:I}", "location", (json_int_t)postgres->flushed);
+    return json_pack("{s:I,s:I,s:o,s:b}", "received_location", (json_int_t)postgres->received,
+                     "replayed_location", (json_int_t)postgres->replayed, "replayed_timestamp",
+                     time_or_null(postgres->replayed_timestamp_us), "paused",
+                     postgres->replay_paused);
 }
 
 static json_t *walsenders_json(const struct api_postgres *postgres)
@@ -108,10 +98,8 @@ static void add_postgres(json_t *body, const struct api_state *state)
     const struct api_postgres *postgres = &state->postgres;
     json_object_set_new(body, "server_version", json_integer(postgres->server_version));
     json_object_set_new(body, "xlog", xlog_json(postgres));
-    if (api_is_sync_standby(state))
-        json_object_set_new(body, "sync_standby", json_true());
-    if (api_is_quorum_standby(state))
-        json_object_set_new(body, "quorum_standby", json_true());
+    add_flag(body, "sync_standby", api_is_sync_standby(state));
+    add_flag(body, "quorum_standby", api_is_quorum_standby(state));
     if (state->view->pg.timeline.tli != 0)
         json_object_set_new(body, "timeline", json_integer(state->view->pg.timeline.tli));
     add_replica(body, state);
@@ -121,16 +109,11 @@ static void add_postgres(json_t *body, const struct api_state *state)
 
 static void add_flags(json_t *body, const struct api_state *state)
 {
-    if (api_paused(state))
-        json_object_set_new(body, "pause", json_true());
-    if (api_cluster_unlocked(state))
-        json_object_set_new(body, "cluster_unlocked", json_true());
-    if (state->view != NULL && state->view->guard.watchdog_failed)
-        json_object_set_new(body, "watchdog_failed", json_true());
-    if (state->view != NULL && replay_blocks_handover(state->view))
-        json_object_set_new(body, "replay_stalled", json_true());
-    if (state->failsafe_active)
-        json_object_set_new(body, "failsafe_mode_is_active", json_true());
+    add_flag(body, "pause", api_paused(state));
+    add_flag(body, "cluster_unlocked", api_cluster_unlocked(state));
+    add_flag(body, "watchdog_failed", state->view != NULL && state->view->guard.watchdog_failed);
+    add_flag(body, "replay_stalled", state->view != NULL && replay_blocks_handover(state->view));
+    add_flag(body, "failsafe_mode_is_active", state->failsafe_active);
     json_object_set_new(body, "dcs_last_seen", json_integer(state->dcs.last_seen_us / 1000000));
 }
 
@@ -146,11 +129,9 @@ static void add_tags(json_t *body, const struct tags *tags)
 
 static void add_identity(json_t *body, const struct api_state *state)
 {
-    if (state->view != NULL && state->view->pg.system_id != 0) {
-        char text[24];
-        snprintf(text, sizeof(text), "%" PRIu64, state->view->pg.system_id);
-        json_object_set_new(body, "database_system_identifier", json_string(text));
-    }
+    if (state->view != NULL && state->view->pg.system_id != 0)
+        json_object_set_new(body, "database_system_identifier",
+                            json_sprintf("%" PRIu64, state->view->pg.system_id));
     if (state->pending_restart) {
         json_object_set_new(body, "pending_restart", json_true());
         set_from_json_text(body, "pending_restart_reason", state->pending_restart_reason);
@@ -160,7 +141,9 @@ static void add_identity(json_t *body, const struct api_state *state)
     json_object_set_new(patroni, "scope", json_string(state->scope));
     json_object_set_new(patroni, "name", json_string(state->name));
     json_object_set_new(body, "patroni", patroni);
-    add_scheduled_restart(body, state->scheduled_restart);
+    set_from_json_text(body, "scheduled_restart", state->scheduled_restart);
+    /* The member key also has the postmaster's start time, which Patroni omits from this reply. */
+    (void)json_object_del(json_object_get(body, "scheduled_restart"), "postmaster_start_time");
     if (state->log_lines_lost > 0) /* there is no log queue, so logger_queue_size is omitted */
         json_object_set_new(body, "logger_records_lost",
                             json_integer((json_int_t)state->log_lines_lost));
@@ -243,8 +226,7 @@ static void add_vote(json_t *object, const struct view *view)
 json_t *status_pgvigil(const struct api_state *state, struct mono now)
 {
     json_t *object = json_object();
-    if (state->witness)
-        json_object_set_new(object, "witness", json_true());
+    add_flag(object, "witness", state->witness);
     if (state->decision == NULL) {
         add_text(object, "rule", "starting");
         add_text(object, "reason", "the sidecar is starting");

@@ -135,11 +135,11 @@ static struct tls_state read_record(const char *path)
     if (code != ERR_OK && code != ERR_NOT_FOUND)
         log_warn("tls: %s; learning the state from the other members", err.text);
     struct tls_state state = { .stage = TLS_STAGE_PLAIN };
-    if (json_is_true(json_object_get(json, "verified")))
+    if (json_true_at(json, "verified"))
         state.stage = TLS_STAGE_VERIFIED;
-    if (json_is_true(json_object_get(json, "on")))
+    if (json_true_at(json, "on"))
         state.stage = TLS_STAGE_ON;
-    if (json_is_true(json_object_get(json, "rest")))
+    if (json_true_at(json, "rest"))
         state.rest = TLS_REST_CLOSED;
     return state;
 }

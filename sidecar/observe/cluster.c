@@ -55,14 +55,20 @@ void cluster_record_response(struct cluster *cluster, struct mono sent, int64_t 
     etcd_feed_record_response(cluster->feed, sent, revision, term);
 }
 
-void cluster_cache_key(struct cluster *cluster, const struct cluster_key *key)
+void cluster_cache_key(struct cluster *cluster, const struct etcd_kv *kv)
 {
-    etcd_feed_record_key(cluster->feed, &(struct etcd_kv){ .key = key->name,
-                                                           .value = key->value,
-                                                           .value_len = key->len,
-                                                           .create_revision = key->create_revision,
-                                                           .mod_revision = key->mod_revision,
-                                                           .lease = key->lease });
+    etcd_feed_record_key(cluster->feed, kv);
+}
+
+void cluster_cache_write(struct cluster *cluster, const char *name, const char *value,
+                         int64_t revision, int64_t lease)
+{
+    const struct etcd_kv kv = { .key = name,
+                                .value = value,
+                                .value_len = strlen(value),
+                                .mod_revision = revision,
+                                .lease = lease };
+    etcd_feed_record_key(cluster->feed, &kv);
 }
 
 void cluster_cache_absence(struct cluster *cluster, const char *name, int64_t revision)
@@ -101,15 +107,10 @@ static void track_failover_request(struct cluster *cluster)
 
 static void track_renewal_record(struct cluster *cluster)
 {
-    const char *value = cluster_value(cluster, KEY_RENEWED);
-    auto_json json_t *json = NULL;
-    int64_t ttl_s = 0;
-    if (value != NULL && json_parse(value, strlen(value), KEY_RENEWED, &json, NULL) == ERR_OK)
-        (void)json_get_int((struct json_reader){ .object = json, .name = KEY_RENEWED }, "ttl",
-                           &ttl_s, NULL);
+    auto_json json_t *json = json_loads(cluster_value(cluster, KEY_RENEWED), JSON_DECODE_ANY, NULL);
     holder_expiry_note_renewal(&cluster->expiry,
                                etcd_table_revision(&cluster->state->table, KEY_RENEWED),
-                               ttl_s * 1000, clock_mono());
+                               json_int_at(json, "ttl") * 1000, clock_mono());
 }
 
 static void log_if_table_full(struct cluster *cluster)
@@ -237,9 +238,11 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret
 
 /* --- single keys --- */
 
-static struct cluster_key key_from_entry(const struct etcd_entry *entry)
+static bool key_from_entry(const struct etcd_entry *entry, struct cluster_key *ret_key)
 {
-    return (struct cluster_key){
+    if (entry == NULL)
+        return false;
+    *ret_key = (struct cluster_key){
         .name = entry->name,
         .value = entry->value,
         .len = entry->len,
@@ -247,15 +250,12 @@ static struct cluster_key key_from_entry(const struct etcd_entry *entry)
         .mod_revision = entry->mod_revision,
         .lease = entry->lease,
     };
+    return true;
 }
 
 bool cluster_get(const struct cluster *cluster, const char *name, struct cluster_key *ret_key)
 {
-    const struct etcd_entry *entry = etcd_table_find(&cluster->state->table, name);
-    if (entry == NULL)
-        return false;
-    *ret_key = key_from_entry(entry);
-    return true;
+    return key_from_entry(etcd_table_find(&cluster->state->table, name), ret_key);
 }
 
 const char *cluster_value(const struct cluster *cluster, const char *name)
@@ -267,11 +267,7 @@ const char *cluster_value(const struct cluster *cluster, const char *name)
 bool cluster_next(const struct cluster *cluster, const char *prefix, const char *after,
                   struct cluster_key *ret_key)
 {
-    const struct etcd_entry *entry = etcd_table_next(&cluster->state->table, prefix, after);
-    if (entry == NULL)
-        return false;
-    *ret_key = key_from_entry(entry);
-    return true;
+    return key_from_entry(etcd_table_next(&cluster->state->table, prefix, after), ret_key);
 }
 
 size_t cluster_count_keys(const struct cluster *cluster)
@@ -284,6 +280,13 @@ const char *cluster_prefix(const struct cluster *cluster)
     return cluster->prefix;
 }
 
+char *cluster_full_key(const struct cluster *cluster, const char *name)
+{
+    struct text key = text_new(LIMIT_PATH);
+    text_addf(&key, "%s%s", cluster->prefix, name);
+    return text_take(&key);
+}
+
 const char *cluster_self(const struct cluster *cluster)
 {
     return cluster->self;
@@ -292,11 +295,6 @@ const char *cluster_self(const struct cluster *cluster)
 int64_t cluster_revision(const struct cluster *cluster)
 {
     return cluster->state->revision;
-}
-
-uint64_t cluster_id(const struct cluster *cluster)
-{
-    return cluster->state->id;
 }
 
 struct wall cluster_last_seen(const struct cluster *cluster)

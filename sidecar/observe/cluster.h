@@ -3,7 +3,7 @@
  * one range request and kept current by a watch from that revision. This module makes no decisions;
  * it calls `changed` when the view is stale.
  *
- * This process's own writes enter the table at once (cluster_cache_key), so their later watch
+ * This process's own writes enter the table at once (cluster_cache_write), so their later watch
  * events change nothing. If the watch is lost or compacted, or a read shows that it lags, the
  * prefix is read again and the watch is reopened on another endpoint. */
 #include <stdbool.h>
@@ -18,6 +18,7 @@
 
 struct cluster;
 struct etcd;
+struct etcd_kv;
 
 struct cluster_spec {
     struct loop *loop;
@@ -60,17 +61,21 @@ bool cluster_next(const struct cluster *cluster, const char *prefix, const char 
 
 size_t cluster_count_keys(const struct cluster *cluster); /* at most LIMIT_KEYS */
 const char *cluster_prefix(const struct cluster *cluster);
+/* Returns the name with the prefix; the caller frees it. */
+char *cluster_full_key(const struct cluster *cluster, const char *name);
 const char *cluster_self(const struct cluster *cluster);
 int64_t cluster_revision(const struct cluster *cluster); /* the highest etcd revision seen */
-uint64_t cluster_id(const struct cluster *cluster);      /* etcd's cluster ID; 0: not known yet */
 /* Wall-clock time of the last response from etcd, for dcs_last_seen; 0: never. */
 struct wall cluster_last_seen(const struct cluster *cluster);
 
 /* --- for modules that write to etcd --- */
 
-/* Caches a key that a response returned or that this process wrote. If create_revision is 0, the
- * cached one is kept, or mod_revision is used for a new key. */
-void cluster_cache_key(struct cluster *cluster, const struct cluster_key *key);
+/* Caches a key that a response returned. `kv->key` has no prefix. */
+void cluster_cache_key(struct cluster *cluster, const struct etcd_kv *kv);
+/* Caches a key that this process wrote. The cached create revision is kept; a new key gets
+ * `revision`. */
+void cluster_cache_write(struct cluster *cluster, const char *name, const char *value,
+                         int64_t revision, int64_t lease);
 /* Records that the key did not exist at `revision`. */
 void cluster_cache_absence(struct cluster *cluster, const char *name, int64_t revision);
 /* Records a linearizable response to a request sent at `sent`, with the revision and Raft term from

@@ -32,10 +32,10 @@ static void read_vote(const json_t *json, struct peer_answer *answer)
 {
     const json_t *ours = json_object_get(json, "pgvigil");
     const json_t *vote = json_object_get(ours, "vote");
-    const char *name = json_string_value(json_object_get(json_object_get(json, "patroni"), "name"));
-    const char *state = json_string_value(json_object_get(json, "replication_state"));
-    json_int_t revision = json_integer_value(json_object_get(vote, "revision"));
-    json_int_t location = json_integer_value(json_object_get(vote, "location"));
+    const char *name = json_string_at(json_object_get(json, "patroni"), "name");
+    const char *state = json_string_at(json, "replication_state");
+    json_int_t revision = json_int_at(vote, "revision");
+    json_int_t location = json_int_at(vote, "location");
     if (name == NULL || !text_copy(answer->name, sizeof(answer->name), name) ||
         !answer->in_recovery)
         return;

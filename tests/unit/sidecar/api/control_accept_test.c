@@ -63,8 +63,8 @@ static void setup(void)
                                                                 .http = rest.http,
                                                                 .state = now_state,
                                                                 .members = members,
-                                                                .accepted = accepted });
-    control_accept_install(accepts, &control);
+                                                                .accepted = accepted },
+                                 &control);
     struct api_server_spec spec = {
         .loop = loop, .settings = { .host = "127.0.0.1" }, .state = now_state, .control = &control
     };

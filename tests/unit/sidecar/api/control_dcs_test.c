@@ -126,7 +126,6 @@ static struct world *world_new(void)
                                                              .http = world->node.http,
                                                              .config = world->config,
                                                              .state = world_state,
-                                                             .state_arg = world,
                                                              .drop_slot = drop_slot,
                                                              .arg = world });
     control_dcs_install(world->dcs, &world->control);

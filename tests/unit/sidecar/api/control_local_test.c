@@ -62,10 +62,9 @@ static struct world *world_new(void)
                                                         .requests = &world->view.requests,
                                                         .send = on_event,
                                                         .state = world_state,
-                                                        .state_arg = world,
                                                         .changed = on_changed,
-                                                        .arg = world });
-    control_local_install(world->local, &world->control);
+                                                        .arg = world },
+                          &world->control);
     struct api_server_spec spec = { .loop = world->loop,
                                     .settings = { .host = "127.0.0.1" },
                                     .state = world_state,
