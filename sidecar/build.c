@@ -144,7 +144,7 @@ static void build_recorder(struct sidecar *sidecar)
 static bool confirmed_value(void *arg, struct text *value, int64_t *ret_sync_revision)
 {
     const struct sidecar *sidecar = arg;
-    return confirmed_key_value(sidecar->confirmed, &sidecar->view, value, ret_sync_revision);
+    return confirmed_key_value(&sidecar->boundaries, &sidecar->view, value, ret_sync_revision);
 }
 
 static bool config_value(void *arg, struct text *to)
@@ -219,13 +219,11 @@ static void build_postgres(struct sidecar *sidecar)
         .arg = sidecar,
     });
     sidecar->pooler_role = pooler_role_new(postgres_server(sidecar->postgres));
-    sidecar->confirmed = confirmed_key_new();
     sidecar->remote_key = remote_key_new(sidecar->loop, sidecar->etcd, sidecar->cluster);
     sidecar->stale_records = stale_records_new(sidecar->loop, sidecar->etcd, sidecar->cluster);
     sidecar->backups =
         backups_new(sidecar->loop, sidecar->postgres, sidecar->publish, &sidecar->view);
-    sidecar->announcer =
-        announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish, sidecar->backups);
+    sidecar->announcer = announcer_new(&sidecar->machine, sidecar->postgres, sidecar->publish);
     sidecar->steps_dcs = steps_dcs_new(&(struct steps_dcs_spec){
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
@@ -266,11 +264,8 @@ static void build_hooks(struct sidecar *sidecar)
         .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
-    announcer_set_settings(sidecar->announcer, live_settings_alarm(sidecar->settings));
-    announcer_set_scripts(sidecar->announcer, &sidecar->scripts);
     sidecar->watchdog =
         watchdog_link_new(sidecar->loop, sidecar->guard, sidecar_schedule_urgent_cycle, sidecar);
-    announcer_set_watchdog(sidecar->announcer, watchdog_link_error(sidecar->watchdog));
 }
 
 static void build_failsafe(struct sidecar *sidecar)
@@ -338,7 +333,6 @@ static enum err_code build(struct sidecar *sidecar, struct err *err)
     }
     build_etcd_member(sidecar);
     build_etcd_health(sidecar);
-    sidecar->decisions = decision_log_new();
     sidecar->views = view_ring_new();
     return sidecar_rest_new(sidecar, err);
 }
@@ -378,7 +372,6 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     sidecar_rest_free(sidecar); /* runs the loop, which may schedule a cycle */
     etcd_health_free(sidecar->etcd_health);
     view_ring_free(sidecar->views);
-    decision_log_free(sidecar->decisions);
     announcer_free(sidecar->announcer);
     backups_free(sidecar->backups);
     callbacks_free(sidecar->callbacks);
@@ -398,7 +391,6 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     supervisor_free(sidecar->supervisor);
     publish_free(sidecar->publish);
     lease_keeper_free(sidecar->keeper);
-    confirmed_key_free(sidecar->confirmed);
     cluster_free(sidecar->cluster);
     etcd_free(sidecar->etcd);
     http_free(sidecar->http);

@@ -118,7 +118,6 @@ static void new_controls(struct sidecar *sidecar)
         .arg = sidecar,
     };
     sidecar->pooler_polls = pooler_polls_new(&poolers, &sidecar->control);
-    announcer_set_limits(sidecar->announcer, sidecar->cluster, sidecar->pooler_polls);
 }
 
 /* --- the server --- */
@@ -133,10 +132,10 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .machine = &sidecar->machine,
         .cluster = sidecar->cluster,
         .keeper = sidecar->keeper,
-        .rule_counts = decision_log_counts(sidecar->decisions),
+        .rule_counts = sidecar->decisions.rule_counts,
         .views = sidecar->views,
         .postgres = sidecar->postgres,
-        .alarms = sidecar->announcer != NULL ? announcer_alarms(sidecar->announcer) : NULL,
+        .alarms = &sidecar->alarms,
         .backups = sidecar->backups,
         .control_local = sidecar->control_local,
         .etcd_member = sidecar->etcd_member,

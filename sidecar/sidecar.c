@@ -9,7 +9,9 @@
 #include "cluster/archive_json.h"
 #include "cluster/keys.h"
 #include "sidecar/act/failsafe_key.h"
+#include "sidecar/core/alarms.h"
 #include "sidecar/core/remote.h"
+#include "sidecar/report/limit_alarm.h"
 #include "sidecar/report/member_key.h"
 #include "sidecar/sidecar_internal.h"
 
@@ -111,7 +113,7 @@ static void decide_on_view(struct sidecar *sidecar)
     };
     sidecar_send(sidecar, &event);
     lease_keeper_suspend_renewal(sidecar->keeper, sidecar->machine.guard.renewal_suspended);
-    decision_log_add(sidecar->decisions, &sidecar->machine);
+    decision_log_add(&sidecar->decisions, &sidecar->machine);
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
 }
 
@@ -132,6 +134,25 @@ static void archive_keys_exchange(struct archiver *archiver, const struct cluste
     publish_archive(publish, archiver_ledger(archiver), archiver_report(archiver));
 }
 
+static void collect_alarms(struct sidecar *sidecar)
+{
+    struct alarms *alarms = &sidecar->alarms;
+    *alarms = *postgres_alarms(sidecar->postgres);
+    alarm_raise(alarms, ALARM_OPERATION_FAILED, "%s",
+                postgres_facts(sidecar->postgres)->last_error);
+    backups_add_alarms(sidecar->backups, alarms);
+    alarm_raise(alarms, ALARM_CONFIG_INVALID, "%s", live_settings_alarm(sidecar->settings));
+    scripts_add_alarm(&sidecar->scripts, alarms);
+    if (sidecar->view.guard.watchdog_failed)
+        alarm_raise(alarms, ALARM_WATCHDOG_FAILED,
+                    "%s. This member cannot become leader; make the device usable, or change "
+                    "watchdog.mode",
+                    watchdog_link_error(sidecar->watchdog));
+    sidecar_tls_add_alarms(sidecar, alarms);
+    limit_alarm_add(sidecar->cluster, sidecar->pooler_polls, alarms);
+    alarms_from_view(alarms, &sidecar->view, &sidecar->machine.decision);
+}
+
 static void publish(struct sidecar *sidecar, const struct member *self)
 {
     struct view *view = &sidecar->view;
@@ -139,7 +160,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
                        control_local_scheduled(sidecar->control_local));
     if ((view_is_primary(view) && view_self_leads(view)) || remote_self_leads(view)) {
-        confirmed_key_note_boundary(sidecar->confirmed, facts->boundary);
+        confirmed_note_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position);
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
     }
@@ -149,7 +170,8 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     remote_key_update(sidecar->remote_key, view);
     backups_update(sidecar->backups);
     callbacks_update(sidecar->callbacks, facts->role);
-    announcer_update(sidecar->announcer);
+    collect_alarms(sidecar);
+    announcer_update(sidecar->announcer, &sidecar->alarms);
 }
 
 /* --- the machine's effects --- */

@@ -46,6 +46,8 @@ struct sidecar {
 
     struct machine machine;
     struct view view;
+    struct alarms alarms; /* as of the last cycle; none on a witness */
+    struct wal_boundaries boundaries;
     struct source *cycle_timer; /* timer for the next cycle */
     struct source *urgent;      /* runs a cycle in the next loop iteration */
     struct mono cycled_at;
@@ -61,7 +63,7 @@ struct sidecar {
     struct publish *publish;
     struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
     struct etcd_health *etcd_health; /* NULL unless etcd is external */
-    struct decision_log *decisions;
+    struct decision_log decisions;
     struct view_ring *views;
     struct snapshot *snapshot;
     struct api_control control;
@@ -81,7 +83,6 @@ struct sidecar {
     struct watchdog_link *watchdog;
     struct peers *peers;
     struct failsafe_round *failsafe;
-    struct confirmed_key *confirmed;
     struct announcer *announcer;
     struct stale_records *stale_records;
     struct remote_key *remote_key;
@@ -96,12 +97,13 @@ struct sidecar {
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 
-/* passwords.c: called at startup, and before a reloaded `config` comes into use. */
+/* Called at startup, and before a reloaded `config` comes into use. */
 void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config);
 
 /* tls.c */
 void sidecar_tls_start(struct sidecar *sidecar); /* called once the components are built */
 void sidecar_tls_update(struct sidecar *sidecar);
+void sidecar_tls_add_alarms(const struct sidecar *sidecar, struct alarms *alarms);
 /* Called before `config` comes into use. */
 void sidecar_tls_reload(struct sidecar *sidecar, struct config *config);
 void sidecar_tls_free(struct sidecar *sidecar);

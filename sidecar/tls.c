@@ -171,8 +171,12 @@ void sidecar_tls_update(struct sidecar *sidecar)
     }
     tls_record_update(tls->record, &tls->state);
     apply_tls_state(sidecar);
-    if (sidecar->announcer != NULL)
-        announcer_set_tls(sidecar->announcer, &tls->state, &tls->view);
+}
+
+void sidecar_tls_add_alarms(const struct sidecar *sidecar, struct alarms *alarms)
+{
+    if (sidecar->tls != NULL)
+        tls_alarms(&sidecar->tls->state, &sidecar->tls->view, alarms);
 }
 
 /* --- start, reload and cleanup --- */

@@ -43,7 +43,7 @@ struct dcs_txn {
     struct txn_attempts attempts;
     struct mono sent;
     struct dcs_txn_reply reply;
-    dcs_txn_fn *done;
+    dcs_txn_fn *done; /* may free the transaction */
     void *arg;
     size_t n_expected;
     struct expectation expected[TXN_COMPARES_MAX];
@@ -51,12 +51,7 @@ struct dcs_txn {
     struct write writes[TXN_WRITES_MAX];
 };
 
-static void send_attempt(struct dcs_txn *txn);
-
-static void on_retry_timer(void *arg)
-{
-    send_attempt(arg);
-}
+static void send_attempt(void *arg);
 
 struct dcs_txn *dcs_txn_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
 {
@@ -64,7 +59,7 @@ struct dcs_txn *dcs_txn_new(struct loop *loop, struct etcd *etcd, struct cluster
     txn->etcd = etcd;
     txn->cluster = cluster;
     txn->txn = etcd_txn_new();
-    txn->retry_timer = loop_timer(loop, on_retry_timer, txn);
+    txn->retry_timer = loop_timer(loop, send_attempt, txn);
     return txn;
 }
 
@@ -259,20 +254,12 @@ static int64_t target_value(const struct etcd_kv *kv, enum etcd_target target)
     return 0;
 }
 
-static const char *target_name(enum etcd_target target)
-{
-    switch (target) {
-    case ETCD_CREATE_REVISION:
-        return "create revision";
-    case ETCD_MOD_REVISION:
-        return "mod revision";
-    case ETCD_VERSION:
-        return "version";
-    case ETCD_LEASE:
-        return "lease";
-    }
-    return "?";
-}
+static const char *const target_names[] = {
+    [ETCD_CREATE_REVISION] = "create revision",
+    [ETCD_MOD_REVISION] = "mod revision",
+    [ETCD_VERSION] = "version",
+    [ETCD_LEASE] = "lease",
+};
 
 static enum err_code describe_conflict(const struct dcs_txn *txn, const struct seen *seen, size_t n,
                                        struct err *err)
@@ -289,17 +276,12 @@ static enum err_code describe_conflict(const struct dcs_txn *txn, const struct s
             return err_set(err, ERR_CONFLICT, "%s already exists%s%.*s", expected->name,
                            kv->value[0] != '\0' ? ": " : "", 80, kv->value);
         return err_set(err, ERR_CONFLICT, "%s has changed: %s is %" PRId64 ", not %" PRId64,
-                       expected->name, target_name(expected->target), number, expected->number);
+                       expected->name, target_names[expected->target], number, expected->number);
     }
     return err_set(err, ERR_CONFLICT, "the keys were modified concurrently");
 }
 
 /* --- sending --- */
-
-static void finish(struct dcs_txn *txn, enum err_code code, const struct err *err, int64_t revision)
-{
-    txn->done(txn->arg, code, err, revision); /* may free it */
-}
 
 static void on_success(struct dcs_txn *txn, int64_t revision)
 {
@@ -310,7 +292,7 @@ static void on_success(struct dcs_txn *txn, int64_t revision)
         else
             cluster_cache_write(txn->cluster, write->name, write->value, revision, write->lease);
     }
-    finish(txn, ERR_OK, NULL, revision);
+    txn->done(txn->arg, ERR_OK, NULL, revision);
 }
 
 static void on_failed_compare(struct dcs_txn *txn, const struct etcd_txn_result *result)
@@ -320,11 +302,11 @@ static void on_failed_compare(struct dcs_txn *txn, const struct etcd_txn_result 
     update_cluster_cache(txn, seen, n, result->outcome.header.revision);
     int64_t revision = earlier_attempt_revision(txn, seen, n);
     if (revision != 0) {
-        finish(txn, ERR_OK, NULL, revision);
+        txn->done(txn->arg, ERR_OK, NULL, revision);
         return;
     }
     struct err err;
-    finish(txn, describe_conflict(txn, seen, n, &err), &err, 0);
+    txn->done(txn->arg, describe_conflict(txn, seen, n, &err), &err, 0);
 }
 
 static void on_failure(struct dcs_txn *txn, const struct etcd_outcome *outcome)
@@ -338,7 +320,7 @@ static void on_failure(struct dcs_txn *txn, const struct etcd_outcome *outcome)
     }
     struct err err;
     enum err_code code = txn_failure(&txn->attempts, outcome->code);
-    finish(txn, err_set(&err, code, "%s", outcome->error), &err, 0);
+    txn->done(txn->arg, err_set(&err, code, "%s", outcome->error), &err, 0);
 }
 
 static void on_result(void *arg, const struct etcd_txn_result *result)
@@ -360,8 +342,9 @@ static void on_result(void *arg, const struct etcd_txn_result *result)
         on_failed_compare(txn, result);
 }
 
-static void send_attempt(struct dcs_txn *txn)
+static void send_attempt(void *arg)
 {
+    struct dcs_txn *txn = arg;
     txn->sent = clock_mono();
     struct etcd_options options = {
         .timeout_ms = txn_attempt_ms(&txn->attempts, txn->sent),

@@ -37,12 +37,7 @@ struct events {
     struct event queue[LIMIT_EVENTS]; /* oldest first */
 };
 
-static void write_next(struct events *events);
-
-static void on_retry_timer(void *arg)
-{
-    write_next(arg);
-}
+static void write_next(void *arg);
 
 struct events *events_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
 {
@@ -50,7 +45,7 @@ struct events *events_new(struct loop *loop, struct etcd *etcd, struct cluster *
     events->loop = loop;
     events->etcd = etcd;
     events->cluster = cluster;
-    events->retry_timer = loop_timer(loop, on_retry_timer, events);
+    events->retry_timer = loop_timer(loop, write_next, events);
     return events;
 }
 
@@ -134,12 +129,12 @@ static bool first_is_written(const struct events *events)
     format_slot_key(events->sent_number, name);
     auto_text struct text sent = text_new(LIMIT_FILE);
     event_write(&sent, &events->queue[0], events->sent_number, cluster_self(events->cluster));
-    const char *stored = cluster_value(events->cluster, name);
-    return stored != NULL && strcmp(stored, text_str(&sent)) == 0;
+    return text_equal(cluster_value(events->cluster, name), text_str(&sent));
 }
 
-static void write_next(struct events *events)
+static void write_next(void *arg)
 {
+    struct events *events = arg;
     if (events->txn != NULL || source_armed(events->retry_timer))
         return;
     if (first_is_written(events))

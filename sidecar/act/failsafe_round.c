@@ -25,9 +25,7 @@ struct ack_request {
 
 struct failsafe_round {
     struct failsafe_round_spec spec;
-    char *username;
-    char *password;
-    char *previous_password;
+    const char *previous_password;
     struct source *timer;
     struct failsafe_list list;
     const struct status *slots; /* NULL: none */
@@ -45,8 +43,6 @@ struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec
 {
     struct failsafe_round *round = mem_struct(struct failsafe_round);
     round->spec = *spec;
-    round->username = mem_strdup(spec->username);
-    round->password = mem_strdup(spec->password);
     round->timer = loop_timer(spec->loop, on_timer, round);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
         round->requests[at].round = round;
@@ -56,12 +52,9 @@ struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec
 void failsafe_round_set_login(struct failsafe_round *round, const char *username,
                               const char *password, const char *previous)
 {
-    free(round->username);
-    free(round->password);
-    free(round->previous_password);
-    round->username = mem_strdup(username);
-    round->password = mem_strdup(password);
-    round->previous_password = mem_strdup(previous);
+    round->spec.username = username;
+    round->spec.password = password;
+    round->previous_password = previous;
 }
 
 void failsafe_round_set_slots(struct failsafe_round *round, const struct status *slots)
@@ -98,9 +91,6 @@ struct failsafe_round *failsafe_round_free(struct failsafe_round *round)
         return NULL;
     end_round(round);
     source_free(round->timer);
-    free(round->username);
-    free(round->password);
-    free(round->previous_password);
     status_done(&round->positions);
     free(round);
     return NULL;
@@ -227,8 +217,8 @@ static void send_failsafe_request(struct failsafe_round *round, size_t at)
         .body_len = body.len,
         .timeout_ms = failsafe_rounds_timeout_ms(&round->state),
         .tls = round->spec.tls,
-        .user = round->username,
-        .password = round->password,
+        .user = round->spec.username,
+        .password = round->spec.password,
         .previous_password = round->previous_password,
     };
     struct ack_request *ack_request = &round->requests[at];

@@ -19,7 +19,7 @@ struct failsafe_round_spec {
     struct loop *loop;
     struct http *http;
     const struct http_tls *tls; /* the settings for calls to peers; NULL: none; borrowed */
-    const char *username;       /* NULL: none; copied */
+    const char *username;       /* NULL: none; borrowed */
     const char *password;
     struct lease_keeper *keeper;
 };
@@ -39,8 +39,8 @@ struct failsafe_list {
 
 struct failsafe_round *failsafe_round_new(const struct failsafe_round_spec *spec);
 struct failsafe_round *failsafe_round_free(struct failsafe_round *round);
-/* Sets the credentials for later requests; they are copied. `previous` is tried if a member refuses
- * `password`. */
+/* Sets the credentials for later requests; they are borrowed. `previous` is tried if a member
+ * refuses `password`. */
 void failsafe_round_set_login(struct failsafe_round *round, const char *username,
                               const char *password, const char *previous);
 /* The slot positions that each request carries; borrowed. */

@@ -1,10 +1,9 @@
 #include "sidecar/act/history_key.h"
 
-#include <stdlib.h>
-
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/mem.h"
 #include "cluster/history.h"
 #include "cluster/keys.h"
 #include "json/json.h"
@@ -13,9 +12,7 @@ void history_key_value(const struct cluster *cluster, const struct view *view, c
                        size_t max, struct text *to)
 {
     const struct timeline *timeline = &view->pg.timeline;
-    struct history *history = calloc(2, sizeof(*history));
-    if (history == NULL)
-        abort();
+    auto_free struct history *history = mem_array(2, sizeof(*history));
     struct history *old = history + 1;
     for (uint32_t i = 0; i < timeline->n; i++) {
         struct history_entry *entry = &history->entries[history->n++];
@@ -36,5 +33,4 @@ void history_key_value(const struct cluster *cluster, const struct view *view, c
                  "max_timelines_history to silence this warning",
                  HISTORY_ROWS_MAX, left_out);
     json_write(to, json);
-    free(history);
 }

@@ -28,20 +28,18 @@ struct lease_keeper {
 
     struct lease_keeper_stats stats;
     bool warned; /* an unconfirmed renewal was logged, and no confirmed one since */
+    bool grant_failing;
     int64_t logged_floor_ms;
     uint64_t term; /* the highest one seen */
     struct mono last_election_at;
 };
 
-/* --- logs and statistics --- */
+/* --- logs --- */
 
 static void record_verdict(struct lease_keeper *keeper, enum lease_verdict verdict)
 {
     bool changed = verdict != keeper->stats.last;
     keeper->stats.last = verdict;
-    keeper->stats.last_at = clock_mono();
-    keeper->stats.confirmed += verdict == LEASE_CONFIRMED;
-    keeper->stats.unanswered += verdict == LEASE_NO_ANSWER;
     if (changed && verdict != LEASE_CONFIRMED) {
         log_warn("lease: renewal was not confirmed: %s; retrying until the lease expires",
                  lease_verdict_name(verdict));
@@ -65,15 +63,12 @@ static void record_raft_term(struct lease_keeper *keeper, uint64_t term)
     if (first)
         return;
     struct mono now = clock_mono();
-    keeper->stats.elections++;
     if (keeper->last_election_at.ms != INT64_MAX &&
-        mono_diff(now, keeper->last_election_at) < keeper->state.policy.ttl_ms) {
-        keeper->stats.elections_too_fast++;
+        mono_diff(now, keeper->last_election_at) < keeper->state.policy.ttl_ms)
         log_warn(
             "lease: etcd elected a Raft leader twice within one ttl; each election extends "
             "all leases and delays failover. Check etcd's disk and network latency. term=%" PRIu64,
             term);
-    }
     keeper->last_election_at = now;
 }
 
@@ -97,14 +92,14 @@ static void log_state_changes(struct lease_keeper *keeper, const struct keeper_e
     if (effects->moved)
         log_info("lease: the leader key moved to a lease of %d s", (int)(state->granted_ms / 1000));
     if (state->lease.id != 0)
-        keeper->stats.problem[0] = '\0';
+        keeper->grant_failing = false;
 }
 
 static void record_grant_failure(struct lease_keeper *keeper, const char *text)
 {
-    if (keeper->stats.problem[0] == '\0') /* log only the first of consecutive failures */
+    if (!keeper->grant_failing) /* log only the first of consecutive failures */
         log_warn("lease: could not obtain a lease: %s; retrying", text);
-    text_copy(keeper->stats.problem, sizeof(keeper->stats.problem), text);
+    keeper->grant_failing = true;
     source_trigger(keeper->changed);
 }
 
@@ -358,7 +353,6 @@ struct lease_keeper *lease_keeper_new(const struct lease_keeper_spec *spec)
     keeper->renewals = renewals_new(spec->etcd, spec->cluster, on_renewal, keeper);
     keeper->last_election_at = MONO_NEVER;
     keeper->stats.last = LEASE_NO_ANSWER;
-    keeper->stats.last_at = MONO_NEVER;
     keeper_init(&keeper->state,
                 &(struct keeper_policy){ .ttl_ms = spec->ttl_ms,
                                          .cpu_limited = spec->cpu_limited,

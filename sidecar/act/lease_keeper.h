@@ -76,17 +76,9 @@ void lease_keeper_lease_not_found(struct lease_keeper *keeper, int64_t lease_id)
 struct keeper *lease_keeper_state(struct lease_keeper *keeper);
 void lease_keeper_run_effects(struct lease_keeper *keeper);
 
-/* Statistics for the metrics and status reports. */
+/* The state that was last logged. */
 struct lease_keeper_stats {
-    uint64_t confirmed; /* confirmed renewals */
-    uint64_t unanswered;
-    uint64_t elections; /* observed changes of the Raft term */
-    uint64_t
-        /* Elections less than one ttl after the previous one, which postpone lease expiry. */
-        elections_too_fast;
     enum lease_verdict last;
-    struct mono last_at;
-    bool stalled;               /* renewal has stopped because nothing completed for stall_limit */
-    char problem[LIMIT_REASON]; /* why there is no lease; "": no error */
+    bool stalled; /* renewal has stopped because nothing completed for stall_limit */
 };
 const struct lease_keeper_stats *lease_keeper_stats(const struct lease_keeper *keeper);

@@ -41,7 +41,6 @@ struct pub_key {
     char *name;
     char *value; /* NULL: leave the stored value alone */
     bool under_lease;
-    bool leader_only;
     struct mono not_before;
     struct dcs_txn *txn;      /* NULL: no write in progress */
     int64_t lease;            /* the lease used by the write in progress */
@@ -131,9 +130,7 @@ static bool may_write(const struct pub_key *pub_key)
     const struct lease *lease = lease_keeper_lease(pub_key->publish->spec.keeper);
     if (pub_key->value == NULL || pub_key->txn != NULL)
         return false;
-    if (pub_key->under_lease && lease->id == 0)
-        return false;
-    return !pub_key->leader_only || lease->owns_key;
+    return pub_key->under_lease ? lease->id != 0 : lease->owns_key;
 }
 
 static int64_t status_interval_ms(const char *value)
@@ -158,7 +155,7 @@ static void write_key(struct pub_key *pub_key)
         txn_put_failsafe(&txn, lease, pub_key->doubt.compared);
         dcs_txn_add(pub_key->txn, &txn, pub_key->value);
     } else {
-        if (pub_key->leader_only)
+        if (!pub_key->under_lease)
             dcs_txn_expect(pub_key->txn, KEY_LEADER, ETCD_CREATE_REVISION, lease->create_revision);
         dcs_txn_put(pub_key->txn, pub_key->name, pub_key->value, pub_key->lease);
     }
@@ -182,9 +179,7 @@ static void flush(struct pub_key *pub_key)
 
 static void set_desired_value(struct pub_key *pub_key, const char *value)
 {
-    if (value == NULL) {
-        free(take(pub_key->value));
-    } else if (pub_key->value == NULL || strcmp(pub_key->value, value) != 0) {
+    if (!text_equal(pub_key->value, value)) {
         free(pub_key->value);
         pub_key->value = mem_strdup(value);
     }
@@ -226,7 +221,7 @@ static void update_member_value(struct publish *publish)
 
 void publish_member(struct publish *publish, const char *json)
 {
-    if (json == NULL || publish->member == NULL || strcmp(json, publish->member) != 0) {
+    if (!text_equal(json, publish->member)) {
         free(publish->member);
         publish->member = mem_strdup(json);
     }
@@ -312,32 +307,28 @@ void publish_event(struct publish *publish, const char *kind, const char *text)
     events_add(publish->events, kind, text);
 }
 
-static void pub_key_init(struct publish *publish, enum topic topic, const char *name)
+/* A key under the lease is this member's own, and `name` is its folder. Only the leader writes the
+ * others. */
+static void pub_key_init(struct publish *publish, enum topic topic, const char *name,
+                         bool under_lease)
 {
-    struct pub_key *pub_key = &publish->keys[topic];
-    *pub_key = (struct pub_key){ .publish = publish, .topic = topic, .name = mem_strdup(name) };
-    pub_key->under_lease = topic == TOPIC_MEMBER || topic == TOPIC_WITNESS || topic == TOPIC_REPORT;
-    pub_key->leader_only = !pub_key->under_lease;
-}
-
-static void pub_key_init_self(struct publish *publish, enum topic topic, const char *folder)
-{
-    auto_text struct text name = text_new(LIMIT_PATH);
-    text_add(&name, folder);
-    text_add(&name, cluster_self(publish->spec.cluster));
-    pub_key_init(publish, topic, text_str(&name));
+    struct text text = text_new(LIMIT_PATH);
+    text_addf(&text, "%s%s", name, under_lease ? cluster_self(publish->spec.cluster) : "");
+    publish->keys[topic] = (struct pub_key){
+        .publish = publish, .topic = topic, .name = text_take(&text), .under_lease = under_lease
+    };
 }
 
 struct publish *publish_new(const struct publish_spec *spec)
 {
     struct publish *publish = mem_struct(struct publish);
     publish->spec = *spec;
-    pub_key_init_self(publish, TOPIC_MEMBER, KEY_MEMBERS);
-    pub_key_init_self(publish, TOPIC_WITNESS, KEY_WITNESS);
-    pub_key_init(publish, TOPIC_FAILSAFE, KEY_FAILSAFE);
-    pub_key_init(publish, TOPIC_STATUS, KEY_STATUS);
-    pub_key_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY);
-    pub_key_init_self(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX);
+    pub_key_init(publish, TOPIC_MEMBER, KEY_MEMBERS, true);
+    pub_key_init(publish, TOPIC_WITNESS, KEY_WITNESS, true);
+    pub_key_init(publish, TOPIC_FAILSAFE, KEY_FAILSAFE, false);
+    pub_key_init(publish, TOPIC_STATUS, KEY_STATUS, false);
+    pub_key_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY, false);
+    pub_key_init(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX, true);
     publish->events = events_new(spec->loop, spec->etcd, spec->cluster);
     publish->retry_timer = loop_timer(spec->loop, flush_all, publish);
     publish->written = loop_defer(spec->loop, on_written, publish);

@@ -94,7 +94,7 @@ void runner_start_step(struct runner *runner, bool first)
     struct run *run = &spec->machine->run;
     if (first) {
         log_plan_start(&run->plan);
-        steps_dcs_begin(spec->dcs, spec->machine->view);
+        steps_dcs_begin(spec->dcs);
     }
     const struct step *step = run_step(run);
     const struct step_call call = { step,         spec->machine->view,

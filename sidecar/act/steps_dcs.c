@@ -27,7 +27,7 @@ struct dcs_step_op {
     step_done_fn *done;
     void *arg;
     struct source *deferred;
-    struct err err;      /* reported by `soon` */
+    struct err err;      /* reported by `deferred` */
     struct dcs_txn *txn; /* sent and not answered */
     struct etcd_call *revoke;
 };
@@ -129,8 +129,7 @@ static bool build_history_if_changed(const struct steps_dcs_spec *spec, struct t
 {
     if (!spec->history(spec->arg, value) || value->overflow)
         return false;
-    const char *present = cluster_value(spec->cluster, KEY_HISTORY);
-    return present == NULL || strcmp(present, text_str(value)) != 0;
+    return !text_equal(cluster_value(spec->cluster, KEY_HISTORY), text_str(value));
 }
 
 /* Collects the step's inputs other than the view. `value` receives the text for a key whose value
@@ -219,8 +218,7 @@ struct steps_dcs *steps_dcs_free(struct steps_dcs *steps)
     return NULL;
 }
 
-void steps_dcs_begin(struct steps_dcs *steps, const struct view *view)
+void steps_dcs_begin(struct steps_dcs *steps)
 {
-    (void)view;
     steps->plan_revision = cluster_revision(steps->spec.cluster);
 }

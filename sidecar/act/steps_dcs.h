@@ -44,4 +44,4 @@ struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call 
 /* Records etcd's revision at the start of a plan. STEP_WRITE_SYNC then requires that the standbys'
  * data IDs have not changed since before their WAL senders were checked (S2). Without this call, it
  * compares the IDs in its own view. */
-void steps_dcs_begin(struct steps_dcs *steps, const struct view *view);
+void steps_dcs_begin(struct steps_dcs *steps);

@@ -37,7 +37,7 @@ const struct settings *live_settings_get(const struct live_settings *live);
 /* Called in every cycle. An invalid entry does not affect the others; see settings/repair.h. */
 void live_settings_update(struct live_settings *live, const struct config *local,
                           const struct settings_sources *sources);
-/* The message of the alarm config-invalid, or "". The address is valid until `live` is freed. */
+/* The message of the alarm config-invalid, or "". */
 const char *live_settings_alarm(const struct live_settings *live);
 /* Could `local` replace the local configuration? Errors: ERR_INVALID. */
 enum err_code live_settings_check_local(const struct live_settings *live,

@@ -37,7 +37,7 @@ static void client_run_callback(void *arg)
     request_run_callback(ended);
 }
 
-void client_changed(struct guard_client *client)
+static void client_changed(struct guard_client *client)
 {
     client->change_pending = true;
     source_trigger(client->dispatch);
@@ -60,7 +60,7 @@ static void client_fail_pending_requests(struct guard_client *client)
     source_trigger(client->dispatch);
 }
 
-void client_disconnect(struct guard_client *client, const char *why)
+static void client_disconnect(struct guard_client *client, const char *why)
 {
     if (client->fd < 0)
         return;
@@ -240,7 +240,7 @@ static bool handle_reply(struct guard_client *client, struct frame *frame)
     if (ok && request->is_run)
         request->by = mono_add(request->run.deadline, RUN_SLACK_MS);
     else
-        request_end(request, ok ? ERR_OK : request_code(reply.code), text);
+        request_end(request, request_code(reply.code), text);
     client_arm_timeout(client);
     source_trigger(client->dispatch);
     return true;
@@ -344,11 +344,9 @@ struct guard_client *guard_client_free(struct guard_client *client)
     client->retry = source_free(client->retry);
     client->timeout = source_free(client->timeout);
     client->socket = source_free(client->socket);
-    client->process = source_free(client->process);
+    client_forget_process(client);
     if (client->fd >= 0)
         close(client->fd);
-    if (client->pidfd >= 0)
-        close(client->pidfd);
     requests_free_all(&client->requests);
     free(client->path);
     free(client);

@@ -61,7 +61,6 @@ struct guard_client {
 struct request *requests_pop_completed(struct requests *requests);
 void requests_free_all(struct requests *requests);
 struct request *requests_find(struct requests *requests, uint32_t id);
-struct mono requests_next_timeout(const struct requests *requests);
 /* Fails the overdue requests with ERR_TIMEOUT. Returns true if there were any. */
 bool requests_time_out(struct requests *requests, struct mono now);
 void request_run_callback(const struct request *ended);
@@ -73,6 +72,4 @@ void request_send_watchdog_settings(struct guard_client *client,
                                     const struct proto_watchdog *settings, guard_done_fn *done,
                                     void *arg);
 
-void client_changed(struct guard_client *client);
 void client_arm_timeout(struct guard_client *client);
-void client_disconnect(struct guard_client *client, const char *why);

@@ -34,19 +34,13 @@ struct request *requests_find(struct requests *requests, uint32_t id)
     return request;
 }
 
-struct mono requests_next_timeout(const struct requests *requests)
-{
-    struct mono next = MONO_NEVER;
-    for (const struct request *request = requests->first; request; request = request->next)
-        if (!request->ended)
-            next = mono_min(next, request->by);
-    return next;
-}
-
 /* Arms the timer for the earliest request or handshake timeout. */
 void client_arm_timeout(struct guard_client *client)
 {
-    struct mono next = requests_next_timeout(&client->requests);
+    struct mono next = MONO_NEVER;
+    for (const struct request *request = client->requests.first; request; request = request->next)
+        if (!request->ended)
+            next = mono_min(next, request->by);
     if (client->fd >= 0 && !client->status.connected)
         next = mono_min(next, client->handshake_deadline);
     if (next.ms == INT64_MAX)
@@ -104,7 +98,7 @@ enum err_code request_code(int32_t proto_code)
 }
 
 /* Appends a new request to the list. If it cannot be sent, it is already marked as failed. */
-static struct request *requests_add(struct guard_client *client)
+static struct request *requests_add(struct guard_client *client, guard_done_fn *done, void *arg)
 {
     unsigned waiting = 0;
     struct request **at = &client->requests.first;
@@ -113,6 +107,8 @@ static struct request *requests_add(struct guard_client *client)
     struct request *request = mem_struct(struct request);
     request->id = ++client->requests.last_id;
     request->by = mono_add(loop_now(client->loop), REQUEST_MS);
+    request->done = done;
+    request->arg = arg;
     *at = request;
     if (!client->status.connected)
         request_end(request, ERR_UNREACHABLE, "no guard is connected");
@@ -148,9 +144,7 @@ static void request_send(struct guard_client *client, struct request *request,
 static void send_simple_request(struct guard_client *client, enum proto_type type, const void *body,
                                 size_t len, guard_done_fn *done, void *arg)
 {
-    struct request *request = requests_add(client);
-    request->done = done;
-    request->arg = arg;
+    struct request *request = requests_add(client, done, arg);
     struct frame_out frame = request_frame(client, type, request);
     frame_put(&frame, body, len);
     request_send(client, request, &frame);
@@ -180,12 +174,6 @@ void request_send_watchdog_settings(struct guard_client *client,
     send_simple_request(client, PROTO_WATCHDOG, settings, sizeof(*settings), done, arg);
 }
 
-static void put_strings(struct frame_out *frame, const char *const *strings, uint32_t count)
-{
-    for (uint32_t index = 0; index < count; index++)
-        frame_put_string(frame, strings[index]);
-}
-
 /* Too many arguments or environment variables are treated like a frame overflow. */
 static void put_program(struct frame_out *frame, const char *const *argv, const char *const *env,
                         const char *cwd)
@@ -196,17 +184,17 @@ static void put_program(struct frame_out *frame, const char *const *argv, const 
         frame->overflow = true;
         return;
     }
-    put_strings(frame, argv, argc);
-    put_strings(frame, env, envc);
+    for (uint32_t i = 0; i < argc; i++)
+        frame_put_string(frame, argv[i]);
+    for (uint32_t i = 0; i < envc; i++)
+        frame_put_string(frame, env[i]);
     frame_put_string(frame, cwd != NULL ? cwd : "/");
 }
 
 void guard_start(struct guard_client *client, const struct guard_start *start, guard_done_fn *done,
                  void *arg)
 {
-    struct request *request = requests_add(client);
-    request->done = done;
-    request->arg = arg;
+    struct request *request = requests_add(client, done, arg);
     const struct proto_start body = { .lease_id = start->cookie.lease_id,
                                       .create_revision = start->cookie.create_revision,
                                       .primary = start->primary ? 1 : 0,
@@ -255,7 +243,7 @@ static struct request *running_tool(struct guard_client *client)
 void guard_run(struct guard_client *client, const struct guard_run *run)
 {
     bool busy = running_tool(client) != NULL;
-    struct request *request = requests_add(client);
+    struct request *request = requests_add(client, NULL, NULL);
     request->is_run = true;
     request->run = *run;
     /* These are borrowed from the caller and must not be used after this call. */

@@ -17,5 +17,5 @@ struct watchdog_link *watchdog_link_free(struct watchdog_link *link);
 /* Call in every cycle. Reads view->policy, and sets the watchdog's fields of view->guard. */
 void watchdog_link_observe(struct watchdog_link *link, const struct config_watchdog *config,
                            struct view *view);
-/* Returns why the device does not work, or "" if it works or is off. Valid as long as `link` is. */
+/* Returns why the device does not work, or "" if it works or is off. */
 const char *watchdog_link_error(const struct watchdog_link *link);

@@ -28,8 +28,6 @@ struct query {
 
 struct peers {
     struct peers_spec spec;
-    char *username;
-    char *password;
     struct source *changed;
     size_t n;
     struct query queries[LIMIT_MEMBERS];
@@ -39,8 +37,6 @@ struct peers *peers_new(const struct peers_spec *spec)
 {
     struct peers *peers = mem_struct(struct peers);
     peers->spec = *spec;
-    peers->username = mem_strdup(spec->username);
-    peers->password = mem_strdup(spec->password);
     peers->changed = loop_defer(spec->loop, spec->changed, spec->arg);
     return peers;
 }
@@ -52,8 +48,6 @@ struct peers *peers_free(struct peers *peers)
     for (size_t query = 0; query < peers->n; query++)
         http_call_free(peers->queries[query].call);
     source_free(peers->changed);
-    free(peers->username);
-    free(peers->password);
     free(peers);
     return NULL;
 }
@@ -122,8 +116,8 @@ static void query_member(struct peers *peers, const struct member *member, int64
         .url = member->api_url,
         .timeout_ms = PEER_TIMEOUT_MS,
         .tls = peers->spec.tls,
-        .user = peers->username,
-        .password = peers->password,
+        .user = peers->spec.username,
+        .password = peers->spec.password,
     };
     query->sent = now;
     query->call = http_start(peers->spec.http, &request, on_answer, query);

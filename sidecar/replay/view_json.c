@@ -39,13 +39,6 @@ static json_t *write_number(int64_t value)
     return value != 0 ? json_integer(value) : NULL;
 }
 
-static json_t *write_id(uint64_t id)
-{
-    char text[24];
-    snprintf(text, sizeof(text), "%" PRIu64, id);
-    return id != 0 ? json_string(text) : NULL;
-}
-
 static json_t *write_lsn(lsn_t lsn)
 {
     char text[LSN_TEXT_MAX];
@@ -114,7 +107,7 @@ static json_t *write_field(const struct field *field, const char *base)
     case FIELD_U32:
         return write_number(*(const uint32_t *)at);
     case FIELD_ID:
-        return write_id(*(const uint64_t *)at);
+        return *(const uint64_t *)at != 0 ? json_sprintf("%" PRIu64, *(const uint64_t *)at) : NULL;
     case FIELD_LSN:
         return write_lsn(*(const lsn_t *)at);
     case FIELD_MONO:
@@ -333,19 +326,17 @@ static enum err_code read_fields(const struct field *fields, void *base, const j
 {
     if (!json_is_object(object))
         return err_set(err, ERR_PROTOCOL, "not an object");
-    void *iter = json_object_iter((json_t *)(uintptr_t)object);
-    while (iter != NULL) {
-        const char *name = json_object_iter_key(iter);
+    const char *name;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
         size_t offset = 0;
         const struct field *field = find_field(fields, name, &offset);
         if (field == NULL)
             return err_set(err, ERR_PROTOCOL, "%s: no such field", name);
-        enum err_code code =
-            read_field(field, (char *)base + offset, json_object_iter_value(iter), err);
+        enum err_code code = read_field(field, (char *)base + offset, value, err);
         bool nested = field->type->kind == FIELD_STRUCT && field->capacity == 0;
         if (code != ERR_OK)
             return nested ? err_wrap(err, "%s", name) : code;
-        iter = json_object_iter_next((json_t *)(uintptr_t)object, iter);
     }
     return ERR_OK;
 }

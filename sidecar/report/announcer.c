@@ -15,32 +15,22 @@ struct announcer {
     const struct machine *machine;
     struct postgres *postgres;
     struct publish *publish;
-    const struct backups *backups;
-    const struct scripts *scripts;
-    const char *settings_alarm;
-    const char *watchdog_error;
     struct mono refuses_since; /* since when this member has refused promotion; 0: it does not */
     bool standby_leader_logged;
     bool primary_logged, no_sync_standby_logged, refusal_logged; /* the states last logged */
     /* the last other member seen as leader; "": none since this member led */
     char former_leader[LIMIT_NAME];
     char collations_logged[LIMIT_REASON];
-    const struct tls_state *tls_state; /* NULL without pgvigil.tls */
-    const struct tls_view *tls_view;
-    const struct cluster *cluster;
-    const struct pooler_polls *polls;
-    struct alarms alarms;
     struct alarm_history alarm_history;
 };
 
 struct announcer *announcer_new(const struct machine *machine, struct postgres *postgres,
-                                struct publish *publish, const struct backups *backups)
+                                struct publish *publish)
 {
     struct announcer *announcer = mem_struct(struct announcer);
     announcer->machine = machine;
     announcer->postgres = postgres;
     announcer->publish = publish;
-    announcer->backups = backups;
     return announcer;
 }
 
@@ -48,40 +38,6 @@ struct announcer *announcer_free(struct announcer *announcer)
 {
     free(announcer);
     return NULL;
-}
-
-void announcer_set_scripts(struct announcer *announcer, const struct scripts *scripts)
-{
-    announcer->scripts = scripts;
-}
-
-void announcer_set_settings(struct announcer *announcer, const char *alarm)
-{
-    announcer->settings_alarm = alarm;
-}
-
-void announcer_set_watchdog(struct announcer *announcer, const char *error)
-{
-    announcer->watchdog_error = error;
-}
-
-void announcer_set_limits(struct announcer *announcer, const struct cluster *cluster,
-                          const struct pooler_polls *polls)
-{
-    announcer->cluster = cluster;
-    announcer->polls = polls;
-}
-
-void announcer_set_tls(struct announcer *announcer, const struct tls_state *state,
-                       const struct tls_view *view)
-{
-    announcer->tls_state = state;
-    announcer->tls_view = view;
-}
-
-const struct alarms *announcer_alarms(const struct announcer *announcer)
-{
-    return &announcer->alarms;
 }
 
 /* The switchover request is cleared only after the promotion, so it still shows whether this was a
@@ -195,32 +151,11 @@ static void announce_collation_mismatch(struct announcer *announcer)
     publish_event(announcer->publish, "collation-version", text_str(&text));
 }
 
-static void collect_alarms(struct announcer *announcer)
-{
-    const char *error = postgres_facts(announcer->postgres)->last_error;
-    announcer->alarms = *postgres_alarms(announcer->postgres);
-    alarm_raise(&announcer->alarms, ALARM_OPERATION_FAILED, "%s", error);
-    backups_add_alarms(announcer->backups, &announcer->alarms);
-    if (announcer->settings_alarm != NULL)
-        alarm_raise(&announcer->alarms, ALARM_CONFIG_INVALID, "%s", announcer->settings_alarm);
-    scripts_add_alarm(announcer->scripts, &announcer->alarms);
-    if (announcer->machine->view->guard.watchdog_failed)
-        alarm_raise(&announcer->alarms, ALARM_WATCHDOG_FAILED,
-                    "%s. This member cannot become leader; make the device usable, or change "
-                    "watchdog.mode",
-                    announcer->watchdog_error);
-    if (announcer->tls_state != NULL)
-        tls_alarms(announcer->tls_state, announcer->tls_view, &announcer->alarms);
-    if (announcer->cluster != NULL)
-        limit_alarm_add(announcer->cluster, announcer->polls, &announcer->alarms);
-    alarms_from_view(&announcer->alarms, announcer->machine->view, &announcer->machine->decision);
-}
-
-static void announce_alarms(struct announcer *announcer)
+static void announce_alarms(struct announcer *announcer, const struct alarms *alarms)
 {
     for (enum alarm_code code = 0; code < ALARM_MAX; code++) {
-        enum alarm_change change = alarm_change(&announcer->alarm_history, &announcer->alarms, code,
-                                                announcer->machine->view->now);
+        enum alarm_change change =
+            alarm_change(&announcer->alarm_history, alarms, code, announcer->machine->view->now);
         if (change == ALARM_CHANGE_CLEARED)
             log_with(LOG_LEVEL_INFO,
                      (struct log_fields){ .alarm = alarm_name(code), .outcome = "cleared" },
@@ -228,7 +163,7 @@ static void announce_alarms(struct announcer *announcer)
         if (change != ALARM_CHANGE_RAISED)
             continue;
         auto_text struct text text = text_new(LIMIT_LOG_LINE);
-        text_addf(&text, "%s: %s", alarm_name(code), announcer->alarms.message[code]);
+        text_addf(&text, "%s: %s", alarm_name(code), alarms->message[code]);
         log_with(LOG_LEVEL_WARN,
                  (struct log_fields){ .alarm = alarm_name(code), .outcome = "raised" }, "alarm %s",
                  text_str(&text));
@@ -236,7 +171,7 @@ static void announce_alarms(struct announcer *announcer)
     }
 }
 
-void announcer_update(struct announcer *announcer)
+void announcer_update(struct announcer *announcer, const struct alarms *alarms)
 {
     const struct view *view = announcer->machine->view;
     /* Reacquiring the leader key (L6, L8) is not a role change. */
@@ -247,8 +182,7 @@ void announcer_update(struct announcer *announcer)
     announce_no_sync_standby(announcer, leads);
     announce_refused_promotion(announcer);
     announce_collation_mismatch(announcer);
-    collect_alarms(announcer);
-    announce_alarms(announcer);
+    announce_alarms(announcer, alarms);
 }
 
 void announcer_plan_began(struct announcer *announcer)

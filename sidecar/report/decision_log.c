@@ -1,34 +1,9 @@
 #include "sidecar/report/decision_log.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/log.h"
-#include "base/mem.h"
 #include "base/text.h"
-
-struct decision_log {
-    char last_rule[LIMIT_NAME];
-    char last_reason[LIMIT_REASON];
-    bool last_logged; /* false: the decision was deferred behind the running plan */
-    uint64_t rule_counts[DECIDE_RULES_MAX];
-};
-
-struct decision_log *decision_log_new(void)
-{
-    return mem_struct(struct decision_log);
-}
-
-struct decision_log *decision_log_free(struct decision_log *log)
-{
-    free(log);
-    return NULL;
-}
-
-const uint64_t *decision_log_counts(const struct decision_log *log)
-{
-    return log->rule_counts;
-}
 
 void decision_log_add(struct decision_log *log, const struct machine *machine)
 {

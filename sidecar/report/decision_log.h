@@ -4,11 +4,13 @@
 
 #include "sidecar/core/machine.h"
 
-struct decision_log;
+/* Initially zero. */
+struct decision_log {
+    char last_rule[LIMIT_NAME];
+    char last_reason[LIMIT_REASON];
+    bool last_logged; /* false: the decision was deferred behind the running plan */
+    uint64_t rule_counts[DECIDE_RULES_MAX]; /* indexed as for decide_rule_name() */
+};
 
-struct decision_log *decision_log_new(void);
-struct decision_log *decision_log_free(struct decision_log *log);
 /* Called after each decision. */
 void decision_log_add(struct decision_log *log, const struct machine *machine);
-/* One counter for each rule, indexed as for decide_rule_name(); borrowed. */
-const uint64_t *decision_log_counts(const struct decision_log *log);

@@ -29,7 +29,7 @@ static void check_members(const struct cluster *cluster, struct alarms *alarms)
 void limit_alarm_add(const struct cluster *cluster, const struct pooler_polls *polls,
                      struct alarms *alarms)
 {
-    const char *refused = polls != NULL ? pooler_polls_refused(polls) : NULL;
+    const char *refused = pooler_polls_refused(polls);
     if (refused != NULL)
         alarm_raise(
             alarms, ALARM_LIMIT_EXCEEDED,

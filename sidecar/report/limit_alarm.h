@@ -5,6 +5,5 @@
 #include "sidecar/api/pooler_polls.h"
 #include "sidecar/observe/cluster.h"
 
-/* `polls` may be NULL. */
 void limit_alarm_add(const struct cluster *cluster, const struct pooler_polls *polls,
                      struct alarms *alarms);

@@ -24,8 +24,8 @@ struct snapshot_spec {
     const struct lease_keeper *keeper;
     const uint64_t *rule_counts;
     const struct view_ring *views;
+    const struct alarms *alarms;
     struct postgres *postgres;                 /* NULL on a witness */
-    const struct alarms *alarms;               /* NULL on a witness */
     const struct backups *backups;             /* NULL on a witness */
     const struct control_local *control_local; /* NULL on a witness */
     struct etcd_member *etcd_member;           /* NULL: this member manages no etcd */

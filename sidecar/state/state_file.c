@@ -35,13 +35,12 @@ struct state_file {
 
 /* ---- in the pool ---- */
 
-static void parse_members(const json_t *object, struct known_members *members)
+static void parse_members(json_t *object, struct known_members *members)
 {
-    void *iter = json_object_iter((json_t *)(uintptr_t)object);
-    for (; iter != NULL; iter = json_object_iter_next((json_t *)(uintptr_t)object, iter)) {
-        const char *url = json_string_value(json_object_iter_value(iter));
-        known_members_add(members, json_object_iter_key(iter), url != NULL ? url : "");
-    }
+    const char *name;
+    json_t *url;
+    json_object_foreach (object, name, url)
+        known_members_add(members, name, json_is_string(url) ? json_string_value(url) : "");
 }
 
 static enum err_code parse_state(const struct text *text, struct dcs_memory *ret, struct err *err)
@@ -70,16 +69,11 @@ static enum err_code parse_state(const struct text *text, struct dcs_memory *ret
 
 static enum err_code read_state(struct state_job *job, struct err *err)
 {
-    struct text text = text_new(LIMIT_FILE);
+    auto_text struct text text = text_new(LIMIT_FILE);
     enum err_code code = file_read(job->path, &text, err);
-    if (code == ERR_NOT_FOUND) {
-        job->memory = (struct dcs_memory){ .exists = false };
-        code = ERR_OK;
-    } else if (code == ERR_OK) {
-        code = parse_state(&text, &job->memory, err);
-    }
-    text_done(&text);
-    return code;
+    if (code == ERR_NOT_FOUND)
+        return ERR_OK; /* job->memory.exists stays false */
+    return code == ERR_OK ? parse_state(&text, &job->memory, err) : code;
 }
 
 static void format_state(struct text *to, const struct dcs_memory *memory)

@@ -9,21 +9,20 @@ START_TEST(the_value_names_the_timeline_and_the_position)
 {
     static struct view view;
     auto_text struct text value = text_new(LIMIT_FILE);
-    struct confirmed_key *key = confirmed_key_new();
+    struct wal_boundaries boundaries = { .n = 0 };
     struct timeline timeline;
     int64_t revision = -1;
     lsn_t lsn = LSN_NONE;
     view_of_leader(&view);
     view.dcs.confirmed_exists = false;
-    ck_assert(!confirmed_key_value(key, &view, &value, &revision));
-    confirmed_key_note_boundary(key, 100);
-    ck_assert(confirmed_key_value(key, &view, &value, &revision));
+    ck_assert(!confirmed_key_value(&boundaries, &view, &value, &revision));
+    confirmed_note_boundary(&boundaries, 100);
+    ck_assert(confirmed_key_value(&boundaries, &view, &value, &revision));
     ck_assert_int_eq(confirmed_from_json(text_str(&value), value.len, &timeline, &lsn, NULL),
                      ERR_OK);
     ck_assert(timeline_equal(&timeline, &view.pg.timeline));
     ck_assert_uint_eq(lsn, 100);
     ck_assert_int_eq(revision, view.dcs.sync.mod_revision);
-    confirmed_key_free(key);
 }
 END_TEST
 

@@ -61,10 +61,9 @@ bool steps_postgres_has(enum step_kind kind)
            kind == STEP_REACH_LEADER;
 }
 
-void steps_dcs_begin(struct steps_dcs *steps, const struct view *view)
+void steps_dcs_begin(struct steps_dcs *steps)
 {
     (void)steps;
-    (void)view;
     fake.begun++;
 }
 
