@@ -12,7 +12,7 @@
 #include "settings/settings.h"
 #include "sidecar/api/server.h"
 #include "sidecar/arguments.h"
-#include "sidecar/config/cpu_limit.h"
+#include "sidecar/config/live_settings.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/relocation/hold.h"
 #include "sidecar/replay/view_json.h"
@@ -41,13 +41,12 @@ static void print_rules(void)
 
 static int check_config(const struct arguments *args)
 {
-    struct text report = text_new(LIMIT_FILE);
+    auto_text struct text report = text_new(LIMIT_FILE);
     struct err err;
     enum err_code code = settings_check(args->file, args->witness, &report, &err);
     fputs(text_str(&report), stdout);
     if (code != ERR_OK)
         fprintf(stderr, "pgvigil-sidecar: %s\n", err.text);
-    text_done(&report);
     return code == ERR_OK ? EXIT_SUCCESS : EXIT_FAILURE;
 }
 
@@ -174,13 +173,6 @@ static int run(const struct arguments *args)
     return status;
 }
 
-static int run_and_flush(const struct arguments *args)
-{
-    int status = run(args);
-    log_file_flush();
-    return status;
-}
-
 int main(int argc, char **argv)
 {
     const struct arguments args = arguments_parse(argc, argv);
@@ -188,8 +180,11 @@ int main(int argc, char **argv)
     json_setup();
     http_setup();
     switch (args.mode) {
-    case ARG_RUN:
-        return run_and_flush(&args);
+    case ARG_RUN: {
+        int status = run(&args);
+        log_file_flush();
+        return status;
+    }
     case ARG_CHECK:
         return check_config(&args);
     case ARG_RULES:

@@ -179,14 +179,6 @@ static void on_response(void *arg, const struct http_result *result)
         complete_round(round);
 }
 
-/* Turns "http://a:8008/patroni" into "http://a:8008/failsafe". */
-static bool format_failsafe_url(const char *api_url, char ret_url[LIMIT_URL])
-{
-    auto_text struct text url = text_new(LIMIT_URL - 1);
-    return url_has_scheme(api_url) && url_with_path(&url, api_url, REST_FAILSAFE) &&
-           text_copy(ret_url, LIMIT_URL, text_str(&url));
-}
-
 /* Writes Patroni's request body plus pgvigil's fields: the leader key's create_revision, the ttl,
  * and the intended recipient (its address may have been reassigned). */
 static void write_body(const struct failsafe_round *round, const char *member, struct text *to)
@@ -204,14 +196,14 @@ static void write_body(const struct failsafe_round *round, const char *member, s
 static void send_failsafe_request(struct failsafe_round *round, size_t at)
 {
     static const char *const headers[] = { "Content-Type: application/json", NULL };
-    char url[LIMIT_URL] = "";
+    const char *api_url = round->list.members[at].api_url;
+    auto_text struct text url = text_new(LIMIT_URL - 1);
     auto_text struct text body = text_new(LIMIT_FILE);
     write_body(round, round->list.members[at].name, &body);
-    /* on failure, the empty URL fails the request */
-    (void)format_failsafe_url(round->list.members[at].api_url, url);
+    bool has_url = url_has_scheme(api_url) && url_with_path(&url, api_url, REST_FAILSAFE);
     struct http_request request = {
         .method = "POST",
-        .url = url,
+        .url = has_url ? text_str(&url) : "", /* an empty URL fails the request */
         .headers = headers,
         .body = text_str(&body),
         .body_len = body.len,

@@ -125,13 +125,6 @@ static void free_op(struct step_op *base)
     free(op);
 }
 
-static bool build_history_if_changed(const struct steps_dcs_spec *spec, struct text *value)
-{
-    if (!spec->history(spec->arg, value) || value->overflow)
-        return false;
-    return !text_equal(cluster_value(spec->cluster, KEY_HISTORY), text_str(value));
-}
-
 /* Collects the step's inputs other than the view. `value` receives the text for a key whose value
  * the core does not build. */
 static enum err_code gather_step_input(const struct steps_dcs_spec *spec,
@@ -149,7 +142,8 @@ static enum err_code gather_step_input(const struct steps_dcs_spec *spec,
     if (kind == STEP_WRITE_CONFIG && !input->config_exists)
         input->has_value = spec->config(spec->arg, value) && !value->overflow;
     if (kind == STEP_WRITE_HISTORY)
-        input->has_value = build_history_if_changed(spec, value);
+        input->has_value = spec->history(spec->arg, value) && !value->overflow &&
+                           !text_equal(cluster_value(spec->cluster, KEY_HISTORY), text_str(value));
     size_t size = sizeof(input->data_id);
     if (kind == STEP_WRITE_DATA_ID &&
         getrandom(&input->data_id, size, GRND_NONBLOCK) != (ssize_t)size)

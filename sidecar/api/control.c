@@ -20,6 +20,9 @@ const char *api_control_name(enum api_control_kind kind)
     return request_names[kind];
 }
 
+/* A check_ function returns its refusal, or else this reply, whose status is 0. */
+static const struct reply passed;
+
 /* Python's truth test, as in Patroni: the value is not absent, null, "", zero or false. */
 static bool is_given(const json_t *body, const char *key)
 {
@@ -39,6 +42,13 @@ static bool is_on(const json_t *body, const char *key)
     return text != NULL && option_parse_bool(text, &truth) ? truth : is_given(body, key);
 }
 
+static bool is_one_of(const char *key, const char *const *known)
+{
+    while (*known != NULL && strcmp(*known, key) != 0)
+        known++;
+    return *known != NULL;
+}
+
 /* Unknown keys are refused, because ignoring one such as "schedule" would run at once what was
  * meant for later. A null value counts as absent. */
 static bool has_unknown_key(const struct request *request, const char *const *known,
@@ -47,10 +57,7 @@ static bool has_unknown_key(const struct request *request, const char *const *kn
     const char *key;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)request->json, key, value) {
-        size_t i = 0;
-        while (known[i] != NULL && strcmp(known[i], key) != 0)
-            i++;
-        if (known[i] == NULL && !json_is_null(value)) {
+        if (!is_one_of(key, known) && !json_is_null(value)) {
             *ret_reply = reply_textf(400, "Unsupported key in the request body: %s", key);
             return true;
         }
@@ -58,28 +65,22 @@ static bool has_unknown_key(const struct request *request, const char *const *kn
     return false;
 }
 
-/* Returns true if the key holds a valid timestamp that is not in the past. */
-static bool check_schedule(const struct request *request, const char *key, const char *action,
-                           struct reply *ret_reply)
+/* Requires a valid timestamp that is not in the past. */
+static struct reply check_schedule(const struct request *request, const char *key,
+                                   const char *action)
 {
     struct wall at;
-    const char *text = json_string_or_empty(request->json, key);
-    switch (iso_parse(text, &at)) {
+    switch (iso_parse(json_string_or_empty(request->json, key), &at)) {
     case ISO_NO_ZONE:
-        *ret_reply =
-            reply_textf(400, "Timezone information is mandatory for the scheduled %s", action);
-        return false;
+        return reply_textf(400, "Timezone information is mandatory for the scheduled %s", action);
     case ISO_BAD:
-        *ret_reply = reply_text(422, "Unable to parse scheduled timestamp. It should be in an "
-                                     "unambiguous format, e.g. ISO 8601");
-        return false;
+        return reply_text(422, "Unable to parse scheduled timestamp. It should be in an "
+                               "unambiguous format, e.g. ISO 8601");
     case ISO_OK:
         break;
     }
-    if (at.ms >= request->wall.ms)
-        return true;
-    *ret_reply = reply_textf(422, "Cannot schedule %s in the past", action);
-    return false;
+    return at.ms >= request->wall.ms ? passed
+                                     : reply_textf(422, "Cannot schedule %s in the past", action);
 }
 
 /* ---- restart --------------------------------------------------------------------------------- */
@@ -117,39 +118,30 @@ static bool is_restart_role(const char *role)
            strcmp(role, "replica") == 0;
 }
 
-/* Validates one key of a restart request. Returns false if the request is refused. */
-static bool check_restart_key(const struct request *request, const char *key, const json_t *value,
-                              struct api_control_request *control, struct reply *ret_reply)
+static struct reply check_restart_key(const struct request *request, const char *key,
+                                      struct api_control_request *control)
 {
+    const char *text = json_string_or_empty(request->json, key);
     if (strcmp(key, "schedule") == 0) {
-        if (!check_schedule(request, key, "restart", ret_reply))
-            return false;
-        (void)iso_normalize(json_string_or_empty(request->json, key), control->schedule);
-        return true;
+        struct reply refusal = check_schedule(request, key, "restart");
+        if (refusal.status == 0)
+            (void)iso_normalize(text, control->schedule);
+        return refusal;
     }
-    if (strcmp(key, "role") == 0 && !is_restart_role(json_string_or_empty(request->json, key))) {
-        *ret_reply =
-            reply_text(400, "PostgreSQL role should be either primary, standby_leader, or replica");
-        return false;
-    }
-    if (strcmp(key, "postgres_version") == 0 &&
-        version_number(json_string_or_empty(request->json, key)) == 0) {
-        *ret_reply = reply_textf(400,
-                                 "Invalid PostgreSQL version '%s'. Please specify a version like "
-                                 "17.4",
-                                 json_string_or_empty(request->json, key));
-        return false;
-    }
-    if (strcmp(key, "timeout") == 0 && !read_timeout(value, &control->timeout_ms)) {
-        *ret_reply = reply_text(400, "Timeout should be a positive number of seconds");
-        return false;
-    }
-    static const char *const known[] = { "role", "postgres_version", "timeout", "restart_pending" };
-    for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
-        if (strcmp(key, known[i]) == 0)
-            return true;
-    *ret_reply = reply_textf(400, "Unknown filter for the scheduled restart: %s", key);
-    return false;
+    if (strcmp(key, "role") == 0 && !is_restart_role(text))
+        return reply_text(400,
+                          "PostgreSQL role should be either primary, standby_leader, or replica");
+    if (strcmp(key, "postgres_version") == 0 && version_number(text) == 0)
+        return reply_textf(
+            400, "Invalid PostgreSQL version '%s'. Please specify a version like 17.4", text);
+    if (strcmp(key, "timeout") == 0 &&
+        !read_timeout(json_object_get(request->json, key), &control->timeout_ms))
+        return reply_text(400, "Timeout should be a positive number of seconds");
+    static const char *const known[] = { "role", "postgres_version", "timeout", "restart_pending",
+                                         NULL };
+    return is_one_of(key, known)
+               ? passed
+               : reply_textf(400, "Unknown filter for the scheduled restart: %s", key);
 }
 
 const char *api_restart_mismatch(const struct api_state *state, const json_t *body)
@@ -165,23 +157,6 @@ const char *api_restart_mismatch(const struct api_state *state, const json_t *bo
     return NULL;
 }
 
-static struct reply validate_restart(const struct api_state *state,
-                                     const struct api_control_request *control, const json_t *body)
-{
-    if (control->schedule[0] != '\0') {
-        if (state->scheduled_restart != NULL)
-            return reply_text(409, "Another restart is already scheduled");
-        return (struct reply){ .control = *control };
-    }
-    if (api_restart_mismatch(state, body) != NULL)
-        return reply_text(503, "restart conditions are not satisfied");
-    if (state->running != NULL)
-        return reply_textf(503, "%s already in progress", state->running);
-    if (state->postgres.state == MEMBER_STARTING)
-        return reply_text(503, "postgres is still starting");
-    return (struct reply){ .control = *control };
-}
-
 struct reply api_post_restart(const struct api_state *state, const struct request *request)
 {
     struct api_control_request control = { .kind = API_RESTART };
@@ -191,13 +166,23 @@ struct reply api_post_restart(const struct api_state *state, const struct reques
     const char *key;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)body, key, value) {
-        struct reply refusal;
-        if (!check_restart_key(request, key, value, &control, &refusal))
+        struct reply refusal = check_restart_key(request, key, &control);
+        if (refusal.status != 0)
             return refusal;
     }
-    if (control.schedule[0] != '\0')
+    if (control.schedule[0] != '\0') {
+        if (state->scheduled_restart != NULL)
+            return reply_text(409, "Another restart is already scheduled");
         control.kind = API_RESTART_SCHEDULE;
-    return validate_restart(state, &control, body);
+        return (struct reply){ .control = control };
+    }
+    if (api_restart_mismatch(state, body) != NULL)
+        return reply_text(503, "restart conditions are not satisfied");
+    if (state->running != NULL)
+        return reply_textf(503, "%s already in progress", state->running);
+    if (state->postgres.state == MEMBER_STARTING)
+        return reply_text(503, "postgres is still starting");
+    return (struct reply){ .control = control };
 }
 
 struct reply api_delete_restart(const struct api_state *state, const struct request *request)
@@ -231,7 +216,7 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
 /* ---- switchover and failover ----------------------------------------------------------------- */
 
 struct switchover_request {
-    const char *action; /* "switchover", "failover" */
+    bool failover;
     const char *leader;
     const char *candidate;
     bool scheduled;
@@ -251,7 +236,7 @@ static bool candidate_must_be_sync(const struct api_state *state,
     if (state->view == NULL || !sync_in_force(&state->view->dcs.sync))
         return false;
     /* A failover to a member outside /sync is allowed only after the leader was lost (S1). */
-    return strcmp(switchover->action, "switchover") == 0 || state->view->dcs.leader_exists;
+    return !switchover->failover || state->view->dcs.leader_exists;
 }
 
 static size_t count_other_members(const struct api_state *state, bool in_sync)
@@ -266,70 +251,56 @@ static size_t count_other_members(const struct api_state *state, bool in_sync)
     return n;
 }
 
-/* Returns true, with a refusal in `ret_reply`, if the cluster state alone rules the request out.
- * The candidates themselves are contacted later. */
-static bool switchover_is_impossible(const struct api_state *state,
-                                     const struct switchover_request *switchover,
-                                     struct reply *ret_reply)
+/* Refuses a request that the cluster state alone rules out. The candidates themselves are contacted
+ * later. */
+static struct reply check_switchover_possible(const struct api_state *state,
+                                              const struct switchover_request *switchover)
 {
     const char *leader = state->view != NULL ? state->view->dcs.leader : "";
     bool unlocked = api_cluster_unlocked(state);
-    if (switchover->leader[0] != '\0' && (unlocked || strcmp(leader, switchover->leader) != 0)) {
-        *ret_reply = reply_text(412, "leader name does not match");
-        return true;
-    }
+    if (switchover->leader[0] != '\0' && (unlocked || strcmp(leader, switchover->leader) != 0))
+        return reply_text(412, "leader name does not match");
     bool sync = candidate_must_be_sync(state, switchover);
     if (switchover->candidate[0] != '\0') {
         bool exists = member_exists(state, switchover->candidate);
         bool outside = sync && !names_has(&state->view->dcs.sync.standbys, switchover->candidate);
         /* Patroni checks /sync first, and only for a switchover. */
-        if (outside && (exists || strcmp(switchover->action, "switchover") == 0)) {
-            *ret_reply = reply_text(412, "candidate name does not match with sync_standby");
-            return true;
-        }
-        if (exists)
-            return false;
-        *ret_reply = reply_text(412, "candidate does not exists");
-        return true;
+        if (outside && (exists || !switchover->failover))
+            return reply_text(412, "candidate name does not match with sync_standby");
+        return exists ? passed : reply_text(412, "candidate does not exists");
     }
     if (count_other_members(state, sync) > 0)
-        return false;
-    *ret_reply = reply_textf(412, "%s is not possible: %s", switchover->action,
-                             count_other_members(state, false) > 0
-                                 ? "can not find sync_standby"
-                                 : "cluster does not have members except leader");
-    return true;
+        return passed;
+    return reply_textf(
+        412, "%s is not possible: %s", switchover->failover ? "failover" : "switchover",
+        count_other_members(state, false) > 0 ? "can not find sync_standby"
+                                              : "cluster does not have members except leader");
 }
 
 /* Validates the request's fields up to the schedule, in the same order as Patroni. */
-static bool switchover_is_invalid(const struct api_state *state, const struct request *request,
-                                  const struct switchover_request *switchover,
-                                  struct reply *ret_reply)
+static struct reply check_switchover_fields(const struct api_state *state,
+                                            const struct request *request,
+                                            const struct switchover_request *switchover)
 {
-    bool failover = strcmp(switchover->action, "failover") == 0;
-    const char *text = NULL;
-    if (failover && switchover->candidate[0] == '\0')
-        text = "Failover could be performed only to a specific candidate";
-    else if (!failover && switchover->leader[0] == '\0')
-        text = "Switchover could be performed only from a specific leader";
-    else if (switchover->scheduled && failover)
-        text = "Failover can't be scheduled";
-    else if (switchover->scheduled && api_paused(state))
-        text = "Can't schedule switchover in the paused state";
-    if (text != NULL) {
-        *ret_reply = reply_text(400, text);
-        return true;
-    }
-    return switchover->scheduled &&
-           !check_schedule(request, "scheduled_at", switchover->action, ret_reply);
+    if (switchover->failover && switchover->candidate[0] == '\0')
+        return reply_text(400, "Failover could be performed only to a specific candidate");
+    if (!switchover->failover && switchover->leader[0] == '\0')
+        return reply_text(400, "Switchover could be performed only from a specific leader");
+    if (!switchover->scheduled)
+        return passed;
+    if (switchover->failover)
+        return reply_text(400, "Failover can't be scheduled");
+    if (api_paused(state))
+        return reply_text(400, "Can't schedule switchover in the paused state");
+    return check_schedule(request, "scheduled_at", "switchover");
 }
 
 static struct reply validate_switchover(const struct api_state *state,
-                                        const struct request *request, const char *action)
+                                        const struct request *request, bool failover)
 {
     const json_t *body = request->json;
     struct switchover_request switchover = {
-        .action = action,
+        .failover = failover,
         .leader = json_string_or_empty(body, "leader"),
         .candidate =
             json_string_or_empty(body, is_given(body, "candidate") ? "candidate" : "member"),
@@ -337,9 +308,8 @@ static struct reply validate_switchover(const struct api_state *state,
     };
     static const char *const known[] = { "leader",       "candidate", "member",
                                          "scheduled_at", "force",     NULL };
-    struct reply reply;
-    if (switchover_is_invalid(state, request, &switchover, &reply) ||
-        has_unknown_key(request, known, &reply))
+    struct reply reply = check_switchover_fields(state, request, &switchover);
+    if (reply.status != 0 || has_unknown_key(request, known, &reply))
         return reply;
     if ((switchover.leader[0] == '\0' && is_given(body, "leader")) ||
         (switchover.candidate[0] == '\0' &&
@@ -349,14 +319,15 @@ static struct reply validate_switchover(const struct api_state *state,
         return reply_text(400,
                           "Switchover is possible only to a specific candidate in a paused state");
     if (switchover.leader[0] != '\0')
-        switchover.action = "switchover"; /* a failover that names the leader is a switchover */
+        switchover.failover = false; /* a failover that names the leader is a switchover */
     if (strcmp(switchover.leader, switchover.candidate) == 0)
         return reply_text(400, "Switchover target and source are the same");
-    if (!switchover.scheduled && switchover_is_impossible(state, &switchover, &reply))
+    reply = switchover.scheduled ? passed : check_switchover_possible(state, &switchover);
+    if (reply.status != 0)
         return reply;
     reply = reply_with_control_request(API_SWITCHOVER);
     struct api_control_request *control = &reply.control;
-    control->failover = strcmp(switchover.action, "failover") == 0;
+    control->failover = switchover.failover;
     if (switchover.scheduled)
         (void)iso_normalize(json_string_or_empty(body, "scheduled_at"), control->schedule);
     if (!text_copy(control->leader, sizeof(control->leader), switchover.leader) ||
@@ -367,12 +338,12 @@ static struct reply validate_switchover(const struct api_state *state,
 
 struct reply api_post_switchover(const struct api_state *state, const struct request *request)
 {
-    return validate_switchover(state, request, "switchover");
+    return validate_switchover(state, request, false);
 }
 
 struct reply api_post_failover(const struct api_state *state, const struct request *request)
 {
-    return validate_switchover(state, request, "failover");
+    return validate_switchover(state, request, true);
 }
 
 /* ---- failsafe and pgvigil's own routes ---- */

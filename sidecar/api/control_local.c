@@ -94,19 +94,16 @@ static void on_poll(void *arg)
         source_arm_in(local->poll, LOCAL_POLL_MS);
 }
 
-static int64_t default_timeout_ms(const struct api_state *state)
-{
-    int64_t limit_ms = state->view != NULL ? state->view->policy.primary_start_timeout_ms : 0;
-    return limit_ms > 0 ? limit_ms : RESTART_TIMEOUT_MS;
-}
-
 /* `timeout_ms` limits both the client's wait and the time before a slowly starting primary is
  * replaced; 0 selects the default. */
 static void start_restart(struct control_local *local, int64_t timeout_ms)
 {
     const struct api_state *state = get_api_state(local);
     local->old_start_us = state->postgres.postmaster_start_us;
-    local->restart_timeout_ms = timeout_ms > 0 ? timeout_ms : default_timeout_ms(state);
+    int64_t limit_ms = timeout_ms;
+    if (limit_ms <= 0 && state->view != NULL)
+        limit_ms = state->view->policy.primary_start_timeout_ms;
+    local->restart_timeout_ms = limit_ms > 0 ? limit_ms : RESTART_TIMEOUT_MS;
     local->until = mono_add(loop_now(local->spec.loop), local->restart_timeout_ms);
     source_arm_in(local->poll, LOCAL_POLL_MS);
     local->spec.send(local->spec.arg,
@@ -129,10 +126,8 @@ static void run_restart(void *arg, const struct api_control_request *request,
 
 static void clear_schedule(struct control_local *local)
 {
-    json_decref(local->schedule);
-    free(local->schedule_text);
-    local->schedule = NULL;
-    local->schedule_text = NULL;
+    json_decref(take(local->schedule));
+    free(take(local->schedule_text));
     source_disarm(local->schedule_timer);
 }
 

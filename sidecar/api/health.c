@@ -102,17 +102,10 @@ static bool exceeds_lag_limit(const struct api_state *state, const struct reques
     return primary_wal_end(state) > state->postgres.replayed + (lsn_t)limit;
 }
 
-static const char *replication_state(const struct api_state *state)
-{
-    if (state->view != NULL && state->view->pg.standby.streaming)
-        return "streaming";
-    return state->postgres.archive_recovery ? "in archive recovery" : "";
-}
-
 static bool state_differs(const struct api_state *state, const struct request *request)
 {
     const char *wanted = request_arg(request, "replication_state");
-    return wanted != NULL && strcmp(wanted, replication_state(state)) != 0;
+    return wanted != NULL && strcmp(wanted, api_replication_state(state)) != 0;
 }
 
 static bool is_standby_ok(const struct api_state *state, const struct request *request,

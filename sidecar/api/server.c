@@ -54,30 +54,27 @@ static enum err_code open_socket(const struct addrinfo *address, int *ret_fd, st
 }
 
 /* The hosts "" and "*" mean all addresses, both IPv4 and IPv6 where available. */
-static enum err_code open_listener(const struct api_settings *settings, int *ret_fd,
-                                   struct err *err)
+static enum err_code open_listener(const char *host, int port, int *ret_fd, struct err *err)
 {
-    char port[16];
-    bool any =
-        settings->host == NULL || settings->host[0] == '\0' || strcmp(settings->host, "*") == 0;
-    snprintf(port, sizeof(port), "%d", settings->port);
+    char service[16];
+    bool any = host[0] == '\0' || strcmp(host, "*") == 0;
+    snprintf(service, sizeof(service), "%d", port);
     struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE | AI_NUMERICSERV };
     hints.ai_family = any ? AF_INET6 : AF_UNSPEC;
     struct addrinfo *list = NULL;
-    int rc = getaddrinfo(any ? "::" : settings->host, port, &hints, &list);
+    int rc = getaddrinfo(any ? "::" : host, service, &hints, &list);
     if (rc != 0)
-        return err_set(err, ERR_INVALID, "restapi.listen: %s: %s", settings->host,
-                       gai_strerror(rc));
+        return err_set(err, ERR_INVALID, "restapi.listen: %s: %s", host, gai_strerror(rc));
     enum err_code code = open_socket(list, ret_fd, err);
     freeaddrinfo(list);
-    if (code == ERR_OK || !any)
-        return code == ERR_OK ? ERR_OK : err_wrap(err, "port %d", settings->port);
-    hints.ai_family = AF_INET;
-    if (getaddrinfo("0.0.0.0", port, &hints, &list) != 0)
-        return code;
-    code = open_socket(list, ret_fd, err);
-    freeaddrinfo(list);
-    return code == ERR_OK ? ERR_OK : err_wrap(err, "port %d", settings->port);
+    if (code != ERR_OK && any) {
+        hints.ai_family = AF_INET;
+        if (getaddrinfo("0.0.0.0", service, &hints, &list) != 0)
+            return code;
+        code = open_socket(list, ret_fd, err);
+        freeaddrinfo(list);
+    }
+    return code == ERR_OK ? ERR_OK : err_wrap(err, "port %d", port);
 }
 
 static int bound_port(int fd)
@@ -181,9 +178,7 @@ static enum err_code make_context(struct api_server *server, struct err *err)
 
 static enum err_code listen_on(struct api_server *server, const char *host, struct err *err)
 {
-    struct api_settings settings = server->spec.settings;
-    settings.host = host;
-    enum err_code code = open_listener(&settings, &server->fd, err);
+    enum err_code code = open_listener(host, server->spec.settings.port, &server->fd, err);
     if (code != ERR_OK)
         return code;
     server->port = bound_port(server->fd);
@@ -239,6 +234,8 @@ enum err_code api_server_new(const struct api_server_spec *spec, struct api_serv
     struct api_server *server = mem_struct(struct api_server);
     server->spec = *spec;
     server->spec.settings = server_settings_copy(&spec->settings);
+    if (spec->cached_state == NULL)
+        server->spec.cached_state = spec->state;
     server->fd = -1;
     TAILQ_INIT(&server->connections);
     enum err_code code = start_server(server, err);

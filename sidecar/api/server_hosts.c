@@ -32,8 +32,7 @@ static bool collect_host_names(const struct api_server *server, json_t *hosts)
         add_host_name(hosts, spec->settings.allowlist[i]);
     if (!spec->settings.allowlist_include_members)
         return true;
-    const struct api_state *state =
-        (spec->cached_state != NULL ? spec->cached_state : spec->state)(spec->state_arg);
+    const struct api_state *state = spec->cached_state(spec->state_arg);
     for (size_t i = 0; i < state->dcs.n_members; i++) {
         char host[LIMIT_URL];
         if (access_member_host(&state->dcs.members[i], host))

@@ -286,7 +286,7 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
 static const struct api_state *state_for_route(const struct api_server *server,
                                                const struct route *route)
 {
-    bool cheap = route->handler == api_pgvigil_get && server->spec.cached_state != NULL;
+    bool cheap = route->handler == api_pgvigil_get;
     return (cheap ? server->spec.cached_state : server->spec.state)(server->spec.state_arg);
 }
 

@@ -61,3 +61,10 @@ bool api_lacks_sync_standby(const struct api_state *state, struct mono now)
     return state->postgres.role == MEMBER_ROLE_PRIMARY && state->view->dcs.sync.standbys.n == 0 &&
            state->view->pg.primary.sync_names == SYNC_NAMES_EMPTY;
 }
+
+const char *api_replication_state(const struct api_state *state)
+{
+    if (state->view != NULL && state->view->pg.standby.streaming)
+        return "streaming";
+    return state->postgres.archive_recovery ? "in archive recovery" : "";
+}

@@ -115,6 +115,8 @@ bool api_holds_lock(const struct api_state *state, struct mono now); /* L1 */
 /* The PostgreSQL state to report: "unknown" if it runs but does not respond, and "creating replica"
  * as soon as a reinitialization is requested (patronictl waits for that state to end). */
 enum member_state api_postgres_state(const struct api_state *state);
+/* "streaming", "in archive recovery" or "". */
+const char *api_replication_state(const struct api_state *state);
 bool api_paused(const struct api_state *state);
 bool api_cluster_unlocked(const struct api_state *state);
 bool api_is_sync_standby(const struct api_state *state);

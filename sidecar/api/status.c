@@ -41,6 +41,12 @@ static json_t *text_or_null(const char *text)
     return text == NULL ? json_null() : json_string(text);
 }
 
+static void add_text(json_t *object, const char *key, const char *text)
+{
+    if (text != NULL && text[0] != '\0')
+        json_object_set_new(object, key, json_string(text));
+}
+
 static void add_flag(json_t *object, const char *key, bool set)
 {
     if (set)
@@ -82,16 +88,6 @@ static json_t *walsenders_json(const struct api_postgres *postgres)
     return list;
 }
 
-static void add_replica(json_t *body, const struct api_state *state)
-{
-    if (state->postgres.role == MEMBER_ROLE_PRIMARY)
-        return;
-    if (state->view->pg.standby.streaming)
-        json_object_set_new(body, "replication_state", json_string("streaming"));
-    else if (state->postgres.archive_recovery)
-        json_object_set_new(body, "replication_state", json_string("in archive recovery"));
-}
-
 /* Adds the fields that require a server that answers queries. */
 static void add_postgres(json_t *body, const struct api_state *state)
 {
@@ -102,7 +98,8 @@ static void add_postgres(json_t *body, const struct api_state *state)
     add_flag(body, "quorum_standby", api_is_quorum_standby(state));
     if (state->view->pg.timeline.tli != 0)
         json_object_set_new(body, "timeline", json_integer(state->view->pg.timeline.tli));
-    add_replica(body, state);
+    if (postgres->role != MEMBER_ROLE_PRIMARY)
+        add_text(body, "replication_state", api_replication_state(state));
     if (postgres->n_walsenders > 0)
         json_object_set_new(body, "replication", walsenders_json(postgres));
 }
@@ -169,12 +166,6 @@ json_t *status_json(const struct api_state *state, const struct request *request
     add_identity(body, state);
     json_object_set_new(body, "pgvigil", status_pgvigil(state, request->now));
     return body;
-}
-
-static void add_text(json_t *object, const char *key, const char *text)
-{
-    if (text != NULL && text[0] != '\0')
-        json_object_set_new(object, key, json_string(text));
 }
 
 static void add_alarms(json_t *object, const struct alarms *alarms)

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/alarm_summary.h"
@@ -85,6 +86,13 @@ static json_t *parse_config(const char *text, const char *source_name)
     if (settings_parse(text, strlen(text), &config, &err) != ERR_OK)
         log_error("settings: cannot read %s: %s", source_name, err.text);
     return config;
+}
+
+bool cpu_limit_is_set(const char *path)
+{
+    auto_text struct text quota = text_new(128);
+    return file_read(path, &quota, NULL) == ERR_OK && quota.len > 0 &&
+           !text_starts_with(text_str(&quota), "max");
 }
 
 static bool is_cpu_limited(const struct live_settings *live, const struct config *local)

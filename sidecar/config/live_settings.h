@@ -10,6 +10,12 @@
 #include "sidecar/core/view.h"
 #include "sidecar/observe/cluster.h"
 
+/* Detects a CPU limit on this container, which requires a larger fencing margin (L3). Kubernetes
+ * may set one through a LimitRange, without the configuration showing it. `path` is a cgroup v2
+ * file that contains "<quota or max> <period>". Returns false if it cannot be read. */
+#define CPU_LIMIT_FILE "/sys/fs/cgroup/cpu.max"
+bool cpu_limit_is_set(const char *path);
+
 struct live_settings;
 
 struct live_settings_spec {

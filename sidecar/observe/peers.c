@@ -52,13 +52,13 @@ struct peers *peers_free(struct peers *peers)
     return NULL;
 }
 
-static const struct query *find_query(const struct peers *peers, const char *name)
+/* Returns the index of the member's entry, or peers->n. */
+static size_t find_query(const struct peers *peers, const char *name)
 {
-    for (size_t query = 0; query < peers->n; query++) {
-        if (strcmp(peers->queries[query].name, name) == 0)
-            return &peers->queries[query];
-    }
-    return NULL;
+    size_t at = 0;
+    while (at < peers->n && strcmp(peers->queries[at].name, name) != 0)
+        at++;
+    return at;
 }
 
 /* Returns the entry for this member, creating it if necessary. If the table is full, an entry
@@ -66,10 +66,9 @@ static const struct query *find_query(const struct peers *peers, const char *nam
 static struct query *find_or_add_query(struct peers *peers, const char *name)
 {
     struct query *unused = NULL;
-    for (size_t query = 0; query < peers->n; query++) {
-        if (strcmp(peers->queries[query].name, name) == 0)
-            return &peers->queries[query];
-    }
+    size_t known = find_query(peers, name);
+    if (known < peers->n)
+        return &peers->queries[known];
     if (peers->n < LIMIT_MEMBERS)
         unused = &peers->queries[peers->n++];
     for (size_t query = 0; unused == NULL && query < peers->n; query++) {
@@ -157,11 +156,11 @@ void peers_fill(const struct peers *peers, struct mono now, struct dcs_view *vie
 {
     for (size_t at = 0; at < view->n_peers; at++) {
         struct peer *peer = &view->peers[at];
-        const struct query *query = find_query(peers, peer->member.name);
+        size_t query = find_query(peers, peer->member.name);
         /* The leader's answer is from before its promotion, and would hide its timeline history. */
         bool leads = view->leader_exists && strcmp(view->leader, peer->member.name) == 0;
-        if (query != NULL && !leads)
-            fill_peer(query, now, peer);
+        if (query < peers->n && !leads)
+            fill_peer(&peers->queries[query], now, peer);
         if (peer->member.api_url[0] == '\0')
             peer->asked = true; /* it cannot be queried, so the leader race must not wait for it */
     }

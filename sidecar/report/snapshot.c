@@ -12,8 +12,6 @@
 #include "sidecar/report/member_key.h"
 #include "json/json.h"
 
-enum { WITNESS_MAX = LIMIT_MEMBERS };
-
 struct snapshot {
     struct snapshot_spec spec;
     struct api_state state;
@@ -22,7 +20,7 @@ struct snapshot {
     struct slot_usage *slots;
     size_t walsenders_capacity, sender_facts_capacity, slots_capacity;
     struct api_key members[LIMIT_MEMBERS];
-    struct api_key witnesses[WITNESS_MAX];
+    struct api_key witnesses[LIMIT_MEMBERS];
     struct text pending;
     lsn_t noted_optime; /* becomes delayed_optime OPTIME_DELAY_MS after noted_at */
     struct mono noted_at;
@@ -64,13 +62,12 @@ struct snapshot *snapshot_free(struct snapshot *shot)
     return NULL;
 }
 
-static size_t fill_keys(const struct snapshot *shot, const char *prefix, struct api_key *keys,
-                        size_t max)
+static size_t fill_keys(const struct snapshot *shot, const char *prefix, struct api_key *keys)
 {
     struct cluster_key key;
     size_t n = 0;
     const char *after = "";
-    while (n < max && cluster_next(shot->spec.cluster, prefix, after, &key)) {
+    while (n < LIMIT_MEMBERS && cluster_next(shot->spec.cluster, prefix, after, &key)) {
         after = key.name;
         keys[n++] = (struct api_key){ .name = key.name + strlen(prefix), .json = key.value };
     }
@@ -87,9 +84,9 @@ static void fill_dcs(struct snapshot *shot)
     dcs->failover = cluster_value(cluster, KEY_FAILOVER);
     dcs->optime = shot->spec.machine->view->dcs.optime;
     dcs->members = shot->members;
-    dcs->n_members = fill_keys(shot, KEY_MEMBERS, shot->members, LIMIT_MEMBERS);
+    dcs->n_members = fill_keys(shot, KEY_MEMBERS, shot->members);
     dcs->witnesses = shot->witnesses;
-    dcs->n_witnesses = fill_keys(shot, KEY_WITNESS, shot->witnesses, WITNESS_MAX);
+    dcs->n_witnesses = fill_keys(shot, KEY_WITNESS, shot->witnesses);
     dcs->last_seen_us = cluster_last_seen(cluster).ms * 1000;
 }
 
@@ -240,7 +237,6 @@ void snapshot_update(struct snapshot *shot)
     struct api_state *state = &shot->state;
     state->view = shot->spec.machine->view;
     state->decision = &shot->spec.machine->decision;
-    state->lease = lease_keeper_lease(shot->spec.keeper);
     if (shot->spec.postgres != NULL)
         fill_postgres(shot);
     state->failsafe_active = !state->witness && failsafe_is_active(shot);

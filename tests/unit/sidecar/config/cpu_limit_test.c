@@ -1,4 +1,4 @@
-#include "sidecar/config/cpu_limit.h"
+#include "sidecar/config/live_settings.h"
 
 #include <check.h>
 #include <stdio.h>

@@ -204,7 +204,6 @@ END_TEST
 START_TEST(identity_without_sync)
 {
     struct dcs_identity first = cluster_identity(a.cluster);
-    ck_assert_uint_ne(first.cluster_id, 0);
     ck_assert(first.cluster_id != 0 && first.sync_revision != 0);
     put_and_see("config", "1");
     ck_assert_int_eq(cluster_identity(a.cluster).sync_revision, first.sync_revision);
