@@ -136,12 +136,8 @@ void restore_watch_update(struct restore_watch *watch, struct view *view)
     if (!conf_reads_archive(watch->conf))
         return;
     const char *const args[] = { "-c", FIND_RESTORE_COMMAND, watch->server->paths.data, NULL };
-    watch->tool = tools_run(watch->server->tools,
-                            &(struct tool_spec){ .program = "/bin/sh",
-                                                 .args = args,
-                                                 .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
-                                                 .done = on_restore_command_checked,
-                                                 .arg = watch });
+    watch->tool = pg_server_run(watch->server, "/bin/sh", args, CHECK_TIMEOUT_MS,
+                                on_restore_command_checked, watch);
 }
 
 void restore_watch_bypass(struct restore_watch *watch)

@@ -43,19 +43,33 @@ void pg_server_conninfo(const struct pg_server *server, const char *peer,
     conf_conninfo(&server->paths, &adapted, ret_conninfo);
 }
 
+struct tool_call *pg_server_run(const struct pg_server *server, const char *program,
+                                const char *const *args, int64_t timeout_ms, tool_done_fn *done,
+                                void *arg)
+{
+    struct mono deadline = mono_add(loop_now(server->loop), timeout_ms);
+    return tools_run(
+        server->tools,
+        &(struct tool_spec){
+            .program = program, .args = args, .deadline = deadline, .done = done, .arg = arg });
+}
+
 struct tool_call *pg_server_psql(const struct pg_server *server, const char *conninfo,
                                  const char *sql, int64_t timeout_ms, tool_done_fn *done, void *arg)
 {
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     arguments_add_psql_query(&arguments, conninfo, sql);
-    const struct tool_spec spec = {
-        .program = "psql",
-        .args = (const char *const *)arguments.item,
-        .deadline = mono_add(loop_now(server->loop), timeout_ms),
-        .done = done,
-        .arg = arg,
-    };
-    struct tool_call *call = tools_run(server->tools, &spec);
-    arguments_done(&arguments);
-    return call;
+    return pg_server_run(server, "psql", (const char *const *)arguments.item, timeout_ms, done,
+                         arg);
+}
+
+struct conf_target pg_server_as_reader(const struct pg_server *server, const char *application_name)
+{
+    const struct config_postgresql *pg = &server->config->postgresql;
+    return (struct conf_target){ .login =
+                                     pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
+                                 .superuser = pg->rewind.username == NULL,
+                                 .database = pg->database,
+                                 .application_name = application_name,
+                                 .version = pg_server_version(server) };
 }

@@ -43,6 +43,14 @@ struct session *pg_server_session(const struct pg_server *server, const char *se
 /* conf_conninfo for a connection to member `peer`, or to the remote of a standby cluster. */
 void pg_server_conninfo(const struct pg_server *server, const char *peer,
                         const struct conf_target *target, struct text *ret_conninfo);
+/* A login that may read another server's files: the rewind role, or else the superuser. The caller
+ * adds the address. */
+struct conf_target pg_server_as_reader(const struct pg_server *server,
+                                       const char *application_name);
+/* tools_run with a deadline from now. */
+struct tool_call *pg_server_run(const struct pg_server *server, const char *program,
+                                const char *const *args, int64_t timeout_ms, tool_done_fn *done,
+                                void *arg);
 /* Queries another server with psql, so that name resolution does not block the loop. */
 struct tool_call *pg_server_psql(const struct pg_server *server, const char *conninfo,
                                  const char *sql, int64_t timeout_ms, tool_done_fn *done,

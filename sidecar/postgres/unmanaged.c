@@ -100,11 +100,6 @@ void unmanaged_update(struct unmanaged *unmanaged, struct view *view)
         return;
     unmanaged->check_at = mono_add(view->now, CHECK_INTERVAL_MS);
     const char *const args[] = { "-c", FIND_POSTMASTER, unmanaged->server->paths.data, NULL };
-    unmanaged->tool =
-        tools_run(unmanaged->server->tools,
-                  &(struct tool_spec){ .program = "/bin/sh",
-                                       .args = args,
-                                       .deadline = mono_add(view->now, CHECK_TIMEOUT_MS),
-                                       .done = on_postmaster_checked,
-                                       .arg = unmanaged });
+    unmanaged->tool = pg_server_run(unmanaged->server, "/bin/sh", args, CHECK_TIMEOUT_MS,
+                                    on_postmaster_checked, unmanaged);
 }

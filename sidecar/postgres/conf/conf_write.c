@@ -83,13 +83,13 @@ static enum err_code write_surveyed_files(const struct pg_paths *paths,
     return file_replace_unsynced(path, survey->conf, strlen(survey->conf), PRIVATE_FILE, err);
 }
 
-static enum err_code write_settings(const struct conf_write *write, bool durable, struct err *err)
+static enum err_code write_settings(const struct conf_write *write, struct err *err)
 {
     enum conf_moment moment = !write->starting                        ? CONF_RUNNING
                               : write->signal == CONF_SIGNAL_RECOVERY ? CONF_RECOVERING
                                                                       : CONF_STARTING;
     struct conf_survey *survey = conf_survey_new(write->paths, write->files, moment);
-    enum err_code code = write_surveyed_files(write->paths, survey, durable, err);
+    enum err_code code = write_surveyed_files(write->paths, survey, !write->unsynced, err);
     if (code == ERR_OK && write->ret_survey != NULL)
         *write->ret_survey = survey;
     else
@@ -126,7 +126,7 @@ static enum err_code write_conf_files(const struct conf_write *write, struct err
     if (code == ERR_OK)
         code = write_text(path_join(path, directory, "pg_ident.conf"), write->files->ident, err);
     if (code == ERR_OK)
-        code = write_settings(write, true, err);
+        code = write_settings(write, err);
     if (code == ERR_OK)
         code = write_text(path_join(path, write->paths->data, DATADIR_DYNAMIC),
                           write->files->dynamic_config, err);
@@ -190,6 +190,8 @@ static enum err_code remove_stale_pid(const struct pg_paths *paths, struct err *
 enum err_code conf_write(const struct conf_write *write, struct err *err)
 {
     const struct pg_paths *paths = write->paths;
+    if (write->unsynced)
+        return write_settings(write, err);
     if (write->exclusive && remove_stale_pid(paths, err) != ERR_OK)
         return ERR_SYSTEM;
     if (write->starting && chmod(paths->data, PRIVATE_DIR) != 0)
@@ -204,11 +206,6 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
     if (code == ERR_OK)
         code = set_signal_file(paths, write->signal, err);
     return code;
-}
-
-enum err_code conf_write_unsynced(const struct conf_write *write, struct err *err)
-{
-    return write_settings(write, false, err);
 }
 
 static bool file_differs(const char *path, const char *content)

@@ -27,15 +27,14 @@ struct conf_write {
      * postmaster.pid and the socket lock file are then stale, and are removed. Their PID may belong
      * to an unrelated process by now, which would make the start fail. */
     bool exclusive;
+    /* Only updates postgresql.conf of a running server, without fsync, for temporary values that a
+ * later start does not need. */
+    bool unsynced;
     struct conf_survey **ret_survey; /* what was written; may be NULL */
 };
 
 /* Writes the password file first, because primary_conninfo refers to it. */
 enum err_code conf_write(const struct conf_write *write, struct err *err);
-
-/* Updates postgresql.conf of a running server without fsync, for temporary values that a later
- * start does not need. */
-enum err_code conf_write_unsynced(const struct conf_write *write, struct err *err);
 
 /* Creates only the state directory and the password file, which tools need before PGDATA exists. */
 enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,

@@ -18,6 +18,8 @@ const struct conf_role *conf_role(const struct pg_conf *conf);
 bool conf_role_known(const struct pg_conf *conf);
 /* Computes this member's parameters as a primary or a standby. The caller frees them. */
 void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters *ret_parameters);
+/* Returns the value of one of them, or NULL if it is not set. The caller frees it. */
+char *conf_parameter(const struct pg_conf *conf, bool primary, const char *name);
 /* Generates the files for the current role. The caller frees them. */
 void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files);
 /* Returns whether this standby has a restore_command for the times when it does not stream. */

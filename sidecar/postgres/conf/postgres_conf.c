@@ -67,14 +67,19 @@ void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters
     reject_apply(conf, ret_parameters);
 }
 
-static bool has_restore_command(const struct pg_conf *conf)
+char *conf_parameter(const struct pg_conf *conf, bool primary, const char *name)
 {
     struct parameters parameters = { .n = 0 };
-    conf_parameters(conf, false, &parameters);
-    const char *command = parameters_get(&parameters, "restore_command");
-    bool has = command != NULL && command[0] != '\0';
+    conf_parameters(conf, primary, &parameters);
+    char *copy = mem_strdup(parameters_get(&parameters, name));
     parameters_done(&parameters);
-    return has;
+    return copy;
+}
+
+static bool has_restore_command(const struct pg_conf *conf)
+{
+    auto_free char *command = conf_parameter(conf, false, "restore_command");
+    return command != NULL && command[0] != '\0';
 }
 
 bool conf_reads_archive(const struct pg_conf *conf)

@@ -184,14 +184,8 @@ static void run_controldata(struct datadir_scan *scan)
     const char *const args[] = { staged ? scan->spec.server->paths.staging_data
                                         : scan->spec.server->paths.data,
                                  NULL };
-    const struct tool_spec spec = {
-        .program = "pg_controldata",
-        .args = args,
-        .deadline = mono_add(loop_now(scan->spec.server->loop), CONTROL_MS),
-        .done = on_controldata,
-        .arg = scan,
-    };
-    scan->tool = tools_run(scan->spec.server->tools, &spec);
+    scan->tool =
+        pg_server_run(scan->spec.server, "pg_controldata", args, CONTROL_MS, on_controldata, scan);
 }
 
 /* ---- the programs ---- */
@@ -242,11 +236,9 @@ static void on_programs_located(void *arg, const struct tool_result *result)
 static void locate_programs(struct datadir_scan *scan)
 {
     struct tool_spec spec = programs_lookup(scan->spec.server);
-    spec.deadline = mono_add(loop_now(scan->spec.server->loop), CONTROL_MS);
-    spec.done = on_programs_located;
-    spec.arg = scan;
     scan->partial.programs_located = true;
-    scan->tool = tools_run(scan->spec.server->tools, &spec);
+    scan->tool = pg_server_run(scan->spec.server, spec.program, spec.args, CONTROL_MS,
+                               on_programs_located, scan);
 }
 
 /* ---- the directory ---- */

@@ -161,7 +161,6 @@ static void query_state(struct pass *pass)
     session_query(pass->session,
                   &(struct session_query){
                       .sql = text_str(&sql),
-                      .shape = SESSION_ROW,
                       .columns = 1,
                       .deadline = mono_add(loop_now(pass->spec.server->loop), OBSERVE_MS),
                       .done = on_state,

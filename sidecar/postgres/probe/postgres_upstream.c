@@ -110,14 +110,9 @@ static void query_upstream(struct upstream *upstream, struct conf_target target,
 
 static void check_upstream_wal(struct upstream *upstream)
 {
-    const struct config_postgresql *pg = &upstream->server->config->postgresql;
     char slot[LIMIT_NAME];
     auto_text struct text sql = text_new(WAL_CHECK_SQL_MAX);
-    const struct conf_target target = {
-        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
-        .superuser = pg->rewind.username == NULL,
-        .database = pg->database,
-    };
+    const struct conf_target target = pg_server_as_reader(upstream->server, NULL);
     upstream_slot_name(upstream, slot);
     wal_check_sql(upstream->next, slot, &sql);
     query_upstream(upstream, target, text_str(&sql), on_wal_checked);
@@ -232,14 +227,8 @@ static void on_controldata(void *arg, const struct tool_result *result)
 static void run_controldata(struct upstream *upstream)
 {
     const char *const args[] = { upstream->server->paths.data, NULL };
-    const struct tool_spec spec = {
-        .program = "pg_controldata",
-        .args = args,
-        .deadline = mono_add(loop_now(upstream->server->loop), CHECK_TIMEOUT_MS),
-        .done = on_controldata,
-        .arg = upstream,
-    };
-    upstream->tool = tools_run(upstream->server->tools, &spec);
+    upstream->tool = pg_server_run(upstream->server, "pg_controldata", args, CHECK_TIMEOUT_MS,
+                                   on_controldata, upstream);
 }
 
 /* ---- scheduling ---- */

@@ -359,7 +359,6 @@ static void send_query(struct probe *probe, struct session *session, const char 
     const struct session_query query = {
         .sql = sql,
         .prepare = sql == probe_main_sql,
-        .shape = SESSION_ROW,
         .columns = columns,
         .deadline = probe->deadline,
         .done = done,

@@ -51,15 +51,9 @@ struct session {
     bool busy;
     bool sent;
     bool timed_out;
+    struct session_query query; /* while `busy`; its `sql` is the copy below */
     char *sql;
-    bool prepare;
     char *prepared; /* the SQL of this connection's prepared statement; NULL: none */
-    const struct session_message *messages;
-    size_t n_messages;
-    enum session_shape shape;
-    int columns;
-    session_done_fn *done;
-    void *done_arg;
     PGresult *result;
 };
 
@@ -295,7 +289,8 @@ static int send_prepared(struct session *session)
 static enum want query_start(struct session *session)
 {
     session->sent = true;
-    if ((session->prepare ? send_prepared(session) : PQsendQuery(session->conn, session->sql)) == 0)
+    if ((session->query.prepare ? send_prepared(session)
+                                : PQsendQuery(session->conn, session->sql)) == 0)
         return FAILED;
     session->state = SESSION_SENDING;
     return send_step(session);
@@ -324,9 +319,9 @@ static void keep_result(struct session *session, PGresult *result)
 
 static enum want send_messages(struct session *session)
 {
-    for (size_t i = 0; i < session->n_messages; i++)
-        if (PQputCopyData(session->conn, session->messages[i].bytes,
-                          (int)session->messages[i].len) != 1)
+    for (size_t i = 0; i < session->query.n_messages; i++)
+        if (PQputCopyData(session->conn, session->query.messages[i].bytes,
+                          (int)session->query.messages[i].len) != 1)
             return FAILED;
     if (PQputCopyEnd(session->conn, NULL) != 1)
         return FAILED;
@@ -390,26 +385,20 @@ static void find_sqlstate(const char *text, char ret_sqlstate[6])
 }
 
 /* One line, without libpq's LOCATION. */
-static const char *first_line(const char *text, char *buffer, size_t size)
+static enum err_code set_first_line(struct err *err, enum err_code code, const char *text)
 {
-    size_t len = strcspn(text, "\n");
-    if (len >= size)
-        len = size - 1;
-    memcpy(buffer, text, len);
-    buffer[len] = '\0';
-    return buffer;
+    return err_set(err, code, "%.*s", (int)strcspn(text, "\n"), text);
 }
 
 static void complete_query(struct session *session, struct session_answer *answer, struct err *err)
 {
-    session_done_fn *done = session->done;
-    void *arg = session->done_arg;
     PGresult *result = session->result;
     session->result = NULL;
     answer->sent = session->sent;
     reset_query(session);
     answer->err = err;
-    done(arg, answer); /* may free the session or begin the next query */
+    /* This may free the session or begin the next query. */
+    session->query.done(session->query.arg, answer);
     PQclear(result);
 }
 
@@ -446,7 +435,6 @@ static void report_connection_failure(struct session *session)
 {
     struct session_answer answer = { .code = ERR_UNREACHABLE };
     struct err err = { .code = ERR_OK };
-    char line[ERR_TEXT_MAX];
     const char *text = session->conn != NULL ? PQerrorMessage(session->conn) : "";
     if (session->result != NULL && is_error(session->result)) {
         /* The server sent an error, such as 57P01, before it closed the connection. */
@@ -463,11 +451,9 @@ static void report_connection_failure(struct session *session)
         answer.code = ERR_TIMEOUT;
     else if (answer.sqlstate[0] != '\0')
         answer.code = ERR_REFUSED;
-    err_set(&err, answer.code, "%s",
-            session->timed_out ? "timed out waiting for a response"
-                               : first_line(text, line, sizeof(line)));
-    PQclear(session->result);
-    session->result = NULL;
+    if (session->timed_out)
+        text = "timed out waiting for a response";
+    set_first_line(&err, answer.code, text);
     disconnect(session);
     complete_query(session, &answer, &err);
 }
@@ -476,20 +462,18 @@ static void report_query_result(struct session *session)
 {
     struct session_answer answer = { .code = ERR_OK, .result = session->result };
     struct err err = { .code = ERR_OK };
-    char line[ERR_TEXT_MAX];
     if (session->result == NULL) {
         answer.code = err_set(&err, ERR_PROTOCOL, "no result");
     } else if (is_error(session->result)) {
         const char *state = PQresultErrorField(session->result, PG_DIAG_SQLSTATE);
         text_copy(answer.sqlstate, sizeof(answer.sqlstate), state != NULL ? state : "");
-        answer.code =
-            err_set(&err, ERR_REFUSED, "%s",
-                    first_line(PQresultErrorMessage(session->result), line, sizeof(line)));
-    } else if (session->shape == SESSION_ROW &&
-               (PQntuples(session->result) != 1 || PQnfields(session->result) < session->columns)) {
+        answer.code = set_first_line(&err, ERR_REFUSED, PQresultErrorMessage(session->result));
+    } else if (session->query.columns > 0 &&
+               (PQntuples(session->result) != 1 ||
+                PQnfields(session->result) < session->query.columns)) {
         answer.code =
             err_set(&err, ERR_PROTOCOL, "%d rows of %d columns instead of one of %d",
-                    PQntuples(session->result), PQnfields(session->result), session->columns);
+                    PQntuples(session->result), PQnfields(session->result), session->query.columns);
     }
     if (answer.code != ERR_OK)
         answer.result = NULL;
@@ -585,17 +569,9 @@ void session_query(struct session *session, const struct session_query *query)
     assert(!session->busy);
     assert(strlen(query->sql) < SQL_MAX);
     session->busy = true;
-    session->sent = false;
-    session->timed_out = false;
     session->use_previous_password = false;
-    session->sql = mem_strdup(query->sql);
-    session->prepare = query->prepare;
-    session->messages = query->messages;
-    session->n_messages = query->n_messages;
-    session->shape = query->shape;
-    session->columns = query->columns;
-    session->done = query->done;
-    session->done_arg = query->arg;
+    session->query = *query;
+    session->query.sql = session->sql = mem_strdup(query->sql);
     source_arm_at(session->deadline, query->deadline);
     source_trigger(session->begin);
 }

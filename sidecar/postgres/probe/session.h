@@ -30,12 +30,6 @@ struct session_options {
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
 };
 
-/* The expected shape of a result. Any other gives ERR_PROTOCOL. */
-enum session_shape {
-    SESSION_ANY,
-    SESSION_ROW, /* exactly one row */
-};
-
 struct session_answer {
     /* ERR_OK, ERR_TIMEOUT, ERR_UNREACHABLE (no response from a server), ERR_REFUSED (an error from
      * the server, also while connecting) or ERR_PROTOCOL. */
@@ -54,6 +48,8 @@ struct session_message {
     size_t len;
 };
 
+enum { SESSION_ANY = 0 }; /* as `columns`: a result of any shape */
+
 struct session_query {
     const char *sql; /* copied */
     /* Runs `sql`, a frequently repeated SELECT, as a prepared statement, because planning is most
@@ -63,8 +59,8 @@ struct session_query {
      * `done`. */
     const struct session_message *messages;
     size_t n_messages;
-    enum session_shape shape;
-    int columns;          /* with SESSION_ROW: the minimum number of columns */
+    /* The result must be one row with at least this many columns; any other gives ERR_PROTOCOL. */
+    int columns;
     struct mono deadline; /* covers both connecting and the query */
     /* called once, from the loop; not after session_free or session_close */
     session_done_fn *done;

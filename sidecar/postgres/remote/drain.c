@@ -11,6 +11,7 @@
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/storage/spool.h"
 
 enum { RETRY_MS = 2000, QUERY_TIMEOUT_MS = 30000, FETCH_MS = 60000, DOUBLINGS_MAX = 4 };
 
@@ -106,10 +107,10 @@ static void on_remote_answers(void *arg, const struct tool_result *result)
 
 /* Each host is queried separately: after a demotion none is a primary, and any may have the latest
  * WAL. */
-static void query_remote_hosts(struct drain *drain, struct mono now)
+static void query_remote_hosts(struct drain *drain)
 {
     const struct standby_cluster *standby = &drain->server->settings->standby;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     arguments_add(&arguments, "-c");
     arguments_add(&arguments, "%s", identify_script);
     arguments_add(&arguments, "remote");
@@ -126,13 +127,8 @@ static void query_remote_hosts(struct drain *drain, struct mono now)
         pg_server_conninfo(drain->server, REMOTE_NAME, &target, &conninfo);
         arguments_add(&arguments, "%s", text_str(&conninfo));
     }
-    drain->tool = tools_run(drain->server->tools,
-                            &(struct tool_spec){ .program = "/bin/sh",
-                                                 .args = (const char *const *)arguments.item,
-                                                 .deadline = mono_add(now, QUERY_TIMEOUT_MS),
-                                                 .done = on_remote_answers,
-                                                 .arg = drain });
-    arguments_done(&arguments);
+    drain->tool = pg_server_run(drain->server, "/bin/sh", (const char *const *)arguments.item,
+                                QUERY_TIMEOUT_MS, on_remote_answers, drain);
 }
 
 /* ---- the archive ---- */
@@ -190,34 +186,6 @@ static void on_fetched(void *arg, const struct tool_result *result)
     finish_check(drain, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
 }
 
-static const char *placeholder_value(char letter, const char *name)
-{
-    switch (letter) {
-    case 'f':
-        return name;
-    case 'p':
-        return FETCHED;
-    case 'r':
-        return "000000000000000000000000";
-    case '%':
-        return "%";
-    default:
-        return NULL;
-    }
-}
-
-static void expand_command(const char *command, const char *name, struct text *to)
-{
-    for (const char *at = command; *at != '\0'; at++) {
-        const char *value = at[0] == '%' ? placeholder_value(at[1], name) : NULL;
-        if (value != NULL)
-            text_add(to, value);
-        else
-            text_add_bytes(to, at, 1);
-        at += value != NULL;
-    }
-}
-
 static void fetch_next(struct drain *drain, const struct view *view)
 {
     auto_text struct text command = text_new(LIMIT_FILE);
@@ -232,8 +200,8 @@ static void fetch_next(struct drain *drain, const struct view *view)
         };
     drain->searching = true;
     text_add(&command, "PGVIGIL_FETCH=");
-    expand_command(drain->server->settings->standby.restore_command,
-                   archive_end_file(&drain->search, name), &command);
+    archive_expand_command(drain->server->settings->standby.restore_command, FETCHED,
+                           archive_end_file(&drain->search, name), &command);
     const char *const args[] = { "-c", fetch_script, drain->server->paths.data, name, NULL };
     const char *const env[] = { text_str(&command), NULL };
     const struct tool_spec spec = {
@@ -284,7 +252,7 @@ static void continue_checks(struct drain *drain, const struct view *view)
     if (!promotion_has_remote_wal(view)) {
         drain->searching = false;
         if (!answered)
-            query_remote_hosts(drain, view->now);
+            query_remote_hosts(drain);
     } else if (view->policy.remote_archive && drain->found->control_known) {
         fetch_next(drain, view);
     }

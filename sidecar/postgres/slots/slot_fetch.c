@@ -379,18 +379,11 @@ static void fail_no_address(struct slot_fetch *fetch)
 static void query_primary(struct slot_fetch *fetch, const char *host, int port)
 {
     const struct pg_server *server = fetch->server;
-    const struct config_postgresql *pg = &server->config->postgresql;
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text sql = text_new(4096);
-    const struct conf_target target = {
-        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
-        .superuser = pg->rewind.username == NULL,
-        .host = host,
-        .port = port,
-        .database = pg->database,
-        .application_name = "pgvigil_upstream",
-        .version = pg_server_version(server),
-    };
+    struct conf_target target = pg_server_as_reader(server, "pgvigil_upstream");
+    target.host = host;
+    target.port = port;
     conf_conninfo(&server->paths, &target, &conninfo);
     build_primary_query(fetch, &sql);
     fetch->tool = pg_server_psql(server, text_str(&conninfo), text_str(&sql), ASK_MS,

@@ -63,6 +63,11 @@ void op_finish_and_rescan(struct pg_op *op, enum err_code code, const struct err
     op_finish(op, code, err);
 }
 
+void op_rescan(struct pg_op *op)
+{
+    datadir_changed(op->scan);
+}
+
 /* ---- state and progress ---- */
 
 struct op_state {
@@ -252,12 +257,11 @@ void op_conninfo(const struct pg_op *op, struct conf_target target, struct text 
 
 void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_tool_fn *after)
 {
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     op_conninfo(op, target, &conninfo);
     arguments_add_psql_query(&arguments, text_str(&conninfo), sql);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after);
-    arguments_done(&arguments);
 }
 
 /* ---- the guard ---- */
@@ -300,14 +304,14 @@ void op_kill(struct pg_op *op, op_after_fn *after)
     guard_kill(op->server->guard, on_guard, new_ticket(op, after));
 }
 
-void op_report_handed_over(struct pg_op *op, op_after_fn *after)
+void op_report_handed_over(struct pg_op *op)
 {
-    guard_handed_over(op->server->guard, on_guard, new_ticket(op, after));
+    guard_handed_over(op->server->guard, on_guard, new_ticket(op, op_finish));
 }
 
-void op_suspend_fencing(struct pg_op *op, op_after_fn *after)
+void op_suspend_fencing(struct pg_op *op)
 {
-    guard_suspend_deadline(op->server->guard, op->cookie, on_guard, new_ticket(op, after));
+    guard_suspend_deadline(op->server->guard, op->cookie, on_guard, new_ticket(op, op_finish));
 }
 
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after)
@@ -332,18 +336,14 @@ static void send_admin_query(struct pg_op *op, struct session_query query, op_an
     session_query(op->admin, &query);
 }
 
-void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int columns,
-              op_answer_fn *after)
+void op_query(struct pg_op *op, const char *sql, int columns, op_answer_fn *after)
 {
-    send_admin_query(op, (struct session_query){ .sql = sql, .shape = shape, .columns = columns },
-                     after);
+    send_admin_query(op, (struct session_query){ .sql = sql, .columns = columns }, after);
 }
 
 void op_query_prepared(struct pg_op *op, const char *sql, int columns, op_answer_fn *after)
 {
-    const struct session_query query = {
-        .sql = sql, .prepare = true, .shape = SESSION_ROW, .columns = columns
-    };
+    const struct session_query query = { .sql = sql, .prepare = true, .columns = columns };
     send_admin_query(op, query, after);
 }
 
@@ -359,7 +359,6 @@ void op_probe_commit(struct pg_op *op, op_answer_fn *after)
     op->probe_answered = after;
     const struct session_query query = {
         .sql = "SELECT pg_catalog.pg_logical_emit_message(true, 'pgvigil', 'probe')",
-        .shape = SESSION_ROW,
         .columns = 1,
         .deadline = op->deadline,
         .done = on_probe_answer,

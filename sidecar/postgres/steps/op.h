@@ -87,6 +87,8 @@ op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
 op_answer_fn op_finish_query;
 op_after_fn op_finish_and_rescan; /* after a change of the data directory */
 
+op_fn op_rescan; /* datadir_changed, for `cleanup` */
+
 /* These publish what the step is doing, until it ends. */
 void op_set_activity(struct pg_op *op, enum member_state state);
 void op_set_progress(struct pg_op *op, const char *line, int percent);
@@ -115,15 +117,14 @@ void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_to
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
-void op_report_handed_over(struct pg_op *op, op_after_fn *after);
-void op_suspend_fencing(struct pg_op *op,
-                        op_after_fn *after); /* suspends the fencing deadline (L8) */
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
 
-/* These run a query on the admin session. op_query_prepared uses a prepared statement and expects
- * one row. */
-void op_query(struct pg_op *op, const char *sql, enum session_shape shape, int columns,
-              op_answer_fn *after);
+/* Steps that are one request to the guard. The second suspends the fencing deadline (L8). */
+op_fn op_report_handed_over, op_suspend_fencing;
+
+/* These run a query on the admin session; `columns` is as in session_query. op_query_prepared uses
+ * a prepared statement. */
+void op_query(struct pg_op *op, const char *sql, int columns, op_answer_fn *after);
 void op_query_prepared(struct pg_op *op, const char *sql, int columns, op_answer_fn *after);
 /* Makes a commit that waits for synchronous standbys as a client's would, on its own session
  * (S2). */

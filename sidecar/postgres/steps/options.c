@@ -78,23 +78,24 @@ static const char *strip_dashes(const char *name)
     return name + strspn(name, "-");
 }
 
-static void add_option(struct arguments *arguments, const char *name, const json_t *value,
-                       const char *const *refused)
+void arguments_add_value(struct arguments *arguments, const char *name, const json_t *value)
 {
-    char text[32];
-    name = strip_dashes(name);
-    if (is_in_list(name, refused)) {
-        log_warn("ignoring option %s, which is managed by pgvigil", name);
-        return;
-    }
-    if (value == NULL || json_is_true(value)) {
-        arguments_add(arguments, "--%s", name);
-    } else if (json_is_integer(value)) {
-        snprintf(text, sizeof(text), "%lld", (long long)json_integer_value(value));
-        arguments_add(arguments, "--%s=%s", name, text);
-    } else if (json_is_string(value)) {
+    if (json_is_string(value))
         arguments_add(arguments, "--%s=%s", name, json_string_value(value));
-    }
+    else if (json_is_integer(value))
+        arguments_add(arguments, "--%s=%lld", name, (long long)json_integer_value(value));
+    else if (json_is_real(value))
+        arguments_add(arguments, "--%s=%.15g", name, json_real_value(value));
+    else if (json_is_boolean(value))
+        arguments_add(arguments, "--%s=%s", name, json_is_true(value) ? "true" : "false");
+}
+
+static bool is_refused(const char *name, const char *const *refused)
+{
+    if (!is_in_list(name, refused))
+        return false;
+    log_warn("ignoring option %s, which is managed by pgvigil", name);
+    return true;
 }
 
 /* `text` is "name" or "name=value". */
@@ -102,9 +103,7 @@ static void add_string_option(struct arguments *arguments, const char *text,
                               const char *const *refused)
 {
     auto_free char *name = mem_strndup(strip_dashes(text), strcspn(strip_dashes(text), "="));
-    if (is_in_list(name, refused))
-        log_warn("ignoring option %s, which is managed by pgvigil", name);
-    else
+    if (!is_refused(name, refused))
         arguments_add(arguments, "--%s", strip_dashes(text));
 }
 
@@ -114,7 +113,13 @@ static void add_object_options(struct arguments *arguments, const json_t *object
     const char *name;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)object, name, value) {
-        add_option(arguments, name, value, refused);
+        const char *option = strip_dashes(name);
+        if (is_refused(option, refused))
+            continue;
+        if (json_is_true(value))
+            arguments_add(arguments, "--%s", option);
+        else if (json_is_integer(value) || json_is_string(value))
+            arguments_add_value(arguments, option, value);
     }
 }
 
@@ -140,15 +145,7 @@ void arguments_add_section(struct arguments *arguments, const json_t *section,
     const char *name;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)section, name, value) {
-        if (is_in_list(name, refused))
-            continue;
-        if (json_is_string(value))
-            arguments_add(arguments, "--%s=%s", name, json_string_value(value));
-        else if (json_is_integer(value))
-            arguments_add(arguments, "--%s=%lld", name, (long long)json_integer_value(value));
-        else if (json_is_real(value))
-            arguments_add(arguments, "--%s=%.15g", name, json_real_value(value));
-        else if (json_is_boolean(value))
-            arguments_add(arguments, "--%s=%s", name, json_is_true(value) ? "true" : "false");
+        if (!is_in_list(name, refused))
+            arguments_add_value(arguments, name, value);
     }
 }

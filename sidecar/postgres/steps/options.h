@@ -16,6 +16,7 @@ struct arguments {
 void arguments_add(struct arguments *arguments, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 void arguments_done(struct arguments *arguments);
+#define auto_arguments __attribute__((cleanup(arguments_done)))
 
 /* For /bin/sh: runs a user's `command` in the sidecar's working directory, with the arguments that
  * are added next. `name` is its name in the shell's messages. */
@@ -26,6 +27,8 @@ enum err_code command_check_result(const struct tool_result *result, const char 
                                    struct err *err);
 /* Adds the psql arguments that run `sql` and print its result unaligned, as in "a|b". */
 void arguments_add_psql_query(struct arguments *arguments, const char *conninfo, const char *sql);
+/* Adds --name=value if `value` is a string, a number or a boolean. */
+void arguments_add_value(struct arguments *arguments, const char *name, const json_t *value);
 /* Adds --name or --name=value for each; those in `refused` (NULL-terminated) are left out. */
 void arguments_add_options(struct arguments *arguments, const json_t *options,
                            const char *const *refused);

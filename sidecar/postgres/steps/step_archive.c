@@ -79,7 +79,6 @@ static bool is_past_fork(struct pg_op *op)
 
 static void after_next_file_found(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    struct parameters parameters = { .n = 0 };
     if (op_failed(op, code, err))
         return;
     *op_state(op, struct archiving) = *(struct archiving *)op->job;
@@ -88,14 +87,12 @@ static void after_next_file_found(struct pg_op *op, enum err_code code, const st
         spool_remaining_files(op);
         return;
     }
-    conf_parameters(op->conf, true, &parameters);
-    const char *command = parameters_get(&parameters, "archive_command");
+    auto_free char *command = conf_parameter(op->conf, true, "archive_command");
     if (command != NULL && command[0] != '\0' && op_elapsed_ms(op) < START_WITHIN_MS &&
         !is_past_fork(op))
         run_archive_command(op, command);
     else
         spool_remaining_files(op);
-    parameters_done(&parameters);
 }
 
 /* Marks job->name as archived and replaces it with the next file. */
@@ -151,13 +148,10 @@ static enum err_code mark_last_segment_ready(const struct pg_paths *paths, void 
 
 static bool is_archiving_enabled(const struct pg_conf *conf)
 {
-    struct parameters parameters = { .n = 0 };
     bool on = false;
-    conf_parameters(conf, true, &parameters);
-    const char *mode = parameters_get(&parameters, "archive_mode");
+    auto_free char *mode = conf_parameter(conf, true, "archive_mode");
     if (mode != NULL && !option_parse_bool(mode, &on))
         on = true; /* "always" */
-    parameters_done(&parameters);
     return on;
 }
 

@@ -31,14 +31,7 @@ static void after_size_query(struct pg_op *op, const struct tool_result *result)
 
 void pg_check_disk_space(struct pg_op *op)
 {
-    const struct config_postgresql *pg = &op->server->config->postgresql;
-    const struct conf_target source = {
-        .login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser,
-        .superuser = pg->rewind.username == NULL,
-        .database = pg->database,
-        .application_name = "pgvigil_clone",
-        .version = pg_server_version(op->server),
-    };
+    const struct conf_target source = pg_server_as_reader(op->server, "pgvigil_clone");
     op_psql(op, source, "SELECT pg_tablespace_size('pg_default')", after_size_query);
 }
 

@@ -223,7 +223,7 @@ static void source_slot(const struct pg_op *op, char ret_slot[LIMIT_NAME])
 static void run_base_backup(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->server->config->postgresql;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     char slot[LIMIT_NAME];
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
@@ -240,7 +240,6 @@ static void run_base_backup(struct pg_op *op)
     arguments_add_options(&arguments, pg->basebackup, refused);
     op_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
             after_method);
-    arguments_done(&arguments);
 }
 
 /* Before pg_basebackup runs, the source is queried for two things. Its tablespaces are needed to
@@ -297,7 +296,7 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
 {
     static const char *const all[] = { NULL };
     struct err err = { .code = ERR_OK };
-    struct arguments options = { .n = 0 };
+    auto_arguments struct arguments options = { .n = 0 };
     struct text folders = text_new(LIMIT_FILE);
     struct clone *clone = clone_of(op);
     clone->slot_available = false;
@@ -320,7 +319,6 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
                       pg_server_version(op->server) / 10000);
         line += len + (line[len] == '\n');
     }
-    arguments_done(&options);
     op_work_on(op, text_take(&folders), free,
                *clone->clear_orphans ? move_orphans_and_record_tablespaces : record_tablespaces,
                after_tablespaces_recorded);
@@ -350,7 +348,7 @@ static void run_command(struct pg_op *op, const struct method *method)
     static const char *const reserved_no_params[] = { "command",   "no_params", "no_leader",
                                                       "no_master", "keep_data", NULL };
     const struct config *config = op->server->config;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     if (op->host[0] != '\0')
@@ -371,7 +369,6 @@ static void run_command(struct pg_op *op, const struct method *method)
                           method->no_params ? reserved_no_params : reserved);
     op_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_output_line,
                after_method);
-    arguments_done(&arguments);
 }
 
 static void run_method(struct pg_op *op)
@@ -503,15 +500,13 @@ static enum err_code remove_data(const struct pg_paths *paths, void *arg, struct
 static char *configured_waldir(const struct pg_op *op)
 {
     static const char option[] = "--waldir=";
-    struct arguments options = { .n = 0 };
+    auto_arguments struct arguments options = { .n = 0 };
     const char *waldir = NULL;
     arguments_add_options(&options, op->server->config->postgresql.basebackup, refused);
     for (size_t i = 0; i < options.n; i++)
         if (text_starts_with(options.item[i], option))
             waldir = options.item[i] + strlen(option);
-    char *copy = mem_strdup(waldir);
-    arguments_done(&options);
-    return copy;
+    return mem_strdup(waldir);
 }
 
 void pg_remove_data(struct pg_op *op, bool *clear_orphans)

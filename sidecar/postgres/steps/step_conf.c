@@ -23,6 +23,7 @@ struct write_job {
     struct slot_files slot_files;
     enum conf_signal signal;
     bool starting, exclusive;
+    bool unsynced; /* see conf_write */
     op_after_fn *after;
     struct conf_survey *survey; /* result */
 };
@@ -63,6 +64,7 @@ static enum err_code write_files(const struct pg_paths *paths, void *arg, struct
         .signal = job->signal,
         .starting = job->starting,
         .exclusive = job->exclusive,
+        .unsynced = job->unsynced,
         .ret_survey = &job->survey,
     };
     auto_close int lock_fd = -1;
@@ -118,7 +120,7 @@ static void after_validation(struct pg_op *op, const struct tool_result *result)
 /* "-C" reads everything that a start would read, and prints one parameter. */
 static void validate_files(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    struct arguments argv = { .n = 0 };
+    auto_arguments struct arguments argv = { .n = 0 };
     /* Settings that have not changed are not validated again, which saves time in a failover. */
     if (code != ERR_OK || conf_validated(op->conf)) {
         op_state(op, struct checked_write)->after(op, code, err);
@@ -131,7 +133,6 @@ static void validate_files(struct pg_op *op, enum err_code code, const struct er
         argv.item[argv.n++] = mem_strdup("data_directory");
     }
     op_tool(op, "postgres", (const char *const *)args, NULL, NULL, after_validation);
-    arguments_done(&argv);
 }
 
 static void write_and_validate(struct pg_op *op)
@@ -162,7 +163,7 @@ static void terminate_blocking_sessions(struct pg_op *op)
         " AND application_name NOT LIKE 'pgvigil%' AND EXISTS"
         " (SELECT FROM pg_stat_get_activity(NULL) AS s WHERE s.backend_type = 'startup'"
         " AND (s.wait_event LIKE 'RecoveryConflict%' OR s.wait_event_type IN ('Lock', 'BufferPin')))",
-        SESSION_ROW, 1, op_finish_query);
+        1, op_finish_query);
 }
 
 static void after_write(struct pg_op *op, enum err_code code, const struct err *err);
@@ -258,17 +259,6 @@ void pg_follow(struct pg_op *op, struct upstream *upstream)
         pg_write_checked(op, for_reload, after_write);
 }
 
-static enum err_code write_files_unsynced(const struct pg_paths *paths, void *arg, struct err *err)
-{
-    struct write_job *job = arg;
-    const struct conf_write write = { .paths = paths,
-                                      .files = &job->files,
-                                      .ret_survey = &job->survey };
-    auto_close int lock_fd = -1;
-    enum err_code code = write_lock_acquire(paths, &lock_fd, err);
-    return code == ERR_OK ? conf_write_unsynced(&write, err) : code;
-}
-
 /* If all received WAL is replayed, no session blocks replay, and the failover need not wait for a
  * file write. */
 static void after_replay_checked(struct pg_op *op, const struct session_answer *answer)
@@ -285,8 +275,9 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
     pg_begin_write(op);
     struct write_job *job = mem_struct(struct write_job);
     job->after = after_write;
+    job->unsynced = true;
     conf_generate(op->conf, &job->files);
-    op_work_on(op, job, drop_write_job, write_files_unsynced, on_written);
+    op_work_on(op, job, drop_write_job, write_files, on_written);
 }
 
 /* Ends the sessions that block replay, by reloading with max_standby_*_delay = 0. A role change or
@@ -294,7 +285,7 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
 void pg_end_replay_blockers(struct pg_op *op)
 {
     if (may_write(op))
-        op_query(op, "SELECT pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()", SESSION_ROW, 1,
+        op_query(op, "SELECT pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()", 1,
                  after_replay_checked);
 }
 

@@ -59,7 +59,7 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
  * beyond them. */
 static void read_from_fork(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
     (void)err;
     if (code != ERR_OK) {
@@ -73,7 +73,6 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
     arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->found->control));
     arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
-    arguments_done(&arguments);
 }
 
 /* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment,
@@ -124,11 +123,6 @@ static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, s
                     job->fork, err);
 }
 
-static void rescan_data_dir(struct pg_op *op)
-{
-    datadir_changed(op->scan);
-}
-
 /* Recovery advances the minimum recovery point before it writes a page, so none is newer than the
  * fork. */
 void pg_trim_wal(struct pg_op *op)
@@ -144,6 +138,6 @@ void pg_trim_wal(struct pg_op *op)
     }
     log_info("WAL: discarding what this standby has received past the leader's fork at %s",
              lsn_format(op->step.lsn, position));
-    op->cleanup = rescan_data_dir;
+    op->cleanup = op_rescan;
     op_work_on(op, job_at_fork(op), free, trim_wal_at_fork, op_finish);
 }

@@ -46,14 +46,12 @@ static void drop_complete_job(void *arg)
     free(job);
 }
 
-/* As in Patroni, bootstrap.pg_hba is appended to initdb's lines, whereas postgresql.pg_hba replaces
- * the file. */
-static enum err_code append_pg_hba(const char *lines, const char *data, struct err *err)
+static enum err_code append_lines(const char *data, const char *name, const char *lines,
+                                  struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_FILE);
-    path_join(path, data, "pg_hba.conf");
-    enum err_code code = file_read(path, &text, err);
+    enum err_code code = file_read(path_join(path, data, name), &text, err);
     text_add(&text, lines);
     if (text.overflow)
         return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
@@ -68,16 +66,9 @@ static enum err_code write_recovery_settings(const char *settings, const char *d
                                              struct err *err)
 {
     char path[LIMIT_PATH];
-    auto_text struct text text = text_new(LIMIT_FILE);
-    path_join(path, data, "postgresql.auto.conf");
-    enum err_code code = file_read(path, &text, err);
-    text_add(&text, settings);
-    if (text.overflow)
-        return err_set(err, ERR_LIMIT, "%s would exceed %zu bytes", path, text.max);
-    if (code == ERR_OK || code == ERR_NOT_FOUND)
-        code = file_replace(path, text_str(&text), text.len, 0600, err);
-    path_join(path, data, "recovery.signal");
-    return code == ERR_OK ? file_replace(path, "", 0, 0600, err) : code;
+    enum err_code code = append_lines(data, "postgresql.auto.conf", settings, err);
+    return code == ERR_OK ? file_replace(path_join(path, data, "recovery.signal"), "", 0, 0600, err)
+                          : code;
 }
 
 /* The recovery of a new cluster must end in a promotion, even if the command has prepared a
@@ -108,8 +99,10 @@ static enum err_code complete_data_dir(const struct pg_paths *paths, void *arg, 
                        paths->data);
     }
     enum err_code code = file_remove(pwfile_path(path, paths), err);
+    /* As in Patroni, bootstrap.pg_hba is appended to initdb's lines, whereas postgresql.pg_hba
+     * replaces the file. */
     if (code == ERR_OK && job->hba != NULL)
-        code = append_pg_hba(job->hba, data, err);
+        code = append_lines(data, "pg_hba.conf", job->hba, err);
     if (code == ERR_OK && job->recovery != NULL)
         code = write_recovery_settings(job->recovery, data, err);
     if (code == ERR_OK && job->keep_recovery_conf)
@@ -216,7 +209,7 @@ static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 static void run_initdb(struct pg_op *op)
 {
     char path[LIMIT_PATH];
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     const struct config *config = op->server->config;
     bool password = config->postgresql.superuser.password != NULL;
     arguments_add(&arguments, "--pgdata=%s", op->server->paths.staging_data);
@@ -231,7 +224,6 @@ static void run_initdb(struct pg_op *op)
         add_defaults(op, &arguments);
     arguments_add_options(&arguments, config->bootstrap.initdb_extra, refused);
     op_command(op, "initdb", (const char *const *)arguments.item, NULL, NULL, after_initdb);
-    arguments_done(&arguments);
 }
 
 /* ---- a user's bootstrap command, as in Patroni ---- */
@@ -270,7 +262,7 @@ static void run_command(struct pg_op *op, const struct method *method)
         "command", "no_params", "keep_existing_recovery_conf", "recovery_conf", "scope",
         "datadir", NULL
     };
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     arguments_add_shell(&arguments, method->command, "bootstrap");
     if (!method->no_params) {
         arguments_add(&arguments, "--scope=%s", op->server->config->scope);
@@ -280,7 +272,6 @@ static void run_command(struct pg_op *op, const struct method *method)
     op_set_activity(op, MEMBER_CUSTOM_BOOTSTRAP);
     op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
                after_command);
-    arguments_done(&arguments);
 }
 
 /* ---- preparation ---- */

@@ -8,7 +8,7 @@
 #include "sidecar/postgres/storage/archiver.h"
 #include "sidecar/postgres/unmanaged.h"
 
-op_fn pg_start_primary, pg_hand_over, pg_suspend_fencing;
+op_fn pg_start_primary;
 op_fn pg_initdb, pg_install_new_cluster, pg_create_roles, pg_reach_leader, pg_recover, pg_rewind,
     pg_read_wal, pg_check_wal_past_fork, pg_trim_wal;
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_slots;

@@ -35,7 +35,7 @@ static void after_identify(struct pg_op *op, const struct tool_result *result)
 
 static void identify_leader(struct pg_op *op)
 {
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     const struct conf_target leader = {
         .login = &op->server->config->postgresql.replication,
@@ -48,7 +48,6 @@ static void identify_leader(struct pg_op *op)
     arguments_add_psql_query(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
     arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
     op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_identify);
-    arguments_done(&arguments);
 }
 
 static enum err_code write_pgpass(const struct pg_paths *paths, void *files, struct err *err)

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "sidecar/postgres/steps/options.h"
@@ -106,14 +107,8 @@ static enum err_code add_key(struct arguments *arguments, const char *key, const
     if (!json_is_string(value) && !json_is_integer(value) && !json_is_boolean(value))
         return err_set(err, ERR_INVALID, "bootstrap.restore.%s: expected text; put it in quotes",
                        key);
-    if (strcmp(key, "program") == 0)
-        return ERR_OK;
-    if (json_is_string(value))
-        arguments_add(arguments, "--%s=%s", option, json_string_value(value));
-    else if (json_is_integer(value))
-        arguments_add(arguments, "--%s=%lld", option, (long long)json_integer_value(value));
-    else
-        arguments_add(arguments, "--%s=%s", option, json_is_true(value) ? "true" : "false");
+    if (strcmp(key, "program") != 0)
+        arguments_add_value(arguments, option, value);
     return ERR_OK;
 }
 
@@ -121,12 +116,9 @@ static enum err_code add_key(struct arguments *arguments, const char *key, const
 static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 {
     const struct config *config = op->server->config;
-    struct parameters parameters = { .n = 0 };
-    conf_parameters(op->conf, true, &parameters);
-    const char *preload = parameters_get(&parameters, "shared_preload_libraries");
+    auto_free char *preload = conf_parameter(op->conf, true, "shared_preload_libraries");
     if (preload != NULL && preload[0] != '\0')
         arguments_add(arguments, "--preload=%s", preload);
-    parameters_done(&parameters);
     arguments_add(arguments, "--datadir=%s", op->server->paths.staging_data);
     arguments_add(arguments, "--user=%s", config->postgresql.superuser.username);
     arguments_add(arguments, "--stanza=%s", config->scope);
@@ -145,7 +137,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     const struct config *config = op->server->config;
     const json_t *section = restore_section(&config->bootstrap);
     const char *program = json_string_value(json_object_get(section, "program"));
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     struct err err = { .code = ERR_OK };
     const char *key;
     json_t *value;
@@ -166,5 +158,4 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     else
         op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
                    after_program);
-    arguments_done(&arguments);
 }

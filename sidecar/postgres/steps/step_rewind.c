@@ -21,7 +21,6 @@
 struct rewind {
     bool as_superuser; /* the source has refused the rewind role */
     /* The result of pg_rewind, kept while the data directory is cleaned up. */
-    enum err_code code;
     struct err err;
 };
 
@@ -100,9 +99,7 @@ static void after_cleanup(struct pg_op *op, enum err_code code, const struct err
 {
     const struct rewind *rewind = op_state(op, struct rewind);
     datadir_changed(op->scan);
-    if (rewind->code != ERR_OK)
-        op_fail(op, rewind->code, "%s", rewind->err.text);
-    else
+    if (!op_failed(op, rewind->err.code, &rewind->err))
         op_finish(op, code, err);
 }
 
@@ -128,28 +125,26 @@ static bool switch_to_superuser(struct pg_op *op, const char *output)
 
 static void after_rewind(struct pg_op *op, const struct tool_result *result)
 {
-    struct rewind *rewind = op_state(op, struct rewind);
     struct err err = { .code = ERR_OK };
-    rewind->code = tool_check_result(result, "pg_rewind", &err);
-    if (rewind->code != ERR_OK && is_connection_failure(result->output))
-        err.code = rewind->code = ERR_UNREACHABLE;
-    rewind->err = err;
+    if (tool_check_result(result, "pg_rewind", &err) != ERR_OK &&
+        is_connection_failure(result->output))
+        err.code = ERR_UNREACHABLE;
+    op_state(op, struct rewind)->err = err;
     bool touched =
         strstr(result->output, point_of_no_return) != NULL &&
         strstr(result->output, "could not fetch file list") == NULL; /* it has only read so far */
     /* With any other error code, the guard did not start pg_rewind. */
     bool interrupted = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
-    if (rewind->code != ERR_OK && (touched || interrupted)) {
-        datadir_changed(op->scan);
-        op_fail(op, rewind->code, "%s", err.text);
+    if (err.code != ERR_OK && (touched || interrupted)) {
+        op_finish_and_rescan(op, err.code, &err);
         return;
     }
-    bool again = rewind->code != ERR_OK && (switch_to_superuser(op, result->output) ||
-                                            fallback_after_recovery(op->conf, result->output));
+    bool again = err.code != ERR_OK && (switch_to_superuser(op, result->output) ||
+                                        fallback_after_recovery(op->conf, result->output));
     struct cleanup_job *job = mem_struct(struct cleanup_job);
     job->segment_size = op->found->control.segment_size;
     job->fork = parse_fork_lsn(result->output);
-    if (op->remote && rewind->code == ERR_OK)
+    if (op->remote && err.code == ERR_OK)
         job->hba = inherited_hba(&op->server->config->bootstrap.pg_hba);
     op_work_on(op, job, drop_cleanup_job, clean_up_after_rewind,
                again ? retry_rewind : after_cleanup);
@@ -177,7 +172,7 @@ static void run_rewind(struct pg_op *op)
 {
     const struct config_postgresql *pg = &op->server->config->postgresql;
     bool superuser = pg->rewind.username == NULL || op_state(op, struct rewind)->as_superuser;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     const struct config_login login = superuser ? remote_superuser(pg) : pg->rewind;
     const struct conf_target source = {
@@ -200,7 +195,6 @@ static void run_rewind(struct pg_op *op)
         arguments_add(&arguments, "--restore-target-wal");
     op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
             after_rewind);
-    arguments_done(&arguments);
 }
 
 struct recovery_job {
@@ -313,7 +307,7 @@ static void after_recovery(struct pg_op *op, const struct tool_result *result)
 static void run_recovery(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct recovery_job *job = op->job;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     conf_surveyed(op->conf, take(job->survey));
     if (op_failed(op, code, err))
         return;
@@ -323,17 +317,11 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
     arguments_add(&arguments, "template1");
     op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
             after_recovery);
-    arguments_done(&arguments);
-}
-
-static void rescan_data_dir(struct pg_op *op)
-{
-    datadir_changed(op->scan);
 }
 
 static void prepare_recovery(struct pg_op *op)
 {
-    op->cleanup = rescan_data_dir;
+    op->cleanup = op_rescan;
     op_work_on(op, job_with_files(op), drop_recovery_job, write_for_recovery, run_recovery);
 }
 

@@ -32,7 +32,7 @@ static void add_role(const struct pg_op *op, struct text *sql, const struct conf
 static void reload_hba(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (!op_failed(op, code, err))
-        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, 0, op_finish_query);
+        op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, op_finish_query);
 }
 
 static void after_password_set(struct pg_op *op, const struct session_answer *answer)
@@ -57,7 +57,7 @@ static void create_roles(struct pg_op *op, const struct session_answer *answer)
         (void)role_password_add_sql(&sql, op->admin, pg->superuser.username, pg->superuser.password,
                                     NULL);
     text_add(&sql, "SELECT 1");
-    op_query(op, text_str(&sql), SESSION_ANY, 0, trusted ? after_password_set : op_finish_query);
+    op_query(op, text_str(&sql), SESSION_ANY, trusted ? after_password_set : op_finish_query);
 }
 
 static enum err_code check_trust_line(const struct pg_paths *paths, void *arg, struct err *err)
@@ -72,7 +72,7 @@ static void connect_for_roles(struct pg_op *op, enum err_code code, const struct
 {
     op_state(op, struct role_creation)->trusted = *(bool *)op->job;
     if (!op_failed(op, code, err))
-        op_query(op, "SELECT 1", SESSION_ROW, 1, create_roles);
+        op_query(op, "SELECT 1", 1, create_roles);
 }
 
 void pg_create_roles(struct pg_op *op)
@@ -131,7 +131,7 @@ static void run_command(struct pg_op *op)
         return;
     }
     const struct config *config = op->server->config;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
@@ -153,7 +153,6 @@ static void run_command(struct pg_op *op)
     arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));
     op_command(op, "/bin/sh", (const char *const *)arguments.item, env, NULL, after_command);
-    arguments_done(&arguments);
 }
 
 static enum err_code check_marker(const struct pg_paths *paths, void *arg, struct err *err)

@@ -25,12 +25,6 @@ struct promotion {
  * STEP_AWAIT_PRIMARY continues the wait. */
 static void poll_recovery_state(struct pg_op *op);
 
-static void finish_promotion(struct pg_op *op)
-{
-    probe_run_now(op->server->probe);
-    op_done(op);
-}
-
 static void after_reload(struct pg_op *op, enum err_code code, const struct err *err)
 {
     (void)code;
@@ -48,7 +42,8 @@ static void after_recovery_polled(struct pg_op *op, const struct session_answer 
     bool recovers = answered && strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0;
     bool sleeps = answered && strcmp(PQgetvalue(answer->result, 0, 1), "t") == 0;
     if (!recovers || ++promotion->polls >= PROMOTE_POLLS) {
-        finish_promotion(op);
+        probe_run_now(op->server->probe);
+        op_done(op);
     } else if (sleeps && !promotion->woken) {
         promotion->woken = true;
         op_signal(op, SIGHUP, after_reload);
@@ -68,15 +63,14 @@ static void poll_recovery_state(struct pg_op *op)
 
 static void after_promotion_requested(struct pg_op *op, const struct session_answer *answer)
 {
-    if (op_failed(op, answer->code, answer->err))
-        return;
-    op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
+    if (!op_failed(op, answer->code, answer->err))
+        op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
 }
 
 static void request_promotion(struct pg_op *op)
 {
-    op_query(op, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_promote(false) ELSE true END",
-             SESSION_ROW, 1, after_promotion_requested);
+    op_query(op, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_promote(false) ELSE true END", 1,
+             after_promotion_requested);
 }
 
 struct reserve_job {
@@ -132,7 +126,7 @@ static void after_checkpoint(struct pg_op *op, const struct session_answer *answ
 
 void pg_checkpoint(struct pg_op *op)
 {
-    op_query(op, "CHECKPOINT", SESSION_ANY, 0, after_checkpoint);
+    op_query(op, "CHECKPOINT", SESSION_ANY, after_checkpoint);
 }
 
 /* S2: verifies that a probe commit completes without waiting. */
@@ -147,7 +141,6 @@ struct commit_wait {
     bool terminated; /* the backend of the probe commit */
 };
 
-static void poll_commit_wait(struct pg_op *op);
 static void after_probe_commit_returned(struct pg_op *op, const struct session_answer *answer);
 
 static void after_probe_terminated(struct pg_op *op, const struct session_answer *answer)
@@ -162,7 +155,7 @@ static void terminate_probe(struct pg_op *op)
     char sql[80];
     op_state(op, struct commit_wait)->terminated = true;
     snprintf(sql, sizeof(sql), "SELECT pg_terminate_backend(%d)", session_backend_pid(op->commit));
-    op_query(op, sql, SESSION_ANY, 0, after_probe_terminated);
+    op_query(op, sql, SESSION_ANY, after_probe_terminated);
 }
 
 static void after_commit_wait_polled(struct pg_op *op, const struct session_answer *answer)
@@ -174,11 +167,11 @@ static void after_commit_wait_polled(struct pg_op *op, const struct session_answ
     if (waits && no_sync_standby)
         terminate_probe(op);
     else
-        op_run_after(op, PROBE_POLL_MS, poll_commit_wait);
+        op_run_after(op, PROBE_POLL_MS, pg_verify_commit_waits);
 }
 
 /* Polls until the probe commit waits in SyncRep and every WAL sender has sync_priority 0. */
-static void poll_commit_wait(struct pg_op *op)
+void pg_verify_commit_waits(struct pg_op *op)
 {
     char sql[256];
     int pid = session_backend_pid(op->commit);
@@ -186,7 +179,7 @@ static void poll_commit_wait(struct pg_op *op)
     if (!asked)
         op_probe_commit(op, after_probe_commit_returned);
     if (!asked || pid == 0) {
-        op_run_after(op, PROBE_POLL_MS, poll_commit_wait);
+        op_run_after(op, PROBE_POLL_MS, pg_verify_commit_waits);
         return;
     }
     snprintf(
@@ -194,7 +187,7 @@ static void poll_commit_wait(struct pg_op *op)
         "SELECT EXISTS (SELECT FROM pg_stat_activity WHERE pid = %d AND wait_event = 'SyncRep'),"
         " (SELECT count(*) FROM pg_stat_replication WHERE sync_priority > 0)",
         pid);
-    op_query(op, sql, SESSION_ROW, 2, after_commit_wait_polled);
+    op_query(op, sql, 2, after_commit_wait_polled);
 }
 
 /* The probe commit returned, so its backend or the checkpointer has not applied the new
@@ -204,11 +197,6 @@ static void after_probe_commit_returned(struct pg_op *op, const struct session_a
     /* An error is expected after terminate_probe. After a success, the next poll commits again. */
     if (!op_state(op, struct commit_wait)->terminated && answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
-}
-
-void pg_verify_commit_waits(struct pg_op *op)
-{
-    poll_commit_wait(op);
 }
 
 /* ---- positions ---- */
@@ -228,12 +216,10 @@ static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *
 
 void pg_read_flush(struct pg_op *op)
 {
-    op_query(op, "SELECT pg_current_wal_flush_lsn()", SESSION_ROW, 1, after_flush_lsn_read);
+    op_query(op, "SELECT pg_current_wal_flush_lsn()", 1, after_flush_lsn_read);
 }
 
 /* ---- waking commits after a change of synchronous_standby_names ---- */
-
-static void poll_sync_standbys(struct pg_op *op);
 
 static void after_sync_standbys_polled(struct pg_op *op, const struct session_answer *answer)
 {
@@ -241,23 +227,18 @@ static void after_sync_standbys_polled(struct pg_op *op, const struct session_an
         op_fail_with(op, answer->code, answer->err);
     else if (strtol(PQgetvalue(answer->result, 0, 0), NULL, 10) >=
              sync_names_rule(&op->step.names, op->step.any).needed)
-        op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY, 0,
+        op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY,
                  op_finish_query);
     else
-        op_run_after(op, PROBE_POLL_MS, poll_sync_standbys);
+        op_run_after(op, PROBE_POLL_MS, pg_wake_waiters);
 }
 
 /* A WAL sender releases waiting commits only after it has itself reloaded
  * synchronous_standby_names. */
-static void poll_sync_standbys(struct pg_op *op)
-{
-    op_query(op, "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",
-             SESSION_ROW, 1, after_sync_standbys_polled);
-}
-
 void pg_wake_waiters(struct pg_op *op)
 {
-    poll_sync_standbys(op);
+    op_query(op, "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",
+             1, after_sync_standbys_polled);
 }
 
 /* ---- member slots ---- */
@@ -308,7 +289,7 @@ static void after_slots_recorded(void *arg, enum err_code code, const struct err
         add_create_slot_sql(&sql, change->plan.create[i]);
     for (size_t i = 0; i < change->plan.n_drop; i++)
         add_drop_slot_sql(&sql, change->plan.drop[i]);
-    op_query(op, text_str(&sql), SESSION_ANY, 0, after_slots_changed);
+    op_query(op, text_str(&sql), SESSION_ANY, after_slots_changed);
 }
 
 static void cancel_slot_recording(struct pg_op *op)

@@ -36,7 +36,7 @@ static void after_start(struct pg_op *op, enum err_code code, const struct err *
 static void send_start(struct pg_op *op)
 {
     bool primary = op->step.kind == STEP_START_PRIMARY;
-    struct arguments argv = { .n = 0 };
+    auto_arguments struct arguments argv = { .n = 0 };
     pg_make_argv(op, primary, &argv);
     /* No client may connect to the server, or promote it, before its recovery ends. */
     if (op_state(op, struct start)->request.signal == CONF_SIGNAL_RECOVERY) {
@@ -53,7 +53,6 @@ static void send_start(struct pg_op *op)
         .cookie = primary ? op->cookie : (struct guard_cookie){ 0 },
     };
     op_start(op, &start, after_start);
-    arguments_done(&argv);
 }
 
 static void after_files_written(struct pg_op *op, enum err_code code, const struct err *err)

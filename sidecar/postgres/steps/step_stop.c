@@ -1,4 +1,4 @@
-/* Steps that stop the postmaster through the guard, and that report a handover to it. */
+/* Steps that stop the postmaster through the guard. */
 #include <fcntl.h>
 #include <signal.h>
 #include <string.h>
@@ -246,14 +246,4 @@ void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged)
         op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
     else
         op_tool(op, "/bin/sh", args, NULL, NULL, after_unmanaged_stop);
-}
-
-void pg_hand_over(struct pg_op *op)
-{
-    op_report_handed_over(op, op_finish);
-}
-
-void pg_suspend_fencing(struct pg_op *op)
-{
-    op_suspend_fencing(op, op_finish);
 }

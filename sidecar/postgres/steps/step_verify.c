@@ -100,14 +100,14 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
         watch_reset_commits_wait(op->conf);
     bool in_effect = is_in_effect(op, answer->result);
     if (in_effect && must_confirm_commit_wait(op) && !watch_commits_wait(op->conf))
-        op_query(op, WATCH_CHECKPOINT_SQL, SESSION_ANY, 0, after_checkpoint);
+        op_query(op, WATCH_CHECKPOINT_SQL, SESSION_ANY, after_checkpoint);
     else if (in_effect)
         verification_of(op)->then(op);
     else if (mono_diff(op->deadline, loop_now(op->server->loop)) < LAST_POLL_MS)
         op_fail(op, ERR_TIMEOUT, "PostgreSQL has not applied the reload; see the server log");
     else if (++verification_of(op)->polls % POLLS_PER_ERROR_CHECK == 0)
         op_query(op, REJECT_ROWS_SQL " FROM pg_file_settings WHERE error IS NOT NULL", SESSION_ANY,
-                 0, after_errors_read);
+                 after_errors_read);
     else
         op_run_after(op, POLL_MS, poll_settings);
 }
@@ -117,7 +117,7 @@ static void poll_settings(struct pg_op *op)
     op_query(op,
              "SELECT " PG_LOAD_TIME ", current_setting('synchronous_standby_names'),"
              " current_setting('primary_conninfo'), current_setting('max_standby_streaming_delay')",
-             SESSION_ROW, SHOWN_COLUMNS, after_settings_polled);
+             SHOWN_COLUMNS, after_settings_polled);
 }
 
 void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then)
@@ -144,7 +144,7 @@ void pg_note_load_time(struct pg_op *op, op_fn *then)
 {
     verification_of(op)->then = then;
     if (op->server->state == PG_UP)
-        op_query(op, "SELECT " PG_LOAD_TIME, SESSION_ROW, 1, after_load_time_read);
+        op_query(op, "SELECT " PG_LOAD_TIME, 1, after_load_time_read);
     else
         then(op);
 }

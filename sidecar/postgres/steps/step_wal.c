@@ -51,7 +51,7 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
 static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct controldata *control = &op->found->control;
-    struct arguments arguments = { .n = 0 };
+    auto_arguments struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
     (void)code, (void)err;
     arguments_add(&arguments, "--quiet");
@@ -60,7 +60,6 @@ static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
     arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
-    arguments_done(&arguments);
 }
 
 void pg_read_wal(struct pg_op *op)

@@ -39,7 +39,6 @@ static void query(struct archive_push *push, const char *sql, int columns, sessi
 {
     session_query(push->session, &(struct session_query){
                                      .sql = sql,
-                                     .shape = columns > 0 ? SESSION_ROW : SESSION_ANY,
                                      .columns = columns,
                                      .deadline = mono_add(loop_now(push->server->loop), QUERY_MS),
                                      .done = done,

@@ -99,13 +99,10 @@ static void maintain_archive_slot(struct retention *retention, const struct pg_f
 
 static uint64_t wal_keep_size(const struct pg_conf *conf)
 {
-    struct parameters parameters = { .n = 0 };
+    auto_free char *value = conf_parameter(conf, true, "wal_keep_size");
     int64_t mb = 0;
-    conf_parameters(conf, true, &parameters);
-    const char *value = parameters_get(&parameters, "wal_keep_size");
     if (value != NULL)
         (void)option_parse_unit(value, "MB", &mb);
-    parameters_done(&parameters);
     return (uint64_t)mb << 20;
 }
 

@@ -46,12 +46,9 @@ void spool_shell_path(const struct pg_paths *paths, const char *name, struct tex
     text_add(script, "'\n");
 }
 
-/* The command runs in a subshell, so that its signal traps do not apply to the shell that
- * PostgreSQL waits for. pgBackRest's asynchronous mode is turned off, because it only pushes files
- * that are marked .ready. */
-void archive_shell_command(const char *command, const char *path, const char *name, struct text *to)
+void archive_expand_command(const char *command, const char *path, const char *name,
+                            struct text *to)
 {
-    text_add(to, "(export PGBACKREST_ARCHIVE_ASYNC=n\n");
     for (const char *c = command; *c != '\0'; c++) {
         if (c[0] != '%' || c[1] == '\0' || strchr("pfr%", c[1]) == NULL) {
             text_add_bytes(to, c, 1);
@@ -63,6 +60,15 @@ void archive_shell_command(const char *command, const char *path, const char *na
                      : *c == 'r' ? "000000000000000000000000"
                                  : "%");
     }
+}
+
+/* The command runs in a subshell, so that its signal traps do not apply to the shell that
+ * PostgreSQL waits for. pgBackRest's asynchronous mode is turned off, because it only pushes files
+ * that are marked .ready. */
+void archive_shell_command(const char *command, const char *path, const char *name, struct text *to)
+{
+    text_add(to, "(export PGBACKREST_ARCHIVE_ASYNC=n\n");
+    archive_expand_command(command, path, name, to);
     text_add(to, "\n)");
 }
 

@@ -2,7 +2,7 @@
 /* WAL files that are not archived yet: those marked .ready in pg_wal, and those in the spool,
  * <data>.unarchived. A standby deletes .ready files at a restartpoint, and a rewind or clone
  * replaces pg_wal, so a former primary saves them in the spool. All functions except spool_name()
- * and the two that build shell text block: thread pool only. */
+ * and those that build shell text block: thread pool only. */
 #include "base/text.h"
 #include "cluster/archive.h"
 #include "sidecar/postgres/datadir/paths.h"
@@ -13,7 +13,10 @@ const char *spool_name(const struct pg_paths *paths, char ret_name[LIMIT_PATH]);
  * before it is used to `script`. */
 void spool_shell_path(const struct pg_paths *paths, const char *name, struct text *script,
                       struct text *path);
-/* archive_command or restore_command with %p and %f substituted, to be run in PGDATA. */
+/* Appends archive_command or restore_command with its placeholders substituted. */
+void archive_expand_command(const char *command, const char *path, const char *name,
+                            struct text *to);
+/* The same as a command of a shell script that runs in PGDATA. */
 void archive_shell_command(const char *command, const char *path, const char *name,
                            struct text *to);
 

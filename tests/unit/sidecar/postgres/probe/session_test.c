@@ -75,11 +75,9 @@ static void on_answer(void *arg, const struct session_answer *answer)
 
 static void ask(int64_t ms)
 {
-    const struct session_query query = { .sql = "SELECT 1",
-                                         .shape = SESSION_ROW,
-                                         .columns = 1,
-                                         .deadline = mono_add(clock_mono(), ms),
-                                         .done = on_answer };
+    const struct session_query query = {
+        .sql = "SELECT 1", .columns = 1, .deadline = mono_add(clock_mono(), ms), .done = on_answer
+    };
     session_query(world.session, &query);
     ck_assert(session_busy(world.session));
     loop_run(world.loop);

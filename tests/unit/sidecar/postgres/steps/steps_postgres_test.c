@@ -173,7 +173,6 @@ static void ask_again(void)
         const struct session_query query = {
             .sql = turns[i][0],
             .prepare = true,
-            .shape = SESSION_ROW,
             .columns = 1,
             .deadline = mono_add(clock_mono(), PATIENCE_MS),
             .done = on_again,
