@@ -35,29 +35,23 @@ uint64_t segment_position(const char *name)
     return hex_part(name, 8, 16);
 }
 
-static const char *text_of(const json_t *object, const char *key)
-{
-    const char *text = json_string_value(json_object_get(object, key));
-    return text != NULL ? text : "";
-}
-
 static json_int_t number_in(const json_t *object, const char *part, const char *key)
 {
-    return json_integer_value(json_object_get(json_object_get(object, part), key));
+    return json_int_at(json_object_get(object, part), key);
 }
 
 /* False for an offline backup, which has no WAL. */
 static bool read_backup(const json_t *json, struct backup *backup)
 {
-    *backup = (struct backup){ .damaged = json_is_true(json_object_get(json, "error")),
+    *backup = (struct backup){ .damaged = json_true_at(json, "error"),
                                .began = { number_in(json, "timestamp", "start") * 1000 },
                                .ended = { (number_in(json, "timestamp", "stop") + 1) * 1000 } };
     (void)text_copy(backup->last_segment, sizeof(backup->last_segment),
-                    text_of(json_object_get(json, "archive"), "stop"));
+                    json_string_or_empty(json_object_get(json, "archive"), "stop"));
     backup->tli = segment_timeline(backup->last_segment);
-    return text_copy(backup->label, sizeof(backup->label), text_of(json, "label")) &&
+    return text_copy(backup->label, sizeof(backup->label), json_string_or_empty(json, "label")) &&
            backup->tli != 0 &&
-           lsn_parse(text_of(json_object_get(json, "lsn"), "stop"), &backup->end);
+           lsn_parse(json_string_or_empty(json_object_get(json, "lsn"), "stop"), &backup->end);
 }
 
 static void read_stanza(const json_t *stanza, struct catalog *catalog)
@@ -66,16 +60,19 @@ static void read_stanza(const json_t *stanza, struct catalog *catalog)
     const json_t *item;
     json_int_t id = 0;
     json_array_foreach (json_object_get(stanza, "db"), i, item) {
-        if (json_integer_value(json_object_get(item, "id")) < id)
+        if (json_int_at(item, "id") < id)
             continue;
-        id = json_integer_value(json_object_get(item, "id"));
-        (void)text_copy(catalog->version, sizeof(catalog->version), text_of(item, "version"));
+        id = json_int_at(item, "id");
+        (void)text_copy(catalog->version, sizeof(catalog->version),
+                        json_string_or_empty(item, "version"));
     }
     json_array_foreach (json_object_get(stanza, "archive"), i, item) {
         if (number_in(item, "database", "id") != id)
             continue;
-        (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id), text_of(item, "id"));
-        (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment), text_of(item, "max"));
+        (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id),
+                        json_string_or_empty(item, "id"));
+        (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment),
+                        json_string_or_empty(item, "max"));
     }
     const json_t *backups = json_object_get(stanza, "backup");
     catalog->backups = mem_array(json_array_size(backups) + 1, sizeof(struct backup));
@@ -89,7 +86,7 @@ static void read_stanza(const json_t *stanza, struct catalog *catalog)
 /* Keeps one line of pgBackRest's message, because later lines list HTTP headers and hints. */
 static enum err_code report_unreadable(const json_t *repo, struct err *err)
 {
-    const char *message = text_of(json_object_get(repo, "status"), "message");
+    const char *message = json_string_or_empty(json_object_get(repo, "status"), "message");
     const char *cause = strstr(message, "CryptoError");
     if (cause != NULL || strstr(message, "FormatError") != NULL)
         return err_set(err, ERR_UNREACHABLE,

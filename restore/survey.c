@@ -20,7 +20,7 @@ struct survey {
 
 static struct wall time_of(const json_t *file)
 {
-    return (struct wall){ json_integer_value(json_object_get(file, "time")) * 1000 };
+    return (struct wall){ json_int_at(file, "time") * 1000 };
 }
 
 static bool is_directory(const char *name)

@@ -46,7 +46,7 @@ static const char *text_at(json_t *object, const char *path)
 
 static bool is_primary(const struct backups *backups)
 {
-    return json_is_true(json_object_get(backups->role, "primary"));
+    return json_true_at(backups->role, "primary");
 }
 
 /* ---- the report ---- */
@@ -145,7 +145,7 @@ static void add_timeline_alarm(const struct backups *backups, struct alarms *ala
 {
     int64_t foreign = json_int_at_path(backups->report, "foreign_timeline");
     int64_t own = json_int_at_path(backups->role, "timeline");
-    if (json_is_true(json_object_get(backups->report, "timeline_clash")))
+    if (json_true_at(backups->report, "timeline_clash"))
         alarm_raise(alarms, ALARM_FOREIGN_TIMELINE,
                     "another server has archived a timeline %" PRId64 " of its own, so this "
                     "cluster's WAL cannot be archived. Stop that server, and point the cluster at "

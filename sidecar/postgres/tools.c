@@ -12,6 +12,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "settings/config.h"
+#include "json/json.h"
 
 enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
 
@@ -142,7 +143,7 @@ bool tools_busy(const struct tools *tools)
 
 size_t tools_program_argv(const struct tools *tools, const char *program, char *ret_argv[2])
 {
-    const char *renamed = json_string_value(json_object_get(tools->names, program));
+    const char *renamed = json_string_at(tools->names, program);
     program = renamed != NULL ? renamed : program;
     if (renamed != NULL ? program[0] == '/' : strchr(program, '/') != NULL) {
         ret_argv[0] = mem_strdup(program);

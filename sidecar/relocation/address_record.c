@@ -51,7 +51,7 @@ bool address_record_read(const char *dir, struct addresses *ret_addresses)
     struct addresses *to = ret_addresses;
     if (!json_is_array(etcd))
         return false;
-    *to = (struct addresses){ .external = json_is_true(json_object_get(json, "external")) };
+    *to = (struct addresses){ .external = json_true_at(json, "external") };
     copy_string(to->rest, sizeof(to->rest), json_object_get(json, "rest"));
     copy_string(to->peer, sizeof(to->peer), json_object_get(json, "peer"));
     copy_string(to->local, sizeof(to->local), json_object_get(json, "local"));

@@ -86,7 +86,7 @@ static bool from_state_file(const struct config *config, struct addresses *forme
     for (size_t i = 0; i < config->managed.n; i++) {
         const struct config_member *member = &config->managed.members[i];
         char remembered[LIMIT_URL], configured[LIMIT_URL];
-        address_format(json_string_value(json_object_get(members, member->name)), remembered);
+        address_format(json_string_at(members, member->name), remembered);
         address_format(member->api_url, configured);
         if (remembered[0] != '\0' && !relocation_clearly_differs(remembered, configured))
             return false;

@@ -171,12 +171,12 @@ static void on_relocate(void *arg, const struct api_control_request *request,
                         struct api_pending *pending)
 {
     struct hold *hold = arg;
-    bool copy = text_equal(json_string_value(json_object_get(request->body, "as")), "copy");
+    bool copy = text_equal(json_string_at(request->body, "as"), "copy");
     enum relocation as = copy ? RELOCATION_COPY : RELOCATION_MOVED;
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
     struct err err;
     explain_refusal(hold, as, &why);
-    if (json_is_true(json_object_get(request->body, "check"))) {
+    if (json_true_at(request->body, "check")) {
         reply_facts(hold, as, &why, pending);
     } else if (why.len > 0) {
         api_pending_reply(pending, 409, text_str(&why));

@@ -32,7 +32,7 @@ static void on_relocate(void *arg, const struct api_control_request *request,
 {
     const struct machine *machine = arg;
     const struct dcs_memory *known = &machine->record.known;
-    if (!json_is_true(json_object_get(request->body, "check"))) {
+    if (!json_true_at(request->body, "check")) {
         api_pending_reply(pending, 409, "this member's address has not changed");
         return;
     }

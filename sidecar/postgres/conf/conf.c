@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/file.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "base/url.h"
@@ -22,9 +23,7 @@ void conf_files_done(struct conf_files *files)
     free(files->conf);
     free(files->hba);
     free(files->ident);
-    if (files->pgpass != NULL)
-        explicit_bzero(files->pgpass, strlen(files->pgpass));
-    free(files->pgpass);
+    password_free(files->pgpass);
     free(files->dynamic_config);
     json_decref(files->evidence.rejected);
     json_decref(files->evidence.last_base);
@@ -323,15 +322,12 @@ static void add_standby(struct text *conf, const struct conf_input *input)
 
 static void add_auth_file_paths(struct text *conf, const struct conf_input *input)
 {
-    char path[LIMIT_PATH + 32];
-    if (parameters_get(input->parameters, "hba_file") == NULL) {
-        snprintf(path, sizeof(path), "%s/pg_hba.conf", input->paths->conf_dir);
-        conf_add_setting(conf, "hba_file", path);
-    }
-    if (parameters_get(input->parameters, "ident_file") == NULL) {
-        snprintf(path, sizeof(path), "%s/pg_ident.conf", input->paths->conf_dir);
-        conf_add_setting(conf, "ident_file", path);
-    }
+    char path[LIMIT_PATH];
+    if (parameters_get(input->parameters, "hba_file") == NULL)
+        conf_add_setting(conf, "hba_file", path_join(path, input->paths->conf_dir, "pg_hba.conf"));
+    if (parameters_get(input->parameters, "ident_file") == NULL)
+        conf_add_setting(conf, "ident_file",
+                         path_join(path, input->paths->conf_dir, "pg_ident.conf"));
 }
 
 /* Read back by conf_state.c. */
@@ -409,7 +405,8 @@ static void add_login(struct text *text, const struct config_login *login)
     text_add(text, "\n");
 }
 
-static char *render_pgpass(const struct config_postgresql *pg, bool with_remote)
+void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
+                        struct conf_files *files)
 {
     struct text text = text_new(LIMIT_FILE);
     if (with_remote) { /* the first match wins */
@@ -419,14 +416,8 @@ static char *render_pgpass(const struct config_postgresql *pg, bool with_remote)
     add_login(&text, &pg->replication);
     add_login(&text, &pg->rewind);
     add_login(&text, &pg->superuser);
-    return text_take(&text);
-}
-
-void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
-                        struct conf_files *files)
-{
     password_free(files->pgpass);
-    files->pgpass = render_pgpass(pg, with_remote);
+    files->pgpass = text_take(&text);
 }
 
 static char *render_dynamic_config(const struct settings *settings)
@@ -449,6 +440,7 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
     ret_files->conf = render_conf(input);
     ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba, secured) : NULL;
     ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident, NULL) : NULL;
-    ret_files->pgpass = render_pgpass(&input->config->postgresql, input->settings->standby.active);
+    ret_files->pgpass = NULL;
+    conf_render_pgpass(&config->postgresql, input->settings->standby.active, ret_files);
     ret_files->dynamic_config = render_dynamic_config(input->settings);
 }

@@ -32,7 +32,7 @@ struct revert_input fallback_revert_input(const struct pg_conf *conf, json_t *wa
     return (struct revert_input){
         .wanted = wanted,
         .good = json_object_get(conf->fallback.saved, "parameters"),
-        .started = json_is_true(json_object_get(conf->fallback.saved, "started")),
+        .started = json_true_at(conf->fallback.saved, "started"),
         .keep_socket = conf->server->paths.local_host[0] == '/',
         .reason = reason != NULL ? reason : "",
     };
@@ -89,7 +89,7 @@ void fallback_apply(const struct pg_conf *conf, const struct parameter_node *nod
 
 const char *fallback_saved_file(const struct pg_conf *conf, const char *name)
 {
-    return json_string_value(json_object_get(conf->fallback.saved, name));
+    return json_string_at(conf->fallback.saved, name);
 }
 
 /* If the file's setting (pg_hba or pg_ident) is absent, the file is left alone, unless it holds a

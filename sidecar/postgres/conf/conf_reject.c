@@ -38,7 +38,7 @@ static bool reject_own_parameter(struct pg_conf *conf, const char *name, bool un
     struct parameters parameters;
     conf_parameters(conf, !conf->role.standby, &parameters);
     const char *value = parameters_get(&parameters, name);
-    const char *last = json_string_value(json_object_get(reject_last_valid(conf), name));
+    const char *last = json_string_at(reject_last_valid(conf), name);
     bool found = value != NULL;
     if (found)
         json_object_set_new(conf->rejects.ours, name,
@@ -85,7 +85,7 @@ static bool reject_value(struct pg_conf *conf, const char *name)
 {
     const struct conf_survey *survey = conf->watch.survey;
     const json_t *last_base = json_object_get(conf->fallback.saved, "base");
-    const char *last = json_string_value(json_object_get(last_base, name));
+    const char *last = json_string_at(last_base, name);
     return (survey != NULL && reject_scanned_setting(conf, &survey->auto_scan, name)) ||
            reject_own_parameter(conf, name, false) ||
            (survey != NULL && reject_scanned_setting(conf, &survey->base, name)) ||

@@ -41,8 +41,7 @@ static void drop_default_path(const struct pg_paths *paths, json_t *parameters, 
                               const char *file)
 {
     char path[LIMIT_PATH];
-    if (text_equal(json_string_value(json_object_get(parameters, name)),
-                   path_join(path, paths->conf_dir, file)))
+    if (text_equal(json_string_at(parameters, name), path_join(path, paths->conf_dir, file)))
         json_object_del(parameters, name);
 }
 

@@ -8,6 +8,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "base/limits.h"
+#include "base/list.h"
 #include "base/mem.h"
 #include "sidecar/postgres/conf/conf_syntax.h"
 
@@ -23,16 +24,13 @@ struct position {
 static void add_entry(struct conf_scan *scan, const struct position *at, enum conf_entry_kind kind,
                       const char *name, const char *value)
 {
-    if (scan->n == scan->capacity) {
-        scan->capacity = scan->capacity * 2 + 32;
-        scan->entry = mem_grow(scan->entry, scan->capacity * sizeof(scan->entry[0]));
-    }
-    scan->entry[scan->n++] = (struct conf_entry){ .kind = kind,
-                                                  .file = mem_strdup(at->file),
-                                                  .line = at->line,
-                                                  .top_line = at->top_line,
-                                                  .name = mem_strdup(name),
-                                                  .value = mem_strdup(value) };
+    *list_append(scan->entry, scan->n, scan->capacity) =
+        (struct conf_entry){ .kind = kind,
+                             .file = mem_strdup(at->file),
+                             .line = at->line,
+                             .top_line = at->top_line,
+                             .name = mem_strdup(name),
+                             .value = mem_strdup(value) };
 }
 
 /* A relative path starts at the directory of the including file. */

@@ -124,9 +124,8 @@ static void on_validated(void *arg, const struct session_answer *answer)
 {
     struct pg_conf *conf = arg;
     struct conf_watch *watch = &conf->watch;
-    if (answer->code != ERR_OK || PQnfields(answer->result) <= ROW_PENDING) {
-        watch->due = true;
-    } else if (!watch->due && !conf->writing) { /* else the files have changed meanwhile */
+    bool complete = answer->code == ERR_OK && PQnfields(answer->result) > ROW_PENDING;
+    if (complete && !watch->due && !conf->writing) { /* else the files may have changed meanwhile */
         text_clear(&watch->errors);
         watch->due = reject_rows(conf, answer->result);
         if (watch->due)

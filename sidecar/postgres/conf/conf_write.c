@@ -37,17 +37,12 @@ enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_
  * includes. A file that pgvigil wrote is not kept: it comes from the server that was cloned. */
 static enum err_code preserve_base_file(const struct pg_paths *paths, struct err *err)
 {
-    char conf[LIMIT_PATH];
-    char base[LIMIT_PATH];
-    path_join(conf, paths->conf_dir, "postgresql.conf");
-    path_join(base, paths->conf_dir, "postgresql.base.conf");
-    if (file_exists(base))
+    char conf[LIMIT_PATH], base[LIMIT_PATH];
+    auto_text struct text text = text_new(CONF_FILE_MAX);
+    if (file_exists(path_join(base, paths->conf_dir, "postgresql.base.conf")))
         return ERR_OK;
-    struct text text = text_new(CONF_FILE_MAX);
-    enum err_code code = file_read(conf, &text, NULL);
-    bool original = code == ERR_OK && !text_starts_with(text_str(&text), CONF_FILE_HEADER);
-    text_done(&text);
-    if (original)
+    if (file_read(path_join(conf, paths->conf_dir, "postgresql.conf"), &text, NULL) == ERR_OK &&
+        !text_starts_with(text_str(&text), CONF_FILE_HEADER))
         return dir_rename(conf, base, err);
     return file_replace(base, "", 0, PRIVATE_FILE, err);
 }
@@ -210,12 +205,9 @@ enum err_code conf_write(const struct conf_write *write, struct err *err)
 
 static bool file_differs(const char *path, const char *content)
 {
-    if (content == NULL)
-        return false;
-    struct text text = text_new(CONF_FILE_MAX);
-    bool same = file_read(path, &text, NULL) == ERR_OK && strcmp(text_str(&text), content) == 0;
-    text_done(&text);
-    return !same;
+    auto_text struct text text = text_new(CONF_FILE_MAX);
+    return content != NULL &&
+           (file_read(path, &text, NULL) != ERR_OK || strcmp(text_str(&text), content) != 0);
 }
 
 bool conf_others_differ(const struct pg_paths *paths, const struct conf_files *files)

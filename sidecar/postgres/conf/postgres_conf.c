@@ -115,8 +115,7 @@ void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
         .parameters = &parameters,
         .role = &role,
         .hostaddr = upstream_address_list(conf->upstream_address),
-        .remote_slot =
-            json_string_value(json_object_get(conf->remote_recovery, "primary_slot_name")),
+        .remote_slot = json_string_at(conf->remote_recovery, "primary_slot_name"),
         .bypass_archive = conf->archive.bypassed,
         .slot_feedback = conf->slot_feedback,
         .slot_sync = conf->slot_sync,

@@ -15,13 +15,8 @@
 #include "sidecar/postgres/datadir/marker.h"
 #include "sidecar/postgres/datadir/populate.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
-
-static bool exists_in(const char *directory, const char *name)
-{
-    char path[LIMIT_PATH];
-    return file_exists(path_join(path, directory, name));
-}
 
 static enum data_dir report_broken(struct datadir *dir, const char *problem, const char *path)
 {
@@ -89,7 +84,8 @@ static enum data_dir classify_data_dir(const struct pg_paths *paths, struct data
         return report_possibly_incomplete(paths, dir, paths->staging);
     if ((dir->manual_restore = manual_restore_evidence(paths)) != NULL)
         return report_broken(dir, "was restored by hand and is left untouched", paths->data);
-    if (!exists_in(paths->data, "PG_VERSION") || !exists_in(paths->data, "global/pg_control"))
+    if (!file_exists_in(paths->data, "PG_VERSION") ||
+        !file_exists_in(paths->data, "global/pg_control"))
         return report_broken(
             dir,
             "is not empty and is not a PostgreSQL data directory; move its contents "
@@ -119,10 +115,10 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
                     ? 0
                     : read_major_version(dir.staged ? paths->staging_data : paths->data);
     if (dir.dir == DATA_DIR_VALID) {
-        dir.standby_signal = exists_in(paths->data, "standby.signal");
+        dir.standby_signal = file_exists_in(paths->data, "standby.signal");
         dir.restoring =
-            exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);
-        dir.backup_label = exists_in(paths->data, "backup_label");
+            file_exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);
+        dir.backup_label = file_exists_in(paths->data, "backup_label");
         dir.rewinding = file_exists(paths->rewinding);
         spool_newest_complete(paths, dir.newest_segment);
         conf_state_read(paths, &dir.conf);
@@ -156,11 +152,9 @@ enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err
 char *datadir_config(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
-    struct text text = text_new(LIMIT_HTTP_BODY);
-    if (file_read(path_join(path, paths->data, DATADIR_DYNAMIC), &text, NULL) == ERR_OK)
-        return text_take(&text);
-    text_done(&text);
-    return NULL;
+    auto_text struct text text = text_new(LIMIT_HTTP_BODY);
+    path_join(path, paths->data, DATADIR_DYNAMIC);
+    return file_read(path, &text, NULL) == ERR_OK ? text_take(&text) : NULL;
 }
 
 static enum err_code read_history(const struct pg_paths *paths, uint32_t tli, struct text *text,

@@ -7,12 +7,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "sidecar/postgres/datadir/marker.h"
-
-static bool exists_in(const char *directory, const char *name)
-{
-    char path[LIMIT_PATH];
-    return file_exists(path_join(path, directory, name));
-}
+#include "sidecar/postgres/storage/tree.h"
 
 static size_t line_length(const char *line)
 {
@@ -61,20 +56,20 @@ static bool was_rewound(const struct pg_paths *paths)
 const char *manual_restore_evidence(const struct pg_paths *paths)
 {
     const char *data = paths->data;
-    bool standby = exists_in(data, "standby.signal");
+    bool standby = file_exists_in(data, "standby.signal");
     /* pgBackRest removes pg_control first and restores it last. */
-    if (exists_in(data, "backup.manifest") && !exists_in(data, "global/pg_control"))
+    if (file_exists_in(data, "backup.manifest") && !file_exists_in(data, "global/pg_control"))
         return "an unfinished pgBackRest restore";
     if (file_exists(paths->post_bootstrap)) /* bootstrap.method created this directory */
         return NULL;
     /* standby.signal overrides recovery.signal. Patroni leaves both on a standby that pgBackRest
      * has created. */
-    if (!standby && exists_in(data, "recovery.signal"))
+    if (!standby && file_exists_in(data, "recovery.signal"))
         return "recovery.signal";
     if (was_rewound(paths))
         return NULL;
     if (!standby)
-        return exists_in(data, "backup_label") ? "backup_label without standby.signal" : NULL;
+        return file_exists_in(data, "backup_label") ? "backup_label without standby.signal" : NULL;
     if (has_recovery_target(data, "postgresql.auto.conf") ||
         has_recovery_target(paths->conf_dir, "postgresql.conf"))
         return "a recovery target";

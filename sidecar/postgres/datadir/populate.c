@@ -11,12 +11,6 @@
 #include "sidecar/postgres/datadir/staging.h"
 #include "sidecar/postgres/storage/tree.h"
 
-static bool exists_in(const char *directory, const char *name)
-{
-    char path[LIMIT_PATH];
-    return file_exists(path_join(path, directory, name));
-}
-
 static bool has_marker(const struct pg_paths *paths)
 {
     enum marker marker = marker_read(paths);
@@ -73,6 +67,12 @@ static enum err_code remove_contents(const struct pg_paths *paths, struct err *e
     return code;
 }
 
+static enum err_code remove_marker(const struct pg_paths *paths, struct err *err)
+{
+    lost_found_restore(paths);
+    return marker_remove(paths, err);
+}
+
 /* The control file is removed first, so that the rest cannot be started even if the marker is
  * lost. */
 static enum err_code remove_incomplete_data(const struct pg_paths *paths, struct err *err)
@@ -84,16 +84,13 @@ static enum err_code remove_incomplete_data(const struct pg_paths *paths, struct
     if (marker_read(paths) == MARKER_BOOTSTRAPPED)
         code = marker_write(paths, MARKER_PARTIAL, NULL, err);
     if (code == ERR_OK && !path_is_link(path_join(path, paths->data, "global")) &&
-        exists_in(paths->data, "global/pg_control"))
+        file_exists_in(paths->data, "global/pg_control"))
         code = file_remove(path_join(path, paths->data, "global/pg_control"), err);
     if (code == ERR_OK)
         code = marker_clear_linked_directories(paths, err);
     if (code == ERR_OK)
         code = remove_contents(paths, err);
-    if (code != ERR_OK)
-        return code;
-    lost_found_restore(paths);
-    return marker_remove(paths, err);
+    return code == ERR_OK ? remove_marker(paths, err) : code;
 }
 
 enum err_code populate_remove_leftovers(const struct pg_paths *paths, struct err *err)
@@ -136,15 +133,15 @@ enum err_code populate_begin(const struct pg_paths *paths, enum populate_mode by
 
 static bool is_staged(const struct pg_paths *paths)
 {
-    return exists_in(paths->staging_data, "PG_VERSION");
+    return file_exists_in(paths->staging_data, "PG_VERSION");
 }
 
 const char *populate_result_path(const struct pg_paths *paths)
 {
     if (is_staged(paths))
         return paths->staging_data;
-    bool complete =
-        exists_in(paths->data, "PG_VERSION") && exists_in(paths->data, "global/pg_control");
+    bool complete = file_exists_in(paths->data, "PG_VERSION") &&
+                    file_exists_in(paths->data, "global/pg_control");
     return complete && has_marker(paths) ? paths->data : NULL;
 }
 
@@ -205,12 +202,6 @@ static enum err_code persist_result(const struct pg_paths *paths, struct err *er
     return code == ERR_OK && paths->fixed ? move_staged_entries(paths, err) : code;
 }
 
-static enum err_code remove_marker(const struct pg_paths *paths, struct err *err)
-{
-    lost_found_restore(paths);
-    return marker_remove(paths, err);
-}
-
 enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = persist_result(paths, err);
@@ -234,7 +225,7 @@ enum err_code populate_finish_bootstrap(const struct pg_paths *paths, struct err
 const char *populate_pending_bootstrap(const struct pg_paths *paths)
 {
     enum marker marker = marker_read(paths);
-    if (marker == MARKER_BOOTSTRAPPED && exists_in(paths->data, "PG_VERSION"))
+    if (marker == MARKER_BOOTSTRAPPED && file_exists_in(paths->data, "PG_VERSION"))
         return paths->data;
     return marker == MARKER_NONE && staging_is_complete(paths, "initdb") ? paths->staging_data
                                                                          : NULL;
@@ -257,7 +248,7 @@ enum err_code populate_discard_data(const struct pg_paths *paths, bool keep, boo
                                     struct err *err)
 {
     enum marker marker = marker_read(paths);
-    *ret_kept = keep && exists_in(paths->data, "PG_VERSION");
+    *ret_kept = keep && file_exists_in(paths->data, "PG_VERSION");
     if (!*ret_kept && !paths->fixed && marker == MARKER_NONE)
         return staging_remove_data_dir(paths, err);
     /* The links of a partial copy may lead into a backup. */

@@ -11,6 +11,7 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/text.h"
+#include "sidecar/postgres/storage/tree.h"
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 
@@ -35,47 +36,36 @@ static enum err_code remove_entries(const char *directory, const char *prefix, s
 {
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
-    DIR *dir = opendir(directory);
+    auto_dir DIR *dir = opendir(directory);
     if (dir == NULL)
         return errno == ENOENT ? ERR_OK : err_errno(err, errno, "cannot open %s", directory);
-    for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
-         entry = readdir(dir))
-        if (strcmp(entry->d_name, ".") != 0 && strcmp(entry->d_name, "..") != 0 &&
-            strcmp(entry->d_name, LOST_AND_FOUND) != 0 && text_starts_with(entry->d_name, prefix))
-            code = dir_remove(path_join(path, directory, entry->d_name), err);
-    closedir(dir);
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (strcmp(name, LOST_AND_FOUND) != 0 && text_starts_with(name, prefix))
+            code = dir_remove(path_join(path, directory, name), err);
     return code;
 }
 
 /* Another major version may share a tablespace, so only this version's PG_<major>_* is removed. */
 static enum err_code remove_tablespaces(const char *data, struct err *err)
 {
-    char path[LIMIT_PATH];
-    char links[LIMIT_PATH];
-    char prefix[32];
+    char path[LIMIT_PATH], links[LIMIT_PATH], prefix[32];
     enum err_code code = ERR_OK;
     auto_text struct text version = text_new(16);
-    DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
-    if (dir == NULL)
+    if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) != ERR_OK)
         return ERR_OK;
-    if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) == ERR_OK) {
-        (void)snprintf(prefix, sizeof(prefix), "PG_%.*s_", (int)strcspn(text_str(&version), "\n"),
-                       text_str(&version));
-        for (const struct dirent *entry = readdir(dir); entry != NULL && code == ERR_OK;
-             entry = readdir(dir))
-            if (entry->d_name[0] != '.')
-                code = remove_entries(path_join(path, links, entry->d_name), prefix, err);
-    }
-    closedir(dir);
+    (void)snprintf(prefix, sizeof(prefix), "PG_%.*s_", (int)strcspn(text_str(&version), "\n"),
+                   text_str(&version));
+    auto_dir DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (name[0] != '.')
+            code = remove_entries(path_join(path, links, name), prefix, err);
     return code;
 }
 
 static enum err_code remove_linked_wal(const char *data, struct err *err)
 {
     char wal[LIMIT_PATH];
-    struct stat st;
-    bool linked = lstat(path_join(wal, data, "pg_wal"), &st) == 0 && S_ISLNK(st.st_mode);
-    return linked ? remove_entries(wal, "", err) : ERR_OK;
+    return path_is_link(path_join(wal, data, "pg_wal")) ? remove_entries(wal, "", err) : ERR_OK;
 }
 
 /* Also empties the linked WAL directory and tablespaces, because initdb and pg_basebackup require
@@ -105,13 +95,10 @@ static void warn_about_kept_link(const char *directory, const char *name)
 static enum err_code remove_without_links(const char *data, struct err *err)
 {
     char links[LIMIT_PATH];
-    DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
+    auto_dir DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
     warn_about_kept_link(data, "pg_wal");
-    if (dir != NULL) {
-        for (const struct dirent *entry = readdir(dir); entry != NULL; entry = readdir(dir))
-            warn_about_kept_link(links, entry->d_name);
-        closedir(dir);
-    }
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        warn_about_kept_link(links, name);
     return dir_remove(data, err);
 }
 
@@ -206,18 +193,14 @@ enum err_code staging_remove(const struct pg_paths *paths, struct err *err)
     return code == ERR_OK ? dir_remove(paths->staging, err) : code;
 }
 
-static enum err_code create_with_marker(const struct pg_paths *paths, struct err *err)
-{
-    enum err_code code = dir_make_all(paths->staging, PRIVATE_DIR, err);
-    return code == ERR_OK ? file_replace(paths->staging_marker, marker_text, strlen(marker_text),
-                                         PRIVATE_FILE, err)
-                          : code;
-}
-
 enum err_code staging_prepare(const struct pg_paths *paths, struct err *err)
 {
     enum err_code code = staging_remove(paths, err);
-    return code == ERR_OK ? create_with_marker(paths, err) : code;
+    if (code == ERR_OK)
+        code = dir_make_all(paths->staging, PRIVATE_DIR, err);
+    return code == ERR_OK ? file_replace(paths->staging_marker, marker_text, strlen(marker_text),
+                                         PRIVATE_FILE, err)
+                          : code;
 }
 
 enum err_code staging_keep_linked_dirs(const struct pg_paths *paths, struct err *err)
@@ -235,14 +218,11 @@ enum err_code staging_mark_complete(const struct pg_paths *paths, const char *ki
 
 bool staging_is_complete(const struct pg_paths *paths, const char *kind)
 {
-    struct text content = text_new(64);
-    char version[LIMIT_PATH];
-    bool complete = file_exists(paths->staging_marker) &&
-                    file_exists(path_join(version, paths->staging_data, "PG_VERSION")) &&
-                    file_read(paths->staging_done, &content, NULL) == ERR_OK &&
-                    strcmp(text_str(&content), kind) == 0;
-    text_done(&content);
-    return complete;
+    auto_text struct text content = text_new(64);
+    return file_exists(paths->staging_marker) &&
+           file_exists_in(paths->staging_data, "PG_VERSION") &&
+           file_read(paths->staging_done, &content, NULL) == ERR_OK &&
+           strcmp(text_str(&content), kind) == 0;
 }
 
 enum err_code staging_install(const struct pg_paths *paths, struct err *err)

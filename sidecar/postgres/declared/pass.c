@@ -122,7 +122,7 @@ static void apply_change(struct pass *pass, const json_t *state)
     const struct task_facts facts = { state, pass->spec.bootstrap, verifier };
     auto_text struct text sql = text_new(SQL_MAX);
     struct err err;
-    pass->present = json_is_true(json_object_get(state, "present"));
+    pass->present = json_true_at(state, "present");
     size_t granted = json_array_size(json_object_get(state, "granted"));
     if (pass->changes > 0 && granted < pass->granted)
         pass->changes = 1; /* many revocations take several rounds */

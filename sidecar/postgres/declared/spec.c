@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/limits.h"
+#include "base/list.h"
 #include "base/mem.h"
 #include "settings/password.h"
 
@@ -188,9 +189,7 @@ static enum err_code check_database(const json_t *entry, struct err *err)
 static struct task *add_task(struct declared_spec *spec, enum task_kind kind, const char *name,
                              const json_t *entry)
 {
-    if ((spec->n & (spec->n + 1)) == 0) /* 0, 1, 3, 7, ...: the array is full */
-        spec->tasks = mem_grow(spec->tasks, (2 * spec->n + 1) * sizeof(*spec->tasks));
-    struct task *task = &spec->tasks[spec->n++];
+    struct task *task = list_append(spec->tasks, spec->n, spec->capacity);
     *task = (struct task){ .kind = kind, .name = name != NULL ? name : "", .entry = entry };
     return task;
 }

@@ -28,7 +28,7 @@ struct task {
 struct declared_spec {
     json_t *tree;
     const char *revision; /* "": none */
-    size_t n;
+    size_t n, capacity;
     struct task *tasks;
 };
 

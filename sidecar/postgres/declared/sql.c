@@ -148,7 +148,7 @@ static void change_role(const struct task *task, const struct task_facts *facts,
     }
     const json_t *declared = json_object_get(task->entry, "connection_limit");
     json_int_t limit = json_is_integer(declared) ? json_integer_value(declared) : -1;
-    if (!present || limit != json_integer_value(json_object_get(facts->state, "rolconnlimit")))
+    if (!present || limit != json_int_at(facts->state, "rolconnlimit"))
         text_addf(&options, " CONNECTION LIMIT %d", (int)limit);
     if (options.len == 0)
         return;

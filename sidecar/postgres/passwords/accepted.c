@@ -107,12 +107,12 @@ struct accepted *accepted_free(struct accepted *accepted)
 
 const char *accepted_password(const struct accepted *accepted, const char *role)
 {
-    return json_string_value(json_object_get(json_object_get(accepted->roles, role), "password"));
+    return json_string_at(json_object_get(accepted->roles, role), "password");
 }
 
 const char *accepted_verifier(const struct accepted *accepted, const char *role)
 {
-    return json_string_value(json_object_get(json_object_get(accepted->roles, role), "verifier"));
+    return json_string_at(json_object_get(accepted->roles, role), "verifier");
 }
 
 void accepted_put(struct accepted *accepted, const char *role, const char *password,

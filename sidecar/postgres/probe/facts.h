@@ -22,7 +22,7 @@ struct pg_walsender_fact {
     int sync_priority;
 };
 
-enum { PG_PENDING_MAX = 16, PG_VALUE_MAX = 1024 };
+enum { PG_VALUE_MAX = 1024 };
 
 /* A parameter that waits for a restart (pending_restart_reason). */
 struct pg_pending {
@@ -93,8 +93,6 @@ struct pg_facts {
     bool hide_pending;                 /* the values of pending parameters must not be published */
     char sync_names[LIMIT_SYNC_NAMES]; /* synchronous_standby_names as the session shows it */
     char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */
-    bool data_checksums;
-    bool wal_log_hints;
     enum archive_mode archive_mode;
     bool archiver_failed; /* the archiver's last attempt failed */
     bool unmonitored;     /* it cannot be queried, but nothing suggests that it refuses clients */

@@ -58,7 +58,6 @@ const char *const probe_server_info_sql =
     "SELECT current_setting('server_version_num'),"
     " (extract(epoch FROM pg_postmaster_start_time()) * 1000000)::bigint,"
     " (SELECT system_identifier FROM pg_control_system()),"
-    " current_setting('data_checksums'), current_setting('wal_log_hints'),"
     " current_setting('archive_mode')";
 
 /* Lists the databases whose recorded collation version differs from that of this server's C library
@@ -178,9 +177,7 @@ void probe_read_server_info(const PGresult *result, struct probe_state *ret)
     facts->server_version = (int)to_number(PQgetvalue(result, 0, 0));
     facts->postmaster_start_us = to_number(PQgetvalue(result, 0, 1));
     ret->system_id = strtoull(PQgetvalue(result, 0, 2), NULL, 10);
-    facts->data_checksums = strcmp(PQgetvalue(result, 0, 3), "on") == 0;
-    facts->wal_log_hints = strcmp(PQgetvalue(result, 0, 4), "on") == 0;
-    const char *mode = PQgetvalue(result, 0, 5);
+    const char *mode = PQgetvalue(result, 0, 3);
     facts->archive_mode = strcmp(mode, "on") == 0       ? ARCHIVE_ON
                           : strcmp(mode, "always") == 0 ? ARCHIVE_ALWAYS
                                                         : ARCHIVE_OFF;

@@ -10,7 +10,7 @@ extern const char *const probe_server_info_sql;
 extern const char *const probe_collations_sql;
 extern const char *const probe_main_sql;
 extern const char *const probe_pending_sql;
-enum { PROBE_SERVER_INFO_COLUMNS = 6, PROBE_MAIN_COLUMNS = 22 };
+enum { PROBE_SERVER_INFO_COLUMNS = 4, PROBE_MAIN_COLUMNS = 22 };
 
 /* The results that a round collects before they are published. */
 struct probe_round {

@@ -305,7 +305,7 @@ static void await_replay(struct slot_fetch *fetch)
 
 static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
 {
-    const char *text = json_string_value(json_object_get(row, key));
+    const char *text = json_string_at(row, key);
     return text != NULL && lsn_parse(text, ret_lsn);
 }
 
@@ -313,7 +313,7 @@ static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
 static bool decode_hex_file(const json_t *row, const char *key, unsigned char *to, size_t size,
                             size_t *ret_len)
 {
-    const char *hex = json_string_value(json_object_get(row, key));
+    const char *hex = json_string_at(row, key);
     return hex == NULL ||
            (strlen(hex) <= 2 * size && OPENSSL_hexstr2buf_ex(to, size, ret_len, hex, '\0') == 1);
 }
@@ -322,10 +322,10 @@ static bool parse_primary_result(struct slot_fetch *fetch, const char *output)
 {
     const char *start = strchr(output, '{');
     auto_json json_t *row = start != NULL ? json_loads(start, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
-    uint64_t next_xid = (uint64_t)json_integer_value(json_object_get(row, "next_xid"));
-    uint32_t xmin = (uint32_t)json_integer_value(json_object_get(row, "horizon"));
+    uint64_t next_xid = (uint64_t)json_int_at(row, "next_xid");
+    uint32_t xmin = (uint32_t)json_int_at(row, "horizon");
     fetch->catalog_xmin = next_xid + (uint64_t)(int64_t)(int32_t)(xmin - (uint32_t)next_xid);
-    fetch->synced = json_is_true(json_object_get(row, "synced"));
+    fetch->synced = json_true_at(row, "synced");
     fetch->snapshot_too_large =
         !decode_hex_file(row, "snapshot", fetch->bytes, sizeof(fetch->bytes), &fetch->len);
     return decode_hex_file(row, "state", fetch->file.bytes, sizeof(fetch->file.bytes),

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "settings/methods.h"
+#include "settings/password.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/populate.h"
@@ -287,9 +288,7 @@ static void drop_prepare_job(void *arg)
 {
     struct prepare_job *job = arg;
     conf_files_done(&job->files);
-    if (job->password != NULL)
-        explicit_bzero(job->password, strlen(job->password));
-    free(job->password);
+    password_free(job->password);
     free(job);
 }
 

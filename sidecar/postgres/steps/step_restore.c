@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/text.h"
 #include "sidecar/postgres/steps/options.h"
+#include "json/json.h"
 
 /* An attempt may download the whole database, so the pause after a failure grows with its
  * duration. */
@@ -136,7 +137,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
 {
     const struct config *config = op->server->config;
     const json_t *section = restore_section(&config->bootstrap);
-    const char *program = json_string_value(json_object_get(section, "program"));
+    const char *program = json_string_at(section, "program");
     auto_arguments struct arguments arguments = { .n = 0 };
     struct err err = { .code = ERR_OK };
     const char *key;

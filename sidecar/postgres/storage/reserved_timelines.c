@@ -8,6 +8,7 @@
 #include "base/file.h"
 #include "base/text.h"
 #include "cluster/archive.h"
+#include "sidecar/postgres/storage/tree.h"
 
 static const char reserved[] =
     "# Reserved by pgvigil: another server has archived this timeline.\n";
@@ -38,14 +39,10 @@ static uint32_t newest_history(const char *data)
     char path[LIMIT_PATH];
     struct wal_file file;
     uint32_t newest = 0;
-    DIR *dir = opendir(path_join(path, data, "pg_wal"));
-    if (dir == NULL)
-        return 0;
-    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;)
-        if (strstr(entry->d_name, ".history") != NULL && wal_file_parse(entry->d_name, 1, &file) &&
-            file.tli > newest)
+    auto_dir DIR *dir = opendir(path_join(path, data, "pg_wal"));
+    for (const char *name; (name = dir_next(dir)) != NULL;)
+        if (strstr(name, ".history") != NULL && wal_file_parse(name, 1, &file) && file.tli > newest)
             newest = file.tli;
-    (void)closedir(dir);
     return newest;
 }
 

@@ -27,6 +27,12 @@ bool path_is_link(const char *path)
     return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
+bool file_exists_in(const char *directory, const char *name)
+{
+    char path[LIMIT_PATH];
+    return file_exists(path_join(path, directory, name));
+}
+
 /* LIMIT_PATH bounds the recursion, here and in tree_move. */
 uint64_t tree_size(const char *path)
 {

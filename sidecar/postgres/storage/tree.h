@@ -18,6 +18,7 @@ static inline void dir_cleanup(DIR **dir)
 const char *dir_next(DIR *dir);
 
 bool path_is_link(const char *path);
+bool file_exists_in(const char *directory, const char *name);
 /* Allocated bytes. Symbolic links are not followed. */
 uint64_t tree_size(const char *path);
 /* Atomic and durable. Follows a symbolic link; the copy has mode 0600. */
