@@ -7,7 +7,7 @@
 #include "sidecar/postgres/postmaster.h"
 #include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/restore_watch.h"
-#include "sidecar/postgres/stall/stall_watch.h"
+#include "sidecar/postgres/stall_watch.h"
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 #include "sidecar/postgres/unmanaged.h"

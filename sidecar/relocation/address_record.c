@@ -1,11 +1,14 @@
 #include "sidecar/relocation/address_record.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/clean.h"
 #include "base/url.h"
 #include "sidecar/etcd_member/etcd_argv.h"
+#include "sidecar/etcd_member/stored_members.h"
 #include "sidecar/relocation/json_file.h"
 
 void address_format(const char *url, char ret_address[LIMIT_URL])
@@ -75,4 +78,107 @@ enum err_code address_record_write(const struct config *config, const struct add
     if (code == ERR_OK && config->managed.marker_dir != NULL)
         code = json_file_write(config->managed.marker_dir, ADDRESS_RECORD_FILE, json, err);
     return code;
+}
+
+/* ---- the former addresses ---- */
+
+static void add_etcd(struct addresses *to, const char *address)
+{
+    for (size_t i = 0; i < to->n; i++)
+        if (strcmp(to->etcd[i], address) == 0)
+            return;
+    if (to->n < sizeof(to->etcd) / LIMIT_URL)
+        (void)text_copy(to->etcd[to->n++], LIMIT_URL, address);
+}
+
+struct search {
+    const char *name;
+    const struct addresses *now;
+    struct addresses *former;
+    bool unchanged;
+    bool named; /* former->peer is from an entry with this member's name */
+};
+
+/* Freed pages of etcd's database can hold earlier addresses too, so any entry with the current
+ * address is enough. If no entry has this member's name, as after a restore into a Helm release
+ * with a different name, another member's entry is used. */
+static void on_stored_member(void *arg, const char *name, const char *peer_url)
+{
+    struct search *search = arg;
+    char address[LIMIT_URL];
+    address_format(peer_url, address);
+    if (address[0] == '\0')
+        return;
+    add_etcd(search->former, address);
+    search->unchanged |= strcasecmp(address, search->now->peer) == 0;
+    if (!search->named)
+        memcpy(search->former->peer, address, LIMIT_URL);
+    search->named |= strcmp(name, search->name) == 0;
+}
+
+/* The former host with the REST API's present port. */
+static void guess_rest(const struct addresses *now, struct addresses *former)
+{
+    const char *port = strrchr(now->rest, ':');
+    auto_text struct text rest = text_new(LIMIT_URL - 1);
+    text_addf(&rest, "%.*s%s", (int)(strrchr(former->peer, ':') - former->peer), former->peer,
+              port != NULL ? port : "");
+    (void)text_copy(former->rest, LIMIT_URL, text_str(&rest));
+}
+
+static bool from_etcd_data(const struct config *config, const struct addresses *now,
+                           struct addresses *former)
+{
+    struct search search = { .name = config->managed.name, .now = now, .former = former };
+    char host[LIMIT_URL];
+    int port;
+    *former = (struct addresses){ .n = 0 };
+    (void)stored_members_each(config->managed.data_dir, on_stored_member, &search, NULL);
+    if (former->n == 0)
+        return false;
+    if (!search.unchanged) {
+        guess_rest(now, former);
+        return true;
+    }
+    *former = *now;
+    /* etcd listens on a peer URL's IP address, so that was this machine's. */
+    if (config_split_address(now->peer, 0, host, &port) &&
+        (text_is_address(host) || strchr(host, ':') != NULL))
+        memcpy(former->local, host, LIMIT_URL);
+    return true;
+}
+
+/* state.json has the other data members' addresses. If all of those members are now configured with
+ * different addresses, this member is assumed to have moved with them. */
+static bool from_state_file(const struct config *config, struct addresses *former)
+{
+    auto_json json_t *state = json_file_read(config->state_dir, "state.json");
+    const json_t *members = json_object_get(state, "members");
+    bool found = false;
+    for (size_t i = 0; i < config->managed.n; i++) {
+        const struct config_member *member = &config->managed.members[i];
+        char remembered[LIMIT_URL], configured[LIMIT_URL];
+        address_format(json_string_at(members, member->name), remembered);
+        address_format(member->api_url, configured);
+        if (remembered[0] != '\0' && !relocation_clearly_differs(remembered, configured))
+            return false;
+        found |= remembered[0] != '\0';
+    }
+    *former = (struct addresses){ .rest = FORMER_ADDRESS_UNKNOWN };
+    return found;
+}
+
+bool former_addresses_find(const struct config *config, const struct addresses *now,
+                           struct addresses *ret_former)
+{
+    struct addresses beside_etcd;
+    bool recorded = address_record_read(config->state_dir, ret_former);
+    bool etcd_knows = config->managed.name != NULL &&
+                      (address_record_read(config->managed.marker_dir, &beside_etcd) ||
+                       from_etcd_data(config, now, &beside_etcd));
+    if (etcd_knows && (!recorded || relocation_is_needed(&beside_etcd, now, false)))
+        *ret_former = beside_etcd;
+    /* Only the Helm chart is sure to use the same address in state.json and in the member list. */
+    bool may_guess = config->managed.name != NULL || getenv("KUBERNETES_SERVICE_HOST") != NULL;
+    return recorded || etcd_knows || (may_guess && from_state_file(config, ret_former));
 }

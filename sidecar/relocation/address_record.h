@@ -17,3 +17,16 @@ bool address_record_read(const char *dir, struct addresses *ret_addresses);
 /* Writes the record to both directories, unless the file there is up to date. */
 enum err_code address_record_write(const struct config *config, const struct addresses *addresses,
                                    struct err *err);
+
+/* ---- the former addresses ---- */
+
+/* Finds out from a member's volumes at which addresses it last ran (E7). Versions before 0.3.0 kept
+ * no record; there, etcd's member list and state.json are the evidence. Blocks, and uses no
+ * network. */
+
+#define FORMER_ADDRESS_UNKNOWN "another address" /* shown if the former address is unknown */
+
+/* False: nothing is known, as on a new volume. Where the volumes disagree, the result is the one
+ * that differs from `now`. */
+bool former_addresses_find(const struct config *config, const struct addresses *now,
+                           struct addresses *ret_former);

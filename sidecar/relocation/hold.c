@@ -14,7 +14,6 @@
 #include "sidecar/guard_client/guard_client_identity.h"
 #include "sidecar/relocation/address_record.h"
 #include "sidecar/relocation/detach.h"
-#include "sidecar/relocation/former.h"
 #include "json/json.h"
 
 enum {

@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "sidecar/postgres/datadir/bootstrap_trust.h"
 #include "sidecar/postgres/datadir/lost_found.h"
-#include "sidecar/postgres/storage/reserved_timelines.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 enum { PRIVATE_FILE = 0600, PRIVATE_DIR = 0700 };
 

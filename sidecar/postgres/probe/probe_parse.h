@@ -4,13 +4,42 @@
 
 #include "base/err.h"
 #include "sidecar/postgres/probe/probe.h"
-#include "sidecar/postgres/probe/probe_lists.h"
 
 extern const char *const probe_server_info_sql;
 extern const char *const probe_collations_sql;
 extern const char *const probe_main_sql;
 extern const char *const probe_pending_sql;
 enum { PROBE_SERVER_INFO_COLUMNS = 4, PROBE_MAIN_COLUMNS = 22 };
+
+/* The replication slots, WAL senders and parameters of one probe round. The lists are always
+ * complete: a slot that they lack does not exist. Only the server's settings bound them. */
+
+/* The storage that the lists in `struct probe_state` point into. */
+struct probe_lists {
+    struct pg_slot_fact *slots;
+    size_t slots_capacity;
+    struct pg_walsender_fact *senders;
+    size_t senders_capacity;
+    struct probe_setting *settings;
+    size_t settings_capacity;
+};
+
+void probe_lists_done(struct probe_lists *lists);
+
+/* `json` is a column of probe_main_sql. Errors: ERR_PROTOCOL. */
+enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json,
+                                     struct pg_facts *facts, struct err *err);
+/* Call after the slots and synchronous_standby_names have been read. The view has room for only a
+ * few senders, so those of `members` come first, then those in synchronous_standby_names. Errors:
+ * ERR_PROTOCOL. */
+enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
+                                       const struct names *members, struct pg_facts *facts,
+                                       struct pg_view *view, struct err *err);
+/* Copies the parameters of `state` into `lists`. Most rounds do not query them again. */
+void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state);
+/* `json` is the result of probe_pending_sql. */
+void probe_lists_read_settings(struct probe_lists *lists, const char *json,
+                               struct probe_state *state);
 
 /* The results that a round collects before they are published. */
 struct probe_round {

@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/postgres/steps/step_list.h"
-#include "sidecar/postgres/storage/reserved_timelines.h"
+#include "sidecar/postgres/storage/wal_files.h"
 
 enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_POLLS = 40 };
 

@@ -1,14 +1,23 @@
-/* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
- * checkpoint, so the WAL that a crash left after it must be read. pg_waldump follows the records as
- * recovery does, and fails if they end before the given position. */
+/* Steps that read the WAL of a stopped server with pg_waldump, or trim it. */
+#include <errno.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "sidecar/core/fact.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/wal_files.h"
+
+/* ---- WAL up to the confirmed position ---- */
+
+/* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
+ * checkpoint, so the WAL that a crash left after it must be read. pg_waldump follows the records as
+ * recovery does, and fails if they end before the given position. */
 
 /* A read that timed out proves nothing, and is not repeated. */
 static void record_timeout(struct pg_op *op)
@@ -83,4 +92,137 @@ void pg_read_wal(struct pg_op *op)
     struct controldata *copy = mem_struct(struct controldata);
     *copy = *control;
     op_work_on(op, copy, free, remove_blank_segments, read_to_confirmed);
+}
+
+/* ---- WAL past the fork ---- */
+
+/* STEP_CHECK_WAL_PAST_FORK checks whether a stopped server has WAL past the point where the
+ * leader's timeline forked. If a crashed primary has none, no page on its disk is newer than that
+ * point, and it can follow without crash recovery and pg_rewind. STEP_TRIM_WAL removes such WAL
+ * from a standby that has not replayed it, so that the standby can follow. */
+
+struct fork_job {
+    struct controldata control;
+    lsn_t fork;
+};
+
+/* If the latest checkpoint is on an earlier timeline, crash recovery would not start on the
+ * timeline that was read, so the absence of a record proves nothing. */
+static void record_search_result(struct pg_op *op, enum fact has_record)
+{
+    const struct controldata *control = &op->found->control;
+    bool ends =
+        has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
+    char position[LSN_TEXT_MAX];
+    if (ends)
+        log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
+                 lsn_format(op->step.lsn, position));
+    datadir_note_fork(op->scan, ends ? op->step.lsn : LSN_NONE,
+                      has_record == FACT_TRUE ? op->step.lsn : LSN_NONE);
+}
+
+static void record_search_timeout(struct pg_op *op)
+{
+    if (op_deadline_passed(op))
+        record_search_result(op, FACT_UNKNOWN);
+}
+
+/* An unreadable file gives other messages, and proves nothing. */
+static void after_search(struct pg_op *op, const struct tool_result *result)
+{
+    enum fact has_record = FACT_UNKNOWN;
+    if (result->code == ERR_OK && result->exit_code == 0)
+        has_record = FACT_TRUE;
+    else if (result->code == ERR_OK && result->exit_code == 1 &&
+             strstr(result->output, "could not find a valid record after") != NULL)
+        has_record = FACT_FALSE;
+    record_search_result(op, has_record);
+    op_done(op);
+}
+
+/* No end position or file name is given, because pg_waldump would ignore a record that extends
+ * beyond them. */
+static void read_from_fork(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    auto_arguments struct arguments arguments = { .n = 0 };
+    char position[LSN_TEXT_MAX];
+    (void)err;
+    if (code != ERR_OK) {
+        record_search_result(op, code == ERR_NOT_FOUND ? FACT_FALSE : FACT_UNKNOWN);
+        op_done(op);
+        return;
+    }
+    arguments_add(&arguments, "--quiet");
+    arguments_add(&arguments, "--limit=1");
+    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
+    arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->found->control));
+    arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
+    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_search);
+}
+
+/* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment,
+ * because the latest one lies before it. pg_waldump would wait 5 s for the file. */
+static enum err_code find_fork_segment(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const struct fork_job *job = arg;
+    char wal[LIMIT_PATH], path[LIMIT_PATH], name[WAL_NAME_MAX];
+    const struct controldata *control = &job->control;
+    const struct wal_file fork = { controldata_timeline(control),
+                                   job->fork / control->segment_size };
+    wal_remove_blank(path_join(wal, paths->data, "pg_wal"), control->segment_size,
+                     controldata_position(control));
+    if (access(path_join(path, wal, wal_file_name(fork, control->segment_size, name)), F_OK) == 0)
+        return ERR_OK;
+    bool absent = errno == ENOENT;
+    controldata_redo_file(control, name);
+    absent = absent && wal_segment_is_current(wal, name, control->segment_size);
+    return err_set(err, absent ? ERR_NOT_FOUND : ERR_SYSTEM, "could not open %s", path);
+}
+
+static struct fork_job *job_at_fork(const struct pg_op *op)
+{
+    struct fork_job *job = mem_struct(struct fork_job);
+    job->control = op->found->control;
+    job->fork = op->step.lsn;
+    return job;
+}
+
+void pg_check_wal_past_fork(struct pg_op *op)
+{
+    op->cleanup = record_search_timeout;
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !op->found->control_known) {
+        record_search_result(op, FACT_UNKNOWN);
+        op_done(op);
+        return;
+    }
+    op_work_on(op, job_at_fork(op), free, find_fork_segment, read_from_fork);
+}
+
+static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    const struct fork_job *job = arg;
+    enum err_code code = datadir_check_unused(paths, err);
+    if (code != ERR_OK)
+        return code;
+    return wal_trim(paths, controldata_timeline(&job->control), job->control.segment_size,
+                    job->fork, err);
+}
+
+/* Recovery advances the minimum recovery point before it writes a page, so none is newer than the
+ * fork. */
+void pg_trim_wal(struct pg_op *op)
+{
+    const struct scan_state *scan = datadir_scan_state(op->scan);
+    char position[LSN_TEXT_MAX];
+    if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known ||
+        !scan->result.control_known || scan_result_in_backup(&scan->result) ||
+        scan_result_was_primary(&scan->result) ||
+        controldata_position(&scan->result.control) > op->step.lsn) {
+        op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
+        return;
+    }
+    log_info("WAL: discarding what this standby has received past the leader's fork at %s",
+             lsn_format(op->step.lsn, position));
+    op->cleanup = op_rescan;
+    op_work_on(op, job_at_fork(op), free, trim_wal_at_fork, op_finish);
 }

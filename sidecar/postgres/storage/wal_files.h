@@ -1,5 +1,9 @@
 #pragma once
-/* The segment files of a stopped server. Everything here blocks: thread pool only. */
+/* The segment and history files in pg_wal. Everything here blocks: thread pool only. */
+
+#include <stdint.h>
+
+#include "base/err.h"
 #include "cluster/archive.h"
 #include "sidecar/postgres/datadir/paths.h"
 
@@ -19,3 +23,16 @@ enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segm
 /* Reads from backup_label the LSN at which recovery of a base backup or a rewound directory starts.
  * Errors: ERR_NOT_FOUND (there is no backup_label), ERR_PROTOCOL, ERR_SYSTEM. */
 enum err_code wal_backup_start(const struct pg_paths *paths, lsn_t *ret_start, struct err *err);
+
+/* ---- reserved timelines ---- */
+
+/* Keeps a promotion from reusing a timeline ID that another server has archived. PostgreSQL chooses
+ * the first ID that has no history file, and a standby does not search the archive for it. An empty
+ * history file in pg_wal reserves an ID; no standby can follow that timeline. */
+
+/* Before a promotion from timeline `own`, reserves the IDs up to `foreign`. The files stay
+ * afterwards, because standbys fetch every history file up to the primary's. */
+enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign, struct err *err);
+/* Before a start, removes the reservations of a promotion that did not happen. PostgreSQL would
+ * treat a reserved timeline as the latest, and refuse to start. */
+enum err_code timelines_release_unused(const char *data, struct err *err);

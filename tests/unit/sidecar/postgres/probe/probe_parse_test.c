@@ -1,4 +1,4 @@
-#include "sidecar/postgres/probe/probe_lists.h"
+#include "sidecar/postgres/probe/probe_parse.h"
 
 #include <check.h>
 

@@ -1,13 +1,25 @@
-#include "sidecar/postgres/stall/stall_watch.h"
+#include "sidecar/postgres/stall_watch.h"
 
+#include <errno.h>
+#include <fcntl.h>
+#include <netdb.h>
+#include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
 
+#include "base/clean.h"
+#include "base/file.h"
 #include "base/mem.h"
+#include "base/text.h"
+#include "loop/detached.h"
+#include "loop/loop.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/stall_tracker.h"
-#include "sidecar/postgres/stall/connect_check.h"
-#include "sidecar/postgres/stall/disk_check.h"
+#include "sidecar/postgres/datadir/paths.h"
 
 enum {
     TICK_MS = 200,       /* between cycles while something is outstanding */
@@ -24,6 +36,182 @@ static const char commit_sql[] = "SELECT pg_logical_emit_message(true, 'pgvigil'
  * dropped with the session. */
 static const char fsync_sql[] =
     "SELECT pg_create_physical_replication_slot('pgvigil_test_' || pg_backend_pid(), false, true)";
+
+/* ---- the test connection ---- */
+
+/* Tests that the postmaster accepts connections, which an already open session does not show. The
+ * test connects and sends nothing. The postmaster forks a child, which closes the connection; that
+ * takes no connection slot, and is logged only with log_connections. */
+
+struct connect_attempt {
+    struct connect_check *check;
+    int fd;
+    struct source *source; /* NULL: none is under way */
+};
+
+/* Zero is the state before the first attempt. */
+struct connect_check {
+    struct mono since; /* no attempt has ended since then; 0: none is outstanding */
+    /* The oldest attempt, which a slow server answers first, and the newest, in case only one child
+     * hangs. */
+    struct connect_attempt attempts[2];
+};
+
+static void end_attempt(struct connect_attempt *attempt)
+{
+    if (attempt->source == NULL)
+        return;
+    attempt->source = source_free(attempt->source);
+    close(attempt->fd);
+}
+
+static void connect_check_end(struct connect_check *check)
+{
+    end_attempt(&check->attempts[0]);
+    end_attempt(&check->attempts[1]);
+    check->since = (struct mono){ 0 };
+}
+
+/* A refusal also ends the test: the server is down or elsewhere, which is not a stall. */
+static void on_socket(void *arg, int events)
+{
+    struct connect_attempt *attempt = arg;
+    int error = 0;
+    socklen_t size = sizeof(error);
+    (void)getsockopt(attempt->fd, SOL_SOCKET, SO_ERROR, &error, &size);
+    if (error == ETIMEDOUT)
+        end_attempt(attempt);
+    else if (error == 0 && (events & LOOP_READ) == 0 && shutdown(attempt->fd, SHUT_WR) == 0)
+        source_set_interest(attempt->source, LOOP_READ);
+    else
+        connect_check_end(attempt->check);
+}
+
+/* Returns the size of the address, or 0 if there is none. */
+static socklen_t find_address(const struct pg_paths *paths, struct sockaddr_storage *ret_address)
+{
+    if (paths->local_host[0] == '/') {
+        struct sockaddr_un local = { .sun_family = AF_UNIX };
+        int len = snprintf(local.sun_path, sizeof(local.sun_path), "%s/.s.PGSQL.%d",
+                           paths->local_host, paths->port);
+        memcpy(ret_address, &local, sizeof(local));
+        return (size_t)len < sizeof(local.sun_path) ? sizeof(local) : 0;
+    }
+    const struct addrinfo hints = { .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+                                    .ai_socktype = SOCK_STREAM };
+    struct addrinfo *found;
+    char port[12];
+    (void)snprintf(port, sizeof(port), "%d", paths->port);
+    if (getaddrinfo(paths->local_host, port, &hints, &found) != 0)
+        return 0;
+    socklen_t size = found->ai_addrlen;
+    memcpy(ret_address, found->ai_addr, size);
+    freeaddrinfo(found);
+    return size;
+}
+
+static void connect_check_begin(struct connect_check *check, struct loop *loop,
+                                const struct pg_paths *paths)
+{
+    struct connect_attempt *attempt = &check->attempts[check->attempts[0].source != NULL];
+    struct sockaddr_storage address = { .ss_family = AF_UNSPEC };
+    socklen_t size = find_address(paths, &address);
+    end_attempt(attempt);
+    int fd = socket(address.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (fd < 0)
+        return;
+    int error = connect(fd, (struct sockaddr *)&address, size) == 0 ? 0 : errno;
+    mono_track_since(&check->since, true, loop_now(loop));
+    if (error == 0 || error == EINPROGRESS) {
+        *attempt = (struct connect_attempt){ .check = check, .fd = fd };
+        attempt->source = loop_fd(loop, fd, LOOP_WRITE, on_socket, attempt);
+        return;
+    }
+    close(fd);
+    if (error != EAGAIN) /* EAGAIN means that the listen queue is full */
+        connect_check_end(check);
+}
+
+/* ---- the test write ---- */
+
+/* Tests that the volumes of the WAL, the data and the state directory complete a write, one after
+ * another. It runs on a thread of its own, because a hung disk can occupy the whole pool. It leaves
+ * no file. */
+
+typedef void disk_check_done_fn(void *arg, bool passed);
+
+struct disk_check {
+    struct loop *loop;
+    const struct pg_paths *paths;
+    disk_check_done_fn *done;
+    void *arg;
+
+    struct detached *write; /* NULL: no test is under way */
+    struct mono since;      /* when that write began; 0: none */
+    int volume;
+};
+
+enum { VOLUME_WAL, VOLUME_DATA, VOLUME_STATE, VOLUME_MAX };
+
+struct test_write {
+    char directory[LIMIT_PATH];
+    bool passed;
+};
+
+/* On a file system without unnamed files, such as NFS, the directory is synchronized instead. */
+static void write_and_sync(void *value)
+{
+    struct test_write *job = value;
+    auto_close int file = open(job->directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (file >= 0) {
+        job->passed = write(file, "", 1) == 1 && fdatasync(file) == 0;
+        return;
+    }
+    auto_close int directory = open(job->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    job->passed = directory >= 0 && fsync(directory) == 0;
+}
+
+static void disk_check_end(struct disk_check *check)
+{
+    check->write = detached_free(check->write);
+    check->since = (struct mono){ 0 };
+}
+
+static void on_written(void *arg, const void *value);
+
+static void begin_write(struct disk_check *check)
+{
+    const struct pg_paths *paths = check->paths;
+    struct test_write job = { .passed = false };
+    if (check->volume == VOLUME_WAL)
+        path_join(job.directory, paths->data, "pg_wal");
+    else
+        (void)text_copy(job.directory, sizeof(job.directory),
+                        check->volume == VOLUME_DATA ? paths->data : paths->state_dir);
+    check->write =
+        detached_start(check->loop, write_and_sync, &job, sizeof(job), on_written, check);
+    mono_track_since(&check->since, check->write != NULL, loop_now(check->loop));
+}
+
+static void on_written(void *arg, const void *value)
+{
+    struct disk_check *check = arg;
+    bool passed = ((const struct test_write *)value)->passed;
+    disk_check_end(check);
+    if (passed && ++check->volume < VOLUME_MAX)
+        begin_write(check);
+    else
+        check->done(check->arg, passed);
+}
+
+/* No test may be under way. `done` is not called if no thread is available. */
+static void disk_check_begin(struct disk_check *check)
+{
+    check->volume = VOLUME_WAL;
+    begin_write(check);
+}
+
+/* ---- the watch ---- */
 
 struct stall_watch {
     const struct pg_server *server;
