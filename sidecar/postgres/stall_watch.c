@@ -138,13 +138,7 @@ static void connect_check_begin(struct connect_check *check, struct loop *loop,
  * another. It runs on a thread of its own, because a hung disk can occupy the whole pool. It leaves
  * no file. */
 
-typedef void disk_check_done_fn(void *arg, bool passed);
-
 struct disk_check {
-    struct loop *loop;
-    const struct pg_paths *paths;
-    disk_check_done_fn *done;
-    void *arg;
 
     struct detached *write; /* NULL: no test is under way */
     struct mono since;      /* when that write began; 0: none */
@@ -175,40 +169,6 @@ static void disk_check_end(struct disk_check *check)
 {
     check->write = detached_free(check->write);
     check->since = (struct mono){ 0 };
-}
-
-static void on_written(void *arg, const void *value);
-
-static void begin_write(struct disk_check *check)
-{
-    const struct pg_paths *paths = check->paths;
-    struct test_write job = { .passed = false };
-    if (check->volume == VOLUME_WAL)
-        path_join(job.directory, paths->data, "pg_wal");
-    else
-        (void)text_copy(job.directory, sizeof(job.directory),
-                        check->volume == VOLUME_DATA ? paths->data : paths->state_dir);
-    check->write =
-        detached_start(check->loop, write_and_sync, &job, sizeof(job), on_written, check);
-    mono_track_since(&check->since, check->write != NULL, loop_now(check->loop));
-}
-
-static void on_written(void *arg, const void *value)
-{
-    struct disk_check *check = arg;
-    bool passed = ((const struct test_write *)value)->passed;
-    disk_check_end(check);
-    if (passed && ++check->volume < VOLUME_MAX)
-        begin_write(check);
-    else
-        check->done(check->arg, passed);
-}
-
-/* No test may be under way. `done` is not called if no thread is available. */
-static void disk_check_begin(struct disk_check *check)
-{
-    check->volume = VOLUME_WAL;
-    begin_write(check);
 }
 
 /* ---- the watch ---- */
@@ -302,16 +262,45 @@ static void on_synced(void *arg, const struct session_answer *answer)
     pg_server_changed(watch->server);
 }
 
-static void on_disk_checked(void *arg, bool passed)
+static void test_fsync(struct stall_watch *watch)
 {
-    struct stall_watch *watch = arg;
     struct mono now = current_time(watch);
     bool due = watch->server->state == PG_UP && !mono_before(now, watch->run.fsync_at);
-    if (!passed || !(watch->verifies || due) || session_busy(watch->fsync))
+    if (!(watch->verifies || due) || session_busy(watch->fsync))
         return;
     watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
     mono_track_since(&watch->run.facts.fsync_since, true, current_time(watch));
     session_run(watch->fsync, fsync_sql, QUERY_TIMEOUT_MS, on_synced, watch);
+}
+
+static void on_written(void *arg, const void *value);
+
+/* No write may be under way. If no thread is available, the test ends without a result. */
+static void begin_write(struct stall_watch *watch, int volume)
+{
+    struct disk_check *check = &watch->disk;
+    const struct pg_paths *paths = &watch->server->paths;
+    struct test_write job = { .passed = false };
+    if (volume == VOLUME_WAL)
+        path_join(job.directory, paths->data, "pg_wal");
+    else
+        (void)text_copy(job.directory, sizeof(job.directory),
+                        volume == VOLUME_DATA ? paths->data : paths->state_dir);
+    check->volume = volume;
+    check->write =
+        detached_start(watch->server->loop, write_and_sync, &job, sizeof(job), on_written, watch);
+    mono_track_since(&check->since, check->write != NULL, current_time(watch));
+}
+
+static void on_written(void *arg, const void *value)
+{
+    struct stall_watch *watch = arg;
+    bool passed = ((const struct test_write *)value)->passed;
+    disk_check_end(&watch->disk);
+    if (passed && watch->disk.volume + 1 < VOLUME_MAX)
+        begin_write(watch, watch->disk.volume + 1);
+    else if (passed)
+        test_fsync(watch);
 }
 
 static bool suspects_disk_stall(const struct stall_watch *watch)
@@ -332,7 +321,7 @@ static void test_disk(struct stall_watch *watch)
         return;
     watch->run.disk_at =
         mono_add(now, watch->verifies ? VERIFY_MS : stall_test_interval_ms(&watch->policy));
-    disk_check_begin(&watch->disk);
+    begin_write(watch, VOLUME_WAL);
 }
 
 /* ---- observing ---- */
@@ -454,9 +443,6 @@ struct stall_watch *stall_watch_new(const struct pg_server *server, const struct
     watch->tick = loop_timer(server->loop, on_tick, watch);
     watch->commit = pg_server_session(server, "");
     watch->fsync = pg_server_session(server, "");
-    watch->disk = (struct disk_check){
-        .loop = server->loop, .paths = &server->paths, .done = on_disk_checked, .arg = watch
-    };
     return watch;
 }
 

@@ -160,10 +160,8 @@ char *datadir_config(const struct pg_paths *paths)
 static enum err_code read_history(const struct pg_paths *paths, uint32_t tli, struct text *text,
                                   struct err *err)
 {
-    char name[64];
     char path[LIMIT_PATH];
-    snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
-    return tli == 1 ? ERR_OK : file_read(path_join(path, paths->data, name), text, err);
+    return tli == 1 ? ERR_OK : file_read(wal_history_path(path, paths->data, tli), text, err);
 }
 
 enum err_code datadir_history(const struct pg_paths *paths, uint32_t tli, struct timeline *ret,

@@ -29,9 +29,10 @@ enum {
 /* ---- the file ---- */
 
 /* Reads pgvigil.roles_file and its password files. Touches the disk and hashes passwords, so it
- * runs in the thread pool; everything that it uses belongs to the struct. */
+ * runs in the thread pool; everything that it uses there belongs to the struct. */
 
 struct declared_file {
+    struct declared *declared; /* not to be used in the worker thread */
     char *path;
     /* path of the marker file that exists until post_bootstrap has succeeded */
     char *bootstrap_marker;
@@ -65,10 +66,11 @@ static struct declared_file *declared_file_new(const struct config *config, cons
     return file;
 }
 
-static struct declared_file *declared_file_free(struct declared_file *file)
+static void declared_file_free(void *arg)
 {
+    struct declared_file *file = arg;
     if (file == NULL)
-        return NULL;
+        return;
     for (size_t i = 0; file->reserved[i] != NULL; i++)
         free(file->reserved[i]);
     declared_spec_free(file->spec);
@@ -76,7 +78,6 @@ static struct declared_file *declared_file_free(struct declared_file *file)
     free(file->path);
     free(file->bootstrap_marker);
     free(file);
-    return NULL;
 }
 
 /* New reference; JSON null for a missing file. */
@@ -146,8 +147,9 @@ static enum err_code read_spec(struct declared_file *file, struct err *err)
     return code == ERR_OK ? code : err_wrap(err, "%s", file->path);
 }
 
-static void declared_file_load(struct declared_file *file)
+static void declared_file_load(void *arg)
 {
+    struct declared_file *file = arg;
     if (is_unchanged(file))
         return;
     json_decref(file->stamps);
@@ -178,16 +180,6 @@ struct declared {
     struct pass *pass;
     char revision[LIMIT_NAME]; /* of the last pass that ended */
 };
-
-struct load {
-    struct declared *declared; /* not to be used in the worker thread */
-    struct declared_file *file;
-};
-
-static struct loop *loop_of(const struct declared *declared)
-{
-    return declared->upkeep.server->loop;
-}
 
 static int64_t retry_delay_ms(const struct declared *declared)
 {
@@ -266,29 +258,17 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
     });
 }
 
-static void load_work(void *arg)
-{
-    struct load *load = arg;
-    declared_file_load(load->file);
-}
-
-static void load_free(void *arg)
-{
-    struct load *load = arg;
-    declared_file_free(load->file);
-    free(load);
-}
-
 static void on_loaded(void *arg)
 {
-    struct load *load = arg;
-    struct declared *declared = load->declared;
+    struct declared_file *file = arg;
+    struct declared *declared = file->declared;
     declared->upkeep.work = source_free(declared->upkeep.work);
-    if (load->file->loaded)
-        begin_pass(declared, take(load->file));
-    else
-        poll_later(declared);
-    load_free(load);
+    if (file->loaded) {
+        begin_pass(declared, file);
+        return;
+    }
+    poll_later(declared);
+    declared_file_free(file);
 }
 
 static void on_timer(void *arg)
@@ -298,11 +278,11 @@ static void on_timer(void *arg)
     bool due = declared->forced || declared->file == NULL ||
                upkeep_is_due(&declared->upkeep, loop_now(server->loop));
     declared->forced = false;
-    struct load *load = mem_struct(struct load);
-    load->declared = declared;
-    load->file = declared_file_new(server->config, server->paths.post_bootstrap,
-                                   due ? NULL : declared->file->stamps);
-    declared->upkeep.work = loop_work(loop_of(declared), load_work, on_loaded, load_free, load);
+    struct declared_file *file = declared_file_new(server->config, server->paths.post_bootstrap,
+                                                   due ? NULL : declared->file->stamps);
+    file->declared = declared;
+    declared->upkeep.work =
+        loop_work(server->loop, declared_file_load, on_loaded, declared_file_free, file);
 }
 
 static void deactivate(struct declared *declared)
@@ -362,7 +342,7 @@ struct declared *declared_new(const struct pg_server *server)
     struct declared *declared = mem_struct(struct declared);
     declared->upkeep.server = server;
     declared->upkeep.due = MONO_NEVER;
-    declared->timer = loop_timer(loop_of(declared), on_timer, declared);
+    declared->timer = loop_timer(server->loop, on_timer, declared);
     return declared;
 }
 

@@ -172,7 +172,7 @@ static int64_t to_number(const char *text)
 static lsn_t to_lsn(const char *text)
 {
     lsn_t lsn = LSN_NONE;
-    return text != NULL && lsn_parse(text, &lsn) ? lsn : LSN_NONE;
+    return lsn_parse(text, &lsn) ? lsn : LSN_NONE;
 }
 
 void probe_read_server_info(const PGresult *result, struct probe_state *ret)
@@ -214,12 +214,6 @@ static const char *string_at(const json_t *row, size_t index)
     return text != NULL ? text : "";
 }
 
-static lsn_t lsn_at(const json_t *row, size_t index)
-{
-    lsn_t lsn = LSN_NONE;
-    return lsn_parse(string_at(row, index), &lsn) ? lsn : LSN_NONE;
-}
-
 /* ---- slots ---- */
 
 static void read_slot(const json_t *row, struct pg_slot_fact *slot)
@@ -227,10 +221,10 @@ static void read_slot(const json_t *row, struct pg_slot_fact *slot)
     *slot = (struct pg_slot_fact){
         .physical = strcmp(string_at(row, 1), "physical") == 0,
         .active_pid = (int)json_integer_value(json_array_get(row, 2)),
-        .restart_lsn = lsn_at(row, 3),
+        .restart_lsn = to_lsn(string_at(row, 3)),
         .lost = strcmp(string_at(row, 4), "lost") == 0,
         .has_xmin = !json_is_null(json_array_get(row, 6)),
-        .confirmed_lsn = lsn_at(row, 9),
+        .confirmed_lsn = to_lsn(string_at(row, 9)),
         .failover = json_is_true(json_array_get(row, 10)),
         .synced = json_is_true(json_array_get(row, 11)),
     };
@@ -288,8 +282,8 @@ static void add_sender(struct pg_view *view, const struct pg_facts *facts,
         .holds_slot = holds_slot(facts, fact),
         .sync = strcmp(fact->sync_state, "sync") == 0 || strcmp(fact->sync_state, "quorum") == 0,
         .sync_priority = fact->sync_priority,
-        .flush = lsn_at(row, 7),
-        .replay = lsn_at(row, 8),
+        .flush = to_lsn(string_at(row, 7)),
+        .replay = to_lsn(string_at(row, 8)),
     };
     text_copy(sender.name, sizeof(sender.name), fact->application_name);
     for (size_t i = 0; i < view->n_walsenders; i++) {
@@ -377,15 +371,13 @@ void probe_lists_read_settings(struct probe_lists *lists, const char *json,
 /* Returns the receiver's timeline; 0: there is no receiver. */
 static uint32_t read_receiver(const char *text, struct pg_facts *facts)
 {
-    json_t *row = json_loads(text, 0, NULL);
-    uint32_t timeline = (uint32_t)json_integer_value(json_array_get(row, 1));
+    auto_json json_t *row = json_loads(text, 0, NULL);
     lsn_t written = to_lsn(string_at(row, 2));
     facts->streaming = strcmp(string_at(row, 0), "streaming") == 0;
     facts->latest_end = to_lsn(string_at(row, 3));
     if (written != LSN_NONE)
         facts->received = written;
-    json_decref(row);
-    return timeline;
+    return (uint32_t)json_integer_value(json_array_get(row, 1));
 }
 
 /* ---- the round ---- */

@@ -85,8 +85,7 @@ static void after_cleanup(struct pg_op *op, enum err_code code, const struct err
 {
     if (code != ERR_OK)
         log_warn("clone: %s", err->text);
-    datadir_changed(op->scan);
-    op_fail_with(op, clone_of(op)->failure.code, &clone_of(op)->failure);
+    op_finish_and_rescan(op, clone_of(op)->failure.code, &clone_of(op)->failure);
 }
 
 /* The last method's leftovers are removed even with keep_data, or it could fail on them forever. */

@@ -229,22 +229,18 @@ static void run_initdb(struct pg_op *op)
 
 /* ---- a user's bootstrap command, as in Patroni ---- */
 
-struct bootstrap_command {
-    struct err failure; /* kept while its leftovers are removed */
-};
-
+/* The command's error is kept in the operation while its leftovers are removed. */
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct err *failure = &op_state(op, struct bootstrap_command)->failure;
+    const struct err *failure = op_state(op, struct err);
     if (code != ERR_OK)
         log_warn("bootstrap: %s", err->text);
-    datadir_changed(op->scan);
-    op_fail_with(op, failure->code, failure);
+    op_finish_and_rescan(op, failure->code, failure);
 }
 
 static void after_command(struct pg_op *op, const struct tool_result *result)
 {
-    struct err *failure = &op_state(op, struct bootstrap_command)->failure;
+    struct err *failure = op_state(op, struct err);
     if (command_check_result(result, "bootstrap command", failure) == ERR_OK)
         finish_bootstrap(op);
     else

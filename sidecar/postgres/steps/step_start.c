@@ -14,10 +14,6 @@
 
 enum { POLL_MS = 10, RETRY_MS = 50 };
 
-struct start {
-    struct write_request request;
-};
-
 static void send_start(struct pg_op *op);
 
 static void after_start(struct pg_op *op, enum err_code code, const struct err *err)
@@ -39,7 +35,7 @@ static void send_start(struct pg_op *op)
     auto_arguments struct arguments argv = { .n = 0 };
     pg_make_argv(op, primary, &argv);
     /* No client may connect to the server, or promote it, before its recovery ends. */
-    if (op_state(op, struct start)->request.signal == CONF_SIGNAL_RECOVERY) {
+    if (op_state(op, struct write_request)->signal == CONF_SIGNAL_RECOVERY) {
         arguments_add(&argv, "--hot_standby=off");
         arguments_add(&argv, "--recovery_target_action=promote");
     }
@@ -70,7 +66,7 @@ static enum conf_signal signal_file_for(const struct pg_op *op)
 
 static void write_files(struct pg_op *op)
 {
-    struct write_request *request = &op_state(op, struct start)->request;
+    struct write_request *request = op_state(op, struct write_request);
     request->signal = signal_file_for(op);
     request->starting = true;
     conf_choose_address(op->conf);
@@ -155,7 +151,7 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
         role.upstream[0] = role.upstream_host[0] = '\0';
     }
     conf_set_role(op->conf, &role);
-    op_state(op, struct start)->request.slots = slots;
+    op_state(op, struct write_request)->slots = slots;
     wait_for_scan(op);
 }
 

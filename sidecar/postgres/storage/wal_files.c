@@ -118,7 +118,7 @@ enum err_code wal_backup_start(const struct pg_paths *paths, lsn_t *ret_start, s
 static const char reserved[] =
     "# Reserved by pgvigil: another server has archived this timeline.\n";
 
-static const char *history_path(char path[LIMIT_PATH], const char *data, uint32_t tli)
+const char *wal_history_path(char path[LIMIT_PATH], const char *data, uint32_t tli)
 {
     char name[WAL_NAME_MAX];
     (void)snprintf(name, sizeof(name), "pg_wal/%08X.history", tli);
@@ -134,7 +134,7 @@ enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign
     if (foreign <= own || foreign - own > LIMIT_TIMELINES)
         return ERR_OK;
     for (uint32_t tli = foreign; tli > own && code == ERR_OK; tli--)
-        if (!file_exists(history_path(path, data, tli)))
+        if (!file_exists(wal_history_path(path, data, tli)))
             code = file_replace(path, reserved, strlen(reserved), 0600, err);
     return code;
 }
@@ -162,7 +162,7 @@ enum err_code timelines_release_unused(const char *data, struct err *err)
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
     uint32_t tli = newest_history(data);
-    for (; code == ERR_OK && tli > 1 && is_reserved(history_path(path, data, tli)); tli--)
+    for (; code == ERR_OK && tli > 1 && is_reserved(wal_history_path(path, data, tli)); tli--)
         code = file_remove(path, err);
     return code;
 }

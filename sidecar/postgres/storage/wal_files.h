@@ -16,6 +16,9 @@ bool wal_segment_is_unused(const char *directory, const char *name, uint64_t seg
  * size from whichever file it lists first, and fails if that file is zeroed. */
 void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after);
 
+/* Returns `path`, set to the history file of a timeline in the data directory `data`. */
+const char *wal_history_path(char path[LIMIT_PATH], const char *data, uint32_t tli);
+
 /* Discards the WAL of timeline `tli` from `end` on. An interrupted call can be repeated. */
 enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
                        struct err *err);
