@@ -1,7 +1,6 @@
 #include "restore/lineage.h"
 
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clean.h"
 #include "base/clock.h"

@@ -1,7 +1,6 @@
 /* Creates the first data directory of a new cluster. Recovery finishes here, before the cluster
  * exists, so a missed target leaves nothing that could be started. */
 #include <stdio.h>
-#include <string.h>
 #include <sys/stat.h>
 
 #include "base/clean.h"

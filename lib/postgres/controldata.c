@@ -1,11 +1,7 @@
 #include "postgres/controldata.h"
 
-#include <assert.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-#include "base/text.h"
 
 static const char *const state_names[] = {
     [CONTROL_STARTING_UP] = "starting up",

@@ -6,7 +6,6 @@
 #include <string.h>
 #include <sys/wait.h>
 
-#include "base/clean.h"
 #include "base/env_filter.h"
 #include "base/log.h"
 #include "base/mem.h"

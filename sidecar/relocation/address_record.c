@@ -1,6 +1,5 @@
 #include "sidecar/relocation/address_record.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>

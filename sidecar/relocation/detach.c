@@ -10,7 +10,6 @@
 #include "cluster/backup.h"
 #include "settings/settings.h"
 #include "sidecar/etcd_member/member_disk.h"
-#include "sidecar/postgres/conf/conf_saved.h"
 #include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/relocation/json_file.h"
 

@@ -1,7 +1,6 @@
 #include "sidecar/relocation/hold.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 
 #include "base/clean.h"

@@ -1,6 +1,5 @@
 #include "sidecar/postgres/conf/conf.h"
 
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -13,7 +12,6 @@
 #include "postgres/session_settings.h"
 #include "settings/password.h"
 #include "sidecar/core/remote.h"
-#include "sidecar/postgres/conf/conf_scan.h"
 #include "json/json.h"
 
 enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };

@@ -10,7 +10,6 @@
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_revert.h"
 #include "sidecar/postgres/conf/conf_saved.h"
-#include "sidecar/postgres/conf/conf_scan.h"
 
 enum { FAILURE_TEXT_WAIT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
 

@@ -1,9 +1,7 @@
 #include "sidecar/postgres/conf/conf_hba.h"
 
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 
 enum { CHECK_MS = 3000, RETRY_MS = 2000 };

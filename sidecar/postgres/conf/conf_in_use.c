@@ -2,7 +2,6 @@
  * conf_hba.c and conf_reject.c decide when they apply. */
 #include <stdlib.h>
 
-#include "base/clean.h"
 #include "base/mem.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 

@@ -4,8 +4,6 @@
 
 #include "base/clean.h"
 #include "base/file.h"
-#include "sidecar/postgres/conf/conf.h"
-#include "sidecar/postgres/conf/conf_scan.h"
 
 static json_t *read_copy(const char *directory)
 {

@@ -5,8 +5,6 @@
 
 #include "base/file.h"
 #include "base/text.h"
-#include "sidecar/postgres/conf/conf.h"
-#include "sidecar/postgres/conf/conf_scan.h"
 
 /* Parses "name = 'value'" as conf.c writes it. As in PostgreSQL, a later line overrides an earlier
  * one. */

@@ -1,6 +1,5 @@
 #include "sidecar/postgres/datadir/datadir.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

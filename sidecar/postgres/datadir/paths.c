@@ -1,7 +1,6 @@
 #include "sidecar/postgres/datadir/paths.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "base/file.h"

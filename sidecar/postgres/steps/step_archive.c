@@ -2,7 +2,6 @@
  * marked .ready. What cannot be archived quickly goes to the spool, so a broken archive does not
  * keep the member from rejoining. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clean.h"
 #include "base/file.h"

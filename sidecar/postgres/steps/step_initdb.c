@@ -1,6 +1,5 @@
 /* Creates the first data directory of a cluster, with initdb, a restore or a user's command. */
 #include <stdint.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 

@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "sidecar/postgres/programs.h"
 #include "sidecar/postgres/version.h"
 

@@ -1,6 +1,5 @@
 /* Creates the roles of a new cluster, as Patroni does, and runs the post_bootstrap command. */
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clean.h"
 #include "base/file.h"

@@ -1,11 +1,7 @@
 /* Steps that start the postmaster through the guard, which is its parent. */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "base/clean.h"
 #include "base/mem.h"
-#include "base/text.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/steps/step_conf.h"
 #include "sidecar/postgres/steps/step_list.h"

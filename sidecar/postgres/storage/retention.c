@@ -10,7 +10,6 @@
 #include "base/mem.h"
 #include "settings/option.h"
 #include "sidecar/postgres/storage/aside.h"
-#include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/upkeep.h"
 
 enum { IDLE_MS = 1000, SLACK_MS = 1000, URGENT_MS = 100, QUERY_MS = 300000, RETRY_MS = 2000 };
