@@ -128,8 +128,7 @@ static enum err_code survey_archive(const struct repository *repository,
 
 enum err_code recovery_add_window(const struct recovery *recovery, const char *end, struct err *err)
 {
-    auto_text struct text text = text_new(ERR_TEXT_MAX);
-    text_addf(&text, "%s. ", err->text);
+    auto_text struct text text = text_newf(ERR_TEXT_MAX, "%s. ", err->text);
     catalog_describe_window(&recovery->catalog, end, &text);
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }

@@ -121,8 +121,8 @@ enum err_code repository_list_archive(const struct repository *repository,
                                       const struct catalog *catalog, const char *directory,
                                       const char *filter, json_t **ret_files, struct err *err)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "archive/%s/%s", repository->stanza, catalog->archive_id);
+    auto_text struct text path =
+        text_newf(LIMIT_PATH, "archive/%s/%s", repository->stanza, catalog->archive_id);
     if (directory != NULL)
         text_addf(&path, "/%s", directory);
     return list_path(repository, text_str(&path), filter, ret_files, err);
@@ -131,8 +131,7 @@ enum err_code repository_list_archive(const struct repository *repository,
 enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
                                       struct err *err)
 {
-    auto_text struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "backup/%s", repository->stanza);
+    auto_text struct text path = text_newf(LIMIT_PATH, "backup/%s", repository->stanza);
     return list_path(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
 }
 

@@ -121,9 +121,9 @@ static enum err_code report_missed(struct recovery *recovery, struct err *err)
 {
     const struct target *target = &recovery->options->target;
     const struct server_log *log = &recovery->server.log;
-    auto_text struct text end = text_new(LIMIT_REASON);
-    text_addf(&end, "%s (LSN %s)", log->committed[0] != '\0' ? log->committed : "the same time",
-              log->end);
+    auto_text struct text end =
+        text_newf(LIMIT_REASON, "%s (LSN %s)",
+                  log->committed[0] != '\0' ? log->committed : "the same time", log->end);
     if (log->too_early)
         err_set(err, ERR_INVALID, "the target %s \"%s\" is before the end of backup %s",
                 target_noun(target), target->text,
@@ -193,8 +193,8 @@ static enum err_code finalize_data_dir(const struct recovery *recovery, struct e
     const char *data = recovery->destination.data;
     const char *label = recovery->catalog.backups[recovery->chosen].label;
     const struct server_log *log = &recovery->server.log;
-    auto_text struct text manifest = text_new(LIMIT_PATH);
-    text_addf(&manifest, "backup.history/%.4s/%s.manifest.gz\n", label, label);
+    auto_text struct text manifest =
+        text_newf(LIMIT_PATH, "backup.history/%.4s/%s.manifest.gz\n", label, label);
     enum err_code code = inherited_restore_auto_conf(data, text_str(&recovery->auto_conf), err);
     if (code == ERR_OK)
         code = fix_history_file(data, log->new_timeline, err);

@@ -168,12 +168,11 @@ static enum err_code result_store(const struct repository *repository, const cha
 static enum err_code publish_result(const struct repository *repository, const char *label,
                                     const char *failure, int64_t duration_s, struct err *err)
 {
-    auto_text struct text content = text_new(LIMIT_FILE);
     auto_json json_t *result =
         json_pack("{s:I,s:b,s:s,s:I,s:s}", "time", (json_int_t)(clock_wall().ms / 1000), "ok",
                   failure == NULL, "backup", label, "duration_seconds", (json_int_t)duration_s,
                   "message", failure != NULL ? failure : "");
-    json_write(&content, result);
+    auto_text struct text content = json_to_text(result, LIMIT_FILE);
     if (result_store(repository, text_str(&content), err) != ERR_OK)
         return err_wrap(err, "could not store the result");
     return ERR_OK;

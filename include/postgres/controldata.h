@@ -30,8 +30,6 @@ struct controldata {
     uint32_t minimum_recovery_tli; /* 0: none */
     bool in_backup;                /* recovery has not reached the end of a base backup yet */
     uint64_t segment_size;         /* of WAL files, in bytes */
-    bool wal_log_hints;
-    bool data_checksums;
     int64_t max_connections;
     int64_t max_worker_processes;
     int64_t max_wal_senders;
@@ -42,8 +40,6 @@ struct controldata {
 
 /* Errors: ERR_PROTOCOL, which names the missing or invalid line. */
 enum err_code controldata_parse(const char *output, struct controldata *ret, struct err *err);
-
-const char *control_state_name(enum control_state state);
 
 /* These return the position that the directory's WAL is known to reach, and its timeline: the
  * latest checkpoint, or the minimum recovery point if that is later, as in Patroni. */

@@ -14,11 +14,6 @@ static const char *const state_names[] = {
 };
 _Static_assert(sizeof(state_names) / sizeof(state_names[0]) == CONTROL_STATE_MAX, "a name each");
 
-const char *control_state_name(enum control_state state)
-{
-    return state < CONTROL_STATE_MAX ? state_names[state] : "?";
-}
-
 enum { VALUE_MAX = 128 };
 
 /* Finds the line that starts with "<label>:" and copies its value. */
@@ -114,8 +109,6 @@ static void read_settings(struct parser *parser, struct controldata *control)
     control->max_wal_senders = (int64_t)read_number(parser, "max_wal_senders setting");
     control->max_prepared_transactions = (int64_t)read_number(parser, "max_prepared_xacts setting");
     control->max_locks_per_transaction = (int64_t)read_number(parser, "max_locks_per_xact setting");
-    control->wal_log_hints = has_other_value(parser->output, "wal_log_hints setting", "off");
-    control->data_checksums = has_other_value(parser->output, "Data page checksum version", "0");
 }
 
 enum err_code controldata_parse(const char *output, struct controldata *ret, struct err *err)

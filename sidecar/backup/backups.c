@@ -184,10 +184,10 @@ static void publish_completion(struct backups *backups)
         json_int_at_path(last, "stop") < backups->role_since_s ||
         strcmp(label, backups->announced) == 0)
         return;
-    auto_text struct text text = text_new(LIMIT_LOG_LINE);
     (void)text_copy(backups->announced, sizeof(backups->announced), label);
-    text_addf(&text, "backup %s completed in %" PRId64 " s", backups->announced,
-              json_int_at_path(last, "stop") - json_int_at_path(last, "start"));
+    auto_text struct text text =
+        text_newf(LIMIT_LOG_LINE, "backup %s completed in %" PRId64 " s", backups->announced,
+                  json_int_at_path(last, "stop") - json_int_at_path(last, "start"));
     log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "backup-completed" }, "%s",
              text_str(&text));
     publish_event(backups->publish, "backup-completed", text_str(&text));

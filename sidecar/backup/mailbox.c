@@ -117,8 +117,7 @@ struct mailbox *mailbox_free(struct mailbox *mailbox)
 
 void mailbox_set_instructions(struct mailbox *mailbox, json_t *instructions)
 {
-    auto_text struct text text = text_new(BACKUP_STATUS_MAX);
-    json_write(&text, instructions);
+    auto_text struct text text = json_to_text(instructions, BACKUP_STATUS_MAX);
     mailbox->request_pending = json_object_get(instructions, "request") != NULL;
     json_decref(instructions);
     if (text_equal(text_str(&text), mailbox->instructions))

@@ -76,8 +76,7 @@ static void on_connected(void *arg, const struct session_answer *answer)
         return;
     }
     auto_free char *literal = session_quote_literal(verifier);
-    auto_text struct text sql = text_new(LIMIT_FILE);
-    text_addf(&sql, "%s%s", setup_sql, literal);
+    auto_text struct text sql = text_newf(LIMIT_FILE, "%s%s", setup_sql, literal);
     session_run(role->upkeep.session, text_str(&sql), QUERY_MS, on_setup_done, role);
 }
 

@@ -153,8 +153,7 @@ size_t tools_program_argv(const struct tools *tools, const char *program, char *
         ret_argv[1] = mem_strdup(program);
         return 2;
     }
-    struct text path = text_new(LIMIT_PATH);
-    text_addf(&path, "%s/%s", tools->bin_dir, program);
+    struct text path = text_newf(LIMIT_PATH, "%s/%s", tools->bin_dir, program);
     ret_argv[0] = text_take(&path);
     return 1;
 }

@@ -19,8 +19,7 @@ enum err_code json_file_write(const char *dir, const char *name, const json_t *j
                               struct err *err)
 {
     char path[LIMIT_PATH];
-    auto_text struct text text = text_new(LIMIT_FILE);
-    json_write(&text, json);
+    auto_text struct text text = json_to_text(json, LIMIT_FILE);
     text_add(&text, "\n");
     if (json == NULL || text.overflow)
         return err_set(err, ERR_LIMIT, "could not write %s/%s: it is too large or not UTF-8", dir,

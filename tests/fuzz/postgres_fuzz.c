@@ -18,7 +18,7 @@ static void fuzz_control(const char *text)
     struct err err;
     if (controldata_parse(text, &control, &err) != ERR_OK)
         return;
-    FUZZ_HOLDS(control_state_name(control.state) != NULL);
+    FUZZ_HOLDS(control.state < CONTROL_STATE_MAX);
     FUZZ_HOLDS(controldata_position(&control) >= control.checkpoint);
     (void)controldata_timeline(&control);
     FUZZ_HOLDS(!controldata_clean(&control) || control.state == CONTROL_SHUT_DOWN ||

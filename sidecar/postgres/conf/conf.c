@@ -368,8 +368,8 @@ static char *render_conf(const struct conf_input *input)
 /* `secured`: the role whose "host replication" lines become hostssl; NULL: none. */
 static char *render_lines(const struct text_list *lines, const char *secured)
 {
-    auto_text struct text plain = text_new(LIMIT_PATH);
-    text_addf(&plain, "host replication %s ", secured != NULL ? secured : "");
+    auto_text struct text plain =
+        text_newf(LIMIT_PATH, "host replication %s ", secured != NULL ? secured : "");
     struct text text = text_new(CONF_FILE_MAX);
     if (lines->n == 0)
         return NULL;
@@ -420,10 +420,9 @@ void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
 
 static char *render_dynamic_config(const struct settings *settings)
 {
-    struct text text = text_new(CONF_FILE_MAX);
     if (settings->config == NULL)
         return NULL;
-    json_write(&text, settings->config);
+    struct text text = json_to_text(settings->config, CONF_FILE_MAX);
     return text_take(&text);
 }
 

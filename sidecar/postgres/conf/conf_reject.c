@@ -173,9 +173,9 @@ static bool reject_row(struct pg_conf *conf, const PGresult *rows, int row, json
         (void)reject_name(conf, name);
     } else if (strcmp(owner, "base") == 0 ||
                (strcmp(owner, "ours") == 0 && strcmp(error, "syntax error") != 0)) {
-        auto_text struct text message = text_new(LIMIT_REASON);
-        text_addf(&message, "%s line %s: %s", PQgetvalue(rows, row, ROW_FILE),
-                  PQgetvalue(rows, row, ROW_LINE), error);
+        auto_text struct text message =
+            text_newf(LIMIT_REASON, "%s line %s: %s", PQgetvalue(rows, row, ROW_FILE),
+                      PQgetvalue(rows, row, ROW_LINE), error);
         (void)reject_base_file(conf, text_str(&message), message.len);
     }
     return true;

@@ -9,10 +9,9 @@ static json_t *read_copy(const char *directory)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX);
-    auto_json json_t *saved = NULL;
-    if (file_read(path_join(path, directory, CONF_SAVED_FILE), &text, NULL) != ERR_OK ||
-        json_parse(text_str(&text), text.len, path, &saved, NULL) != ERR_OK)
+    if (file_read(path_join(path, directory, CONF_SAVED_FILE), &text, NULL) != ERR_OK)
         return NULL;
+    auto_json json_t *saved = json_parse_or_null(text_str(&text), text.len);
     return json_is_object(saved) ? json_incref(saved) : NULL;
 }
 

@@ -83,8 +83,7 @@ static void include_directory(struct conf_scan *scan, const struct position *at,
         add_entry(scan, at, CONF_ENTRY_UNREADABLE, "", directory);
     for (int i = 0; i < n; i++) {
         struct stat st;
-        auto_text struct text path = text_new(CONF_FILE_MAX);
-        text_addf(&path, "%s/%s", directory, list[i]->d_name);
+        auto_text struct text path = text_newf(CONF_FILE_MAX, "%s/%s", directory, list[i]->d_name);
         if (stat(text_str(&path), &st) != 0 || !S_ISDIR(st.st_mode))
             include_file(scan, at, text_str(&path), true);
         free(list[i]);

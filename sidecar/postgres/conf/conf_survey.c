@@ -15,8 +15,7 @@
 
 char *conf_setting_key(const char *name, const char *value)
 {
-    struct text key = text_new(CONF_FILE_MAX);
-    text_addf(&key, "%s=%s", name, value);
+    struct text key = text_newf(CONF_FILE_MAX, "%s=%s", name, value);
     return text_take(&key);
 }
 

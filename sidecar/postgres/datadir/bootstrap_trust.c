@@ -17,10 +17,9 @@ char *bootstrap_trust_line(const struct pg_paths *paths, const struct config_log
     if (superuser->password == NULL || text_equal(superuser->channel_binding, "require") ||
         strpbrk(superuser->username, "\"\r\n") != NULL)
         return NULL;
-    struct text line = text_new(LIMIT_PATH);
     bool socket = paths->local_host[0] == '/';
-    text_addf(&line, "%s all \"%s\" %strust%s", socket ? "local" : "host", superuser->username,
-              socket ? "" : "samehost ", comment);
+    struct text line = text_newf(LIMIT_PATH, "%s all \"%s\" %strust%s", socket ? "local" : "host",
+                                 superuser->username, socket ? "" : "samehost ", comment);
     return text_take(&line);
 }
 

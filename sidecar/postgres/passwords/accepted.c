@@ -64,8 +64,7 @@ static void on_due(void *arg)
     if (accepted->work != NULL)
         return;
     struct job *job = mem_struct(struct job);
-    struct text content = text_new(LIMIT_FILE);
-    json_write(&content, accepted->roles);
+    struct text content = json_to_text(accepted->roles, LIMIT_FILE);
     job->accepted = accepted;
     (void)text_copy(job->path, sizeof(job->path), accepted->path);
     job->len = content.len;

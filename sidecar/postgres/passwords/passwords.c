@@ -99,10 +99,9 @@ static void fill_pgpass(const void *arg, struct conf_files *files)
 
 static bool mentions_role(const char *output, const struct config_login *login)
 {
-    auto_text struct text quoted = text_new(LIMIT_PATH);
     if (login == NULL)
         return false;
-    text_addf(&quoted, "\"%s\"", login->username);
+    auto_text struct text quoted = text_newf(LIMIT_PATH, "\"%s\"", login->username);
     return strstr(output, text_str(&quoted)) != NULL;
 }
 

@@ -66,9 +66,9 @@ static enum password_match matches_md5(const char *role, const char *password, c
 {
     unsigned char sum[EVP_MAX_MD_SIZE];
     unsigned len = 0;
-    auto_text struct text input = text_new(strlen(password) + strlen(role));
     auto_text struct text expected = text_new((size_t)2 * EVP_MAX_MD_SIZE);
-    text_addf(&input, "%s%s", password, role);
+    auto_text struct text input =
+        text_newf(strlen(password) + strlen(role), "%s%s", password, role);
     if (EVP_Digest(text_str(&input), input.len, sum, &len, EVP_md5(), NULL) != 1)
         return PASSWORD_UNKNOWN;
     for (unsigned i = 0; i < len; i++)

@@ -281,8 +281,8 @@ static int send_prepared(struct session *session)
 {
     if (session->prepared != NULL && strcmp(session->prepared, session->sql) == 0)
         return PQsendQuery(session->conn, "EXECUTE again");
-    auto_text struct text sql = text_new(SQL_MAX);
-    text_addf(&sql, "DEALLOCATE ALL; PREPARE again AS %s; EXECUTE again", session->sql);
+    auto_text struct text sql =
+        text_newf(SQL_MAX, "DEALLOCATE ALL; PREPARE again AS %s; EXECUTE again", session->sql);
     return PQsendQuery(session->conn, text_str(&sql));
 }
 

@@ -156,7 +156,6 @@ static void put_number(unsigned char *to, uint64_t number, size_t bytes)
 static void on_anchor_created(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
-    auto_text struct text command = text_new(256);
     char lsn[LSN_TEXT_MAX];
     if (answer->code != ERR_OK) {
         fail(fetch, answer->err->text);
@@ -169,8 +168,8 @@ static void on_anchor_created(void *arg, const struct session_answer *answer)
     put_number(fetch->feedback + 21, fetch->catalog_xmin >> 32, 4);
     fetch->messages[0] = (struct session_message){ fetch->reply, sizeof(fetch->reply) };
     fetch->messages[1] = (struct session_message){ fetch->feedback, sizeof(fetch->feedback) };
-    text_addf(&command, "START_REPLICATION SLOT " ANCHOR " PHYSICAL %s",
-              lsn_format(facts_of(fetch)->replayed, lsn));
+    auto_text struct text command = text_newf(256, "START_REPLICATION SLOT " ANCHOR " PHYSICAL %s",
+                                              lsn_format(facts_of(fetch)->replayed, lsn));
     query(fetch, fetch->anchor, text_str(&command), on_anchored);
 }
 

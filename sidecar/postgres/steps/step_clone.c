@@ -329,13 +329,13 @@ static void query_tablespaces_and_slot(struct pg_op *op)
     const struct config_postgresql *pg = &op->server->config->postgresql;
     const struct config_login *login = pg->rewind.username != NULL ? &pg->rewind : &pg->superuser;
     char slot[LIMIT_NAME];
-    auto_text struct text sql = text_new(1024);
     source_slot(op, slot);
-    text_addf(&sql,
-              "SELECT pg_tablespace_location(oid) FROM pg_tablespace UNION ALL"
-              " SELECT '%s' FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
-              " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
-              slot_is_free, slot);
+    auto_text struct text sql =
+        text_newf(1024,
+                  "SELECT pg_tablespace_location(oid) FROM pg_tablespace UNION ALL"
+                  " SELECT '%s' FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
+                  " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
+                  slot_is_free, slot);
     op_psql(op, source_target(op, login, pg->database), text_str(&sql), after_source_query);
 }
 
@@ -349,12 +349,12 @@ static void run_command(struct pg_op *op, const struct method *method)
     const struct config *config = op->server->config;
     auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     if (op->host[0] != '\0')
         op_conninfo(op,
                     source_target(op, &config->postgresql.replication, config->postgresql.database),
                     &conninfo);
-    text_addf(&passfile, "PGPASSFILE=%s", op->server->paths.pgpass);
+    auto_text struct text passfile =
+        text_newf(LIMIT_PATH + 16, "PGPASSFILE=%s", op->server->paths.pgpass);
     const char *const env[] = { text_str(&passfile), NULL };
     arguments_add_shell(&arguments, method->command != NULL ? method->command : method->name,
                         method->name);

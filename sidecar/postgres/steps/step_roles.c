@@ -132,7 +132,6 @@ static void run_command(struct pg_op *op)
     const struct config *config = op->server->config;
     auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
-    auto_text struct text passfile = text_new(LIMIT_PATH + 16);
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     text_add(&options, "PGOPTIONS=");
     session_settings(SESSION_SCRIPT, pg_server_version(op->server), &options);
@@ -147,7 +146,8 @@ static void run_command(struct pg_op *op)
         .version = pg_server_version(op->server),
     };
     conf_conninfo(&op->server->paths, &target, &conninfo);
-    text_addf(&passfile, "PGPASSFILE=%s", op->server->paths.pgpass);
+    auto_text struct text passfile =
+        text_newf(LIMIT_PATH + 16, "PGPASSFILE=%s", op->server->paths.pgpass);
     env[0] = text_str(&passfile);
     arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));

@@ -76,7 +76,6 @@ static void run_archive_command(struct archive_push *push)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text script = text_new(LIMIT_FILE);
-    auto_text struct text sql = text_new(LIMIT_HTTP_BODY);
     if (push->spooled)
         spool_shell_path(&push->server->paths, push->name, &script, &path);
     else
@@ -91,7 +90,8 @@ static void run_archive_command(struct archive_push *push)
         finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
         return;
     }
-    text_addf(&sql, "status=1\n%sexit $status", text_str(&script));
+    auto_text struct text sql =
+        text_newf(LIMIT_HTTP_BODY, "status=1\n%sexit $status", text_str(&script));
     auto_free char *literal = session_quote_literal(text_str(&sql));
     text_clear(&sql);
     text_addf(&sql, "COPY (SELECT WHERE false) TO PROGRAM %s", literal);

@@ -17,8 +17,8 @@ static const uint64_t low_space_bytes = UINT64_C(4)
                                         << 30; /* WAL can fill this much between two idle checks */
 
 struct retention {
-    struct upkeep
-        upkeep; /* `due` applies to changes of the archive slot; `timer` to measurements */
+    /* Its `due` applies to changes of the archive slot; `timer` to measurements. */
+    struct upkeep upkeep;
     const struct pg_conf *conf;
     const struct slots *members;
     const struct archiver *archiver;
@@ -56,7 +56,6 @@ static void execute(struct retention *retention, const char *sql)
  * space. A new member slot reserves no WAL until its member streams again. */
 static void release_slot(struct retention *retention, const struct slot_usage *slot)
 {
-    auto_text struct text sql = text_new(1024);
     auto_free char *name = session_quote_literal(slot->name);
     bool archive = strcmp(slot->name, ARCHIVE_SLOT) == 0;
     log_warn("replication slot %s retains %" PRIu64 " MB of WAL and only %" PRIu64
@@ -64,12 +63,13 @@ static void release_slot(struct retention *retention, const struct slot_usage *s
              slot->name, slot->retained >> 20, retention->usage.wal.free >> 20,
              archive ? "This member can no longer archive that WAL"
                      : "Its member will need a new clone");
-    text_addf(&sql,
-              "SELECT pg_terminate_backend(active_pid, 150), pg_terminate_backend(active_pid)"
-              " FROM pg_replication_slots WHERE slot_name = %s AND active;"
-              "SELECT pg_drop_replication_slot(%s);"
-              "SELECT pg_create_physical_replication_slot(%s, %s); CHECKPOINT",
-              name, name, name, archive ? "true" : "false");
+    auto_text struct text sql =
+        text_newf(1024,
+                  "SELECT pg_terminate_backend(active_pid, 150), pg_terminate_backend(active_pid)"
+                  " FROM pg_replication_slots WHERE slot_name = %s AND active;"
+                  "SELECT pg_drop_replication_slot(%s);"
+                  "SELECT pg_create_physical_replication_slot(%s, %s); CHECKPOINT",
+                  name, name, name, archive ? "true" : "false");
     execute(retention, text_str(&sql));
 }
 

@@ -53,8 +53,6 @@ START_TEST(test_clean_primary)
     ck_assert(controldata_was_primary(&control));
     ck_assert_uint_eq(controldata_position(&control), 0x3000028);
     ck_assert_uint_eq(controldata_timeline(&control), 2);
-    ck_assert(control.wal_log_hints);
-    ck_assert(control.data_checksums);
     ck_assert_uint_eq(control.segment_size, 16 << 20);
     ck_assert_int_eq(control.max_connections, 100);
     ck_assert_int_eq(control.max_locks_per_transaction, 64);
@@ -81,9 +79,11 @@ END_TEST
 START_TEST(test_crashed)
 {
     static const char *const states[] = { "in production", "shutting down", "in crash recovery" };
+    static const enum control_state expected[] = { CONTROL_IN_PRODUCTION, CONTROL_SHUTTING_DOWN,
+                                                   CONTROL_IN_CRASH_RECOVERY };
     for (size_t i = 0; i < 3; i++) {
         struct controldata control = parse(states[i], "0/0", 0);
-        ck_assert_str_eq(control_state_name(control.state), states[i]);
+        ck_assert_int_eq(control.state, expected[i]);
         ck_assert(!controldata_clean(&control));
         ck_assert(controldata_was_primary(&control));
     }
