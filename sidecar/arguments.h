@@ -21,5 +21,5 @@ struct arguments {
     const char *file; /* CONFIG.yml or VIEW.json; NULL: none was given */
 };
 
-/* If the mode is ARG_BAD, the error has been printed to standard error. */
+/* Parses argv. If the resulting mode is ARG_BAD, an error has been printed to standard error. */
 struct arguments arguments_parse(int argc, char **argv);

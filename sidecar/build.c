@@ -15,7 +15,7 @@
 
 enum { DEAD_PEER_MS = 5000 };
 
-static void settings_changed(void *arg, const struct settings *settings)
+static void on_settings_changed(void *arg, const struct settings *settings)
 {
     struct sidecar *sidecar = arg;
     if (sidecar->postgres != NULL)
@@ -27,7 +27,7 @@ static void settings_changed(void *arg, const struct settings *settings)
 static enum err_code build_settings(struct sidecar *sidecar, struct err *err)
 {
     const struct live_settings_spec spec = { .cpu_limited = sidecar->options.cpu_limited,
-                                             .changed = settings_changed,
+                                             .changed = on_settings_changed,
                                              .arg = sidecar };
     enum err_code code = live_settings_new(&spec, sidecar->config, &sidecar->settings, err);
     if (code == ERR_OK)
@@ -35,7 +35,7 @@ static enum err_code build_settings(struct sidecar *sidecar, struct err *err)
     return code;
 }
 
-/* Members may not call each other until a failover, so report these problems at startup. */
+/* Warns of TLS problems between members now; they would otherwise first show in a failover. */
 static void warn_about_rest_tls(const struct config *config, const char *ca)
 {
     if (config->restapi.certfile == NULL || config->ctl.insecure)
@@ -141,13 +141,13 @@ static void build_recorder(struct sidecar *sidecar)
     });
 }
 
-static bool confirmed_value(void *arg, struct text *value, int64_t *ret_sync_revision)
+static bool format_confirmed_key(void *arg, struct text *value, int64_t *ret_sync_revision)
 {
     const struct sidecar *sidecar = arg;
     return confirmed_key_value(&sidecar->boundaries, &sidecar->view, value, ret_sync_revision);
 }
 
-static bool config_value(void *arg, struct text *to)
+static bool format_config_key(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
     bool new_cluster = run_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
@@ -155,7 +155,7 @@ static bool config_value(void *arg, struct text *to)
     return true;
 }
 
-static bool history_value(void *arg, struct text *to)
+static bool format_history_key(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
     size_t max = (size_t)live_settings_get(sidecar->settings)->max_timelines_history;
@@ -164,7 +164,7 @@ static bool history_value(void *arg, struct text *to)
     return true;
 }
 
-/* Each confirmed renewal moves the guard's deadline (L3). */
+/* Sends the guard a new fencing deadline. Called for each confirmed lease renewal (L3). */
 static void send_deadline_to_guard(void *arg, struct mono deadline, int64_t lease_id,
                                    int64_t create_revision)
 {
@@ -174,7 +174,7 @@ static void send_deadline_to_guard(void *arg, struct mono deadline, int64_t leas
         guard_deadline(sidecar->guard, deadline, cookie, NULL, NULL);
 }
 
-static void build_dcs(struct sidecar *sidecar)
+static void build_dcs_components(struct sidecar *sidecar)
 {
     const struct config *config = sidecar->config;
     bool witness = sidecar->options.witness;
@@ -195,7 +195,7 @@ static void build_dcs(struct sidecar *sidecar)
         .ttl_ms = ttl_ms,
         .cpu_limited = live_settings_policy(sidecar->settings, config).cpu_limited,
         .deadline = witness ? NULL : send_deadline_to_guard,
-        .confirmed = witness ? NULL : confirmed_value,
+        .confirmed = witness ? NULL : format_confirmed_key,
         .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     });
@@ -207,7 +207,7 @@ static void build_dcs(struct sidecar *sidecar)
     });
 }
 
-static void build_postgres(struct sidecar *sidecar)
+static void build_postgres_components(struct sidecar *sidecar)
 {
     sidecar->postgres = postgres_new(&(struct postgres_parts){
         .loop = sidecar->loop,
@@ -230,8 +230,8 @@ static void build_postgres(struct sidecar *sidecar)
         .cluster = sidecar->cluster,
         .keeper = sidecar->keeper,
         .publish = sidecar->publish,
-        .config = config_value,
-        .history = history_value,
+        .config = format_config_key,
+        .history = format_history_key,
         .arg = sidecar,
     });
     sidecar->steps_postgres = steps_postgres_new(sidecar->postgres);
@@ -311,7 +311,7 @@ static void build_etcd_health(struct sidecar *sidecar)
     });
 }
 
-static enum err_code build(struct sidecar *sidecar, struct err *err)
+static enum err_code build_components(struct sidecar *sidecar, struct err *err)
 {
     enum err_code code = build_settings(sidecar, err);
     if (code == ERR_OK)
@@ -325,9 +325,9 @@ static enum err_code build(struct sidecar *sidecar, struct err *err)
         if (code != ERR_OK)
             return code;
     }
-    build_dcs(sidecar);
+    build_dcs_components(sidecar);
     if (!sidecar->options.witness) {
-        build_postgres(sidecar);
+        build_postgres_components(sidecar);
         build_hooks(sidecar);
         build_failsafe(sidecar);
     }
@@ -348,7 +348,7 @@ enum err_code sidecar_new(struct loop *loop, const struct sidecar_options *optio
     machine_init(&sidecar->machine, &sidecar->view, now, clock_wall().ms - now.ms);
     sidecar->cycle_timer = loop_timer(loop, sidecar_cycle, sidecar);
     sidecar->urgent = loop_defer(loop, sidecar_cycle, sidecar);
-    enum err_code code = build(sidecar, err);
+    enum err_code code = build_components(sidecar, err);
     if (code != ERR_OK) {
         sidecar_free(sidecar);
         return code;

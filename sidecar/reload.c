@@ -10,7 +10,8 @@ enum { CERTIFICATES_MS = 60000 };
 
 enum { PREVIOUS_REST_PASSWORD_MS = 90000 }; /* a kubelet updates a Secret volume within this time */
 
-static void keep_rest_passwords(const struct config *former, struct config *config, struct mono now)
+static void remember_previous_rest_passwords(const struct config *former, struct config *config,
+                                             struct mono now)
 {
     const struct config_restapi *was = &former->restapi;
     bool same = text_equal(was->password, config->restapi.password);
@@ -32,7 +33,7 @@ void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config)
 {
     const struct config_ctl *ctl = &config->ctl;
     if (config != sidecar->config)
-        keep_rest_passwords(sidecar->config, config, loop_now(sidecar->loop));
+        remember_previous_rest_passwords(sidecar->config, config, loop_now(sidecar->loop));
     if (sidecar->postgres != NULL) {
         passwords_update_config(postgres_passwords(sidecar->postgres), config);
         failsafe_round_set_login(sidecar->failsafe, ctl->username, ctl->password,
@@ -40,7 +41,7 @@ void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config)
     }
 }
 
-static void on_password_files(void *arg)
+static void on_password_files_changed(void *arg)
 {
     log_info("passwords: a password file has changed; reloading the configuration");
     sidecar_reload(arg);
@@ -49,10 +50,11 @@ static void on_password_files(void *arg)
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config)
 {
     password_watch_free(sidecar->password_files);
-    sidecar->password_files = password_watch_new(sidecar->loop, config, on_password_files, sidecar);
+    sidecar->password_files =
+        password_watch_new(sidecar->loop, config, on_password_files_changed, sidecar);
 }
 
-static void use_config(struct sidecar *sidecar, struct config *config)
+static void apply_reloaded_config(struct sidecar *sidecar, struct config *config)
 {
     struct config *former = sidecar->config;
     struct tags tags;
@@ -116,7 +118,7 @@ void sidecar_reload(struct sidecar *sidecar)
     if (config_needs_restart(sidecar->config, config))
         log_warn("reload: changes in the pgvigil and etcd3 sections take effect when the "
                  "sidecar restarts");
-    use_config(sidecar, config);
+    apply_reloaded_config(sidecar, config);
     if (!sidecar->options.witness)
         sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_RELOAD });
     log_info("reload: configuration reloaded");
@@ -125,14 +127,13 @@ void sidecar_reload(struct sidecar *sidecar)
 
 /* ---- renewed certificates -------------------------------------------------------------------- */
 
-static void on_certificates(void *arg)
+static void on_certificates_changed(void *arg)
 {
     log_info("certificates: files have changed; reloading the sidecar and PostgreSQL");
     sidecar_reload(arg);
 }
 
-/* Watches the files that are configured at startup. etcd rereads its own files for each
- * connection. */
+/* Watches the certificate files configured at startup. etcd rereads its own on each connection. */
 void sidecar_watch_certificates(struct sidecar *sidecar)
 {
     const struct config *config = sidecar->config;
@@ -150,7 +151,7 @@ void sidecar_watch_certificates(struct sidecar *sidecar)
     const struct file_watch_spec spec = { .loop = sidecar->loop,
                                           .paths = paths,
                                           .interval_ms = CERTIFICATES_MS,
-                                          .changed = on_certificates,
+                                          .changed = on_certificates_changed,
                                           .arg = sidecar };
     if (n > 0)
         sidecar->certificates = file_watch_new(&spec);

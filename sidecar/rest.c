@@ -7,13 +7,13 @@
 #include "sidecar/sidecar_internal.h"
 #include "json/json.h"
 
-static const struct api_state *known_state(void *arg)
+static const struct api_state *get_cached_api_state(void *arg)
 {
     const struct sidecar *sidecar = arg;
     return snapshot_cached(sidecar->snapshot);
 }
 
-static const struct api_state *newest_state(void *arg)
+static const struct api_state *get_refreshed_api_state(void *arg)
 {
     const struct sidecar *sidecar = arg;
     return snapshot_refreshed(sidecar->snapshot);
@@ -27,7 +27,7 @@ static bool drop_slot(void *arg, const char *member)
     return sidecar->postgres != NULL && postgres_drop_slot(sidecar->postgres, member);
 }
 
-static void reload_everything(void *arg)
+static void on_reload_request(void *arg)
 {
     sidecar_reload(arg);
 }
@@ -36,8 +36,8 @@ static void answer_failsafe(void *arg, const struct api_control_request *request
                             struct api_pending *pending)
 {
     struct sidecar *sidecar = arg;
-    /* Not the loop's cached time: the acknowledgement must not start before the request was
-     * sent. */
+    /* Read the clock: the loop's cached time may predate the request, and would make this member's
+     * acknowledgement expire too early. */
     sidecar->view.now = clock_mono();
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
     if (sidecar->postgres != NULL &&
@@ -47,26 +47,26 @@ static void answer_failsafe(void *arg, const struct api_control_request *request
     control_failsafe_answer(&sidecar->machine, sidecar_send, sidecar, request, pending);
 }
 
-static void list_members_to_check(void *arg, struct known_members *list)
+static void list_members_for_accept(void *arg, struct known_members *list)
 {
     const struct sidecar *sidecar = arg;
     const struct member self = member_key_self(sidecar->config);
     accept_members(&sidecar->machine, sidecar->cluster, sidecar->config, self.api_url, list);
 }
 
-static void on_accepted(void *arg)
+static void on_etcd_cluster_accepted(void *arg)
 {
     sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_ACCEPT });
 }
 
-static void describe_to_poolers(void *arg, struct member *ret_self, bool *ret_login_ready)
+static void describe_self_to_poolers(void *arg, struct member *ret_self, bool *ret_login_ready)
 {
     const struct sidecar *sidecar = arg;
     *ret_self = member_key_self(sidecar->config);
     *ret_login_ready = pooler_role_ready(sidecar->pooler_role);
 }
 
-static void new_controls(struct sidecar *sidecar)
+static void create_control_handlers(struct sidecar *sidecar)
 {
     sidecar->control_dcs = control_dcs_new(&(struct control_dcs_spec){
         .loop = sidecar->loop,
@@ -75,7 +75,7 @@ static void new_controls(struct sidecar *sidecar)
         .http = sidecar->http,
         .tls = sidecar->peer_tls,
         .config = sidecar->config,
-        .state = newest_state,
+        .state = get_refreshed_api_state,
         .changed = sidecar_schedule_urgent_cycle,
         .drop_slot = drop_slot,
         .arg = sidecar,
@@ -90,9 +90,9 @@ static void new_controls(struct sidecar *sidecar)
         .loop = sidecar->loop,
         .requests = &sidecar->view.requests,
         .send = sidecar_send,
-        .state = newest_state,
+        .state = get_refreshed_api_state,
         .changed = sidecar_schedule_urgent_cycle,
-        .reload = reload_everything,
+        .reload = on_reload_request,
         .arg = sidecar,
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);
@@ -102,9 +102,9 @@ static void new_controls(struct sidecar *sidecar)
         .loop = sidecar->loop,
         .http = sidecar->http,
         .tls = sidecar->peer_tls,
-        .state = newest_state,
-        .members = list_members_to_check,
-        .accepted = on_accepted,
+        .state = get_refreshed_api_state,
+        .members = list_members_for_accept,
+        .accepted = on_etcd_cluster_accepted,
         .arg = sidecar,
     };
     sidecar->control_accept = control_accept_new(&accept, &sidecar->control);
@@ -112,8 +112,8 @@ static void new_controls(struct sidecar *sidecar)
         .loop = sidecar->loop,
         .machine = &sidecar->machine,
         .config = &sidecar->config,
-        .state = known_state,
-        .describe = describe_to_poolers,
+        .state = get_cached_api_state,
+        .describe = describe_self_to_poolers,
         .changed = sidecar_schedule_urgent_cycle,
         .arg = sidecar,
     };
@@ -124,7 +124,7 @@ static void new_controls(struct sidecar *sidecar)
 
 enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
 {
-    new_controls(sidecar);
+    create_control_handlers(sidecar);
     sidecar->snapshot = snapshot_new(&(struct snapshot_spec){
         .loop = sidecar->loop,
         .scope = sidecar->config->scope,
@@ -144,8 +144,8 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
     char host[LIMIT_URL];
     struct api_server_spec spec = {
         .loop = sidecar->loop,
-        .state = newest_state,
-        .cached_state = known_state,
+        .state = get_refreshed_api_state,
+        .cached_state = get_cached_api_state,
         .state_arg = sidecar,
         .control = &sidecar->control,
     };

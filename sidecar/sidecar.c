@@ -30,7 +30,7 @@ void sidecar_schedule_urgent_cycle(void *arg)
 
 /* --- observe --- */
 
-/* E1: until the cluster exists, the configured members' sidecars report whether they have data. */
+/* Reports which other members have PostgreSQL data or have not answered, to gate initdb (E1). */
 static void fill_member_data_reports(const struct sidecar *sidecar, struct dcs_view *dcs)
 {
     if (sidecar->etcd_member == NULL)
@@ -40,7 +40,8 @@ static void fill_member_data_reports(const struct sidecar *sidecar, struct dcs_v
     (void)text_copy(dcs->unreported, LIMIT_NAME, status->unreported);
 }
 
-/* Returns true if the settings include a standby_cluster section that was removed from /config. */
+/* Updates the settings from /config. Returns true while a standby cluster's promotion is
+ * waiting. */
 static bool observe_settings(struct sidecar *sidecar)
 {
     struct cluster_key key;
@@ -56,7 +57,7 @@ static bool observe_settings(struct sidecar *sidecar)
     return promoting;
 }
 
-/* The part of the observation that a witness also makes. */
+/* Fills the parts of the view that a witness also needs: time, settings and etcd's keys. */
 static void observe_cluster(struct sidecar *sidecar)
 {
     struct view *view = &sidecar->view;
@@ -91,7 +92,7 @@ static void observe(struct sidecar *sidecar)
     supervisor_observe(sidecar->supervisor, &view->guard);
     watchdog_link_observe(sidecar->watchdog, &sidecar->config->watchdog, view);
     view->guard.stop_requested |= sidecar->stopping;
-    /* L8: this precedes reading the lease, which counts as held while fencing is suspended. */
+    /* Do this before reading the lease, which counts as held while fencing is suspended (L8). */
     lease_keeper_set_fencing_suspended(sidecar->keeper, view->guard.fencing_suspended,
                                        view->guard.fencing_suspended && view->policy.pause);
     view->lease = *lease_keeper_lease(sidecar->keeper);
@@ -119,8 +120,7 @@ static void decide_on_view(struct sidecar *sidecar)
 
 /* --- publish --- */
 
-/* Carries the WAL archive's ledger and reports (cluster/archive.h) between etcd and the
- * archiver. */
+/* Passes the WAL archiving keys (cluster/archive.h) to the archiver, and publishes its updates. */
 static void archive_keys_exchange(struct archiver *archiver, const struct cluster *cluster,
                                   const struct view *view, struct publish *publish)
 {
@@ -174,7 +174,7 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     announcer_update(sidecar->announcer, &sidecar->alarms);
 }
 
-/* --- the machine's effects --- */
+/* --- the state machine's effects --- */
 
 void sidecar_send(void *arg, const struct machine_event *event)
 {
@@ -212,8 +212,8 @@ void sidecar_send(void *arg, const struct machine_event *event)
 
 /* --- the cycle --- */
 
-/* The primary's node should not host etcd's Raft leader. A leadership transfer drops the proposals
- * in flight, so it waits until no plan, such as a promotion, is running. */
+/* Lets the local etcd member move Raft leadership off the primary's node. A transfer drops the
+ * proposals in flight, so it is allowed only while no plan, such as a promotion, is running. */
 static void report_leader_to_etcd_member(const struct sidecar *sidecar)
 {
     const struct view *view = &sidecar->view;
@@ -232,7 +232,7 @@ static void arm_next_cycle(struct sidecar *sidecar)
     source_arm_with_slack(sidecar->cycle_timer, timing.in_ms, timing.slack_ms);
 }
 
-/* L7: exits if another sidecar has connected to the guard, which fences this one. */
+/* Stops the loop and returns true if another sidecar has taken over this one's guard (L7). */
 static bool exit_if_fenced(struct sidecar *sidecar)
 {
     if (!guard_client_status(sidecar->guard)->fenced)

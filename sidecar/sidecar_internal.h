@@ -97,14 +97,14 @@ struct sidecar {
 void sidecar_watch_certificates(struct sidecar *sidecar);
 void sidecar_watch_passwords(struct sidecar *sidecar, const struct config *config);
 
-/* Called at startup, and before a reloaded `config` comes into use. */
+/* Call at startup, and before a reloaded `config` comes into use. */
 void sidecar_apply_passwords(struct sidecar *sidecar, struct config *config);
 
 /* tls.c */
 void sidecar_tls_start(struct sidecar *sidecar); /* called once the components are built */
 void sidecar_tls_update(struct sidecar *sidecar);
 void sidecar_tls_add_alarms(const struct sidecar *sidecar, struct alarms *alarms);
-/* Called before `config` comes into use. */
+/* Rereads the certificate and applies the current TLS stage to `config`, before it is used. */
 void sidecar_tls_reload(struct sidecar *sidecar, struct config *config);
 void sidecar_tls_free(struct sidecar *sidecar);
 
@@ -116,4 +116,4 @@ void sidecar_rest_free(struct sidecar *sidecar);
 void sidecar_schedule_cycle(void *arg);        /* schedules a cycle, rate-limited by CYCLE_MIN_MS */
 void sidecar_schedule_urgent_cycle(void *arg); /* schedules a cycle for the next loop iteration */
 void sidecar_cycle(void *arg);
-machine_send_fn sidecar_send; /* steps the machine and carries out the effects */
+machine_send_fn sidecar_send; /* passes an event to the state machine, and runs its effects */

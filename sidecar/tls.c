@@ -22,8 +22,8 @@ struct sidecar_tls {
 
 /* --- observe --- */
 
-static void add_other_members(const struct sidecar *sidecar, const char *prefix,
-                              struct tls_view *view)
+static void collect_peer_tls_reports(const struct sidecar *sidecar, const char *prefix,
+                                     struct tls_view *view)
 {
     const size_t max = sizeof(view->others) / sizeof(view->others[0]);
     struct cluster_key key = { .name = "" };
@@ -37,7 +37,8 @@ static void add_other_members(const struct sidecar *sidecar, const char *prefix,
     }
 }
 
-static const char *absent_member(const struct sidecar *sidecar, const struct tls_view *view)
+static const char *find_unregistered_member(const struct sidecar *sidecar,
+                                            const struct tls_view *view)
 {
     const struct dcs_view *dcs = &sidecar->view.dcs;
     for (size_t i = 0; i < dcs->n_peers; i++)
@@ -46,12 +47,12 @@ static const char *absent_member(const struct sidecar *sidecar, const struct tls
     return view->n_others + 1 < sidecar->config->managed.n ? "one of etcd's members" : NULL;
 }
 
-static bool names_our_certificate(const struct sidecar *sidecar, const json_t *parameters)
+static bool uses_pgvigil_certificate(const struct sidecar *sidecar, const json_t *parameters)
 {
     return text_equal(json_string_at(parameters, "ssl_cert_file"), sidecar->config->tls.cert);
 }
 
-static bool is_off(const json_t *value)
+static bool is_false_value(const json_t *value)
 {
     static const char *const false_values[] = { "off", "false", "no", "0" };
     for (size_t i = 0; json_is_string(value) && i < sizeof(false_values) / sizeof(false_values[0]);
@@ -61,14 +62,13 @@ static bool is_off(const json_t *value)
     return json_is_false(value) || (json_is_integer(value) && json_integer_value(value) == 0);
 }
 
-/* The user's own SSL parameters take precedence, and pgvigil's CA could not verify such a
- * server. */
+/* True if the user turned ssl off or set another ssl_cert_file, which takes precedence. */
 static bool user_overrides_ssl(const struct sidecar *sidecar)
 {
     const json_t *parameters = live_settings_get(sidecar->settings)->parameters;
-    return is_off(json_object_get(parameters, "ssl")) ||
+    return is_false_value(json_object_get(parameters, "ssl")) ||
            (json_is_string(json_object_get(parameters, "ssl_cert_file")) &&
-            !names_our_certificate(sidecar, parameters));
+            !uses_pgvigil_certificate(sidecar, parameters));
 }
 
 static void fill_tls_view(const struct sidecar *sidecar, struct tls_view *view)
@@ -88,20 +88,20 @@ static void fill_tls_view(const struct sidecar *sidecar, struct tls_view *view)
         .etcd_secure = etcd != NULL && etcd->secure,
         .loaded = dcs->loaded,
         .new_cluster = dcs->loaded && dcs->initialize == 0 && !dcs->config_exists,
-        .in_settings = dcs->loaded && dcs->config_exists &&
-                       json_object_get(parameters, "ssl") != NULL &&
-                       names_our_certificate(sidecar, parameters) && !user_overrides_ssl(sidecar),
+        .in_settings =
+            dcs->loaded && dcs->config_exists && json_object_get(parameters, "ssl") != NULL &&
+            uses_pgvigil_certificate(sidecar, parameters) && !user_overrides_ssl(sidecar),
     };
     memcpy(view->ca, tls->certificate.ca, sizeof(view->ca));
-    add_other_members(sidecar, KEY_MEMBERS, view);
-    add_other_members(sidecar, KEY_WITNESS, view);
-    view->absent = absent_member(sidecar, view);
+    collect_peer_tls_reports(sidecar, KEY_MEMBERS, view);
+    collect_peer_tls_reports(sidecar, KEY_WITNESS, view);
+    view->absent = find_unregistered_member(sidecar, view);
 }
 
 /* --- apply --- */
 
-/* True if PostgreSQL's files must be written again. */
-static bool apply_to_config(const struct sidecar *sidecar, struct config *config)
+/* Returns true if PostgreSQL's configuration files must be written again. */
+static bool apply_tls_stage_to_config(const struct sidecar *sidecar, struct config *config)
 {
     const struct sidecar_tls *tls = sidecar->tls;
     bool ours = !user_overrides_ssl(sidecar);
@@ -118,7 +118,7 @@ static bool apply_to_config(const struct sidecar *sidecar, struct config *config
     return config_use_tls(config, &use);
 }
 
-static enum api_plaintext rest_plaintext(enum tls_rest rest)
+static enum api_plaintext allowed_plaintext_requests(enum tls_rest rest)
 {
     if (rest == TLS_REST_UNKNOWN)
         return API_PLAINTEXT_READS;
@@ -129,12 +129,12 @@ static void apply_tls_state(struct sidecar *sidecar)
 {
     const struct sidecar_tls *tls = sidecar->tls;
     bool on = tls->state.stage == TLS_STAGE_ON;
-    if (apply_to_config(sidecar, sidecar->config) && sidecar->postgres != NULL)
+    if (apply_tls_stage_to_config(sidecar, sidecar->config) && sidecar->postgres != NULL)
         postgres_config_changed(sidecar->postgres, sidecar->config);
     http_tls_allow_plaintext(sidecar->etcd_tls, !on && !tls->view.external);
     http_tls_allow_plaintext(sidecar->peer_tls,
                              tls->view.rest && tls->state.rest != TLS_REST_CLOSED);
-    api_server_set_plaintext(sidecar->server, rest_plaintext(tls->state.rest));
+    api_server_set_plaintext(sidecar->server, allowed_plaintext_requests(tls->state.rest));
     if (sidecar->etcd_member != NULL)
         etcd_member_set_tls(sidecar->etcd_member,
                             (struct etcd_member_tls){
@@ -208,7 +208,7 @@ void sidecar_tls_reload(struct sidecar *sidecar, struct config *config)
     if (sidecar->tls == NULL)
         return;
     read_certificate(sidecar->tls, config);
-    (void)apply_to_config(sidecar, config);
+    (void)apply_tls_stage_to_config(sidecar, config);
 }
 
 void sidecar_tls_free(struct sidecar *sidecar)

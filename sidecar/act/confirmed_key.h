@@ -1,11 +1,12 @@
 #pragma once
-/* The value of pgvigil/confirmed (S7), which the leader writes with each lease renewal. */
+/* The etcd key pgvigil/confirmed: a WAL position that the synchronous standbys have flushed
+ * (S7). */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "base/text.h"
 #include "sidecar/core/confirmed.h"
 
-/* Implements lease_confirmed_fn (act/lease_keeper.h). */
+/* Formats the key's next value, or returns false if there is none. See lease_confirmed_fn. */
 bool confirmed_key_value(const struct wal_boundaries *boundaries, const struct view *view,
                          struct text *value, int64_t *ret_sync_revision);

@@ -98,7 +98,7 @@ void dcs_txn_expect(struct dcs_txn *txn, const char *name, enum etcd_target targ
     add_comparison(txn, name, (struct expectation){ .target = target, .number = number });
 }
 
-static struct write *write_new(struct dcs_txn *txn, const char *name)
+static struct write *append_write(struct dcs_txn *txn, const char *name)
 {
     assert(txn->n_writes < TXN_WRITES_MAX);
     struct write *own = &txn->writes[txn->n_writes++];
@@ -108,7 +108,7 @@ static struct write *write_new(struct dcs_txn *txn, const char *name)
 
 void dcs_txn_put(struct dcs_txn *txn, const char *name, const char *value, int64_t lease)
 {
-    struct write *own = write_new(txn, name);
+    struct write *own = append_write(txn, name);
     own->value = mem_strdup(value);
     own->lease = lease;
     auto_free char *key = cluster_full_key(txn->cluster, name);
@@ -119,7 +119,7 @@ void dcs_txn_put(struct dcs_txn *txn, const char *name, const char *value, int64
 
 void dcs_txn_delete(struct dcs_txn *txn, const char *name)
 {
-    (void)write_new(txn, name);
+    (void)append_write(txn, name);
     auto_free char *key = cluster_full_key(txn->cluster, name);
     etcd_txn_delete(txn->txn, ETCD_THEN, &(struct etcd_delete){ .key = key });
 }
@@ -164,7 +164,7 @@ static size_t list_key_names(const struct dcs_txn *txn, const char *ret_names[KE
     return n;
 }
 
-static void add_else_reads(struct dcs_txn *txn)
+static void add_reads_to_else_branch(struct dcs_txn *txn)
 {
     const char *names[KEYS_MAX];
     size_t n = list_key_names(txn, names);
@@ -176,7 +176,7 @@ static void add_else_reads(struct dcs_txn *txn)
 
 /* --- failed comparisons --- */
 
-static const struct etcd_kv *seen_kv(const struct seen *seen, size_t n, const char *name)
+static const struct etcd_kv *find_returned_key(const struct seen *seen, size_t n, const char *name)
 {
     for (size_t at = 0; at < n; at++) {
         if (strcmp(seen[at].name, name) == 0)
@@ -222,13 +222,13 @@ static bool write_matches_key(const struct write *wanted, const struct etcd_kv *
            memcmp(kv->value, wanted->value, kv->value_len) == 0;
 }
 
-static int64_t earlier_attempt_revision(const struct dcs_txn *txn, const struct seen *seen,
-                                        size_t n)
+static int64_t revision_written_by_earlier_attempt(const struct dcs_txn *txn,
+                                                   const struct seen *seen, size_t n)
 {
     struct txn_found found[TXN_WRITES_MAX] = { 0 };
     for (size_t at = 0; at < txn->n_writes; at++) {
         const struct write *wanted = &txn->writes[at];
-        const struct etcd_kv *kv = seen_kv(seen, n, wanted->name);
+        const struct etcd_kv *kv = find_returned_key(seen, n, wanted->name);
         found[at] = (struct txn_found){ .deletes = wanted->value == NULL,
                                         .exists = kv != NULL,
                                         .same = kv != NULL && write_matches_key(wanted, kv),
@@ -237,7 +237,7 @@ static int64_t earlier_attempt_revision(const struct dcs_txn *txn, const struct 
     return txn_applied_at(&txn->attempts, found, txn->n_writes);
 }
 
-static int64_t target_value(const struct etcd_kv *kv, enum etcd_target target)
+static int64_t compared_field_value(const struct etcd_kv *kv, enum etcd_target target)
 {
     if (kv == NULL)
         return 0;
@@ -266,8 +266,8 @@ static enum err_code describe_conflict(const struct dcs_txn *txn, const struct s
 {
     for (size_t at = 0; at < txn->n_expected; at++) {
         const struct expectation *expected = &txn->expected[at];
-        const struct etcd_kv *kv = seen_kv(seen, n, expected->name);
-        int64_t number = target_value(kv, expected->target);
+        const struct etcd_kv *kv = find_returned_key(seen, n, expected->name);
+        int64_t number = compared_field_value(kv, expected->target);
         if (expected->at_most ? number <= expected->number : number == expected->number)
             continue;
         if (kv == NULL)
@@ -300,7 +300,7 @@ static void on_failed_compare(struct dcs_txn *txn, const struct etcd_txn_result 
     struct seen seen[KEYS_MAX];
     size_t n = collect_returned_keys(txn, result, seen);
     update_cluster_cache(txn, seen, n, result->outcome.header.revision);
-    int64_t revision = earlier_attempt_revision(txn, seen, n);
+    int64_t revision = revision_written_by_earlier_attempt(txn, seen, n);
     if (revision != 0) {
         txn->done(txn->arg, ERR_OK, NULL, revision);
         return;
@@ -364,6 +364,6 @@ void dcs_txn_send(struct dcs_txn *txn, struct mono deadline, dcs_txn_fn *done, v
     txn->attempts.deadline = deadline;
     txn->done = done;
     txn->arg = arg;
-    add_else_reads(txn);
+    add_reads_to_else_branch(txn);
     send_attempt(txn);
 }

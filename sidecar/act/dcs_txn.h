@@ -14,16 +14,17 @@
 
 struct dcs_txn;
 
-/* `code` is ERR_OK, with the revision; ERR_CONFLICT; ERR_TIMEOUT if the write may have been applied
- * without reaching the cache; ERR_NOT_FOUND if the lease of a put no longer exists; or another
- * error of the etcd client. */
+/* Completion callback. `code` is ERR_OK, with the revision; ERR_CONFLICT; ERR_TIMEOUT if the write
+ * may have been applied without reaching the cache; ERR_NOT_FOUND if the lease of a put no longer
+ * exists; or another error of the etcd client. */
 typedef void dcs_txn_fn(void *arg, enum err_code code, const struct err *err, int64_t revision);
 
 struct dcs_txn *dcs_txn_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster);
 /* Cancels the transaction, which may already have been sent. Accepts NULL; returns NULL. */
 struct dcs_txn *dcs_txn_free(struct dcs_txn *txn);
 
-/* Adds a transaction that the core has built. `given`: as for txn_write_value (act/txn_wire.h). */
+/* Adds the comparisons and writes of `built`. `given` is as for txn_write_value
+ * (act/txn_wire.h). */
 void dcs_txn_add(struct dcs_txn *txn, const struct txn *built, const char *given);
 /* Requires that `target` equals `number`, which is 0 for an absent key. Use it only for keys that
  * no safety rule depends on. */
@@ -39,5 +40,5 @@ struct dcs_txn_reply {
 };
 struct dcs_txn_reply dcs_txn_reply(const struct dcs_txn *txn);
 
-/* Call it only once. `done` may free the transaction. */
+/* Sends the transaction, retrying until `deadline`. Call it only once. `done` may free `txn`. */
 void dcs_txn_send(struct dcs_txn *txn, struct mono deadline, dcs_txn_fn *done, void *arg);

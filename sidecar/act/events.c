@@ -37,7 +37,7 @@ struct events {
     struct event queue[LIMIT_EVENTS]; /* oldest first */
 };
 
-static void write_next(void *arg);
+static void write_next_event(void *arg);
 
 struct events *events_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster)
 {
@@ -45,11 +45,11 @@ struct events *events_new(struct loop *loop, struct etcd *etcd, struct cluster *
     events->loop = loop;
     events->etcd = etcd;
     events->cluster = cluster;
-    events->retry_timer = loop_timer(loop, write_next, events);
+    events->retry_timer = loop_timer(loop, write_next_event, events);
     return events;
 }
 
-static void drop_first(struct events *events)
+static void drop_oldest_event(struct events *events)
 {
     free(events->queue[0].kind);
     free(events->queue[0].text);
@@ -64,7 +64,7 @@ struct events *events_free(struct events *events)
         return NULL;
     dcs_txn_free(events->txn);
     while (events->n > 0)
-        drop_first(events);
+        drop_oldest_event(events);
     source_free(events->retry_timer);
     free(events);
     return NULL;
@@ -88,19 +88,19 @@ static void on_event_written(void *arg, enum err_code code, const struct err *er
     struct events *events = arg;
     (void)revision;
     if (code == ERR_OK)
-        drop_first(events);
-    /* A conflict means that another member used the slot; the next slot is tried at once. */
+        drop_oldest_event(events);
+    /* On a conflict, another member has used this ring slot; the next one is tried at once. */
     else if (code != ERR_CONFLICT)
         log_debug("events: could not write to etcd: %s", err->text);
     events->txn = dcs_txn_free(events->txn);
     if (code == ERR_OK || code == ERR_CONFLICT)
-        write_next(events);
+        write_next_event(events);
     else
         source_arm_in(events->retry_timer, RETRY_MS);
 }
 
-static void event_write(struct text *to, const struct event *event, int64_t number,
-                        const char *member)
+static void format_event(struct text *to, const struct event *event, int64_t number,
+                         const char *member)
 {
     text_addf(to, "{\"n\":%lld,\"at\":", (long long)number);
     json_write_string(to, event->at);
@@ -115,30 +115,30 @@ static void event_write(struct text *to, const struct event *event, int64_t numb
 
 enum { NAME_MAX_BYTES = sizeof(KEY_EVENTS) + 8 };
 
-static void format_slot_key(int64_t number, char name[NAME_MAX_BYTES])
+static void format_ring_slot_key(int64_t number, char name[NAME_MAX_BYTES])
 {
     (void)snprintf(name, NAME_MAX_BYTES, KEY_EVENTS "%02d", (int)(number % LIMIT_EVENTS));
 }
 
-/* A write that timed out may have been applied. */
-static bool first_is_written(const struct events *events)
+/* True if etcd already has the oldest queued event, as it may after a write that timed out. */
+static bool oldest_event_is_written(const struct events *events)
 {
     if (events->sent_number == 0)
         return false;
     char name[NAME_MAX_BYTES];
-    format_slot_key(events->sent_number, name);
+    format_ring_slot_key(events->sent_number, name);
     auto_text struct text sent = text_new(LIMIT_FILE);
-    event_write(&sent, &events->queue[0], events->sent_number, cluster_self(events->cluster));
+    format_event(&sent, &events->queue[0], events->sent_number, cluster_self(events->cluster));
     return text_equal(cluster_value(events->cluster, name), text_str(&sent));
 }
 
-static void write_next(void *arg)
+static void write_next_event(void *arg)
 {
     struct events *events = arg;
     if (events->txn != NULL || source_armed(events->retry_timer))
         return;
-    if (first_is_written(events))
-        drop_first(events);
+    if (oldest_event_is_written(events))
+        drop_oldest_event(events);
     if (events->n == 0)
         return;
     if (cluster_revision(events->cluster) == 0) {
@@ -147,10 +147,10 @@ static void write_next(void *arg)
     }
     int64_t number = last_event_number(events) + 1;
     char name[NAME_MAX_BYTES];
-    format_slot_key(number, name);
+    format_ring_slot_key(number, name);
     events->sent_number = number;
     auto_text struct text value = text_new(LIMIT_FILE);
-    event_write(&value, &events->queue[0], number, cluster_self(events->cluster));
+    format_event(&value, &events->queue[0], number, cluster_self(events->cluster));
     struct cluster_key present;
     bool exists = cluster_get(events->cluster, name, &present);
     events->txn = dcs_txn_new(events->loop, events->etcd, events->cluster);
@@ -163,7 +163,7 @@ void events_add(struct events *events, const char *kind, const char *text)
 {
     if (events->n == LIMIT_EVENTS) {
         events->txn = dcs_txn_free(events->txn); /* it may be writing the event to be dropped */
-        drop_first(events);
+        drop_oldest_event(events);
     }
     struct event *event = &events->queue[events->n++];
     *event = (struct event){ .kind = mem_strdup(kind), .text = mem_strdup(text) };

@@ -9,6 +9,6 @@ struct events;
 
 struct events *events_new(struct loop *loop, struct etcd *etcd, struct cluster *cluster);
 struct events *events_free(struct events *events);
-/* Never fails. Events are queued in memory while etcd is unreachable; the oldest is dropped when
- * LIMIT_EVENTS are queued. */
+/* Queues an event for writing; never fails. While etcd is unreachable, only the newest LIMIT_EVENTS
+ * are kept. */
 void events_add(struct events *events, const char *kind, const char *text);

@@ -9,7 +9,7 @@
 
 /* Returns a new reference to the stored /failsafe object (name to URL), or NULL if the key is
  * missing or invalid. */
-static json_t *stored_failsafe(const struct cluster *cluster)
+static json_t *parse_failsafe_key(const struct cluster *cluster)
 {
     return json_loads(cluster_value(cluster, KEY_FAILSAFE), JSON_DECODE_ANY, NULL);
 }
@@ -31,7 +31,7 @@ static bool build_failsafe_value(const struct cluster *cluster, const struct mem
                                  const struct view *view, struct text *ret_json)
 {
     struct names names = failsafe_members(view);
-    auto_json json_t *present = stored_failsafe(cluster);
+    auto_json json_t *present = parse_failsafe_key(cluster);
     if (names.n == 0 && json_object_size(present) == 0)
         return false;
     auto_json json_t *wanted = json_object();
@@ -51,12 +51,12 @@ void failsafe_key_publish(struct publish *publish, const struct cluster *cluster
     view->dcs.failsafe_committed = publish_failsafe_committed(publish);
 }
 
-/* --- the round --- */
+/* --- failsafe rounds --- */
 
-static void fill_list(const struct cluster *cluster, const struct member *self,
-                      const struct names *others, struct failsafe_list *list)
+static void fill_failsafe_list(const struct cluster *cluster, const struct member *self,
+                               const struct names *others, struct failsafe_list *list)
 {
-    auto_json json_t *present = stored_failsafe(cluster);
+    auto_json json_t *present = parse_failsafe_key(cluster);
     list->usable = true;
     (void)text_copy(list->name, sizeof(list->name), self->name);
     (void)text_copy(list->conn_url, sizeof(list->conn_url), self->conn_url);
@@ -74,9 +74,10 @@ void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *
 {
     struct failsafe_list list = { .usable = false };
     struct names others;
-    /* G1: acknowledgements would keep the other members from replacing a killed server. */
+    /* Contact no member once a stalled server was killed: acknowledgements would delay failover
+     * (G1). */
     if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
         failsafe_members_to_ask(view, &others))
-        fill_list(cluster, self, &others, &list);
+        fill_failsafe_list(cluster, self, &others, &list);
     failsafe_round_set(round, &list);
 }

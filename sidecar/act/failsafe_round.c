@@ -67,7 +67,7 @@ const struct status *failsafe_round_positions(const struct failsafe_round *round
     return &round->positions;
 }
 
-static void record_positions(struct failsafe_round *round)
+static void store_member_positions(struct failsafe_round *round)
 {
     char slot[LIMIT_NAME];
     round->positions.n_slots = 0;
@@ -101,7 +101,7 @@ static const struct lease *lease_of(const struct failsafe_round *round)
     return lease_keeper_lease(round->spec.keeper);
 }
 
-static void deactivate_if_ended(struct failsafe_round *round)
+static void deactivate_if_failsafe_ended(struct failsafe_round *round)
 {
     const struct lease *lease = lease_of(round);
     if (!round->active || (lease_held_by_failsafe(lease) && lease_is_held(lease, clock_mono())))
@@ -116,7 +116,7 @@ static void deactivate_if_ended(struct failsafe_round *round)
 
 static void schedule_next_round(struct failsafe_round *round)
 {
-    deactivate_if_ended(round);
+    deactivate_if_failsafe_ended(round);
     struct mono due =
         round->list.usable ? failsafe_rounds_due(&round->state, lease_of(round)) : MONO_NEVER;
     if (round->state.in_progress)
@@ -153,7 +153,7 @@ static void complete_round(struct failsafe_round *round)
                  (int)round->list.n);
     }
     if (round->active)
-        record_positions(round);
+        store_member_positions(round);
     schedule_next_round(round);
 }
 
@@ -181,7 +181,8 @@ static void on_response(void *arg, const struct http_result *result)
 
 /* Writes Patroni's request body plus pgvigil's fields: the leader key's create_revision, the ttl,
  * and the intended recipient (its address may have been reassigned). */
-static void write_body(const struct failsafe_round *round, const char *member, struct text *to)
+static void format_request_body(const struct failsafe_round *round, const char *member,
+                                struct text *to)
 {
     const struct failsafe_list *list = &round->list;
     json_t *slots = round->slots != NULL ? status_slots_to_json(round->slots) : json_object();
@@ -199,7 +200,7 @@ static void send_failsafe_request(struct failsafe_round *round, size_t at)
     const char *api_url = round->list.members[at].api_url;
     auto_text struct text url = text_new(LIMIT_URL - 1);
     auto_text struct text body = text_new(LIMIT_FILE);
-    write_body(round, round->list.members[at].name, &body);
+    format_request_body(round, round->list.members[at].name, &body);
     bool has_url = url_has_scheme(api_url) && url_with_path(&url, api_url, REST_FAILSAFE);
     struct http_request request = {
         .method = "POST",

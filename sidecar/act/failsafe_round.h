@@ -43,10 +43,10 @@ struct failsafe_round *failsafe_round_free(struct failsafe_round *round);
  * refuses `password`. */
 void failsafe_round_set_login(struct failsafe_round *round, const char *username,
                               const char *password, const char *previous);
-/* The slot positions that each request carries; borrowed. */
+/* Sets the replication slot positions that each request carries; they are borrowed. */
 void failsafe_round_set_slots(struct failsafe_round *round, const struct status *slots);
 /* The members' WAL positions from their latest acknowledgements, by slot name. Empty while etcd
  * renews the lease. Updated in place. */
 const struct status *failsafe_round_positions(const struct failsafe_round *round);
-/* Called in every cycle. A changed list cancels the round in progress. */
+/* Sets the members to contact. Called in every cycle; a change cancels the round in progress. */
 void failsafe_round_set(struct failsafe_round *round, const struct failsafe_list *list);

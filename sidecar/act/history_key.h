@@ -7,7 +7,7 @@
 #include "sidecar/core/view.h"
 #include "sidecar/observe/cluster.h"
 
-/* `file` is the content of the history file if the view holds only its last entries, else NULL.
- * `max` is max_timelines_history. */
+/* Formats the value of /history. `file` is the content of the timeline history file if the view
+ * holds only its last entries, else NULL. `max` is max_timelines_history. */
 void history_key_value(const struct cluster *cluster, const struct view *view, const char *file,
                        size_t max, struct text *to);

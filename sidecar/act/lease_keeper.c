@@ -1,5 +1,5 @@
-/* Runs core/keeper.h against etcd: feeds it the timer and the replies, carries out its effects, and
- * logs. */
+/* Drives the lease state machine (core/keeper.h) with timers and etcd replies, and runs its
+ * effects. */
 #include "sidecar/act/lease_keeper.h"
 
 #include <inttypes.h>
@@ -36,7 +36,7 @@ struct lease_keeper {
 
 /* --- logs --- */
 
-static void record_verdict(struct lease_keeper *keeper, enum lease_verdict verdict)
+static void log_renewal_verdict(struct lease_keeper *keeper, enum lease_verdict verdict)
 {
     bool changed = verdict != keeper->stats.last;
     keeper->stats.last = verdict;
@@ -52,9 +52,9 @@ static void record_verdict(struct lease_keeper *keeper, enum lease_verdict verdi
         log_error("lease: this member no longer holds the leader key");
 }
 
-/* Warns of Raft elections less than one ttl apart. Each election extends all leases, so frequent
- * elections can postpone expiry indefinitely. */
-static void record_raft_term(struct lease_keeper *keeper, uint64_t term)
+/* Each Raft election extends all leases, so elections within one ttl can postpone expiry
+ * forever. */
+static void warn_of_frequent_raft_elections(struct lease_keeper *keeper, uint64_t term)
 {
     if (term <= keeper->term)
         return;
@@ -133,8 +133,8 @@ static void on_grant(void *arg, const struct etcd_lease_result *result)
     lease_keeper_run_effects(keeper);
 }
 
-/* An unreadable record counts as absent. */
-static struct lease_holder holder_record(const struct lease_keeper *keeper)
+/* Parses the key that names the last leader's lease. An unreadable value counts as absent. */
+static struct lease_holder read_lease_holder_key(const struct lease_keeper *keeper)
 {
     struct cluster_key key;
     struct lease_holder holder = { .exists = false };
@@ -146,16 +146,16 @@ static struct lease_holder holder_record(const struct lease_keeper *keeper)
 static void on_renewal(void *arg, const struct keeper_reply *reply)
 {
     struct lease_keeper *keeper = arg;
-    struct lease_holder holder = holder_record(keeper);
+    struct lease_holder holder = read_lease_holder_key(keeper);
     if (reply->renewal.complete)
-        record_raft_term(keeper, reply->renewal.term_read);
+        warn_of_frequent_raft_elections(keeper, reply->renewal.term_read);
     enum lease_verdict verdict = keeper_renewed(&keeper->state, reply, &holder, clock_mono());
     if (verdict != LEASE_VERDICT_MAX)
-        record_verdict(keeper, verdict);
+        log_renewal_verdict(keeper, verdict);
     lease_keeper_run_effects(keeper);
 }
 
-static void on_move_grant(void *arg, const struct etcd_lease_result *result)
+static void on_new_ttl_lease_granted(void *arg, const struct etcd_lease_result *result)
 {
     struct lease_keeper *keeper = arg;
     struct keeper_grant grant = grant_from_result(result);
@@ -164,7 +164,8 @@ static void on_move_grant(void *arg, const struct etcd_lease_result *result)
     lease_keeper_run_effects(keeper);
 }
 
-static void on_moved(void *arg, enum err_code code, const struct err *err, int64_t revision)
+static void on_leader_key_moved(void *arg, enum err_code code, const struct err *err,
+                                int64_t revision)
 {
     struct lease_keeper *keeper = arg;
     if (code != ERR_OK)
@@ -177,9 +178,10 @@ static void on_moved(void *arg, enum err_code code, const struct err *err, int64
 
 /* --- effects --- */
 
-/* S7: each renewal also publishes the confirmed position, in a transaction that compares the
- * mod_revision of /sync. Returns false if there is nothing new to publish. */
-static bool add_confirmed(const struct lease_keeper *keeper, struct txn *txn, struct text *value)
+/* Adds a write of pgvigil/confirmed to a lease renewal, conditional on the mod_revision of /sync
+ * (S7). Returns false if there is nothing new to publish. */
+static bool add_confirmed_position_write(const struct lease_keeper *keeper, struct txn *txn,
+                                         struct text *value)
 {
     int64_t sync_revision = 0;
     if (keeper->state.skips_confirmed || keeper->spec.confirmed == NULL ||
@@ -202,12 +204,12 @@ static void start_renewal(struct lease_keeper *keeper, bool first)
     txn_init(&txn, cluster_self(keeper->spec.cluster));
     if (lease->owns_key) {
         txn_renew(&txn, lease, clock_mono());
-        confirms = add_confirmed(keeper, &txn, &confirmed);
+        confirms = add_confirmed_position_write(keeper, &txn, &confirmed);
     }
     renewals_start(keeper->renewals, first, lease, &txn, confirms ? text_str(&confirmed) : NULL);
 }
 
-static void start_move(struct lease_keeper *keeper)
+static void move_leader_key_to_new_lease(struct lease_keeper *keeper)
 {
     const struct keeper *state = &keeper->state;
     struct txn txn;
@@ -215,7 +217,8 @@ static void start_move(struct lease_keeper *keeper)
     lease_move_txn(&state->move, &state->lease, &txn);
     keeper->move = dcs_txn_new(keeper->spec.loop, keeper->spec.etcd, keeper->spec.cluster);
     dcs_txn_add(keeper->move, &txn, NULL);
-    dcs_txn_send(keeper->move, mono_add(clock_mono(), state->lease.ttl_ms / 4), on_moved, keeper);
+    dcs_txn_send(keeper->move, mono_add(clock_mono(), state->lease.ttl_ms / 4), on_leader_key_moved,
+                 keeper);
 }
 
 static struct etcd_options any_endpoint_with_timeout(int64_t timeout_ms)
@@ -252,9 +255,9 @@ static void send_requests(struct lease_keeper *keeper, const struct keeper_effec
     if (effects->move_grant)
         keeper->move_grant = etcd_lease_grant(
             etcd, ttl_ms / 1000, any_endpoint_with_timeout(keeper->state.lease.ttl_ms / 4),
-            on_move_grant, keeper);
+            on_new_ttl_lease_granted, keeper);
     if (effects->move)
-        start_move(keeper);
+        move_leader_key_to_new_lease(keeper);
     if (effects->renew != KEEPER_NO_RENEWAL)
         start_renewal(keeper, effects->renew == KEEPER_FIRST_ATTEMPT);
 }

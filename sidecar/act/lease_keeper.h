@@ -22,9 +22,9 @@ struct lease_keeper;
 /* Sends a new fencing deadline to the guard. The keeper does not wait for a reply. */
 typedef void lease_deadline_fn(void *arg, struct mono deadline, int64_t lease_id,
                                int64_t create_revision);
-/* S7: writes the current value for `pgvigil/confirmed`. Returns false if there is nothing to write
- * (not a primary, /sync names no standby, or the position has not moved). `ret_sync_revision`
- * receives the mod_revision of /sync that the value is based on. */
+/* Formats the next value of pgvigil/confirmed (S7). Returns false if there is nothing to write (not
+ * a primary, /sync names no standby, or the position has not moved). `ret_sync_revision` receives
+ * the mod_revision of /sync that the value is based on. */
 typedef bool lease_confirmed_fn(void *arg, struct text *value, int64_t *ret_sync_revision);
 
 struct lease_keeper_spec {
@@ -36,7 +36,7 @@ struct lease_keeper_spec {
     int64_t stall_limit_ms;        /* 0: use the ttl */
     lease_deadline_fn *deadline;   /* NULL on a witness, which has no guard and never leads */
     lease_confirmed_fn *confirmed; /* NULL: no confirmed position is written */
-    loop_fn *changed;              /* called from the loop when the lease or a verdict changes */
+    loop_fn *changed;              /* called when the lease or a renewal's result changes */
     void *arg;                     /* passed to the three callbacks */
 };
 
@@ -45,24 +45,24 @@ struct lease_keeper *lease_keeper_new(const struct lease_keeper_spec *spec);
 /* Does not revoke the lease, which remains in etcd until it expires. */
 struct lease_keeper *lease_keeper_free(struct lease_keeper *keeper);
 
-/* The current lease state; borrowed. */
+/* Returns the current lease state; borrowed. */
 const struct lease *lease_keeper_lease(const struct lease_keeper *keeper);
-/* A cycle or a local probe has completed. */
+/* Reports that a cycle or a PostgreSQL probe has completed, so lease renewal may continue. */
 void lease_keeper_alive(struct lease_keeper *keeper, struct mono now);
-/* L8. `suspended`: the guard reports that its fencing deadline is suspended. `keep`: the pause
- * continues, so no deadline is sent to the guard. Without `keep`, the next confirmed renewal ends
+/* Reports whether the guard's fencing deadline is `suspended` (L8). With `keep`, the cluster is
+ * still paused and no deadline is sent to the guard; without it, the next confirmed renewal ends
  * the suspension. */
 void lease_keeper_set_fencing_suspended(struct lease_keeper *keeper, bool suspended, bool keep);
-/* R2: while true, renewals give the guard no deadline. */
+/* While `stands_by` is true (a standby leader), renewals give the guard no deadline (R2). */
 void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by);
-/* L6: every member has acknowledged a failsafe round. `sent` and `ttl_ms` are as for
- * lease_extend_by_failsafe. Moves the guard's deadline as a renewal does. */
+/* Extends the guard's deadline as a renewal does, after every member has acknowledged a failsafe
+ * round (L6). `sent` and `ttl_ms` are as for lease_extend_by_failsafe. */
 void lease_keeper_failsafe_acked(struct lease_keeper *keeper, struct mono sent, int64_t ttl_ms);
-/* The ttl that a failsafe round may use, which is one that the other members can have seen in etcd;
- * 0: none. */
+/* Returns the ttl for a failsafe round, one that the other members can have seen in etcd; 0:
+ * none. */
 int64_t lease_keeper_failsafe_ttl_ms(const struct lease_keeper *keeper);
-/* G1: while `suspended`, the lease is neither renewed nor released, because PostgreSQL processes
- * may still run and no guard confirms their exit. */
+/* While `suspended`, the lease is neither renewed nor released, because PostgreSQL processes may
+ * still run and no guard confirms their exit (G1). */
 void lease_keeper_suspend_renewal(struct lease_keeper *keeper, bool suspended);
 /* Requests a lease with the new ttl. Without the leader key, it replaces the old lease at once.
  * Otherwise the key is rewritten under the new lease. A shorter ttl is first applied to renewals of
@@ -71,7 +71,7 @@ void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms);
 /* Reports that a write failed because this lease does not exist. */
 void lease_keeper_lease_not_found(struct lease_keeper *keeper, int64_t lease_id);
 
-/* For the etcd steps (core/dcs_step.h), which pass the state to the core and then call
+/* Plan steps that write to etcd (core/dcs_step.h) modify this state, and must then call
  * lease_keeper_run_effects to carry out the resulting effects. */
 struct keeper *lease_keeper_state(struct lease_keeper *keeper);
 void lease_keeper_run_effects(struct lease_keeper *keeper);

@@ -61,13 +61,13 @@ struct publish {
     void *written_arg;
 };
 
-static void flush(struct pub_key *pub_key);
+static void write_key_if_needed(struct pub_key *pub_key);
 
-static void flush_all(void *arg)
+static void write_keys_if_needed(void *arg)
 {
     struct publish *publish = arg;
     for (enum topic topic = 0; topic < TOPIC_MAX; topic++)
-        flush(&publish->keys[topic]);
+        write_key_if_needed(&publish->keys[topic]);
 }
 
 static int64_t wanted_lease(const struct pub_key *pub_key)
@@ -87,9 +87,9 @@ static bool write_outcome_unknown(const struct pub_key *pub_key)
     return write_doubt_remains(&pub_key->doubt, revision_of(pub_key));
 }
 
-/* After a write with an unknown outcome, the key is rewritten even if its value matches. The new
- * revision makes the earlier write fail if it arrives late. */
-static bool is_written(const struct pub_key *pub_key)
+/* True if the key needs no write. False after a write with an unknown outcome even if the value
+ * matches, because a new revision makes that earlier write fail if it arrives late. */
+static bool etcd_has_desired_value(const struct pub_key *pub_key)
 {
     struct cluster_key key;
     return pub_key->value != NULL && !write_outcome_unknown(pub_key) &&
@@ -122,10 +122,10 @@ static void on_key_written(void *arg, enum err_code code, const struct err *err,
     pub_key->txn = dcs_txn_free(pub_key->txn);
     if (pub_key->topic == TOPIC_FAILSAFE)
         free(take(pub_key->value));
-    flush(pub_key); /* the desired value may have changed meanwhile */
+    write_key_if_needed(pub_key); /* the desired value may have changed meanwhile */
 }
 
-static bool may_write(const struct pub_key *pub_key)
+static bool may_write_key(const struct pub_key *pub_key)
 {
     const struct lease *lease = lease_keeper_lease(pub_key->publish->spec.keeper);
     if (pub_key->value == NULL || pub_key->txn != NULL)
@@ -162,11 +162,11 @@ static void write_key(struct pub_key *pub_key)
     dcs_txn_send(pub_key->txn, mono_add(now, WRITE_MS), on_key_written, pub_key);
 }
 
-static void flush(struct pub_key *pub_key)
+static void write_key_if_needed(struct pub_key *pub_key)
 {
-    if (!may_write(pub_key))
+    if (!may_write_key(pub_key))
         return;
-    if (is_written(pub_key)) {
+    if (etcd_has_desired_value(pub_key)) {
         if (pub_key->topic == TOPIC_MEMBER && pub_key->publish->written_fn != NULL)
             source_trigger(pub_key->publish->written);
         return;
@@ -183,7 +183,7 @@ static void set_desired_value(struct pub_key *pub_key, const char *value)
         free(pub_key->value);
         pub_key->value = mem_strdup(value);
     }
-    flush(pub_key);
+    write_key_if_needed(pub_key);
 }
 
 /* --- the member key --- */
@@ -234,10 +234,10 @@ void publish_set_nosync(struct publish *publish, bool nosync)
     update_member_value(publish);
 }
 
-static void on_written(void *arg)
+static void notify_if_member_key_written(void *arg)
 {
     struct publish *publish = arg;
-    if (publish->written_fn == NULL || !is_written(&publish->keys[TOPIC_MEMBER]))
+    if (publish->written_fn == NULL || !etcd_has_desired_value(&publish->keys[TOPIC_MEMBER]))
         return;
     loop_fn *fn = publish->written_fn;
     publish->written_fn = NULL;
@@ -307,8 +307,8 @@ void publish_event(struct publish *publish, const char *kind, const char *text)
     events_add(publish->events, kind, text);
 }
 
-/* A key under the lease is this member's own, and `name` is its folder. Only the leader writes the
- * others. */
+/* Sets up a published key. With `under_lease`, the key is `name` plus this member's name and is
+ * attached to its lease. Other keys are written only by the leader. */
 static void pub_key_init(struct publish *publish, enum topic topic, const char *name,
                          bool under_lease)
 {
@@ -330,8 +330,8 @@ struct publish *publish_new(const struct publish_spec *spec)
     pub_key_init(publish, TOPIC_LEDGER, ARCHIVE_LEDGER_KEY, false);
     pub_key_init(publish, TOPIC_REPORT, ARCHIVE_REPORT_PREFIX, true);
     publish->events = events_new(spec->loop, spec->etcd, spec->cluster);
-    publish->retry_timer = loop_timer(spec->loop, flush_all, publish);
-    publish->written = loop_defer(spec->loop, on_written, publish);
+    publish->retry_timer = loop_timer(spec->loop, write_keys_if_needed, publish);
+    publish->written = loop_defer(spec->loop, notify_if_member_key_written, publish);
     return publish;
 }
 

@@ -32,11 +32,11 @@ struct publish *publish_free(struct publish *publish);
  * (a witness). Call it in every cycle; an unchanged value causes no write. */
 void publish_member(struct publish *publish, const char *json);
 
-/* Called on the leader; `json` is copied. A write that cannot start now is dropped, because the
- * member list is valid only for the current cycle (L6). */
+/* Writes /failsafe on the leader; `json` is copied. A write that cannot start now is dropped,
+ * because the member list is valid only for the current cycle (L6). */
 void publish_failsafe(struct publish *publish, const char *json);
-/* L6: true if the cached /failsafe is the last committed value, that is, no write of it by this
- * process is in progress or has an unknown outcome. */
+/* True if the cached /failsafe is the last committed value, that is, no write of it by this process
+ * is in progress or has an unknown outcome (L6). */
 bool publish_failsafe_committed(const struct publish *publish);
 /* Sets the slot positions that publish_status adds to /status; borrowed. */
 void publish_set_slots(struct publish *publish, const struct status *slots);
@@ -53,7 +53,7 @@ void publish_witness(struct publish *publish, const char *json);
  * LIMIT_EVENTS are kept. */
 void publish_event(struct publish *publish, const char *kind, const char *text);
 
-/* S5: while `nosync` is true, the member key carries that tag whatever the configured tags are. */
+/* While `nosync` is true, the member key carries that tag whatever the configured tags are (S5). */
 void publish_set_nosync(struct publish *publish, bool nosync);
 /* Calls `done` from the loop once etcd has the desired member key (STEP_REQUEST_SYNC_REMOVAL). Only
  * one callback can be registered, and NULL cancels it. */

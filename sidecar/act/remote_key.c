@@ -57,8 +57,8 @@ static json_t *parse_key(const struct cluster_key *key)
     return json;
 }
 
-/* Adds the section to `config`, without its apply delay. A promotion would skip the delay too, and
- * until then the delay keeps recovery from fetching more WAL. */
+/* Returns `config` as JSON with the standby_cluster section restored, but with no apply delay: a
+ * promotion would skip the delay too, and until then it keeps recovery from fetching more WAL. */
 static char *merge_standby_section(json_t *config, json_t *section)
 {
     json_object_set_new(section, "recovery_min_apply_delay", json_string("0"));

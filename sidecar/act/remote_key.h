@@ -1,6 +1,6 @@
 #pragma once
-/* pgvigil/remote: a copy of the section standby_cluster, which outlasts its removal from /config
- * until the cluster has a primary (core/promotion.h). Every data member keeps it up to date. */
+/* The etcd key pgvigil/remote copies the standby_cluster section of /config, and outlasts its
+ * removal until the cluster has a primary (core/promotion.h). Every data member maintains it. */
 #include "etcd/kv.h"
 #include "loop/loop.h"
 #include "sidecar/core/view.h"
@@ -17,5 +17,5 @@ struct remote_key *remote_key_free(struct remote_key *remote);
 bool remote_key_apply(struct remote_key *remote, const struct view *view,
                       struct cluster_key *config);
 
-/* Writes or deletes the key. Called in every cycle, after the decision. */
+/* Writes or deletes pgvigil/remote as needed. Called in every cycle, after the decision. */
 void remote_key_update(struct remote_key *remote, const struct view *view);

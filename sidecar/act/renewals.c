@@ -42,7 +42,7 @@ struct renewals {
 
 /* --- replies --- */
 
-/* The reply is linearizable, so its keys can update the cached cluster state. */
+/* Caches the keys from a renewal's reply, which is safe because the reply is linearizable. */
 static void update_cluster_cache(const struct attempt *attempt,
                                  const struct etcd_renewal_result *result)
 {
@@ -63,7 +63,7 @@ static void update_cluster_cache(const struct attempt *attempt,
         cluster_cache_write(cluster, KEY_CONFIRMED, attempt->confirmed, result->revision, 0);
 }
 
-static void log_denial(struct renewals *renewals, const struct etcd_outcome *outcome)
+static void log_access_denied(struct renewals *renewals, const struct etcd_outcome *outcome)
 {
     bool denied = outcome->failure == ETCD_FAIL_LOGIN || outcome->failure == ETCD_FAIL_PERMISSION;
     if (denied && !renewals->denied)
@@ -95,7 +95,7 @@ static void on_result(void *arg, const struct etcd_renewal_result *result)
     };
     renewals->replied_endpoint = attempt->endpoint;
     renewals->last[attempt->endpoint] = (struct last_reply){ 0 };
-    log_denial(renewals, &result->outcome);
+    log_access_denied(renewals, &result->outcome);
     if (result->complete) {
         renewals->last[attempt->endpoint] =
             (struct last_reply){ .member_id = result->member_id, .term = result->term_read };
@@ -110,8 +110,7 @@ static void on_result(void *arg, const struct etcd_renewal_result *result)
 
 /* --- requests --- */
 
-/* A renewal compares for equality and only puts. Both branches end with a read of the leader
- * key. */
+/* Builds the etcd transaction of a renewal. Both branches end with a read of the leader key. */
 static struct etcd_txn *encode_txn(const struct renewals *renewals, const struct txn *txn,
                                    const char *confirmed, const char *leader_key)
 {
@@ -157,10 +156,10 @@ static struct attempt *unused_or_oldest_attempt(struct renewals *renewals)
     return oldest;
 }
 
-/* An attempt skips its first read if the endpoint's term is known, unless another attempt is still
- * unanswered. etcd may have no Raft leader then: a read waits for the new one and fails or
- * continues with it, whereas a keepalive would hang on the previous one. */
-static struct last_reply known_reply(const struct renewals *renewals, int endpoint)
+/* Returns the endpoint's last Raft term, which lets an attempt skip its first read, or zeros while
+ * another attempt is unanswered. etcd may have no Raft leader then: a read waits for the new one,
+ * whereas a keepalive would hang on the previous one. */
+static struct last_reply reusable_last_reply(const struct renewals *renewals, int endpoint)
 {
     for (size_t at = 0; at < ATTEMPTS; at++) {
         if (renewals->attempts[at].renewal != NULL)
@@ -179,7 +178,7 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
     int endpoint = renewals->next_endpoint;
     if (endpoint == ETCD_ANY)
         return;
-    struct last_reply known = known_reply(renewals, endpoint);
+    struct last_reply known = reusable_last_reply(renewals, endpoint);
     struct attempt *attempt = unused_or_oldest_attempt(renewals);
     cancel_attempt(attempt);
     *attempt = (struct attempt){ .renewals = renewals,

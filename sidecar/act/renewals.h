@@ -21,7 +21,7 @@ struct renewals *renewals_free(struct renewals *renewals);
 void renewals_start(struct renewals *renewals, bool first, const struct lease *lease,
                     const struct txn *txn, const char *confirmed);
 void renewals_cancel(struct renewals *renewals);
-/* The endpoint of the last reply becomes the client's current one. */
+/* Makes the etcd endpoint that replied last the client's current one. */
 void renewals_prefer_endpoint(struct renewals *renewals);
-/* The endpoint of the last reply gets the next attempt. */
+/* Directs the next renewal attempt to the etcd endpoint that replied last. */
 void renewals_retry_endpoint(struct renewals *renewals);

@@ -81,7 +81,7 @@ static void log_plan_start(const struct plan *plan)
              "plan: %s started (steps: %s)", action_name(plan->action), text_str(&steps));
 }
 
-static void op_done(void *arg, enum err_code code, const struct err *err)
+static void on_operation_done(void *arg, enum err_code code, const struct err *err)
 {
     const struct runner *runner = arg;
     const struct machine_event event = { MACHINE_OPERATION_ENDED, .operation = { code, err } };
@@ -97,9 +97,8 @@ void runner_start_step(struct runner *runner, bool first)
         steps_dcs_begin(spec->dcs);
     }
     const struct step *step = run_step(run);
-    const struct step_call call = { step,         spec->machine->view,
-                                    &run->memory, run->deadline,
-                                    op_done,      runner };
+    const struct step_call call = { step,          spec->machine->view, &run->memory,
+                                    run->deadline, on_operation_done,   runner };
     if (steps_dcs_has(step->kind))
         runner->op = steps_dcs_start(spec->dcs, &call);
     else if (steps_postgres_has(step->kind))

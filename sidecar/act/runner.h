@@ -21,7 +21,7 @@ struct runner *runner_new(const struct runner_spec *spec);
 /* Cancels the operation in progress. */
 struct runner *runner_free(struct runner *runner);
 
-/* Carries out effects.ended: logs the result and frees the step's operation. */
+/* Logs the result of the plan step that has ended, and frees its operation. */
 void runner_end_step(struct runner *runner, const struct ended *end);
-/* Carries out effects.start_step. `first` is effects.plan_began. */
+/* Starts the operation of the plan's current step. `first` is true if the plan has just begun. */
 void runner_start_step(struct runner *runner, bool first);

@@ -17,7 +17,7 @@ struct stale_records {
     struct cluster *cluster;
     struct dcs_txn *txn; /* NULL: none in progress */
     struct mono not_before;
-    uint64_t unarchived; /* pending files in the ledger that is being deleted */
+    uint64_t unarchived; /* unarchived WAL files listed in the key that is being deleted */
 };
 
 struct stale_records *stale_records_new(struct loop *loop, struct etcd *etcd,
@@ -64,7 +64,7 @@ void stale_records_update(struct stale_records *records, const struct view *view
     records->unarchived = ledger_count_pending(&ledger);
     records->not_before = mono_add(view->now, ATTEMPT_MS);
     records->txn = dcs_txn_new(records->loop, records->etcd, records->cluster);
-    /* These comparisons verify the view's evidence in etcd, however old the view is. */
+    /* The view may be old, so delete only if the leader and its lease record are unchanged. */
     dcs_txn_expect(records->txn, KEY_LEADER, ETCD_CREATE_REVISION,
                    view->dcs.leader_create_revision);
     dcs_txn_expect(records->txn, KEY_RELEASE, ETCD_MOD_REVISION, view->dcs.holder.mod_revision);

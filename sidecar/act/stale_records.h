@@ -1,8 +1,8 @@
 #pragma once
-/* Deletes the holder record, the renewal record, the confirmed position and the archive ledger once
- * Patroni leads. Patroni maintains none of them. Left in place, they would
- * make a standby retain WAL indefinitely, ignore its failsafe acknowledgements, and report a gap in
- * the archive or refuse a promotion later. */
+/* Deletes the etcd keys that only a pgvigil leader maintains (its lease and renewal records, the
+ * confirmed WAL position and the archive ledger) once Patroni leads. Left in place, they would make
+ * a standby retain WAL indefinitely, ignore its failsafe acknowledgements, and report a gap in the
+ * archive or refuse a promotion later. */
 #include "etcd/kv.h"
 #include "loop/loop.h"
 #include "sidecar/core/view.h"
@@ -14,5 +14,5 @@ struct stale_records *stale_records_new(struct loop *loop, struct etcd *etcd,
                                         struct cluster *cluster);
 struct stale_records *stale_records_free(struct stale_records *records);
 
-/* Called in every cycle. */
+/* Deletes those keys if the leader runs Patroni. Called in every cycle. */
 void stale_records_update(struct stale_records *records, const struct view *view);

@@ -39,7 +39,7 @@ bool steps_dcs_has(enum step_kind kind)
 
 /* --- results --- */
 
-static void finish(struct dcs_step_op *op, const struct err *err)
+static void report_step_result(struct dcs_step_op *op, const struct err *err)
 {
     op->done(op->arg, err->code, err->code == ERR_OK ? NULL : err); /* may free it */
 }
@@ -48,12 +48,11 @@ static void finish(struct dcs_step_op *op, const struct err *err)
 static void on_deferred_result(void *arg)
 {
     struct dcs_step_op *op = arg;
-    finish(op, &op->err);
+    report_step_result(op, &op->err);
 }
 
-/* A lease that no longer exists counts as revoked. If the request fails, the lease still
- * expires. */
-static void on_revoked(void *arg, const struct etcd_lease_result *result)
+/* Ends the step. A missing lease counts as revoked; after other errors the lease still expires. */
+static void on_lease_revoked(void *arg, const struct etcd_lease_result *result)
 {
     struct dcs_step_op *op = arg;
     enum err_code code = result->outcome.code;
@@ -62,15 +61,15 @@ static void on_revoked(void *arg, const struct etcd_lease_result *result)
         err_set(&err, code, "could not revoke the lease: %s", result->outcome.error);
     op->revoke = etcd_call_free(op->revoke);
     cluster_resync(op->spec->cluster);
-    finish(op, &err);
+    report_step_result(op, &err);
 }
 
-static void start_revoke(struct dcs_step_op *op)
+static void start_lease_revoke(struct dcs_step_op *op)
 {
     struct mono now = clock_mono();
     int64_t left_ms = mono_diff(op->step.deadline, now);
     struct etcd_options options = { .timeout_ms = left_ms > 1 ? left_ms : 1, .endpoint = ETCD_ANY };
-    op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, options, on_revoked, op);
+    op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, options, on_lease_revoked, op);
     dcs_step_revoking(&op->step, lease_keeper_state(op->spec->keeper), now);
     lease_keeper_run_effects(op->spec->keeper);
 }
@@ -104,9 +103,9 @@ static void on_txn(void *arg, enum err_code code, const struct err *err, int64_t
     }
     op->txn = dcs_txn_free(op->txn); /* also frees `err` */
     if (op->step.revokes)
-        start_revoke(op);
+        start_lease_revoke(op);
     else
-        finish(op, &result);
+        report_step_result(op, &result);
 }
 
 /* --- start --- */
@@ -159,7 +158,7 @@ static void start_op(struct dcs_step_op *op, const char *value)
         dcs_txn_add(op->txn, &op->step.txn, value);
         dcs_txn_send(op->txn, op->step.deadline, on_txn, op);
     } else if (op->step.revokes) {
-        start_revoke(op);
+        start_lease_revoke(op);
     } else if (op->step.requests_sync_removal) {
         publish_set_nosync(spec->publish, true);
         publish_when_written(spec->publish, on_deferred_result, op);

@@ -41,14 +41,14 @@ void txn_write_name(const struct txn *txn, const struct txn_write *write,
     key_name(write->key, txn->self, ret_name);
 }
 
-static void add_sync(const struct txn *txn, struct text *to)
+static void format_sync_value(const struct txn *txn, struct text *to)
 {
     struct sync_state sync = { .exists = true, .standbys = txn->standbys, .quorum = txn->quorum };
     text_copy(sync.leader, sizeof(sync.leader), txn->self);
     sync_state_write(to, &sync);
 }
 
-static void add_failover(const struct txn *txn, struct text *to)
+static void format_failover_value(const struct txn *txn, struct text *to)
 {
     struct failover failover = { .exists = txn->candidate[0] != '\0' };
     text_copy(failover.leader, sizeof(failover.leader), txn->as_failover ? "" : txn->self);
@@ -70,14 +70,14 @@ void txn_write_value(const struct txn *txn, const struct txn_write *write, const
         lease_renewal_record_write(to, &txn->renewal_record.lease, txn->renewal_record.at);
         break;
     case TXN_SYNC:
-        add_sync(txn, to);
+        format_sync_value(txn, to);
         break;
     case TXN_INITIALIZE:
         if (txn->system_id != 0)
             text_addf(to, "%" PRIu64, txn->system_id);
         break;
     case TXN_FAILOVER:
-        add_failover(txn, to);
+        format_failover_value(txn, to);
         break;
     case TXN_DATA_ID:
         text_addf(to, "%016" PRIx64, txn->data_id);

@@ -6,12 +6,12 @@
 
 enum { TXN_NAME_MAX = 32 + LIMIT_NAME };
 
-/* Names are without the cluster's prefix. */
+/* The key names that these functions return lack the cluster's prefix. */
 void txn_compare_name(const struct txn *txn, const struct txn_compare *compare,
                       char ret_name[TXN_NAME_MAX]);
 enum etcd_target txn_compare_target(const struct txn_compare *compare);
 void txn_write_name(const struct txn *txn, const struct txn_write *write,
                     char ret_name[TXN_NAME_MAX]);
-/* `given`: the value for a key whose value the sender supplies. */
+/* Formats the value to write. `given` is used for keys such as /config, whose value `txn` lacks. */
 void txn_write_value(const struct txn *txn, const struct txn_write *write, const char *given,
                      struct text *to);

@@ -27,7 +27,7 @@ static bool parse_address(const char *text, size_t len, unsigned char ret_bytes[
     return inet_pton(AF_INET6, copy, ret_bytes) == 1;
 }
 
-static bool same_bits(const unsigned char *a, const unsigned char *b, unsigned bits)
+static bool same_prefix_bits(const unsigned char *a, const unsigned char *b, unsigned bits)
 {
     unsigned whole = bits / 8;
     if (memcmp(a, b, whole) != 0)
@@ -55,7 +55,7 @@ bool access_matches(const char *pattern, const char *address)
         if (bits > 128)
             return false;
     }
-    return same_bits(want, have, bits);
+    return same_prefix_bits(want, have, bits);
 }
 
 bool access_is_address(const char *pattern)
@@ -73,7 +73,7 @@ bool access_member_host(const struct api_key *member, char ret_host[LIMIT_URL])
     return url != NULL && url_parse(url, &parts) && text_copy(ret_host, LIMIT_URL, parts.host);
 }
 
-static bool comes_from(const struct origin *origin, const char *host)
+static bool client_matches_host(const struct origin *origin, const char *host)
 {
     const json_t *address;
     size_t i;
@@ -85,11 +85,11 @@ static bool comes_from(const struct origin *origin, const char *host)
     return false;
 }
 
-static bool comes_from_member(const struct origin *origin, const struct api_state *state)
+static bool client_is_member(const struct origin *origin, const struct api_state *state)
 {
     char host[LIMIT_URL];
     for (size_t i = 0; i < state->dcs.n_members; i++)
-        if (access_member_host(&state->dcs.members[i], host) && comes_from(origin, host))
+        if (access_member_host(&state->dcs.members[i], host) && client_matches_host(origin, host))
             return true;
     return false;
 }
@@ -101,12 +101,12 @@ static bool is_allowlisted(const struct api_settings *settings, const struct api
     if (settings->n_allowlist == 0 && !members)
         return true;
     for (size_t i = 0; i < settings->n_allowlist; i++)
-        if (comes_from(origin, settings->allowlist[i]))
+        if (client_matches_host(origin, settings->allowlist[i]))
             return true;
-    return members && comes_from_member(origin, state);
+    return members && client_is_member(origin, state);
 }
 
-/* Compares in constant time. Only the length can leak. */
+/* Compares two secrets in constant time. Only the length can leak. */
 static bool same_secret(const char *a, size_t a_len, const char *b)
 {
     size_t b_len = strlen(b);

@@ -32,7 +32,7 @@ static json_t *members_list(const struct api_state *state)
     return list;
 }
 
-/* A witness has no key under members/, so witnesses are listed separately. */
+/* Lists the witnesses separately, because they have no key under members/. */
 static void add_witnesses(json_t *body, const struct api_state *state)
 {
     json_t *list = json_array();

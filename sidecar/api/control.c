@@ -20,11 +20,11 @@ const char *api_control_name(enum api_control_kind kind)
     return request_names[kind];
 }
 
-/* A check_ function returns its refusal, or else this reply, whose status is 0. */
+/* The reply (status 0) with which the check_*() functions below indicate success. */
 static const struct reply passed;
 
 /* Python's truth test, as in Patroni: the value is not absent, null, "", zero or false. */
-static bool is_given(const json_t *body, const char *key)
+static bool field_is_truthy(const json_t *body, const char *key)
 {
     const json_t *value = json_object_get(body, key);
     if (json_is_string(value))
@@ -34,12 +34,12 @@ static bool is_given(const json_t *body, const char *key)
     return value != NULL && !json_is_null(value) && !json_is_false(value);
 }
 
-/* Like is_given, but a string is parsed as a boolean, so "false" is false. */
-static bool is_on(const json_t *body, const char *key)
+/* Like field_is_truthy, but a string is parsed as a boolean, so "false" is false. */
+static bool field_is_true(const json_t *body, const char *key)
 {
     bool truth;
     const char *text = json_string_at(body, key);
-    return text != NULL && option_parse_bool(text, &truth) ? truth : is_given(body, key);
+    return text != NULL && option_parse_bool(text, &truth) ? truth : field_is_truthy(body, key);
 }
 
 static bool is_one_of(const char *key, const char *const *known)
@@ -49,8 +49,8 @@ static bool is_one_of(const char *key, const char *const *known)
     return *known != NULL;
 }
 
-/* Unknown keys are refused, because ignoring one such as "schedule" would run at once what was
- * meant for later. A null value counts as absent. */
+/* Returns true, with a 400 reply, if the body has a non-null key that is not in `known`. Ignoring a
+ * key such as "schedule" would run at once what was meant for later. */
 static bool has_unknown_key(const struct request *request, const char *const *known,
                             struct reply *ret_reply)
 {
@@ -65,7 +65,7 @@ static bool has_unknown_key(const struct request *request, const char *const *kn
     return false;
 }
 
-/* Requires a valid timestamp that is not in the past. */
+/* Refuses the request unless `key` holds a valid timestamp that is not in the past. */
 static struct reply check_schedule(const struct request *request, const char *key,
                                    const char *action)
 {
@@ -86,7 +86,7 @@ static struct reply check_schedule(const struct request *request, const char *ke
 /* ---- restart --------------------------------------------------------------------------------- */
 
 /* Converts "17.4" or "9.6.1" to the format of server_version_num; returns 0 if it is invalid. */
-static int version_number(const char *text)
+static int parse_server_version(const char *text)
 {
     unsigned major, minor, patch;
     char end;
@@ -99,7 +99,7 @@ static int version_number(const char *text)
     return (int)(major * 10000 + minor);
 }
 
-static bool read_timeout(const json_t *value, int64_t *ret_ms)
+static bool parse_restart_timeout(const json_t *value, int64_t *ret_ms)
 {
     int64_t seconds = 0;
     if (json_is_integer(value))
@@ -131,11 +131,11 @@ static struct reply check_restart_key(const struct request *request, const char 
     if (strcmp(key, "role") == 0 && !is_restart_role(text))
         return reply_text(400,
                           "PostgreSQL role should be either primary, standby_leader, or replica");
-    if (strcmp(key, "postgres_version") == 0 && version_number(text) == 0)
+    if (strcmp(key, "postgres_version") == 0 && parse_server_version(text) == 0)
         return reply_textf(
             400, "Invalid PostgreSQL version '%s'. Please specify a version like 17.4", text);
     if (strcmp(key, "timeout") == 0 &&
-        !read_timeout(json_object_get(request->json, key), &control->timeout_ms))
+        !parse_restart_timeout(json_object_get(request->json, key), &control->timeout_ms))
         return reply_text(400, "Timeout should be a positive number of seconds");
     static const char *const known[] = { "role", "postgres_version", "timeout", "restart_pending",
                                          NULL };
@@ -150,7 +150,7 @@ const char *api_restart_mismatch(const struct api_state *state, const json_t *bo
     if (role[0] != '\0' && strcmp(role, member_role_name(state->postgres.role)) != 0)
         return "the role does not match";
     const char *version = json_string_or_empty(body, "postgres_version");
-    if (version[0] != '\0' && version_number(version) <= state->postgres.server_version)
+    if (version[0] != '\0' && parse_server_version(version) <= state->postgres.server_version)
         return "PostgreSQL is already at the requested version";
     if (json_object_get(body, "restart_pending") != NULL && !state->pending_restart)
         return "no restart is pending";
@@ -199,13 +199,13 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     struct reply reply = reply_with_control_request(API_REINITIALIZE);
     if (has_unknown_key(request, known, &reply))
         return reply;
-    reply.control.force = is_on(request->json, "force");
+    reply.control.force = field_is_true(request->json, "force");
     reply.control.from_leader =
-        is_on(request->json, "from_leader") || is_on(request->json, "from-leader");
+        field_is_true(request->json, "from_leader") || field_is_true(request->json, "from-leader");
     if (api_cluster_unlocked(state))
         return reply_text(503, "Cluster has no leader, can not reinitialize");
     bool leads = api_holds_lock(state, request->now) || view_self_leads(state->view);
-    /* A standby leader clones from the remote. */
+    /* A standby leader may be reinitialized, because it clones from the remote server. */
     if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
     if (!reply.control.force && state->running != NULL)
@@ -303,17 +303,17 @@ static struct reply validate_switchover(const struct api_state *state,
         .failover = failover,
         .leader = json_string_or_empty(body, "leader"),
         .candidate =
-            json_string_or_empty(body, is_given(body, "candidate") ? "candidate" : "member"),
-        .scheduled = is_given(body, "scheduled_at")
+            json_string_or_empty(body, field_is_truthy(body, "candidate") ? "candidate" : "member"),
+        .scheduled = field_is_truthy(body, "scheduled_at")
     };
     static const char *const known[] = { "leader",       "candidate", "member",
                                          "scheduled_at", "force",     NULL };
     struct reply reply = check_switchover_fields(state, request, &switchover);
     if (reply.status != 0 || has_unknown_key(request, known, &reply))
         return reply;
-    if ((switchover.leader[0] == '\0' && is_given(body, "leader")) ||
+    if ((switchover.leader[0] == '\0' && field_is_truthy(body, "leader")) ||
         (switchover.candidate[0] == '\0' &&
-         (is_given(body, "candidate") || is_given(body, "member"))))
+         (field_is_truthy(body, "candidate") || field_is_truthy(body, "member"))))
         return reply_text(400, "leader and candidate must be strings");
     if (api_paused(state) && switchover.candidate[0] == '\0')
         return reply_text(400,
@@ -350,8 +350,8 @@ struct reply api_post_failover(const struct api_state *state, const struct reque
 
 struct reply api_post_failsafe(const struct api_state *state, const struct request *request)
 {
-    /* L6: until etcd has been read, failsafe_mode is unknown. Acknowledging is then safe, because
-     * it binds only this member. */
+    /* Until etcd has been read, failsafe_mode is unknown. Acknowledging is safe then, because it
+     * only keeps this member from becoming leader (L6). */
     if (state->view == NULL || state->witness ||
         (state->view->dcs.loaded && !state->view->policy.failsafe))
         return reply_html(502, "Bad Gateway");
@@ -375,12 +375,12 @@ struct reply api_post_backup(const struct api_state *state, const struct request
     return reply_with_control_request(API_BACKUP);
 }
 
-/* {"check": "true"} must not be taken for a real recovery. */
+/* Requires JSON booleans, so that {"check": "true"} is not mistaken for a real recovery. */
 static struct reply validate_recover(const json_t *body)
 {
     static const char *const flags[] = { "join", "check", "force" };
     for (size_t i = 0; i < sizeof(flags) / sizeof(flags[0]); i++)
-        if (is_given(body, flags[i]) && !json_true_at(body, flags[i]))
+        if (field_is_truthy(body, flags[i]) && !json_true_at(body, flags[i]))
             return reply_textf(400, "%s must be true or false", flags[i]);
     return reply_with_control_request(API_ETCD_RECOVER);
 }
@@ -394,7 +394,7 @@ static struct reply validate_relocate(const struct request *request)
         return refusal;
     if (!text_equal(as, "copy") && !text_equal(as, "moved"))
         return reply_text(400, "as must be \"copy\" or \"moved\"");
-    if (is_given(request->json, "check") && !json_true_at(request->json, "check"))
+    if (field_is_truthy(request->json, "check") && !json_true_at(request->json, "check"))
         return reply_text(400, "check must be true or false");
     return reply_with_control_request(API_RELOCATE);
 }

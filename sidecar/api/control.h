@@ -23,11 +23,11 @@
     X(REINITIALIZE, "reinitialize")                                                                \
     X(SWITCHOVER, "switchover") /* also failover; see the `failover` field */                      \
     X(SWITCHOVER_CANCEL, "delete scheduled switchover")                                            \
-    X(FAILSAFE, "failsafe")           /* L6: a primary asks to be acknowledged */                  \
-    X(ACCEPT, "accept")               /* S6: an administrator accepts this etcd */                 \
-    X(ACCEPT_LOSS, "accept loss")     /* I2: a promotion waits for no further WAL */               \
-    X(ETCD_RECOVER, "recover quorum") /* E4 */                                                     \
-    X(RELOCATE, "relocate")           /* E7 */                                                     \
+    X(FAILSAFE, "failsafe")           /* a primary asks to be acknowledged (L6) */                 \
+    X(ACCEPT, "accept")               /* trust a new or restored etcd (S6) */                      \
+    X(ACCEPT_LOSS, "accept loss")     /* promote without further WAL (I2) */                       \
+    X(ETCD_RECOVER, "recover quorum") /* rebuild etcd's lost quorum (E4) */                        \
+    X(RELOCATE, "relocate")           /* confirm a changed address (E7) */                         \
     X(BACKUP, "backup")               /* POST /pgvigil/backup */                                   \
     X(DETAILS, "details")             /* GET /patroni?details=1 */                                 \
     X(OVERVIEW, "overview")           /* GET /pgvigil/overview */                                  \

@@ -19,7 +19,7 @@ struct query {
     struct http_call *call; /* NULL: no request in progress */
 };
 
-/* Only one accept request runs at a time. */
+/* State of a POST /pgvigil/accept request. Only one runs at a time. */
 struct control_accept {
     struct control_accept_spec spec;
     struct source *evaluate; /* runs when every member has responded or timed out */
@@ -31,7 +31,7 @@ struct control_accept {
 };
 
 /* Lists the unreachable members that the administrator has declared dead, separated by commas. */
-static void list_dead(const struct control_accept *accept, struct text *to)
+static void format_dead_members(const struct control_accept *accept, struct text *to)
 {
     for (size_t i = 0; i < accept->list.n; i++) {
         const struct accept_answer *answer = &accept->answers[i];
@@ -40,7 +40,7 @@ static void list_dead(const struct control_accept *accept, struct text *to)
     }
 }
 
-static void evaluate_answers(void *arg)
+static void accept_etcd_if_safe(void *arg)
 {
     struct control_accept *accept = arg;
     const struct api_state *state = accept->spec.state(accept->spec.arg);
@@ -58,7 +58,7 @@ static void evaluate_answers(void *arg)
         return;
     }
     auto_text struct text dead = text_new(LIMIT_LOG_LINE);
-    list_dead(accept, &dead);
+    format_dead_members(accept, &dead);
     log_warn(
         "accept: administrator accepted the current etcd cluster ID and revision%s%s; this member can be promoted again",
         dead.len > 0 ? "; declared permanently down: " : "", text_str(&dead));
@@ -66,9 +66,8 @@ static void evaluate_answers(void *arg)
     accept->spec.accepted(accept->spec.arg);
 }
 
-/* A failed request or an invalid response leaves `answer` unchanged, so the member counts as
- * unreachable. */
-static void read_answer(const struct http_result *result, struct accept_answer *answer)
+/* Parses whether a member leads. On failure `answer` is unchanged, which means unreachable. */
+static void parse_leadership_answer(const struct http_result *result, struct accept_answer *answer)
 {
     auto_json json_t *body = NULL;
     if (result->code != ERR_OK || result->status != 200 ||
@@ -89,14 +88,14 @@ static void on_answer(void *arg, const struct http_result *result)
     struct query *query = arg;
     struct control_accept *accept = query->accept;
     struct accept_answer *answer = &accept->answers[query - accept->queries];
-    read_answer(result, answer);
+    parse_leadership_answer(result, answer);
     log_debug("accept: %s leads: %s", answer->name, leading_name(answer->leading.by));
     query->call = http_call_free(query->call); /* also frees the response body */
     if (--accept->n_outstanding == 0)
         source_trigger(accept->evaluate);
 }
 
-static bool is_named(const json_t *names, const char *name)
+static bool array_has_name(const json_t *names, const char *name)
 {
     size_t at;
     const json_t *each;
@@ -111,7 +110,7 @@ static void query_member(struct control_accept *accept, size_t at, const json_t 
 {
     const struct known_member *member = &accept->list.member[at];
     struct accept_answer *answer = &accept->answers[at];
-    *answer = (struct accept_answer){ .known_dead = is_named(dead, member->name) };
+    *answer = (struct accept_answer){ .known_dead = array_has_name(dead, member->name) };
     (void)text_copy(answer->name, sizeof(answer->name), member->name);
     struct http_request request = { .url = member->api_url,
                                     .timeout_ms = ACCEPT_PEER_TIMEOUT_MS,
@@ -120,8 +119,8 @@ static void query_member(struct control_accept *accept, size_t at, const json_t 
     query->call = http_start(accept->spec.http, &request, on_answer, query);
 }
 
-static void run_accept(void *arg, const struct api_control_request *request,
-                       struct api_pending *pending)
+static void handle_accept_request(void *arg, const struct api_control_request *request,
+                                  struct api_pending *pending)
 {
     struct control_accept *accept = arg;
     if (accept->pending != NULL) {
@@ -143,10 +142,10 @@ struct control_accept *control_accept_new(const struct control_accept_spec *spec
 {
     struct control_accept *accept = mem_struct(struct control_accept);
     accept->spec = *spec;
-    accept->evaluate = loop_defer(spec->loop, evaluate_answers, accept);
+    accept->evaluate = loop_defer(spec->loop, accept_etcd_if_safe, accept);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++)
         accept->queries[at].accept = accept;
-    control->ops[API_ACCEPT] = (struct api_op){ .run = run_accept, .arg = accept };
+    control->ops[API_ACCEPT] = (struct api_op){ .run = handle_accept_request, .arg = accept };
     return accept;
 }
 
@@ -161,7 +160,7 @@ struct control_accept *control_accept_free(struct control_accept *accept)
     return NULL;
 }
 
-static void add_failsafe(const struct cluster *cluster, struct known_members *list)
+static void add_failsafe_members(const struct cluster *cluster, struct known_members *list)
 {
     auto_json json_t *failsafe = json_loads(cluster_value(cluster, KEY_FAILSAFE), 0, NULL);
     const char *name;
@@ -177,8 +176,8 @@ static bool is_witness(const struct cluster *cluster, const char *name)
     return cluster_value(cluster, key) != NULL;
 }
 
-static void add_configured(const struct cluster *cluster, const struct config *config,
-                           struct known_members *list)
+static void add_configured_members(const struct cluster *cluster, const struct config *config,
+                                   struct known_members *list)
 {
     const struct config_managed_etcd *managed = &config->managed;
     for (size_t i = 0; i < managed->n; i++) {
@@ -191,17 +190,17 @@ static void add_configured(const struct cluster *cluster, const struct config *c
     }
 }
 
-/* This member is added first, so that no other source can add it, and is removed at the end. */
+/* Adds this member first, so that no other source can add it, and removes it at the end. */
 void accept_members(const struct machine *machine, const struct cluster *cluster,
                     const struct config *config, const char *own_url, struct known_members *list)
 {
     const struct known_members *known = &machine->record.known.members;
     known_members_add(list, config->name, own_url);
     record_add_live_peers(&machine->view->dcs, list);
-    add_failsafe(cluster, list);
+    add_failsafe_members(cluster, list);
     for (size_t i = 0; i < known->n; i++)
         known_members_add(list, known->member[i].name, known->member[i].api_url);
-    add_configured(cluster, config, list);
+    add_configured_members(cluster, config, list);
     list->n--;
     memmove(&list->member[0], &list->member[1], list->n * sizeof(list->member[0]));
 }

@@ -29,10 +29,7 @@ struct control_accept *control_accept_new(const struct control_accept_spec *spec
 /* Call it before freeing the server and the HTTP client. */
 struct control_accept *control_accept_free(struct control_accept *accept);
 
-/* Lists the members that POST /pgvigil/accept contacts: every other known
- * data member.
- *
- * Fills an empty list from etcd, the state file and the configuration. `own_url` is this member's
- * api_url. */
+/* Fills an empty list with every other data member known from etcd, the state file or the
+ * configuration. POST /pgvigil/accept contacts them. `own_url` is this member's api_url. */
 void accept_members(const struct machine *machine, const struct cluster *cluster,
                     const struct config *config, const char *own_url, struct known_members *list);

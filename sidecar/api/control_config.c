@@ -14,7 +14,7 @@
 /* How long a PATCH waits for the leader to create /config. */
 enum { FIRST_CONFIG_WAIT_MS = 3000 };
 
-static void end_with_value(struct dcs_op *op)
+static void reply_with_config(struct dcs_op *op)
 {
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write_python(&text, op->value);
@@ -23,7 +23,7 @@ static void end_with_value(struct dcs_op *op)
 
 /* Validates the new value. On failure it ends the operation and returns false. `before` is NULL for
  * a PUT. */
-static bool check_value(struct dcs_op *op, const json_t *before)
+static bool validate_new_config(struct dcs_op *op, const json_t *before)
 {
     struct err err;
     if (slot_settings_check(op->value, op->body, &err) != ERR_OK ||
@@ -34,11 +34,11 @@ static bool check_value(struct dcs_op *op, const json_t *before)
     return true;
 }
 
-static void on_written(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
+static void on_config_written(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
 {
     int status = op->kind == API_CONFIG_PUT ? 502 : 503;
     if (applied)
-        end_with_value(op);
+        reply_with_config(op);
     else if (outcome->code == ERR_OK)
         dcs_op_end(op, 409, "the configuration was modified concurrently; retry the request");
     else if (outcome->code == ERR_TIMEOUT)
@@ -47,7 +47,7 @@ static void on_written(struct dcs_op *op, const struct etcd_outcome *outcome, bo
         dcs_op_endf(op, status, "cannot write config: %s", outcome->error);
 }
 
-/* `old` is the key that a PATCH has read, or NULL for a PUT. */
+/* Writes the new /config. `old` is the key that a PATCH has read, or NULL for a PUT. */
 static void write_config(struct dcs_op *op, const struct etcd_kv *old)
 {
     auto_text struct text value = text_new(LIMIT_HTTP_BODY);
@@ -56,12 +56,12 @@ static void write_config(struct dcs_op *op, const struct etcd_kv *old)
         dcs_op_endf(op, 400, "config: it would exceed %d bytes; remove entries first", LIMIT_FILE);
     else
         dcs_op_write(op, KEY_CONFIG, text_str(&value),
-                     old != NULL ? old->mod_revision : ANY_REVISION, on_written);
+                     old != NULL ? old->mod_revision : ANY_REVISION, on_config_written);
 }
 
-/* In a new cluster, the leader accepts connections shortly before it writes /config, which is the
- * last step of the bootstrap. */
-static void await_first_config(struct dcs_op *op)
+/* Schedules another read of /config, or replies 503. A new cluster's leader accepts connections
+ * shortly before it writes that key. */
+static void retry_until_config_exists(struct dcs_op *op)
 {
     bool has_leader = cluster_value(op->dcs->spec.cluster, KEY_LEADER) != NULL;
     if (has_leader && mono_before(loop_now(op->dcs->spec.loop), op->until))
@@ -72,7 +72,7 @@ static void await_first_config(struct dcs_op *op)
                    "that has finished its bootstrap");
 }
 
-static void on_read(void *arg, const struct etcd_range_result *result)
+static void on_config_read(void *arg, const struct etcd_range_result *result)
 {
     struct dcs_op *op = arg;
     struct err err;
@@ -81,7 +81,7 @@ static void on_read(void *arg, const struct etcd_range_result *result)
         return;
     }
     if (result->n_kvs == 0) {
-        await_first_config(op);
+        retry_until_config_exists(op);
         return;
     }
     const struct etcd_kv *kv = &result->kvs[0];
@@ -94,8 +94,8 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     bool changed;
     op->value = settings_patch(base, op->body, &changed);
     if (!changed)
-        end_with_value(op);
-    else if (check_value(op, base))
+        reply_with_config(op);
+    else if (validate_new_config(op, base))
         write_config(op, kv);
 }
 
@@ -105,7 +105,7 @@ static void read_config(void *arg)
     auto_free char *key = cluster_full_key(op->dcs->spec.cluster, KEY_CONFIG);
     struct etcd_range range = { .key = key };
     etcd_call_free(op->call);
-    op->call = etcd_range(op->dcs->spec.etcd, &range, DCS_OP_OPTIONS, on_read, op);
+    op->call = etcd_range(op->dcs->spec.etcd, &range, DCS_OP_OPTIONS, on_config_read, op);
 }
 
 void control_config_patch(void *arg, const struct api_control_request *request,
@@ -122,6 +122,6 @@ void control_config_put(void *arg, const struct api_control_request *request,
 {
     struct dcs_op *op = dcs_op_new(arg, request, pending);
     op->value = json_incref(op->body);
-    if (check_value(op, NULL))
+    if (validate_new_config(op, NULL))
         write_config(op, NULL);
 }

@@ -11,7 +11,7 @@ enum {
 #define DCS_OP_OPTIONS ((struct etcd_options){ .timeout_ms = 5000, .endpoint = ETCD_ANY })
 
 struct dcs_op;
-/* `applied` is false if the request or its comparison failed. */
+/* Called when a write ends. `applied` is false if the request or its comparison failed. */
 typedef void dcs_op_written_fn(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied);
 
 /* One control request in progress. Each kind uses only some of the fields. */
@@ -41,7 +41,7 @@ struct dcs_op {
     size_t n_answered;
     bool has_good_candidate; /* at least one candidate can be promoted */
     bool leader_stalled;     /* the old leader was seen stalled during the wait */
-    struct mono failed_at;   /* since when it appears to have failed; MONO_NEVER: it does not */
+    struct mono failed_at;   /* since when the switchover looks failed; else MONO_NEVER */
 };
 
 struct control_dcs {

@@ -58,20 +58,20 @@ static void end_restart(struct control_local *local, int status, const char *tex
         api_pending_reply(pending, status, text);
 }
 
-static bool has_failed(enum member_state state)
+static bool is_failed_state(enum member_state state)
 {
     return state == MEMBER_START_FAILED || state == MEMBER_RESTART_FAILED ||
            state == MEMBER_STOP_FAILED;
 }
 
-/* The checkpoint and shutdown may take long. As in Patroni, the timeout covers only the start. */
+/* True during a restart's checkpoint and shutdown, which the timeout excludes, as in Patroni. */
 static bool is_shutting_down(const struct api_state *state)
 {
     enum member_state postgres = state->postgres.state;
     return postgres == MEMBER_STOPPING || (postgres == MEMBER_RUNNING && state->running != NULL);
 }
 
-static void on_poll(void *arg)
+static void poll_restart_outcome(void *arg)
 {
     struct control_local *local = arg;
     const struct api_state *state = get_api_state(local);
@@ -85,7 +85,7 @@ static void on_poll(void *arg)
         end_restart(local, 503, "restart failed: running with the last working configuration");
     else if (up)
         end_restart(local, 200, "restarted successfully");
-    else if (!local->spec.requests->restart && has_failed(pg->state))
+    else if (!local->spec.requests->restart && is_failed_state(pg->state))
         end_restart(local, 503, "restart failed");
     else if (!mono_before(loop_now(local->spec.loop), local->until))
         end_restart(local, 503,
@@ -94,8 +94,8 @@ static void on_poll(void *arg)
         source_arm_in(local->poll, LOCAL_POLL_MS);
 }
 
-/* `timeout_ms` limits both the client's wait and the time before a slowly starting primary is
- * replaced; 0 selects the default. */
+/* Requests a restart. `timeout_ms` limits both the client's wait and the time before a slowly
+ * starting primary is replaced; 0 selects the default. */
 static void start_restart(struct control_local *local, int64_t timeout_ms)
 {
     const struct api_state *state = get_api_state(local);
@@ -173,8 +173,8 @@ static void on_schedule_timer(void *arg)
     start_restart(local, local->schedule_timeout_ms);
 }
 
-static void run_schedule(void *arg, const struct api_control_request *request,
-                         struct api_pending *pending)
+static void run_schedule_restart(void *arg, const struct api_control_request *request,
+                                 struct api_pending *pending)
 {
     struct control_local *local = arg;
     if (local->schedule != NULL) {
@@ -200,8 +200,8 @@ static void run_schedule(void *arg, const struct api_control_request *request,
     api_pending_reply(pending, 202, "Restart scheduled");
 }
 
-static void run_cancel_schedule(void *arg, const struct api_control_request *request,
-                                struct api_pending *pending)
+static void run_cancel_scheduled_restart(void *arg, const struct api_control_request *request,
+                                         struct api_pending *pending)
 {
     struct control_local *local = arg;
     (void)request;
@@ -264,11 +264,13 @@ struct control_local *control_local_new(const struct control_local_spec *spec,
 {
     struct control_local *local = mem_struct(struct control_local);
     local->spec = *spec;
-    local->poll = loop_timer(spec->loop, on_poll, local);
+    local->poll = loop_timer(spec->loop, poll_restart_outcome, local);
     local->schedule_timer = loop_timer(spec->loop, on_schedule_timer, local);
     control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
-    control->ops[API_RESTART_SCHEDULE] = (struct api_op){ .run = run_schedule, .arg = local };
-    control->ops[API_RESTART_CANCEL] = (struct api_op){ .run = run_cancel_schedule, .arg = local };
+    control->ops[API_RESTART_SCHEDULE] =
+        (struct api_op){ .run = run_schedule_restart, .arg = local };
+    control->ops[API_RESTART_CANCEL] =
+        (struct api_op){ .run = run_cancel_scheduled_restart, .arg = local };
     control->ops[API_ACCEPT_LOSS] = (struct api_op){ .run = run_accept_loss, .arg = local };
     control->ops[API_RELOAD] = (struct api_op){ .run = run_reload, .arg = local };
     control->ops[API_REINITIALIZE] = (struct api_op){ .run = run_reinitialize, .arg = local };

@@ -10,7 +10,7 @@
 #include "etcd/kv.h"
 
 /* If the member must not be removed, ends the operation with a refusal and returns false. */
-static bool may_remove(struct dcs_op *op, const struct cluster_key *key)
+static bool check_member_removable(struct dcs_op *op, const struct cluster_key *key)
 {
     const struct api_state *state = op->dcs->spec.state(op->dcs->spec.arg);
     const struct sync_state *sync = &state->view->dcs.sync;
@@ -82,7 +82,7 @@ void control_member_remove(void *arg, const struct api_control_request *request,
     auto_free char *name = key_of_member(op, KEY_MEMBERS);
     auto_free char *data_name = key_of_member(op, KEY_DATA);
     bool exists = cluster_get(cluster, name, &key);
-    if (!may_remove(op, &key))
+    if (!check_member_removable(op, &key))
         return;
     if (!exists && cluster_value(cluster, data_name) == NULL) {
         finish_removal(op, false);

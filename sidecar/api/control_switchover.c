@@ -35,9 +35,9 @@ static void end_with_success(struct dcs_op *op, const char *leader)
                     op->failover ? "Failed" : "Switched", leader, op->candidate);
 }
 
-/* The request has failed if /failover is gone and the old leader still leads. That must hold for a
- * second, because this member's view may lag. */
-static bool looks_failed(struct dcs_op *op, const struct dcs_view *dcs, struct mono now)
+/* True once /failover has been gone for a second while the old leader still leads. The delay allows
+ * for lag in this member's view. */
+static bool switchover_looks_failed(struct dcs_op *op, const struct dcs_view *dcs, struct mono now)
 {
     if (dcs->failover.exists || !dcs->leader_exists) {
         op->failed_at = MONO_NEVER;
@@ -48,8 +48,8 @@ static bool looks_failed(struct dcs_op *op, const struct dcs_view *dcs, struct m
     return mono_diff(now, op->failed_at) >= 1000;
 }
 
-/* The new leader holds the key and does not accept writes yet. */
-static bool is_promoting(const struct api_state *state)
+/* True if the new leader has the leader key but does not accept writes yet. */
+static bool new_leader_is_promoting(const struct api_state *state)
 {
     const struct peer *leader = view_peer(state->view, state->view->dcs.leader);
     if (strcmp(state->view->dcs.leader, state->name) == 0)
@@ -57,7 +57,7 @@ static bool is_promoting(const struct api_state *state)
     return leader != NULL && leader->member.role == MEMBER_ROLE_REPLICA;
 }
 
-/* The lease of a leader whose processes cannot be killed has to expire first (G1). */
+/* Waits up to 3 ttl for a stalled leader, whose lease must expire if it cannot be killed (G1). */
 static void extend_wait_for_stall(struct dcs_op *op, const struct view *view, struct mono now)
 {
     const struct peer *leader = view_peer(view, op->old_leader);
@@ -68,7 +68,7 @@ static void extend_wait_for_stall(struct dcs_op *op, const struct view *view, st
     op->until = mono_max(op->until, mono_add(now, 3 * view->policy.ttl_ms));
 }
 
-static void on_poll(void *arg)
+static void poll_switchover_outcome(void *arg)
 {
     struct dcs_op *op = arg;
     const struct api_state *state = get_api_state(op);
@@ -80,11 +80,11 @@ static void on_poll(void *arg)
         if (text_equal(state->running, action_name(ACT_HANDOVER)))
             op->until = mono_max(op->until, mono_add(now, state->view->policy.ttl_ms));
         extend_wait_for_stall(op, state->view, now);
-        if (moved && (!is_promoting(state) || !mono_before(now, op->until))) {
+        if (moved && (!new_leader_is_promoting(state) || !mono_before(now, op->until))) {
             end_with_success(op, dcs->leader);
             return;
         }
-        if (!moved && looks_failed(op, dcs, now)) {
+        if (!moved && switchover_looks_failed(op, dcs, now)) {
             dcs_op_endf(op, 503, "%s failed", action_title(op));
             return;
         }
@@ -96,7 +96,7 @@ static void on_poll(void *arg)
     source_arm_in(op->timer, POLL_MS);
 }
 
-/* Waits as long as Patroni does: 2 × max(10 s, loop_wait). */
+/* Returns how long to wait for the outcome: 2 × max(10 s, loop_wait), as in Patroni. */
 static int64_t outcome_timeout_ms(const struct api_state *state)
 {
     auto_json json_t *config = json_loads(state->dcs.config, JSON_DECODE_ANY, NULL);
@@ -106,7 +106,8 @@ static int64_t outcome_timeout_ms(const struct api_state *state)
 
 /* ---- writing the key ------------------------------------------------------------------------- */
 
-static void on_written(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
+static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome *outcome,
+                                    bool applied)
 {
     (void)outcome;
     if (!applied) {
@@ -118,7 +119,7 @@ static void on_written(struct dcs_op *op, const struct etcd_outcome *outcome, bo
         return;
     }
     op->until = mono_add(loop_now(op->dcs->spec.loop), outcome_timeout_ms(get_api_state(op)));
-    op->timer = loop_timer(op->dcs->spec.loop, on_poll, op);
+    op->timer = loop_timer(op->dcs->spec.loop, poll_switchover_outcome, op);
     source_arm_in(op->timer, POLL_MS);
 }
 
@@ -136,7 +137,7 @@ static void write_failover_key(struct dcs_op *op)
     }
     auto_text struct text value = text_new(LIMIT_LOG_LINE);
     failover_write(&value, &failover);
-    dcs_op_write(op, KEY_FAILOVER, text_str(&value), ANY_REVISION, on_written);
+    dcs_op_write(op, KEY_FAILOVER, text_str(&value), ANY_REVISION, on_failover_key_written);
 }
 
 /* ---- asking the candidates ------------------------------------------------------------------- */
@@ -164,7 +165,7 @@ static void end_without_candidate(struct dcs_op *op)
                 op->failover ? "failover" : "switchover");
 }
 
-static void on_candidate(void *arg, const struct http_result *result)
+static void on_candidate_status(void *arg, const struct http_result *result)
 {
     struct dcs_op *op = arg;
     op->n_answered++;
@@ -198,7 +199,8 @@ static void query_candidates(struct dcs_op *op)
                                               .timeout_ms = PEER_TIMEOUT_MS,
                                               .tls = op->dcs->spec.tls };
         if (request.url != NULL && is_candidate(op, state, key->name))
-            op->asked[op->n_asked++] = http_start(op->dcs->spec.http, &request, on_candidate, op);
+            op->asked[op->n_asked++] =
+                http_start(op->dcs->spec.http, &request, on_candidate_status, op);
     }
 }
 
@@ -217,7 +219,8 @@ void control_switchover(void *arg, const struct api_control_request *request,
 
 /* ---- withdrawing a schedule ------------------------------------------------------------------ */
 
-static void on_cleared(struct dcs_op *op, const struct etcd_outcome *outcome, bool applied)
+static void on_failover_key_cleared(struct dcs_op *op, const struct etcd_outcome *outcome,
+                                    bool applied)
 {
     if (applied)
         dcs_op_end(op, 200, "scheduled switchover deleted");
@@ -239,5 +242,5 @@ void control_switchover_cancel(void *arg, const struct api_control_request *requ
         dcs_op_end(op, 404, "no switchover is scheduled");
         return;
     }
-    dcs_op_write(op, KEY_FAILOVER, "{}", key.mod_revision, on_cleared);
+    dcs_op_write(op, KEY_FAILOVER, "{}", key.mod_revision, on_failover_key_cleared);
 }

@@ -11,13 +11,13 @@
 
 enum { POSTGRES_PORT = 5432 };
 
-static void merge_new(json_t *roster, json_t *entry)
+static void merge_roster_entry(json_t *roster, json_t *entry)
 {
     roster_merge(roster, entry);
     json_decref(entry);
 }
 
-static void merge_keys(json_t *roster, const struct api_key *keys, size_t n, bool witness)
+static void merge_member_keys(json_t *roster, const struct api_key *keys, size_t n, bool witness)
 {
     for (size_t i = 0; i < n; i++) {
         auto_json json_t *value = json_loads(keys[i].json, JSON_DECODE_ANY, NULL);
@@ -25,7 +25,7 @@ static void merge_keys(json_t *roster, const struct api_key *keys, size_t n, boo
     }
 }
 
-static json_t *own_entry(const struct api_state *state, const struct config *config)
+static json_t *own_roster_entry(const struct api_state *state, const struct config *config)
 {
     char host[LIMIT_URL];
     int port;
@@ -46,17 +46,19 @@ static json_t *own_entry(const struct api_state *state, const struct config *con
 json_t *details_roster(const struct api_state *state, const struct config *config)
 {
     json_t *roster = json_array();
-    merge_new(roster, own_entry(state, config));
-    merge_keys(roster, state->dcs.members, state->dcs.n_members, false);
-    merge_keys(roster, state->dcs.witnesses, state->dcs.n_witnesses, true);
+    merge_roster_entry(roster, own_roster_entry(state, config));
+    merge_member_keys(roster, state->dcs.members, state->dcs.n_members, false);
+    merge_member_keys(roster, state->dcs.witnesses, state->dcs.n_witnesses, true);
     for (size_t i = 0; i < config->managed.n; i++) {
         const struct config_member *member = &config->managed.members[i];
         bool own = text_equal(member->name, config->managed.name);
-        merge_new(roster, json_pack("{s:s,s:s*,s:s*}", "name", own ? state->name : member->name,
-                                    "api_url", member->api_url, "etcd_url", member->client_url));
+        merge_roster_entry(roster,
+                           json_pack("{s:s,s:s*,s:s*}", "name", own ? state->name : member->name,
+                                     "api_url", member->api_url, "etcd_url", member->client_url));
     }
     for (size_t i = 0; state->view != NULL && i < state->view->dcs.n_peers; i++)
-        merge_new(roster, json_pack("{s:s}", "name", state->view->dcs.peers[i].member.name));
+        merge_roster_entry(roster,
+                           json_pack("{s:s}", "name", state->view->dcs.peers[i].member.name));
     cluster_sort_members(roster);
     return roster;
 }
@@ -103,7 +105,7 @@ static json_t *backup_summary(const struct api_state *state)
     return summary;
 }
 
-static void add_storage(json_t *details, const struct details_input *input)
+static void add_storage_details(json_t *details, const struct details_input *input)
 {
     const struct storage_usage *usage = &input->state->storage;
     json_t *volumes = json_object(), *slots = json_array();
@@ -125,7 +127,7 @@ static void add_storage(json_t *details, const struct details_input *input)
 }
 
 /* Adds the details that are known only after the cluster's keys have been read from etcd. */
-static void add_cluster(json_t *details, const struct details_input *input)
+static void add_cluster_details(json_t *details, const struct details_input *input)
 {
     const struct view *view = input->state->view;
     const struct policy *policy = &view->policy;
@@ -163,12 +165,12 @@ json_t *details_status(const struct details_input *input)
     json_t *details = json_pack("{s:o,s:o}", "members", details_roster(state, input->config),
                                 "etcd", etcd_json(input));
     if (view != NULL && view->dcs.loaded)
-        add_cluster(details, input);
+        add_cluster_details(details, input);
     if (view != NULL && !state->witness)
         json_object_set_new(details, "guard_connected", json_boolean(view->guard.connected));
     if (view != NULL && state->postgres.queryable && member_role_leads(state->postgres.role))
         json_object_set_new(details, "replication", replication_json(view));
-    add_storage(details, input);
+    add_storage_details(details, input);
     json_t *status = status_json(state, &(struct request){ .now = input->now });
     json_object_set_new(status, "details", details);
     return status;

@@ -7,7 +7,7 @@
 #include "sidecar/core/stall.h"
 #include "json/json.h"
 
-/* What a path asks about; health_status has the conditions. */
+/* The condition that a health check path tests; health_status() evaluates them. */
 enum check {
     IS_LEADER,
     IS_STANDBY_LEADER,
@@ -102,19 +102,20 @@ static bool exceeds_lag_limit(const struct api_state *state, const struct reques
     return primary_wal_end(state) > state->postgres.replayed + (lsn_t)limit;
 }
 
-static bool state_differs(const struct api_state *state, const struct request *request)
+static bool replication_state_mismatches(const struct api_state *state,
+                                         const struct request *request)
 {
     const char *wanted = request_arg(request, "replication_state");
     return wanted != NULL && strcmp(wanted, api_replication_state(state)) != 0;
 }
 
-static bool is_standby_ok(const struct api_state *state, const struct request *request,
-                          bool running)
+static bool standby_may_serve_reads(const struct api_state *state, const struct request *request,
+                                    bool running)
 {
     const struct view *view = state->view;
     return running && view != NULL && !view->tags.noloadbalance && !replay_is_broken(view) &&
            state->postgres.role == MEMBER_ROLE_REPLICA && !exceeds_lag_limit(state, request) &&
-           !state_differs(state, request);
+           !replication_state_mismatches(state, request);
 }
 
 /* Compares a tag's JSON value with a query parameter: a string without its quotes, any other value
@@ -156,25 +157,26 @@ static bool dcs_view_is_current(const struct api_state *state, struct mono now)
     return view->dcs.age_ms + mono_diff(now, view->now) <= view->policy.ttl_ms;
 }
 
-static bool is_stalled(const struct api_state *state)
+static bool postgres_is_stalled(const struct api_state *state)
 {
     return state->view != NULL && stall_find(state->view).blocks;
 }
 
-static bool is_up(const struct api_state *state)
+static bool postgres_is_up(const struct api_state *state)
 {
-    return !state->witness && api_postgres_state(state) == MEMBER_RUNNING && !is_stalled(state);
+    return !state->witness && api_postgres_state(state) == MEMBER_RUNNING &&
+           !postgres_is_stalled(state);
 }
 
 static int health_status(const struct api_state *state, const struct request *request)
 {
     const struct api_postgres *pg = &state->postgres;
-    bool running = is_up(state);
+    bool running = postgres_is_up(state);
     bool holds_lock = api_holds_lock(state, request->now);
-    bool serves = holds_lock && !is_stalled(state);
+    bool serves = holds_lock && !postgres_is_stalled(state);
     bool writable =
         pg->role == MEMBER_ROLE_PRIMARY && (pg->state == MEMBER_RUNNING || pg->unmonitored);
-    bool standby_ok = is_standby_ok(state, request, running); /* a replica that may serve reads */
+    bool standby_ok = standby_may_serve_reads(state, request, running);
     bool sync = api_is_sync_standby(state);
     bool quorum = api_is_quorum_standby(state);
     bool dcs_current = dcs_view_is_current(state, request->now); /* not older than ttl */
@@ -220,7 +222,7 @@ struct reply api_liveness(const struct api_state *state, const struct request *r
 static bool replica_is_ready(const struct api_state *state, const struct request *request)
 {
     const struct view *view = state->view;
-    if (!is_up(state) || view == NULL || !replay_streams(view) ||
+    if (!postgres_is_up(state) || view == NULL || !replay_streams(view) ||
         view->memory.replay.stall != REPLAY_STALL_NONE)
         return false;
     if (!dcs_view_is_current(state, request->now) && state->postgres.latest_end == LSN_NONE)
@@ -234,15 +236,14 @@ static bool replica_is_ready(const struct api_state *state, const struct request
     return primary_wal_end(state) <= position + (lsn_t)limit;
 }
 
-/* Patroni's readiness condition. A pod with a managed etcd member also needs that member to
- * vote. */
+/* Applies Patroni's readiness condition. A managed etcd member must also be a voter. */
 struct reply api_readiness(const struct api_state *state, const struct request *request)
 {
     if (state->etcd.managed && !state->etcd.voter)
         return reply_bare(503);
     if (state->witness)
         return reply_bare(200);
-    if (alarm_active(&state->alarms, ALARM_PROBE_FAILING) || is_stalled(state))
+    if (alarm_active(&state->alarms, ALARM_PROBE_FAILING) || postgres_is_stalled(state))
         return reply_bare(503);
     bool ready = api_holds_lock(state, request->now) || replica_is_ready(state, request);
     return reply_bare(ready ? 200 : 503);

@@ -26,7 +26,7 @@ static void add_gauge(struct metrics *to, const char *name, const char *help, ui
     add_sample(to, name, "gauge", help, value);
 }
 
-static void add_seconds(struct metrics *to, const char *name, const char *help, int64_t us)
+static void add_seconds_gauge(struct metrics *to, const char *name, const char *help, int64_t us)
 {
     prometheus_add_header(&to->text, name, "gauge", help);
     if (us == 0)
@@ -43,7 +43,7 @@ static const struct api_postgres *current_postgres_facts(const struct api_state 
     return state->postgres.queryable ? &state->postgres : &nothing;
 }
 
-static void add_roles(struct metrics *to, const struct api_state *state)
+static void add_role_metrics(struct metrics *to, const struct api_state *state)
 {
     const struct api_postgres *pg = current_postgres_facts(state);
     bool primary = state->postgres.role == MEMBER_ROLE_PRIMARY;
@@ -72,14 +72,14 @@ static void add_roles(struct metrics *to, const struct api_state *state)
                "Current location of the replayed Postgres transaction log, 0 if this node is not a "
                "replica.",
                recovers ? pg->replayed : 0);
-    add_seconds(to, "patroni_xlog_replayed_timestamp",
-                "Current timestamp of the replayed Postgres transaction log, 0 if null.",
-                recovers ? pg->replayed_timestamp_us : 0);
+    add_seconds_gauge(to, "patroni_xlog_replayed_timestamp",
+                      "Current timestamp of the replayed Postgres transaction log, 0 if null.",
+                      recovers ? pg->replayed_timestamp_us : 0);
     add_gauge(to, "patroni_xlog_paused", "Value is 1 if the Postgres xlog is paused, 0 otherwise.",
               recovers && pg->replay_paused);
 }
 
-static void add_server(struct metrics *to, const struct api_state *state)
+static void add_server_metrics(struct metrics *to, const struct api_state *state)
 {
     const struct api_postgres *pg = current_postgres_facts(state);
     bool streaming = state->view != NULL && state->view->pg.standby.streaming;
@@ -94,7 +94,7 @@ static void add_server(struct metrics *to, const struct api_state *state)
               "Version of Postgres (if running), 0 otherwise.", (uint64_t)pg->server_version);
 }
 
-static void add_cluster(struct metrics *to, const struct api_state *state)
+static void add_cluster_metrics(struct metrics *to, const struct api_state *state)
 {
     const struct view *view = state->view;
     add_gauge(to, "patroni_cluster_unlocked", "Value is 1 if the cluster is unlocked, 0 if locked.",
@@ -113,14 +113,14 @@ static void add_cluster(struct metrics *to, const struct api_state *state)
               api_paused(state));
 }
 
-static void add_lower(struct text *text, const char *name)
+static void append_lowercase(struct text *text, const char *name)
 {
     for (; *name != '\0'; name++)
         text_addf(text, "%c", *name >= 'A' && *name <= 'Z' ? *name - 'A' + 'a' : *name);
 }
 
-/* The help text lists the enum names of Patroni's states in lower case, not their display names. */
-static void add_state(struct metrics *to, const struct api_state *state)
+/* Adds patroni_postgres_state. Its help text lists Patroni's enum names in lower case. */
+static void add_state_metric(struct metrics *to, const struct api_state *state)
 {
 #define STATE_NAME(name, text) [MEMBER_##name] = #name,
     static const char *const names[] = { MEMBER_STATES(STATE_NAME) };
@@ -129,7 +129,7 @@ static void add_state(struct metrics *to, const struct api_state *state)
                         "# Values: ");
     for (int i = 0; i < MEMBER_STATE_UNKNOWN; i++) {
         text_addf(&to->text, "%s%d=", i > 0 ? ", " : "", i);
-        add_lower(&to->text, names[i]);
+        append_lowercase(&to->text, names[i]);
     }
     enum member_state now = api_postgres_state(state);
     int value = now == MEMBER_STATE_UNKNOWN ? -1 : (int)now;
@@ -137,21 +137,21 @@ static void add_state(struct metrics *to, const struct api_state *state)
               to->labels, value);
 }
 
-static void add_patroni(struct metrics *to, const struct api_state *state)
+static void add_patroni_metrics(struct metrics *to, const struct api_state *state)
 {
     prometheus_add_header(&to->text, "patroni_version", "gauge", "Patroni semver without periods.");
     text_addf(&to->text, "patroni_version{%s} 040104\n", to->labels);
     add_gauge(to, "patroni_postgres_running", "Value is 1 if Postgres is running, 0 otherwise.",
               api_postgres_state(state) == MEMBER_RUNNING);
-    add_seconds(to, "patroni_postmaster_start_time", "Epoch seconds since Postgres started.",
-                current_postgres_facts(state)->postmaster_start_us);
-    add_roles(to, state);
-    add_server(to, state);
-    add_cluster(to, state);
-    add_state(to, state);
+    add_seconds_gauge(to, "patroni_postmaster_start_time", "Epoch seconds since Postgres started.",
+                      current_postgres_facts(state)->postmaster_start_us);
+    add_role_metrics(to, state);
+    add_server_metrics(to, state);
+    add_cluster_metrics(to, state);
+    add_state_metric(to, state);
 }
 
-static void add_rules(struct metrics *to, const struct api_state *state)
+static void add_decision_rule_counters(struct metrics *to, const struct api_state *state)
 {
     prometheus_add_header(&to->text, "pgvigil_rule_total", "counter",
                           "Number of decisions made by each rule.");
@@ -172,7 +172,7 @@ static void add_labelled_sample(struct metrics *to, const char *name, const char
     text_addf(&to->text, "\"} %" PRIu64 "\n", value);
 }
 
-static void add_alarms(struct metrics *to, const struct alarms *alarms)
+static void add_alarm_metrics(struct metrics *to, const struct alarms *alarms)
 {
     add_gauge(to, "pgvigil_alarm", "Value is 1 if any alarm is active on this member, 0 otherwise.",
               alarm_first(alarms) != NULL);
@@ -184,7 +184,7 @@ static void add_alarms(struct metrics *to, const struct alarms *alarms)
                             alarm_active(alarms, code));
 }
 
-static void add_storage(struct metrics *to, const struct storage_usage *usage)
+static void add_storage_metrics(struct metrics *to, const struct storage_usage *usage)
 {
     const struct {
         const char *name, *help;
@@ -215,8 +215,8 @@ static void add_storage(struct metrics *to, const struct storage_usage *usage)
               "Data directories that an automatic reclone has moved aside.", usage->set_aside);
 }
 
-/* Only a primary with backups reports these. */
-static void add_backups(struct metrics *to, const json_t *report)
+/* Adds nothing unless this member is a primary with backups enabled. */
+static void add_backup_metrics(struct metrics *to, const json_t *report)
 {
     if (!json_true_at(report, "primary"))
         return;
@@ -264,7 +264,7 @@ static void add_backups(struct metrics *to, const json_t *report)
                       rows[i].value > 0 ? (uint64_t)rows[i].value : 0);
 }
 
-static void add_pgvigil(struct metrics *to, const struct api_state *state, struct mono now)
+static void add_pgvigil_metrics(struct metrics *to, const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
     int64_t left =
@@ -294,13 +294,13 @@ static void add_pgvigil(struct metrics *to, const struct api_state *state, struc
     add_gauge(to, "pgvigil_etcd_trouble",
               "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
               state->etcd.warning != NULL);
-    add_alarms(to, &state->alarms);
+    add_alarm_metrics(to, &state->alarms);
     if (!state->witness)
-        add_storage(to, &state->storage);
-    add_backups(to, state->backup);
+        add_storage_metrics(to, &state->storage);
+    add_backup_metrics(to, state->backup);
     add_sample(to, "pgvigil_log_lines_dropped_total", "counter",
                "Log lines dropped because the log output was blocked.", state->log_lines_lost);
-    add_rules(to, state);
+    add_decision_rule_counters(to, state);
 }
 
 struct reply api_metrics(const struct api_state *state, const struct request *request)
@@ -314,7 +314,7 @@ struct reply api_metrics(const struct api_state *state, const struct request *re
     text_add(&labels, "\"");
     to.labels = text_str(&labels);
     if (!state->witness)
-        add_patroni(&to, state);
-    add_pgvigil(&to, state, request->now);
+        add_patroni_metrics(&to, state);
+    add_pgvigil_metrics(&to, state, request->now);
     return reply_take(200, REPLY_METRICS, &to.text);
 }

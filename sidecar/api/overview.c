@@ -10,8 +10,8 @@
 #include "sidecar/api/volume_meter.h"
 #include "json/json.h"
 
-/* The route is anonymous. Clients share one round of requests and its result, so that the load on
- * the other members does not grow with their number. */
+/* The overview needs no authentication, so clients share one set of requests to the members and its
+ * result. The load on the members then does not grow with the number of clients. */
 enum { MEMBER_TIMEOUT_MS = 1000, REUSE_MS = 500, WAITING_MAX = 64, HISTORY_ROWS = 10 };
 
 struct fetch {
@@ -66,7 +66,7 @@ static json_t *recent_history(const char *key)
     return recent;
 }
 
-static void write_result(struct overview *overview)
+static void build_overview_response(struct overview *overview)
 {
     const struct api_state *state = overview->spec->state(overview->spec->arg);
     json_t *roster = take(overview->roster);
@@ -84,7 +84,7 @@ static void write_result(struct overview *overview)
     overview->result_at = clock_mono();
 }
 
-static void send_result(const struct overview *overview, struct api_pending *pending)
+static void send_overview_response(const struct overview *overview, struct api_pending *pending)
 {
     if (overview->result.overflow)
         api_pending_reply(pending, 502, "the members' replies are too large");
@@ -93,14 +93,14 @@ static void send_result(const struct overview *overview, struct api_pending *pen
                                  "no-store");
 }
 
-static void finish_round(struct overview *overview)
+static void answer_waiting_clients(struct overview *overview)
 {
-    write_result(overview);
+    build_overview_response(overview);
     while (overview->n_waiting > 0)
-        send_result(overview, overview->waiting[--overview->n_waiting]);
+        send_overview_response(overview, overview->waiting[--overview->n_waiting]);
 }
 
-static void on_member(void *arg, const struct http_result *result)
+static void on_member_status(void *arg, const struct http_result *result)
 {
     struct fetch *fetch = arg;
     struct overview *overview = fetch->overview;
@@ -111,10 +111,10 @@ static void on_member(void *arg, const struct http_result *result)
         roster_set_error(fetch->member, result->error);
     fetch->call = http_call_free(fetch->call);
     if (--overview->n_open == 0)
-        finish_round(overview);
+        answer_waiting_clients(overview);
 }
 
-static void ask_member(struct overview *overview, json_t *member)
+static void request_member_status(struct overview *overview, json_t *member)
 {
     auto_json json_t *url = roster_url(member);
     if (url == NULL)
@@ -128,19 +128,19 @@ static void ask_member(struct overview *overview, json_t *member)
                                           .tls = overview->spec->tls };
     struct fetch *fetch = &overview->fetches[overview->n_open++];
     *fetch = (struct fetch){ .overview = overview, .member = member };
-    fetch->call = http_start(overview->spec->http, &request, on_member, fetch);
+    fetch->call = http_start(overview->spec->http, &request, on_member_status, fetch);
 }
 
-static void start_round(struct overview *overview)
+static void query_all_members(struct overview *overview)
 {
     const struct api_state *state = overview->spec->state(overview->spec->arg);
     overview->roster = details_roster(state, overview->spec->config);
     const json_t *self = roster_find(overview->roster, state->name);
     for (size_t i = 0; i < json_array_size(overview->roster); i++)
         if (json_array_get(overview->roster, i) != self)
-            ask_member(overview, json_array_get(overview->roster, i));
+            request_member_status(overview, json_array_get(overview->roster, i));
     if (overview->n_open == 0)
-        finish_round(overview);
+        answer_waiting_clients(overview);
 }
 
 static void answer_overview(void *arg, const struct api_control_request *request,
@@ -149,13 +149,13 @@ static void answer_overview(void *arg, const struct api_control_request *request
     struct overview *overview = arg;
     (void)request;
     if (overview->result.len > 0 && mono_diff(clock_mono(), overview->result_at) < REUSE_MS) {
-        send_result(overview, pending);
+        send_overview_response(overview, pending);
     } else if (overview->n_waiting == WAITING_MAX) {
         api_pending_reply(pending, 503, "too many requests are waiting; try again");
     } else {
         overview->waiting[overview->n_waiting++] = pending;
         if (overview->roster == NULL)
-            start_round(overview);
+            query_all_members(overview);
     }
 }
 

@@ -14,9 +14,8 @@ __asm__(".pushsection .rodata\n"
         ".popsection");
 extern const char status_page[] __attribute__((visibility("hidden")));
 
-/* Appends the hash with which a Content-Security-Policy allows the page's only element of this
- * kind. */
-static void add_hash(struct text *to, const char *open, const char *close)
+/* Appends the Content-Security-Policy hash of the page's text between `open` and `close`. */
+static void append_csp_hash(struct text *to, const char *open, const char *close)
 {
     const char *begin = strstr(status_page, open), *end = strstr(status_page, close);
     assert(begin != NULL && end != NULL);
@@ -30,9 +29,9 @@ static void add_hash(struct text *to, const char *open, const char *close)
 void page_add_headers(struct text *to)
 {
     text_add(to, "Content-Security-Policy: default-src 'none'; script-src ");
-    add_hash(to, "<script>", "</script>");
+    append_csp_hash(to, "<script>", "</script>");
     text_add(to, "; style-src ");
-    add_hash(to, "<style>", "</style>");
+    append_csp_hash(to, "<style>", "</style>");
     text_add(to, "; connect-src 'self'; img-src data:; base-uri 'none'; form-action 'none'; "
                  "frame-ancestors 'none'; require-trusted-types-for 'script'\r\n"
                  "X-Content-Type-Options: nosniff\r\n"

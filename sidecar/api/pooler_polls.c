@@ -33,7 +33,7 @@ struct pooler_polls {
 
 /* --- the answer --- */
 
-/* Lets a pooler reach a recreated pod before DNS has its new address. */
+/* Returns a standby's address from pg_stat_replication, or "". DNS may lag for a recreated pod. */
 static const char *streaming_address(const struct api_state *state, const char *member)
 {
     const struct walsender *known = view_walsender(state->view, member);
@@ -45,7 +45,7 @@ static const char *streaming_address(const struct api_state *state, const char *
     return "";
 }
 
-static void add_members(const struct api_state *state, struct pooler_answer *answer)
+static void add_members_to_answer(const struct api_state *state, struct pooler_answer *answer)
 {
     for (size_t i = 0; state->view != NULL && i < state->view->dcs.n_peers; i++) {
         const struct peer *peer = &state->view->dcs.peers[i];
@@ -59,7 +59,7 @@ static void add_members(const struct api_state *state, struct pooler_answer *ans
     }
 }
 
-static void make_tag(const json_t *json, char ret_tag[LIMIT_NAME])
+static void hash_answer(const json_t *json, char ret_tag[LIMIT_NAME])
 {
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     unsigned char digest[SHA256_DIGEST_LENGTH];
@@ -70,8 +70,8 @@ static void make_tag(const json_t *json, char ret_tag[LIMIT_NAME])
     (void)snprintf(ret_tag, LIMIT_NAME, "%016" PRIx64, prefix);
 }
 
-static void write_answer(const struct pooler_polls *polls, struct text *body,
-                         char ret_tag[LIMIT_NAME])
+static void format_poll_answer(const struct pooler_polls *polls, struct text *body,
+                               char ret_tag[LIMIT_NAME])
 {
     const struct pooler_polls_spec *spec = &polls->spec;
     const struct config *config = *spec->config;
@@ -87,16 +87,17 @@ static void write_answer(const struct pooler_polls *polls, struct text *body,
     (void)text_copy(answer.api_url, sizeof(answer.api_url), self.api_url);
     (void)text_copy(answer.conn_url, sizeof(answer.conn_url), self.conn_url);
     (void)text_copy(answer.database, sizeof(answer.database), config->postgresql.database);
-    add_members(state, &answer);
+    add_members_to_answer(state, &answer);
     auto_json json_t *json = pooler_answer_to_json(&answer);
-    make_tag(json, ret_tag);
+    hash_answer(json, ret_tag);
     json_object_set_new(json, "tag", json_string(ret_tag));
     json_write_python(body, json);
 }
 
 /* --- open polls --- */
 
-/* A reply can make the server read the connection's next request, which comes back here. */
+/* Answers the polls that are outdated or timed out. Dequeues them first: a reply can re-enter
+ * here. */
 static void answer_due_polls(struct pooler_polls *polls, const char *body, const char *tag)
 {
     struct mono now = loop_now(polls->spec.loop);
@@ -121,7 +122,7 @@ void pooler_polls_update(struct pooler_polls *polls)
         return;
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     char tag[LIMIT_NAME];
-    write_answer(polls, &body, tag);
+    format_poll_answer(polls, &body, tag);
     answer_due_polls(polls, text_str(&body), tag);
 }
 
@@ -175,8 +176,8 @@ static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll
     return 200;
 }
 
-/* A refusal carries the report too. It is as public as /cluster, and lets a pooler follow the
- * primary while a new password has not reached every pod. */
+/* Handles a pooler's long poll. Even a refusal carries the member's state, which is as public as
+ * /cluster, so that a pooler can follow the primary until a new password has reached every pod. */
 static void on_poll(void *arg, const struct api_control_request *request,
                     struct api_pending *pending)
 {
@@ -185,7 +186,7 @@ static void on_poll(void *arg, const struct api_control_request *request,
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     char tag[LIMIT_NAME];
     int status = admit_pooler(polls, poll);
-    write_answer(polls, &body, tag);
+    format_poll_answer(polls, &body, tag);
     bool waits =
         status == 200 && poll->name != NULL && !poll->leaving && text_equal(poll->tag, tag);
     if (waits && polls->n_open == 0)

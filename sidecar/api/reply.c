@@ -54,7 +54,8 @@ struct reply reply_with_control_request(enum api_control_kind kind)
     return (struct reply){ .control = { .kind = kind } };
 }
 
-/* patronictl falls back to POST /failover only if it sees status 501 with this exact text. */
+/* Returns an error page's explanation. patronictl needs the exact 501 text to try POST
+ * /failover. */
 static const char *status_explanation(int status)
 {
     switch (status) {

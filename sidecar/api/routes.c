@@ -49,8 +49,8 @@ static bool first_segment_is(const char *path, const char *segment)
     return strncmp(path, segment, len) == 0 && (path[len] == '/' || path[len] == '\0');
 }
 
-/* /pgvigil/etcd has no secrets and any sidecar may need it (E1), so it is open like the overview.
- * Recorded views require authorization. */
+/* Returns the route for a GET under /pgvigil. The overview and /pgvigil/etcd, which any sidecar may
+ * need (E1), have no secrets and are open. Recorded views require authorization. */
 static struct route find_pgvigil_get_route(const char *path)
 {
     if (strcmp(path, REST_POOLER) == 0)
@@ -78,8 +78,8 @@ struct route route_find(const struct request *request)
 
 /* Parses the body with Patroni's rules. On success, `ret_body` is an object, or stays NULL if no
  * body is needed. A required body must not be empty, because PUT {} would delete all settings. */
-static bool read_body(const struct request *request, enum body_rule rule, json_t **ret_body,
-                      struct reply *ret_reply)
+static bool parse_request_body(const struct request *request, enum body_rule rule,
+                               json_t **ret_body, struct reply *ret_reply)
 {
     bool required = rule == BODY_REQUIRED;
     bool empty = request->body == NULL || request->body_len == 0;
@@ -107,7 +107,7 @@ struct reply route_answer(const struct api_state *state, const struct request *r
         return reply_html(501, "Unsupported method");
     json_t *body = NULL;
     struct reply refusal;
-    if (!read_body(request, route->body, &body, &refusal))
+    if (!parse_request_body(request, route->body, &body, &refusal))
         return refusal;
     struct request parsed = *request;
     parsed.json = body;

@@ -57,7 +57,7 @@ struct reply {
     char *body;         /* owned; NULL: empty */
     const char *header; /* name of an extra header; static; NULL: none */
     char header_value[64];
-    /* unless its kind is API_NONE, an operation must reply instead */
+    /* unless its kind is API_NONE, this request is executed and supplies the reply */
     struct api_control_request control;
     json_t *control_body; /* owns the body of the control request */
 };
@@ -72,7 +72,7 @@ enum route_access {
     ROUTE_OPEN,
     ROUTE_OWN_LOGIN,  /* the handler checks its own credential */
     ROUTE_CHECKED,    /* access is checked first (access.h) */
-    ROUTE_NO_MEMBERS, /* likewise, but the allow-list does not include the members (/failsafe) */
+    ROUTE_NO_MEMBERS, /* as ROUTE_CHECKED, but members are not allow-listed (/failsafe) */
 };
 
 /* A route with neither a handler nor a control request gets status 501. */
@@ -99,12 +99,12 @@ struct reply reply_text(int status, const char *text);
 struct reply reply_textf(int status, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Takes ownership of the content of `body`. A truncated body becomes status 500. */
 struct reply reply_take(int status, enum reply_kind kind, struct text *body);
-/* borrows `json`; formats it like Python */
+/* Borrows `json`, and formats it as Python's json.dumps does. */
 struct reply reply_json(int status, const json_t *json);
 struct reply reply_html(int status, const char *message); /* an error page in Patroni's format */
 struct reply reply_with_control_request(enum api_control_kind kind);
 
-/* The value of an argument, NULL when it is absent. */
+/* Returns the value of a query parameter, or NULL if it is absent. */
 const char *request_arg(const struct request *request, const char *name);
 /* Splits "name=value" in place and borrows it. As in Patroni, a parameter with no value or a
  * repeated name is ignored, and the function returns false. */
@@ -126,8 +126,7 @@ api_handler_fn api_get_backup;
 api_handler_fn api_pgvigil_get; /* /pgvigil/views, /pgvigil/etcd, /pgvigil/overview */
 /* Returns a new reference to the body of /patroni, which every health check also returns. */
 json_t *status_json(const struct api_state *state, const struct request *request);
-/* Returns a new reference to the "pgvigil" object in /patroni: the rule, its reason, alarms and
- * more. */
+/* Returns a new reference to the "pgvigil" object in /patroni: last decision, alarms and lease. */
 json_t *status_pgvigil(const struct api_state *state, struct mono now);
 /* Formats a time as "2026-01-31 23:59:59.123456+00:00", without the fraction if it is zero. */
 enum { STATUS_TIME_MAX = 40 };

@@ -53,7 +53,7 @@ static enum err_code open_socket(const struct addrinfo *address, int *ret_fd, st
     return ERR_OK;
 }
 
-/* The hosts "" and "*" mean all addresses, both IPv4 and IPv6 where available. */
+/* Opens the listening socket. The hosts "" and "*" mean all IPv4 and IPv6 addresses. */
 static enum err_code open_listener(const char *host, int port, int *ret_fd, struct err *err)
 {
     char service[16];
@@ -121,7 +121,8 @@ static void lws_log(int level, const char *line)
         log_debug("libwebsockets: %.*s", (int)strcspn(line, "\n"), line);
 }
 
-static void fill_tls(const struct api_settings *settings, struct lws_context_creation_info *info)
+static void fill_tls_options(const struct api_settings *settings,
+                             struct lws_context_creation_info *info)
 {
     info->options |= LWS_SERVER_OPTION_DO_SSL_GLOBAL_INIT;
     if (settings->certfile == NULL)
@@ -143,7 +144,7 @@ static void fill_tls(const struct api_settings *settings, struct lws_context_cre
         info->options |= LWS_SERVER_OPTION_PEER_CERT_NOT_REQUIRED;
 }
 
-static enum err_code make_context(struct api_server *server, struct err *err)
+static enum err_code create_lws_context(struct api_server *server, struct err *err)
 {
     void *loops[] = { loop_uv(server->spec.loop) };
     struct lws_context_creation_info info = {
@@ -162,7 +163,7 @@ static enum err_code make_context(struct api_server *server, struct err *err)
         .pcontext = &server->context,
     };
     lws_set_log_level(LLL_ERR | LLL_WARN, lws_log);
-    fill_tls(&server->spec.settings, &info);
+    fill_tls_options(&server->spec.settings, &info);
     server->context = lws_create_context(&info);
     if (server->context == NULL)
         return err_set(
@@ -186,7 +187,7 @@ static enum err_code listen_on(struct api_server *server, const char *host, stru
     return ERR_OK;
 }
 
-static void on_address(void *arg, const char *address, const struct err *failure)
+static void on_listen_address_resolved(void *arg, const char *address, const struct err *failure)
 {
     struct api_server *server = arg;
     struct err err = *failure;
@@ -201,12 +202,13 @@ static void on_address(void *arg, const char *address, const struct err *failure
     server->listen_error = err;
 }
 
-/* An invalid name fails at once. If DNS is slow, the listener opens later, so that a restarted
- * sidecar can still adopt its primary in time (L5). */
+/* Resolves `name` and listens on it. An invalid name fails at once. If DNS is slow, the listener
+ * opens later, so that a restarted sidecar can still adopt its primary in time (L5). */
 static enum err_code listen_on_name(struct api_server *server, const char *name, struct err *err)
 {
     const struct err *error = &server->listen_error;
-    server->resolving = own_address_start(server->spec.loop, name, on_address, server);
+    server->resolving =
+        own_address_start(server->spec.loop, name, on_listen_address_resolved, server);
     own_address_wait(server->resolving, RESOLVE_MS);
     if (error->code != ERR_OK && error->code != ERR_TIMEOUT)
         return err_set(err, error->code, "%s", error->text);
@@ -225,7 +227,7 @@ static enum err_code start_server(struct api_server *server, struct err *err)
     bool named = host[0] != '\0' && strcmp(host, "*") != 0 && strcmp(host, "localhost") != 0 &&
                  !text_is_address(host);
     enum err_code code = named ? listen_on_name(server, host, err) : listen_on(server, host, err);
-    return code == ERR_OK ? make_context(server, err) : code;
+    return code == ERR_OK ? create_lws_context(server, err) : code;
 }
 
 enum err_code api_server_new(const struct api_server_spec *spec, struct api_server **ret_server,

@@ -41,12 +41,12 @@ struct api_settings {
     const char *const *headers;
 };
 
-/* The result points into `config` and into `host`, which this function fills. */
+/* Converts the restapi section. The result points into `config` and into the buffer `host`. */
 enum err_code api_settings_from_config(const struct config *config, char host[LIMIT_URL],
                                        struct api_settings *ret_settings, struct err *err);
 
-/* Called for each request, so it can refresh borrowed data that changes between cycles, such as
- * etcd keys and the etcd member's status. Must not block or fail. */
+/* Returns the state to report. Called for each request, so it can refresh borrowed data that
+ * changes between cycles, such as etcd keys. Must not block or fail. */
 typedef const struct api_state *api_state_fn(void *arg);
 
 struct api_server;
@@ -73,7 +73,6 @@ struct api_server *api_server_free(struct api_server *server);
 enum api_plaintext { API_PLAINTEXT_NONE, API_PLAINTEXT_READS, API_PLAINTEXT_ALL };
 void api_server_set_plaintext(struct api_server *server, enum api_plaintext plaintext);
 
-/* Returns the port that the server listens on. */
 int api_server_port(const struct api_server *server);
 
 /* Applies new credentials, allow-list and certificates at once. ERR_REFUSED: the host, port,

@@ -58,7 +58,7 @@ static bool is_idle(const struct connection *connection)
     return connection->exchange == NULL;
 }
 
-/* The body may never arrive, and such a client holds a connection without authenticating. */
+/* True if the request body is incomplete. Such a client may hold the connection unauthenticated. */
 static bool awaits_request_body(const struct connection *connection)
 {
     return connection->exchange != NULL && connection->exchange->body_missing > 0;
@@ -97,8 +97,8 @@ bool connections_make_room(struct api_server *server)
     return true;
 }
 
-/* A client that only shuts down its sending side looks the same, so a recent request never counts
- * as abandoned. */
+/* True if the client has closed the connection and its request is over a second old. A client that
+ * only shuts down its sending side looks the same, so a recent request never counts. */
 bool connection_is_abandoned(struct lws *wsi)
 {
     enum { RECENT_MS = 1000 };

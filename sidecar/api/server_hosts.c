@@ -72,7 +72,7 @@ static void free_lookup(void *arg)
     free(lookup);
 }
 
-/* A name that does not resolve at the moment keeps its previous addresses. */
+/* Installs the lookup's results. A name that did not resolve keeps its previous addresses. */
 static void on_hosts_resolved(void *arg)
 {
     struct host_lookup *lookup = arg;

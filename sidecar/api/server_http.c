@@ -63,7 +63,7 @@ static char *clean_path(const char *uri, size_t len)
     return mem_strndup(uri, strcspn(uri, "?") < len ? strcspn(uri, "?") : len);
 }
 
-static void read_args(struct exchange *exchange)
+static void read_query_parameters(struct exchange *exchange)
 {
     struct request *request = &exchange->request;
     for (int i = 0; i < REQUEST_ARGS; i++) {
@@ -94,7 +94,7 @@ static bool wants_close(struct lws *wsi)
 }
 
 /* Reads Content-Length; returns false if it is absent. An invalid value counts as too long. */
-static bool body_length(struct lws *wsi, size_t *ret_len)
+static bool read_content_length(struct lws *wsi, size_t *ret_len)
 {
     char value[32];
     if (lws_hdr_total_length(wsi, WSI_TOKEN_HTTP_CONTENT_LENGTH) == 0)
@@ -213,7 +213,7 @@ static int send_response(struct lws *wsi)
     return n < 0 || close || lws_http_transaction_completed(wsi) != 0 ? -1 : 0;
 }
 
-/* For use outside the libwebsockets callback, where no return value can close the connection. */
+/* Sends a response from outside the libwebsockets callback, and closes the connection if needed. */
 static void send_deferred_response(struct lws *wsi)
 {
     (void)lws_rx_flow_control(wsi, 1);
@@ -221,8 +221,7 @@ static void send_deferred_response(struct lws *wsi)
         lws_set_timeout(wsi, PENDING_TIMEOUT_CLOSE_SEND, LWS_TO_KILL_SYNC);
 }
 
-/* Periodic requests are not logged: failsafe rounds come every ttl/4 while etcd is unreachable, and
- * the status page and the poolers poll. */
+/* False for periodic requests: failsafe rounds, and polls by the status page and the poolers. */
 static bool should_log_request(enum api_control_kind kind)
 {
     return kind != API_FAILSAFE && kind != API_DETAILS && kind != API_OVERVIEW &&
@@ -258,7 +257,7 @@ static void dispatch_control_request(struct exchange *exchange, struct reply *re
         (void)lws_rx_flow_control(exchange->wsi, 0);
 }
 
-/* Access is decided from the headers, so that the body of an unauthorized request is not stored. */
+/* Checks access from the headers alone, so that an unauthorized request's body is not stored. */
 static void check_access(struct exchange *exchange, const struct api_state *state)
 {
     char address[64] = "", authorization[1100];
@@ -282,7 +281,8 @@ static void check_access(struct exchange *exchange, const struct api_state *stat
         server_hosts_refresh_after_refusal(exchange->server);
 }
 
-/* Members poll each other's /pgvigil/etcd constantly, which must not trigger PostgreSQL probes. */
+/* Returns the API state; the cached one for GET /pgvigil/..., whose polling must not cause
+ * probes. */
 static const struct api_state *state_for_route(const struct api_server *server,
                                                const struct route *route)
 {
@@ -322,7 +322,7 @@ static bool expects_body(struct exchange *exchange)
     enum request_method method = exchange->request.method;
     bool reads = method == METHOD_GET || method == METHOD_HEAD || method == METHOD_OPTIONS;
     bool chunked = lws_hdr_total_length(exchange->wsi, WSI_TOKEN_HTTP_TRANSFER_ENCODING) > 0;
-    exchange->request.has_length = body_length(exchange->wsi, &exchange->body_missing);
+    exchange->request.has_length = read_content_length(exchange->wsi, &exchange->body_missing);
     /* Without a length libwebsockets would wait for a body up to the end of the connection. */
     exchange->close |= chunked || (!exchange->request.has_length && !reads);
     bool too_long = exchange->body_missing > LIMIT_API_BODY;
@@ -359,7 +359,7 @@ static int on_request(struct lws *wsi)
     exchange->request.path = exchange->path;
     exchange->close = wants_close(wsi);
     connection->exchange = exchange;
-    read_args(exchange);
+    read_query_parameters(exchange);
     exchange->route = route_find(&exchange->request);
     if (exchange->route.handler == api_config &&
         exchange->server->spec.settings.authenticate_config)
@@ -408,8 +408,8 @@ static int on_body(struct lws *wsi, const void *bytes, size_t len)
     return on_body_end(wsi);
 }
 
-/* Java's HTTP client first asks to upgrade to HTTP/2. Clearing the protocol name makes
- * libwebsockets continue with HTTP/1.1. */
+/* Ignores an upgrade request, as Java's HTTP client sends for HTTP/2. Clearing the protocol name
+ * makes libwebsockets continue with HTTP/1.1. */
 static int on_upgrade(struct lws *wsi, char *name)
 {
     /* libwebsockets has already refused an unknown protocol, and freed the name. */

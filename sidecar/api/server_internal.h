@@ -30,8 +30,7 @@ struct api_server {
     struct mono hosts_at;             /* when the last lookup started */
 };
 
-/* The user data of a libwebsockets connection (wsi). It is detached when the connection is
- * evicted. */
+/* The user data of a libwebsockets connection (wsi); detached if it is closed to make room. */
 struct connection {
     struct api_server *server;
     struct lws *wsi;

@@ -39,7 +39,7 @@ enum err_code api_settings_from_config(const struct config *config, char host[LI
     return ERR_OK;
 }
 
-/* One list of all string settings, so that copying and freeing cannot miss one. */
+/* Applies `replace` to every string setting, so that copying and freeing share one list. */
 static void replace_strings(struct api_settings *settings, char *(*replace)(const char *))
 {
     const char **const texts[] = {

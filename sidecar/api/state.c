@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-/* L1: the lease is checked against the time of the request, not taken from the last cycle. */
+/* Checks the lease at the time of the request; the last cycle's result could be outdated (L1). */
 bool api_holds_lock(const struct api_state *state, struct mono now)
 {
     const struct lease *lease = state->lease;
@@ -35,7 +35,7 @@ bool api_cluster_unlocked(const struct api_state *state)
     return state->view == NULL || !state->view->dcs.leader_exists || !state->view->dcs.reachable;
 }
 
-static bool is_in_sync(const struct api_state *state)
+static bool is_listed_in_sync_key(const struct api_state *state)
 {
     if (state->view == NULL || state->postgres.role == MEMBER_ROLE_PRIMARY)
         return false;
@@ -45,13 +45,13 @@ static bool is_in_sync(const struct api_state *state)
 
 bool api_is_quorum_standby(const struct api_state *state)
 {
-    return is_in_sync(state) &&
+    return is_listed_in_sync_key(state) &&
            (state->view->policy.sync_quorum || state->view->dcs.sync.quorum > 0);
 }
 
 bool api_is_sync_standby(const struct api_state *state)
 {
-    return is_in_sync(state) && !api_is_quorum_standby(state);
+    return is_listed_in_sync_key(state) && !api_is_quorum_standby(state);
 }
 
 bool api_lacks_sync_standby(const struct api_state *state, struct mono now)

@@ -106,12 +106,12 @@ struct api_state {
     struct alarms alarms;
 
     size_t n_rules;
-    const uint64_t *rule_counts;   /* how often decide_rule_name(i) has won */
+    const uint64_t *rule_counts;   /* how often each decision rule has applied */
     const struct view_ring *views; /* recorded views (sidecar/replay/view_json.h); may be NULL */
 };
 
-/* Facts that several handlers need. `now` is the time of the request (CLOCK_BOOTTIME). */
-bool api_holds_lock(const struct api_state *state, struct mono now); /* L1 */
+/* True if this member holds the leader key at `now`, the request's CLOCK_BOOTTIME (L1). */
+bool api_holds_lock(const struct api_state *state, struct mono now);
 /* The PostgreSQL state to report: "unknown" if it runs but does not respond, and "creating replica"
  * as soon as a reinitialization is requested (patronictl waits for that state to end). */
 enum member_state api_postgres_state(const struct api_state *state);

@@ -89,7 +89,7 @@ static json_t *walsenders_json(const struct api_postgres *postgres)
 }
 
 /* Adds the fields that require a server that answers queries. */
-static void add_postgres(json_t *body, const struct api_state *state)
+static void add_postgres_fields(json_t *body, const struct api_state *state)
 {
     const struct api_postgres *postgres = &state->postgres;
     json_object_set_new(body, "server_version", json_integer(postgres->server_version));
@@ -124,7 +124,7 @@ static void add_tags(json_t *body, const struct tags *tags)
     json_object_set_new(body, "tags", object);
 }
 
-static void add_identity(json_t *body, const struct api_state *state)
+static void add_identity_and_restart_fields(json_t *body, const struct api_state *state)
 {
     if (state->view != NULL && state->view->pg.system_id != 0)
         json_object_set_new(body, "database_system_identifier",
@@ -159,11 +159,11 @@ json_t *status_json(const struct api_state *state, const struct request *request
         json_object_set_new(body, "role", json_string(member_role_name(state->postgres.role)));
     }
     if (queryable)
-        add_postgres(body, state);
+        add_postgres_fields(body, state);
     add_flags(body, state);
     if (state->view != NULL)
         add_tags(body, &state->view->tags);
-    add_identity(body, state);
+    add_identity_and_restart_fields(body, state);
     json_object_set_new(body, "pgvigil", status_pgvigil(state, request->now));
     return body;
 }
@@ -181,7 +181,7 @@ static void add_alarms(json_t *object, const struct alarms *alarms)
     json_object_set_new(object, "alarms", list);
 }
 
-static void add_lease(json_t *object, const struct api_state *state, struct mono now)
+static void add_lease_fields(json_t *object, const struct api_state *state, struct mono now)
 {
     if (state->lease == NULL || !state->lease->owns_key)
         return;
@@ -192,8 +192,9 @@ static void add_lease(json_t *object, const struct api_state *state, struct mono
                  "no synchronous standby: commits are acknowledged without being replicated");
 }
 
-/* S6: POST /pgvigil/accept on another member reads these fields to rule out a second primary. */
-static void add_leading(json_t *object, const struct api_state *state, struct mono now)
+/* Adds the fields that POST /pgvigil/accept on another member reads to rule out a second
+ * primary. */
+static void add_leadership_fields(json_t *object, const struct api_state *state, struct mono now)
 {
     if (state->view == NULL && !state->witness)
         return;
@@ -205,7 +206,7 @@ static void add_leading(json_t *object, const struct api_state *state, struct mo
         json_object_set_new(object, "leader_key", json_integer(leading.create_revision));
 }
 
-static void add_vote(json_t *object, const struct view *view)
+static void add_failover_vote(json_t *object, const struct view *view)
 {
     struct vote vote = vote_cast(view);
     if (vote.position != LSN_NONE)
@@ -234,10 +235,10 @@ json_t *status_pgvigil(const struct api_state *state, struct mono now)
     add_text(object, "etcd", state->etcd.warning);
     if (state->etcd.managed)
         json_object_set_new(object, "etcd_voter", json_boolean(state->etcd.voter));
-    add_lease(object, state, now);
-    add_leading(object, state, now);
+    add_lease_fields(object, state, now);
+    add_leadership_fields(object, state, now);
     if (state->view != NULL)
-        add_vote(object, state->view);
+        add_failover_vote(object, state->view);
     return object;
 }
 
@@ -285,14 +286,14 @@ struct reply api_get_backup(const struct api_state *state, const struct request 
                                  : reply_text(404, BACKUP_DISABLED);
 }
 
-static struct reply recorded_views(const struct api_state *state)
+static struct reply reply_with_recorded_views(const struct api_state *state)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
     view_ring_write(state->views, &text);
     return reply_take(200, REPLY_JSON, &text);
 }
 
-static struct reply pooler_poll(const struct request *request)
+static struct reply parse_pooler_poll(const struct request *request)
 {
     const char *paused = request_arg(request, "paused");
     struct reply reply = reply_with_control_request(API_POOLER);
@@ -313,9 +314,9 @@ struct reply api_pgvigil_get(const struct api_state *state, const struct request
     if (strcmp(request->path, REST_OVERVIEW) == 0)
         return reply_with_control_request(API_OVERVIEW);
     if (strcmp(request->path, REST_POOLER) == 0)
-        return pooler_poll(request);
+        return parse_pooler_poll(request);
     if (strcmp(request->path, REST_VIEWS) == 0)
-        return recorded_views(state);
+        return reply_with_recorded_views(state);
     if (strcmp(request->path, REST_ETCD) == 0) {
         if (!state->etcd.managed)
             return reply_text(404, "this node does not manage an etcd member");

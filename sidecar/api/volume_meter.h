@@ -9,5 +9,5 @@ struct volume_meter;
 struct volume_meter *volume_meter_new(struct loop *loop, const char *path);
 /* Accepts NULL; returns NULL. */
 struct volume_meter *volume_meter_free(struct volume_meter *meter);
-/* Size 0 if `meter` is NULL or has no recent measurement. */
+/* Returns the last measurement, or size 0 if `meter` is NULL or has no recent one. */
 struct volume volume_meter_read(const struct volume_meter *meter);

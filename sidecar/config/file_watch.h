@@ -19,5 +19,5 @@ struct file_watch_spec {
 };
 
 struct file_watch *file_watch_new(const struct file_watch_spec *spec);
-/* No callback afterwards. Accepts NULL; returns NULL. */
+/* Stops watching; `changed` is not called afterwards. Accepts NULL; returns NULL. */
 struct file_watch *file_watch_free(struct file_watch *watch);

@@ -20,8 +20,8 @@ enum {
     /* pseudo revision: the settings are a saved copy, because etcd has no /config */
     SETTINGS_KEPT = -1,
     LIMITED_TTL_S =
-        /* Below this ttl, the margins of L2 and L3 under a CPU limit leave only 250 ms for a late
-         * renewal. */
+        /* Below this ttl, the safety margins under a CPU limit leave a late renewal 250 ms (L2,
+         * L3). */
     4,
 };
 
@@ -70,7 +70,7 @@ void live_settings_invalidate(struct live_settings *live)
     live->revision = 0;
 }
 
-static void use_settings(struct live_settings *live, struct settings *settings)
+static void replace_settings(struct live_settings *live, struct settings *settings)
 {
     struct settings *former = live->settings;
     live->settings = settings;
@@ -100,7 +100,8 @@ static bool is_cpu_limited(const struct live_settings *live, const struct config
     return local->cpu_limited || live->spec.cpu_limited;
 }
 
-/* A local use_slots that contradicts synchronous_mode must not void /config. */
+/* Merges /config with the local file, ignoring a local use_slots that contradicts
+ * synchronous_mode. */
 static enum err_code merge_with_local(const json_t *config, const struct config *local,
                                       struct settings **ret_settings, struct text *warnings,
                                       struct text *problems)
@@ -116,7 +117,7 @@ static enum err_code merge_with_local(const json_t *config, const struct config 
     return settings_new(config, &with_slots, ret_settings, warnings, &err);
 }
 
-static void set_alarm(struct live_settings *live, const char *problems)
+static void set_config_alarm(struct live_settings *live, const char *problems)
 {
     auto_text struct text text = text_new(ALARM_TEXT_MAX - 1);
     log_warn_lines("settings", problems);
@@ -124,8 +125,8 @@ static void set_alarm(struct live_settings *live, const char *problems)
     text_copy(live->alarm, sizeof(live->alarm), text_str(&text));
 }
 
-static void use_config(struct live_settings *live, const struct config *local,
-                       struct settings_repair repair, const char *source_name)
+static void apply_dynamic_config(struct live_settings *live, const struct config *local,
+                                 struct settings_repair repair, const char *source_name)
 {
     auto_text struct text warnings = text_new(LIMIT_LOG_LINE);
     auto_text struct text problems = text_new(LIMIT_FILE);
@@ -140,7 +141,7 @@ static void use_config(struct live_settings *live, const struct config *local,
     if (!repair.guessed && slot_settings_check(repair.usable, repair.usable, &err) != ERR_OK)
         text_addf(&problems, "%s (skipped)\n", err.text);
     enum err_code code = merge_with_local(repair.usable, local, &settings, &warnings, &problems);
-    set_alarm(live, text_str(&problems));
+    set_config_alarm(live, text_str(&problems));
     if (code != ERR_OK)
         return;
     settings->config = json_incref(repair.known);
@@ -152,7 +153,7 @@ static void use_config(struct live_settings *live, const struct config *local,
         log_warn("settings: ttl is %d s and the container has a CPU limit; a delayed lease "
                  "renewal can demote the primary. Set ttl to at least 5 s or remove the limit",
                  (int)settings->ttl_s);
-    use_settings(live, settings);
+    replace_settings(live, settings);
 }
 
 /* True if etcd was recreated without its data while this process was running. */
@@ -162,8 +163,8 @@ static bool dcs_lost_its_data(const struct live_settings *live, const struct dcs
            dcs->initialize == 0 && !dcs->config_exists;
 }
 
-/* The data directory's copy may be read after /config, or arrive with a clone. It then replaces the
- * values that were guessed for invalid entries. */
+/* Applies /config if it has changed, or if its saved copy in the data directory has just become
+ * available, as after a clone, and can replace the values guessed for invalid entries. */
 static void apply_config_key(struct live_settings *live, const struct config *local,
                              const struct settings_sources *sources)
 {
@@ -177,7 +178,7 @@ static void apply_config_key(struct live_settings *live, const struct config *lo
     auto_json json_t *kept = replaces_guesses ? parse_config(sources->kept, DATADIR_DYNAMIC) : NULL;
     struct settings_repair repair;
     settings_repair(config, json_is_object(kept) ? kept : live->repair.known, &repair);
-    use_config(live, local, repair, KEY_CONFIG);
+    apply_dynamic_config(live, local, repair, KEY_CONFIG);
 }
 
 /* As in Patroni, the data directory's copy is used while etcd has no /config. That includes the
@@ -205,7 +206,7 @@ void live_settings_update(struct live_settings *live, const struct config *local
     struct settings_repair repair;
     (void)json_object_del(config, "pause"); /* a pause does not survive the loss of etcd's data */
     settings_repair(config, live->repair.known, &repair);
-    use_config(live, local, repair, source_name);
+    apply_dynamic_config(live, local, repair, source_name);
 }
 
 enum err_code live_settings_check_local(const struct live_settings *live,
@@ -252,11 +253,12 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
-        .standby_cluster = settings->standby.active || live->repair.may_be_standby, /* R3 */
+        .standby_cluster =
+            settings->standby.active || live->repair.may_be_standby, /* if in doubt (R3) */
         .remote_streams = settings->standby.host[0] != '\0',
         .remote_archive = settings->standby.restore_command != NULL &&
                           settings->standby.restore_command[0] != '\0',
-        /* Without a bootstrap section, such a method is where the data are meant to come from. */
+        /* Without a bootstrap section, a replica method that needs no leader replaces initdb. */
         .may_bootstrap = local->bootstrap.tree != NULL || !no_leader,
         .clone_without_leader = no_leader,
     };

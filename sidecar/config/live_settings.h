@@ -20,7 +20,7 @@ struct live_settings;
 
 struct live_settings_spec {
     bool cpu_limited; /* the cgroup has a CPU limit, whatever the configuration says */
-    /* The former settings are freed after this call. */
+    /* Called with the new settings. The former ones are freed afterwards. */
     void (*changed)(void *arg, const struct settings *settings);
     void *arg;
 };
@@ -33,19 +33,19 @@ struct settings_sources {
     enum data_dir dir;
 };
 
-/* Begins with the defaults of `local`. */
+/* Creates the settings, initially with the defaults of `local`. */
 enum err_code live_settings_new(const struct live_settings_spec *spec, const struct config *local,
                                 struct live_settings **ret_live, struct err *err);
 struct live_settings *live_settings_free(struct live_settings *live);
-/* Borrowed until the next update. */
+/* Returns the current settings, which are valid until the next update. */
 const struct settings *live_settings_get(const struct live_settings *live);
 
-/* Called in every cycle. An invalid entry does not affect the others; see settings/repair.h. */
+/* Applies a changed /config, in every cycle. Invalid entries do not affect the others. */
 void live_settings_update(struct live_settings *live, const struct config *local,
                           const struct settings_sources *sources);
 /* The message of the alarm config-invalid, or "". */
 const char *live_settings_alarm(const struct live_settings *live);
-/* Could `local` replace the local configuration? Errors: ERR_INVALID. */
+/* Checks that `local` is valid together with the current /config. Errors: ERR_INVALID. */
 enum err_code live_settings_check_local(const struct live_settings *live,
                                         const struct config *local, struct err *err);
 /* Makes the next update merge the settings again, after the local configuration was reloaded. */

@@ -16,7 +16,7 @@ struct password_watch {
     void *arg;
 };
 
-/* A file that cannot be read counts as changed, so that the reload reports it. */
+/* True if the file no longer holds `password`, or is unreadable, which the reload then reports. */
 static bool password_differs(const char *path, const char *password)
 {
     char *content = NULL;

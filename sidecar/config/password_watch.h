@@ -6,8 +6,8 @@
 
 struct password_watch;
 
-/* `config` is borrowed. `changed` may free the watch. NULL if the configuration names no password
- * file. */
+/* Returns NULL if `config`, which is borrowed, has no password file. `changed` may free the
+ * watch. */
 struct password_watch *password_watch_new(struct loop *loop, const struct config *config,
                                           loop_fn *changed, void *arg);
 /* Accepts NULL; returns NULL. */

@@ -28,7 +28,7 @@ static void add_host(struct hosts *hosts, const char *host)
     hosts->n++;
 }
 
-static void find_hosts(const struct config *config, struct hosts *hosts)
+static void collect_certificate_hosts(const struct config *config, struct hosts *hosts)
 {
     struct url url;
     char host[LIMIT_URL];
@@ -70,7 +70,7 @@ static enum err_code check_certificate(const struct config *config, char ret_ca[
         file_read(config->tls.key, &key, err) != ERR_OK)
         return ERR_INVALID;
     struct hosts hosts = { 0 };
-    find_hosts(config, &hosts);
+    collect_certificate_hosts(config, &hosts);
     const struct http_tls_pem pem = { .ca = text_str(&ca),
                                       .cert = text_str(&cert),
                                       .key = text_str(&key) };
@@ -95,7 +95,7 @@ struct tls_certificate tls_certificate_read(const struct config *config)
     return certificate;
 }
 
-/* ---- the record ---- */
+/* ---- tls.json ---- */
 
 #define RECORD_FILE "tls.json"
 
@@ -116,7 +116,7 @@ struct tls_record {
     struct mono not_before;
 };
 
-static void format_record(const struct tls_state *state, char ret_content[RECORD_BYTES])
+static void format_tls_state_file(const struct tls_state *state, char ret_content[RECORD_BYTES])
 {
     (void)snprintf(ret_content, RECORD_BYTES, "{\"verified\": %s, \"on\": %s, \"rest\": %s}\n",
                    state->stage >= TLS_STAGE_VERIFIED ? "true" : "false",
@@ -124,7 +124,7 @@ static void format_record(const struct tls_state *state, char ret_content[RECORD
                    state->rest == TLS_REST_CLOSED ? "true" : "false");
 }
 
-static struct tls_state read_record(const char *path)
+static struct tls_state read_tls_state_file(const char *path)
 {
     auto_text struct text content = text_new(LIMIT_FILE);
     auto_json json_t *json = NULL;
@@ -148,7 +148,8 @@ enum err_code tls_record_check_off(const struct config *config, struct err *err)
 {
     char path[LIMIT_PATH];
     if (config->managed.cert != NULL ||
-        read_record(path_join(path, config->state_dir, RECORD_FILE)).stage < TLS_STAGE_VERIFIED)
+        read_tls_state_file(path_join(path, config->state_dir, RECORD_FILE)).stage <
+            TLS_STAGE_VERIFIED)
         return ERR_OK;
     return err_set(err, ERR_CONFLICT,
                    "this member's cluster uses TLS, which cannot be turned off; restore "
@@ -161,8 +162,8 @@ struct tls_record *tls_record_new(struct loop *loop, const char *state_dir,
 {
     struct tls_record *record = mem_struct(struct tls_record);
     record->loop = loop;
-    *ret_state = read_record(path_join(record->path, state_dir, RECORD_FILE));
-    format_record(ret_state, record->written);
+    *ret_state = read_tls_state_file(path_join(record->path, state_dir, RECORD_FILE));
+    format_tls_state_file(ret_state, record->written);
     return record;
 }
 
@@ -174,13 +175,13 @@ struct tls_record *tls_record_free(struct tls_record *record)
     return NULL;
 }
 
-static void write_work(void *arg)
+static void write_tls_state_file(void *arg)
 {
     struct write_job *job = arg;
     (void)file_replace(job->path, job->content, strlen(job->content), 0600, &job->err);
 }
 
-static void write_done(void *arg)
+static void on_tls_state_written(void *arg)
 {
     struct write_job *job = arg;
     struct tls_record *record = job->owner;
@@ -197,7 +198,7 @@ static void write_done(void *arg)
 void tls_record_update(struct tls_record *record, const struct tls_state *state)
 {
     char content[RECORD_BYTES] = "";
-    format_record(state, content);
+    format_tls_state_file(state, content);
     if (record->work != NULL || strcmp(content, record->written) == 0 ||
         mono_before(loop_now(record->loop), record->not_before))
         return;
@@ -205,5 +206,5 @@ void tls_record_update(struct tls_record *record, const struct tls_state *state)
     job->owner = record;
     memcpy(job->path, record->path, sizeof(job->path));
     memcpy(job->content, content, sizeof(job->content));
-    record->work = loop_work(record->loop, write_work, write_done, free, job);
+    record->work = loop_work(record->loop, write_tls_state_file, on_tls_state_written, free, job);
 }

@@ -10,17 +10,17 @@ struct tls_certificate {
     char problem[ERR_TEXT_MAX]; /* why other members would reject it; "": they would not */
     char ca[TLS_DIGEST_MAX];
 };
-/* Blocks, so call it only at startup and on reload. */
+/* Reads and checks this member's certificate. Blocks, so call it only at startup and on reload. */
 struct tls_certificate tls_certificate_read(const struct config *config);
 
-/* For a configuration without pgvigil.tls: ERR_CONFLICT if this member has used that section to
- * join a cluster with TLS, and has no other certificate for it. Blocks. */
+/* Checks that pgvigil.tls may be absent. Returns ERR_CONFLICT if tls.json shows that this member's
+ * cluster uses TLS, and no other etcd certificate is configured. Blocks. */
 enum err_code tls_record_check_off(const struct config *config, struct err *err);
 
 struct tls_record;
-/* Reads the file; blocks. If it does not exist, `ret_state` is the initial state. */
+/* Reads tls.json; blocks. If it does not exist, `ret_state` is the initial state. */
 struct tls_record *tls_record_new(struct loop *loop, const char *state_dir,
                                   struct tls_state *ret_state);
 struct tls_record *tls_record_free(struct tls_record *record);
-/* Called in every cycle. Writes the file in the thread pool if the state has changed. */
+/* Writes tls.json in the thread pool if the state has changed. Called in every cycle. */
 void tls_record_update(struct tls_record *record, const struct tls_state *state);

@@ -42,7 +42,7 @@ struct actor {
     struct mono moved_at, compacted_at, defragged_at; /* MONO_NEVER: never */
 };
 
-static struct etcd_options via_local_member(const struct actor *actor, int64_t timeout_ms)
+static struct etcd_options local_request_options(const struct actor *actor, int64_t timeout_ms)
 {
     int endpoint = observer_endpoint(actor->observer, actor->io->view->self);
     return (struct etcd_options){ timeout_ms, endpoint };
@@ -82,17 +82,17 @@ static void finish_operation(struct actor *actor, const struct etcd_outcome *out
     source_trigger(actor->io->cycle);
 }
 
-static void on_members(void *arg, const struct etcd_members_result *result)
+static void on_membership_changed(void *arg, const struct etcd_members_result *result)
 {
     finish_operation(arg, &result->outcome);
 }
 
-static void on_outcome(void *arg, const struct etcd_outcome *outcome)
+static void on_operation_done(void *arg, const struct etcd_outcome *outcome)
 {
     finish_operation(arg, outcome);
 }
 
-static void on_alarms(void *arg, const struct etcd_alarms_result *result)
+static void on_alarm_disarmed(void *arg, const struct etcd_alarms_result *result)
 {
     finish_operation(arg, &result->outcome);
 }
@@ -109,8 +109,9 @@ static void on_alarm_list(void *arg, const struct etcd_alarms_result *result)
             continue;
         struct etcd_alarm alarm = result->alarms[at];
         operation->call = etcd_call_free(operation->call);
-        operation->call = etcd_alarm_disarm(
-            actor->io->etcd, alarm, via_local_member(actor, OPERATION_MS), on_alarms, actor);
+        operation->call =
+            etcd_alarm_disarm(actor->io->etcd, alarm, local_request_options(actor, OPERATION_MS),
+                              on_alarm_disarmed, actor);
         return;
     }
     finish_operation(actor, &result->outcome);
@@ -134,7 +135,7 @@ static int endpoint_of(const struct actor *actor, uint64_t id)
 
 /* --- moving raft leadership --- */
 
-/* A lagging successor would block writes until it has caught up, so its status is checked first. */
+/* Transfers Raft leadership if the successor has caught up; a lagging one would block writes. */
 static void on_successor_status(void *arg, const struct etcd_status_result *result)
 {
     struct actor *actor = arg;
@@ -153,11 +154,12 @@ static void on_successor_status(void *arg, const struct etcd_status_result *resu
         return;
     }
     operation->call = etcd_call_free(operation->call);
-    operation->call = etcd_move_leader(actor->io->etcd, operation->target,
-                                       via_local_member(actor, MOVE_MS), on_outcome, actor);
+    operation->call =
+        etcd_move_leader(actor->io->etcd, operation->target, local_request_options(actor, MOVE_MS),
+                         on_operation_done, actor);
 }
 
-static struct etcd_call *check_successor(struct actor *actor, uint64_t target)
+static struct etcd_call *start_raft_leader_transfer(struct actor *actor, uint64_t target)
 {
     actor->moved_at = loop_now(actor->io->loop);
     int endpoint = endpoint_of(actor, target);
@@ -185,7 +187,7 @@ void actor_give_up_raft_leadership(struct actor *actor)
     etcd_call_free(operation->call);
     operation->action = MEMBER_MOVE;
     operation->target = target;
-    operation->call = check_successor(actor, target);
+    operation->call = start_raft_leader_transfer(actor, target);
 }
 
 /* --- starting etcd --- */
@@ -195,7 +197,7 @@ static void start_etcd(struct actor *actor, enum etcd_begin begin, const char *i
     etcd_child_start(actor->io->child, begin, listens_choose(actor->listens), initial_cluster);
 }
 
-/* Lists every member of the cluster. etcd compares only the URLs, but the names must be unique. */
+/* Formats etcd's --initial-cluster. etcd compares only the URLs, but the names must be unique. */
 static void write_initial_cluster(const struct actor *actor, struct text *to)
 {
     const struct member_view *view = actor->io->view;
@@ -228,7 +230,7 @@ static void start_as_learner(struct actor *actor)
     text_done(&cluster);
 }
 
-/* This completes a recovery request. The marker records the result once there is a quorum. */
+/* Starts etcd as a new single-member cluster, which fulfills any quorum recovery request. */
 static void start_new_cluster(struct actor *actor, enum etcd_begin begin)
 {
     start_etcd(actor, begin, NULL);
@@ -238,7 +240,7 @@ static void start_new_cluster(struct actor *actor, enum etcd_begin begin)
 
 /* --- running an action --- */
 
-static void act_local(struct actor *actor, const struct member_decision *decision)
+static void run_local_action(struct actor *actor, const struct member_decision *decision)
 {
     enum member_action action = decision->action;
     if (action == MEMBER_BOOTSTRAP)
@@ -262,43 +264,44 @@ static void act_local(struct actor *actor, const struct member_decision *decisio
     }
 }
 
-static struct etcd_call *act_remote(struct actor *actor, const struct member_decision *decision)
+static struct etcd_call *start_etcd_request(struct actor *actor,
+                                            const struct member_decision *decision)
 {
     const struct member_view *view = actor->io->view;
     struct etcd *etcd = actor->io->etcd;
-    struct etcd_options options = via_local_member(actor, OPERATION_MS);
+    struct etcd_options options = local_request_options(actor, OPERATION_MS);
     if (decision->action == MEMBER_ADD)
-        return etcd_member_add(etcd, view->peers[decision->peer].peer_url, options, on_members,
-                               actor);
+        return etcd_member_add(etcd, view->peers[decision->peer].peer_url, options,
+                               on_membership_changed, actor);
     if (decision->action == MEMBER_REMOVE)
-        return etcd_member_remove(etcd, decision->target, options, on_members, actor);
+        return etcd_member_remove(etcd, decision->target, options, on_membership_changed, actor);
     if (decision->action == MEMBER_PROMOTE)
-        return etcd_member_promote(etcd, decision->target, options, on_members, actor);
+        return etcd_member_promote(etcd, decision->target, options, on_membership_changed, actor);
     if (decision->action == MEMBER_UPDATE || decision->action == MEMBER_SECURE) {
         const char *url = decision->action == MEMBER_UPDATE
                               ? view->peers[view->self].peer_url
                               : actor->io->config->managed.members[view->self].peer_url;
         return etcd_member_update(etcd, (struct etcd_member_change){ view->me.id, url }, options,
-                                  on_members, actor);
+                                  on_membership_changed, actor);
     }
     if (decision->action == MEMBER_MOVE) {
         observer_record_defrag_turn(actor->observer, view->me.id);
-        return check_successor(actor, decision->target);
+        return start_raft_leader_transfer(actor, decision->target);
     }
     if (decision->action == MEMBER_DISARM)
         return etcd_alarm_list(etcd, options, on_alarm_list, actor);
     if (decision->action == MEMBER_COMPACT) {
         actor->compacted_at = view->now;
-        return etcd_compact(etcd, view->me.revision, options, on_outcome, actor);
+        return etcd_compact(etcd, view->me.revision, options, on_operation_done, actor);
     }
     actor->defragged_at = view->now;
     observer_record_defrag_turn(actor->observer, decision->target);
     options = (struct etcd_options){ DEFRAG_MS, endpoint_of(actor, decision->target) };
     observer_forget_sizes(actor->observer);
-    return etcd_defragment(etcd, options, on_outcome, actor);
+    return etcd_defragment(etcd, options, on_operation_done, actor);
 }
 
-static bool is_remote(enum member_action action)
+static bool needs_etcd_request(enum member_action action)
 {
     return action == MEMBER_ADD || action == MEMBER_REMOVE || action == MEMBER_PROMOTE ||
            action == MEMBER_UPDATE || action == MEMBER_SECURE || action == MEMBER_MOVE ||
@@ -317,15 +320,15 @@ void actor_begin(struct actor *actor, const struct member_decision *decision)
         operation->unhealthy_refusals = 0;
     if (decision->action == MEMBER_WAIT || actor_busy(actor))
         return;
-    if (!is_remote(decision->action)) {
-        act_local(actor, decision);
+    if (!needs_etcd_request(decision->action)) {
+        run_local_action(actor, decision);
         return;
     }
     if (mono_before(actor->io->view->now, operation->pause_until))
         return;
     operation->action = decision->action;
     operation->target = decision->target;
-    operation->call = act_remote(actor, decision);
+    operation->call = start_etcd_request(actor, decision);
 }
 
 bool actor_moves_raft_leadership(const struct actor *actor)

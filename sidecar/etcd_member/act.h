@@ -1,5 +1,6 @@
 #pragma once
-/* Carries out the decisions, one operation at a time: on disk, through the guard, or in etcd. */
+/* Carries out decisions about the etcd member, one at a time: on disk, via the guard, or in
+ * etcd. */
 #include "sidecar/etcd_member/listens.h"
 #include "sidecar/etcd_member/observe.h"
 #include "sidecar/etcd_member/recover.h"
@@ -19,9 +20,9 @@ struct actor_spec {
 struct actor *actor_new(const struct actor_spec *spec);
 void actor_free(struct actor *actor);
 
-/* Fills in the earlier attempts and the limits on how often an action may be repeated. */
+/* Fills in the view's counts of earlier attempts, and which rate-limited actions may run again. */
 void actor_fill(const struct actor *actor, struct member_view *view);
-/* Does nothing while busy, or during the pause after a failure. */
+/* Starts the decided action, unless one is in progress or a failed one is waiting for its retry. */
 void actor_begin(struct actor *actor, const struct member_decision *decision);
 bool actor_busy(const struct actor *actor);
 /* For a shutdown: if this member is the raft leader, begins to move leadership to a healthy voter,

@@ -24,10 +24,8 @@ const struct config_member *etcd_argv_self(const struct config_managed_etcd *man
     return NULL;
 }
 
-/*
- * Go listens on both address families for an unspecified address, or on the only one that the
- * kernel has. 0.0.0.0 therefore also works on nodes without IPv6, where [::] would fail.
- */
+/* A host name becomes 0.0.0.0. Go then listens on both address families, or on the only one that
+ * the kernel has, whereas [::] would fail on nodes without IPv6. */
 void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL])
 {
     struct url parts;
@@ -52,8 +50,8 @@ __attribute__((format(printf, 2, 3))) static void add_arg(struct etcd_argv *argv
     argv->args[argv->n] = NULL;
 }
 
-static void add_urls(struct etcd_argv *argv, const struct config_member *self,
-                     enum member_listens listens)
+static void add_url_args(struct etcd_argv *argv, const struct config_member *self,
+                         enum member_listens listens)
 {
     char listen[LIMIT_URL], secure[LIMIT_URL];
     etcd_listen_url(self->client_url, listen);
@@ -87,7 +85,7 @@ static void add_cluster_args(struct etcd_argv *argv, const struct etcd_argv_spec
         add_arg(argv, "--force-new-cluster");
 }
 
-static void add_tls(struct etcd_argv *argv, const struct config_managed_etcd *managed)
+static void add_tls_args(struct etcd_argv *argv, const struct config_managed_etcd *managed)
 {
     if (managed->cert == NULL)
         return;
@@ -105,7 +103,7 @@ static void add_tls(struct etcd_argv *argv, const struct config_managed_etcd *ma
     add_arg(argv, "--peer-client-cert-auth");
 }
 
-/* Maintenance (E5) and election timing. fsync stays on. */
+/* Adds the options for election timing, compaction and the quota (E5). fsync stays on. */
 static void add_tuning_args(struct etcd_argv *argv, const struct etcd_argv_spec *spec)
 {
     bool quick = spec->ttl_ms < QUICK_TTL_MS;
@@ -138,11 +136,11 @@ void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_ar
     add_arg(ret_argv, "%s", spec->program);
     add_arg(ret_argv, "--name=%s", self->name);
     add_arg(ret_argv, "--data-dir=%s", spec->managed->data_dir);
-    add_urls(ret_argv, self, spec->listens);
+    add_url_args(ret_argv, self, spec->listens);
     add_cluster_args(ret_argv, spec, self);
     add_tuning_args(ret_argv, spec);
     if (spec->listens != MEMBER_LISTENS_PLAIN)
-        add_tls(ret_argv, spec->managed);
+        add_tls_args(ret_argv, spec->managed);
 }
 
 void etcd_argv_done(struct etcd_argv *argv)
@@ -152,7 +150,7 @@ void etcd_argv_done(struct etcd_argv *argv)
     *argv = (struct etcd_argv){ 0 };
 }
 
-/* HTTP_PROXY, https_proxy and the like: etcd would send peer and gateway traffic to the proxy. */
+/* True for HTTP_PROXY, https_proxy and the like, which would divert etcd's peer traffic. */
 static bool is_proxy_variable(const char *entry)
 {
     static const char suffix[] = "_proxy";

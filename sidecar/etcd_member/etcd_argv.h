@@ -34,14 +34,9 @@ const struct config_member *etcd_argv_self(const struct config_managed_etcd *man
 void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_argv);
 void etcd_argv_done(struct etcd_argv *argv);
 
-/*
- * Derives the listen URL from an advertised URL. An IP address is kept; a host name is replaced by
- * the unspecified address.
- */
+/* Derives the listen URL from an advertised URL: keeps an IP address, and replaces a host name. */
 void etcd_listen_url(const char *url, char ret_listen[LIMIT_URL]);
 
-/*
- * Copies the environment without etcd's own option variables, proxy settings and our secrets.
- * Borrows the strings, and returns their number.
- */
+/* Copies the environment without etcd's own option variables, proxy settings and our secrets.
+ * Borrows the strings, and returns their number. */
 size_t etcd_env(char *const *from, const char *ret_env[ETCD_ENV_MAX + 1]);

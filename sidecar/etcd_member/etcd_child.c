@@ -89,7 +89,7 @@ static void notify_change(struct etcd_child *child)
 
 /* --- a guard of our own --- */
 
-static void spawn_work(void *arg)
+static void spawn_guard(void *arg)
 {
     struct spawn_job *job = arg;
     if (job->if_missing && guard_client_listens(job->socket))
@@ -108,7 +108,7 @@ static void spawn_work(void *arg)
     job->spawned = !job->failed;
 }
 
-static void spawn_done(void *arg)
+static void on_guard_spawned(void *arg)
 {
     struct spawn_job *job = arg;
     struct etcd_child *child = job->owner;
@@ -124,7 +124,7 @@ static void spawn_done(void *arg)
     source_arm_in(child->guard_timer, GUARD_CHECK_MS);
 }
 
-static void spawn_start(struct etcd_child *child, bool if_missing)
+static void start_guard_spawn_job(struct etcd_child *child, bool if_missing)
 {
     const struct config *config = child->spec.config;
     if (child->work != NULL)
@@ -139,10 +139,10 @@ static void spawn_start(struct etcd_child *child, bool if_missing)
     if (!fits)
         log_error(
             "etcd-member: the guard's path or pgvigil.state_dir is too long; use a shorter path");
-    child->work = loop_work(child->spec.loop, spawn_work, spawn_done, free, job);
+    child->work = loop_work(child->spec.loop, spawn_guard, on_guard_spawned, free, job);
 }
 
-/* If our own guard is lost, so is etcd. Start another guard. */
+/* Starts another guard if the one that this sidecar started is lost, and etcd with it. */
 static void check_own_guard(void *arg)
 {
     struct etcd_child *child = arg;
@@ -152,7 +152,7 @@ static void check_own_guard(void *arg)
         child->disconnected_since = now;
     bool lost = status->dead || mono_diff(now, child->disconnected_since) > GUARD_WAIT_MS;
     if (!status->connected && !status->fenced && lost && !child->stop_sent)
-        spawn_start(child, false);
+        start_guard_spawn_job(child, false);
     else
         source_arm_with_slack(child->guard_timer,
                               status->connected ? GUARD_WAIT_MS : GUARD_CHECK_MS,
@@ -177,7 +177,8 @@ static void add_program_path(struct etcd_child *child, const char *dir, size_t l
     child->n_paths += need > 0 && need < LIMIT_PATH && exists ? 1 : 0;
 }
 
-/* PATH may differ in the guard's container, so the usual directories are tried as well. */
+/* Lists candidate paths of etcd: PATH, and the usual directories in case the guard's PATH
+ * differs. */
 static void find_program_paths(struct etcd_child *child)
 {
     const char *bin = child->spec.config->managed.bin;
@@ -221,13 +222,13 @@ static void read_version(struct etcd_child *child)
     }
 }
 
-static void probe_output(void *arg, const char *bytes, size_t len)
+static void on_version_output(void *arg, const char *bytes, size_t len)
 {
     struct etcd_child *child = arg;
     text_add_bytes(&child->output, bytes, len);
 }
 
-static void probe_done(void *arg, enum err_code code, int wait_status)
+static void on_version_probe_done(void *arg, enum err_code code, int wait_status)
 {
     struct etcd_child *child = arg;
     child->probing = false;
@@ -266,8 +267,8 @@ static void probe_version(void *arg)
                                 .env = env,
                                 .cwd = "/",
                                 .deadline = mono_add(clock_mono(), PROBE_MS),
-                                .output = probe_output,
-                                .done = probe_done,
+                                .output = on_version_output,
+                                .done = on_version_probe_done,
                                 .arg = child,
                             });
 }
@@ -282,7 +283,7 @@ size_t etcd_child_max_learners(const struct etcd_child *child)
 
 /* --- the guard's status --- */
 
-static void handle_exit(struct etcd_child *child, const struct guard_status *status)
+static void handle_etcd_exit(struct etcd_child *child, const struct guard_status *status)
 {
     struct mono now = loop_now(child->spec.loop);
     child->answering_since = MONO_NEVER;
@@ -319,7 +320,7 @@ static void on_guard_status(void *arg)
         if (alive != child->was_alive)
             child->changes++;
         if (child->was_alive && !alive)
-            handle_exit(child, status);
+            handle_etcd_exit(child, status);
         child->was_alive = alive;
         child->guard_since = status->guard_since;
         probe_version(child);
@@ -371,7 +372,7 @@ bool etcd_child_stop_requested(const struct etcd_child *child)
 
 /* --- starting and stopping etcd --- */
 
-static void start_done(void *arg, enum err_code code, const struct err *err)
+static void on_etcd_started(void *arg, enum err_code code, const struct err *err)
 {
     struct etcd_child *child = arg;
     child->starting = false;
@@ -384,8 +385,8 @@ static void start_done(void *arg, enum err_code code, const struct err *err)
     notify_change(child);
 }
 
-/* The token must be unique (S6), because etcd derives the cluster ID from it and the URLs. */
-static void make_token(const char *scope, char *to, size_t size)
+/* Makes a random --initial-cluster-token, so that each new cluster gets a unique ID (S6). */
+static void make_cluster_token(const char *scope, char *to, size_t size)
 {
     uint64_t random = 0;
     if (getrandom(&random, sizeof(random), GRND_NONBLOCK) != (ssize_t)sizeof(random))
@@ -397,7 +398,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
                       const char *initial_cluster)
 {
     char token[LIMIT_URL];
-    make_token(child->spec.config->scope, token, sizeof(token));
+    make_cluster_token(child->spec.config->scope, token, sizeof(token));
     const struct etcd_argv_spec spec = {
         .program = child->paths[child->path_index],
         .managed = &child->spec.config->managed,
@@ -422,7 +423,7 @@ void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum memb
     guard_start(
         child->guard,
         &(struct guard_start){ .argv = (const char *const *)argv.args, .env = env, .cwd = "/" },
-        start_done, child);
+        on_etcd_started, child);
     etcd_argv_done(&argv);
 }
 
@@ -470,7 +471,7 @@ struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
     child->guard = guard_client_new(spec->loop, socket, on_guard_status, child);
     guard_client_identify(child->guard, spec->config->managed.data_dir, spec->config->prefix);
     if (child->own)
-        spawn_start(child, true);
+        start_guard_spawn_job(child, true);
     return child;
 }
 

@@ -21,7 +21,7 @@ struct etcd_child_spec {
 };
 
 struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec);
-/* etcd and its guard keep running. */
+/* Frees `child`. etcd and its guard keep running. */
 struct etcd_child *etcd_child_free(struct etcd_child *child);
 
 void etcd_child_fill(const struct etcd_child *child, struct member_guard *ret_guard);
@@ -30,10 +30,8 @@ size_t etcd_child_max_learners(const struct etcd_child *child);
 /* Counts the starts and exits of etcd seen so far. Each may have changed the disk. */
 uint64_t etcd_child_changes(const struct etcd_child *child);
 
-/*
- * Only one start may be in progress; etcd_child_fill reports the result. `initial_cluster` is used
- * only with ETCD_BEGIN_JOIN.
- */
+/* Starts etcd, one start at a time; etcd_child_fill reports the result. `initial_cluster` is used
+ * only with ETCD_BEGIN_JOIN. */
 void etcd_child_start(struct etcd_child *child, enum etcd_begin begin, enum member_listens listens,
                       const char *initial_cluster);
 /* Signals etcd to stop. Call repeatedly until it is down; its guard kills it after a timeout. */
@@ -43,5 +41,5 @@ void etcd_child_note_response(struct etcd_child *child);
 
 /* Stops etcd through its guard when the node shuts down. Call repeatedly until it returns true. */
 bool etcd_child_stop(struct etcd_child *child);
-/* The guard reports a stop of its container (G2). */
+/* True if the guard reports that its container is stopping (G2). */
 bool etcd_child_stop_requested(const struct etcd_child *child);

@@ -79,11 +79,9 @@ static int count_voters(const struct member_view *view)
     return voters;
 }
 
-/*
- * Returns the first peer that reports PGDATA or, without `with_data`, that does not respond. A peer
- * that was once seen to be a witness is skipped, because it has no PostgreSQL.
- */
-static const char *first_peer(const struct member_view *view, bool with_data)
+/* Returns the first peer that reports PGDATA or, without `with_data`, that does not respond. A peer
+ * that was once seen to be a witness is skipped, because it has no PostgreSQL. */
+static const char *find_peer_by_pgdata_report(const struct member_view *view, bool with_data)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
@@ -119,8 +117,8 @@ static void publish_status(struct etcd_member *member)
         .peer_status = member->peer_status,
         .warning = decision->is_warning ? member->warning : NULL,
         .no_space = view->me.no_space,
-        .with_data = first_peer(view, true),
-        .unreported = first_peer(view, false),
+        .with_data = find_peer_by_pgdata_report(view, true),
+        .unreported = find_peer_by_pgdata_report(view, false),
         .voters = count_voters(view),
         .db_bytes = observer_status(member->observer)->db_bytes,
         .accepts_tls =
@@ -169,15 +167,15 @@ static void log_decision(struct etcd_member *member)
         log_with(LOG_LEVEL_WARN, fields, "etcd-member: %s: %s", fields.rule, decision->reason);
 }
 
-/* The next action is logged even if it has the same reason. */
+/* Forgets the last logged action, so that the next is logged even if it has the same reason. */
 static void on_operation_succeeded(void *arg)
 {
     struct etcd_member *member = arg;
     member->last_act[0] = '\0';
 }
 
-/* This member or the cluster has not reached its steady state yet. */
-static bool is_changing(const struct etcd_member *member)
+/* True until this member and the etcd cluster have reached their steady state. */
+static bool membership_is_changing(const struct etcd_member *member)
 {
     const struct member_view *view = &member->view;
     bool stopping = member->stop_asked.ms != MONO_NEVER.ms;
@@ -196,7 +194,7 @@ static int64_t cycle_interval_ms(const struct etcd_member *member)
     bool urgent = mono_before(member->view.now, member->urgent_until);
     if (actor_busy(member->actor))
         return QUICK_MS;
-    if (!is_changing(member))
+    if (!membership_is_changing(member))
         return MEMBER_IDLE_MS;
     return urgent ? QUICK_MS : WAITING_MS;
 }
@@ -205,7 +203,7 @@ static void fill_view(struct etcd_member *member)
 {
     struct member_view *view = &member->view;
     view->now = loop_now(member->io.loop);
-    /* G2: etcd's container is stopping, and may be restarted later. */
+    /* A stop request from the guard means that etcd's container is stopping (G2). */
     view->stopping = member->stopping || etcd_child_stop_requested(member->io.child);
     view->we_lead_postgres = member->postgres_leader_here;
     observer_fill(member->observer, view);
@@ -231,7 +229,7 @@ static void cycle(void *arg)
 
 /* --- stopping --- */
 
-static void begin_to_stop(struct etcd_member *member, struct mono now)
+static void note_stop_request(struct etcd_member *member, struct mono now)
 {
     if (member->stop_asked.ms != MONO_NEVER.ms)
         return;
@@ -247,7 +245,7 @@ static void begin_to_stop(struct etcd_member *member, struct mono now)
 static bool must_delay_stop(struct etcd_member *member, struct mono now)
 {
     int64_t timeout_ms = member->io.config->managed.stop_timeout_s * 1000;
-    begin_to_stop(member, now);
+    note_stop_request(member, now);
     int64_t for_ms = mono_diff(now, member->stop_asked);
     if (for_ms >= timeout_ms)
         return false;
@@ -374,7 +372,7 @@ struct etcd_member *etcd_member_new(const struct etcd_member_spec *spec)
     publish_peer_status(member);
     member->published.peer_status = member->peer_status;
     member->published.with_data = "";
-    member->published.unreported = first_peer(&member->view, false);
+    member->published.unreported = find_peer_by_pgdata_report(&member->view, false);
     request_cycle(member);
     return member;
 }

@@ -34,7 +34,7 @@ struct etcd_member_spec {
 };
 
 struct etcd_member *etcd_member_new(const struct etcd_member_spec *spec);
-/* etcd itself keeps running. Accepts NULL, and returns NULL. */
+/* Frees `member`; etcd itself keeps running. Accepts NULL, and returns NULL. */
 struct etcd_member *etcd_member_free(struct etcd_member *member);
 
 struct etcd_member_status {
@@ -43,11 +43,9 @@ struct etcd_member_status {
     const char *peer_status;
     /* A warning for the administrator (E4, E5), or what the bootstrap waits for; NULL if none. */
     const char *warning;
-    bool no_space; /* E5: etcd has a NOSPACE alarm, so a failover is impossible */
-    /*
-     * E1: another member that reports a data directory, and one that has not reported and may have
-     * one; "" if there is none. Never NULL, and valid as long as the JSON above.
-     */
+    bool no_space; /* etcd has a NOSPACE alarm, so a failover is impossible (E5) */
+    /* The name of another member that reports a data directory, and of one that has not reported
+     * and may have one (E1); "" if there is none. Never NULL, and valid as long as peer_status. */
     const char *with_data;
     const char *unreported;
     int voters; /* number of voters, as last seen */
@@ -72,7 +70,7 @@ void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls)
  */
 bool etcd_member_stop(struct etcd_member *member);
 
-/* E4: an administrator's recovery request. The result is that of recovery_request(). */
+/* Handles a request to recover etcd's quorum (E4). Returns the status of recovery_request(). */
 int etcd_member_recover(struct etcd_member *member, struct recovery_request request,
                         struct text *ret_body);
 /* Installs etcd_member_recover as the handler for API_ETCD_RECOVER. */

@@ -13,7 +13,7 @@ enum {
     REFUSALS = 2,
 };
 
-/* What our etcd's ports accept (E6). */
+/* State of the probes that find whether the local etcd accepts TLS, plaintext or both (E6). */
 struct listens_watch {
     enum member_listens mode;
     bool has_tls; /* the last request with TLS succeeded */
@@ -88,7 +88,7 @@ static void record_probe_result(struct listens *listens, enum member_listens is)
     source_trigger(listens->io->cycle);
 }
 
-static void on_plain(void *arg, const struct http_result *result)
+static void on_plaintext_probe(void *arg, const struct http_result *result)
 {
     struct listens *listens = arg;
     struct listens_watch *watch = &listens->watch;
@@ -103,11 +103,11 @@ static void on_plain(void *arg, const struct http_result *result)
                         watch->refusals >= REFUSALS ? MEMBER_LISTENS_TLS : MEMBER_LISTENS_UNKNOWN);
 }
 
-static void on_secure(void *arg, const struct http_result *result)
+static void on_tls_probe(void *arg, const struct http_result *result)
 {
     struct listens *listens = arg;
     listens->watch.has_tls = result->status == 200;
-    probe_client_port(listens, false, on_plain);
+    probe_client_port(listens, false, on_plaintext_probe);
 }
 
 void listens_probe(struct listens *listens)
@@ -118,7 +118,7 @@ void listens_probe(struct listens *listens)
                (watch->mode == MEMBER_LISTENS_PLAIN && listens->tls.valid);
     if (view->tls.negotiates && view->me.answers && due && watch->call == NULL &&
         !mono_before(view->now, watch->next))
-        probe_client_port(listens, true, on_secure);
+        probe_client_port(listens, true, on_tls_probe);
 }
 
 void listens_fill(const struct listens *listens, struct member_view *view)

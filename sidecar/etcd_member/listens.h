@@ -8,7 +8,7 @@
 /* The TLS stage (E6) that the sidecar's cycle has decided. */
 struct etcd_member_tls {
     bool valid;       /* the certificates are fit for use */
-    bool may_switch;  /* every member verifies the others */
+    bool may_switch;  /* every member verifies certificates, so etcd may switch to TLS */
     bool established; /* never start without TLS */
 };
 
@@ -22,7 +22,7 @@ void listens_free(struct listens *listens);
 bool listens_set_tls(struct listens *listens, struct etcd_member_tls tls);
 /* Chooses the protocols for the next start of etcd, and assumes that it is started with them. */
 enum member_listens listens_choose(struct listens *listens);
-/* Probes the client port if that is due. */
+/* Tests which protocols etcd's client port accepts, if a test is due. */
 void listens_probe(struct listens *listens);
-/* Fills in `tls`, and the schemes of the peer URLs. */
+/* Fills in view->tls, and sets the peer URLs in the view to http or https. */
 void listens_fill(const struct listens *listens, struct member_view *view);

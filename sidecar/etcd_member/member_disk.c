@@ -80,7 +80,7 @@ static const char *marker_path(char path[LIMIT_PATH], const char *dir, const cha
 
 /* --- scanning --- */
 
-/* Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_PROTOCOL. */
+/* Parses mark.json in `dir`. Errors: ERR_NOT_FOUND, ERR_SYSTEM, ERR_PROTOCOL. */
 static enum err_code read_marker(const char *dir, struct member_marker *ret_marker, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -119,7 +119,7 @@ static bool same_marker(const struct member_marker *a, const struct member_marke
            a->generation == b->generation && a->requested == b->requested;
 }
 
-/* An unreadable marker file counts as present, because it still shows that there was a cluster. */
+/* Reads each mark.json. An unreadable one counts as present: it still shows there was a cluster. */
 static void scan_markers(const struct paths *paths, struct member_disk_facts *facts)
 {
     size_t readable = 0;
@@ -141,11 +141,9 @@ static void scan_markers(const struct paths *paths, struct member_disk_facts *fa
     }
 }
 
-/*
- * etcd considers a directory with any .wal file to have data. An unreadable directory counts too,
- * because "no data" lets the others remove this member or bootstrap (E1, E3).
- */
-static bool has_wal(const struct paths *paths, struct member_disk_facts *facts)
+/* True if etcd's directory has a .wal file, which is etcd's own test. Also true if it is
+ * unreadable, because "no data" lets the others remove this member or bootstrap (E1, E3). */
+static bool may_have_etcd_data(const struct paths *paths, struct member_disk_facts *facts)
 {
     char path[LIMIT_PATH];
     (void)snprintf(path, sizeof(path), "%.*s/member/wal", DIR_PATH_MAX, paths->etcd_data);
@@ -182,7 +180,7 @@ static bool has_pgdata(const struct paths *paths)
     char path[LIMIT_PATH];
     if (paths->pgdata[0] == '\0')
         return false;
-    /* The marker of an unfinished clone or bootstrap (sidecar/postgres/datadir/marker.h). */
+    /* An unfinished clone or bootstrap does not count (sidecar/postgres/datadir/marker.h). */
     (void)snprintf(path, sizeof(path), "%.*s/incomplete", DIR_PATH_MAX, paths->dir[1]);
     if (access(path, F_OK) == 0)
         return false;
@@ -193,10 +191,10 @@ static bool has_pgdata(const struct paths *paths)
     return may_exist(path);
 }
 
-static void scan(const struct paths *paths, struct member_disk_facts *facts)
+static void scan_disk(const struct paths *paths, struct member_disk_facts *facts)
 {
     *facts = (struct member_disk_facts){ 0 };
-    facts->data = has_wal(paths, facts);
+    facts->data = may_have_etcd_data(paths, facts);
     struct err err;
     if (facts->data && paths->peer_url[0] != '\0' &&
         stored_members_are_plain(paths->etcd_data, paths->peer_url, &facts->plain, &err) != ERR_OK)
@@ -209,7 +207,7 @@ void member_disk_scan(const struct config *config, struct member_disk_facts *ret
 {
     struct paths paths;
     find_paths(config, &paths);
-    scan(&paths, ret_facts);
+    scan_disk(&paths, ret_facts);
 }
 
 /* --- writing --- */
@@ -264,19 +262,17 @@ static enum err_code remove_markers(const struct paths *paths, struct err *err)
     return ERR_OK;
 }
 
-static int is_aside(const struct dirent *entry)
+static int is_old_data_copy(const struct dirent *entry)
 {
     return text_starts_with(entry->d_name, aside_prefix);
 }
 
-/*
- * The volume is sized for one etcd, so only the last copies are kept. `newest` stays even if the
- * clock was set back.
- */
-static void remove_oldest(const char *dir, const char *newest)
+/* Deletes all but KEPT_ASIDE of the renamed copies of etcd's data, because the volume is sized for
+ * one etcd. `newest` stays even if the clock was set back. */
+static void remove_old_data_copies(const char *dir, const char *newest)
 {
     struct dirent **entries = NULL;
-    int n = scandir(dir, &entries, is_aside, alphasort);
+    int n = scandir(dir, &entries, is_old_data_copy, alphasort);
     for (int at = 0, excess = n - KEPT_ASIDE; at < n; at++) {
         char path[LIMIT_PATH];
         struct err err;
@@ -288,8 +284,8 @@ static void remove_oldest(const char *dir, const char *newest)
     free(entries);
 }
 
-/* The data is renamed instead of deleted, so that an administrator can still inspect it. */
-static enum err_code set_aside(const struct paths *paths, struct err *err)
+/* Renames etcd's data instead of deleting it, so that an administrator can still inspect it. */
+static enum err_code move_etcd_data_aside(const struct paths *paths, struct err *err)
 {
     char from[LIMIT_PATH];
     char to[LIMIT_PATH];
@@ -299,7 +295,7 @@ static enum err_code set_aside(const struct paths *paths, struct err *err)
     if (rename(from, to) != 0)
         return err_errno(err, errno, "could not rename %s", from);
     log_debug("etcd-member: renamed %s to %s", from, to);
-    remove_oldest(paths->etcd_data, to);
+    remove_old_data_copies(paths->etcd_data, to);
     return sync_dir(paths->etcd_data, err);
 }
 
@@ -309,13 +305,13 @@ enum err_code member_disk_discard(const struct config *config, struct err *err)
     char path[LIMIT_PATH];
     find_paths(config, &paths);
     (void)snprintf(path, sizeof(path), "%.*s/member", DIR_PATH_MAX, paths.etcd_data);
-    enum err_code code = may_exist(path) ? set_aside(&paths, err) : ERR_OK;
+    enum err_code code = may_exist(path) ? move_etcd_data_aside(&paths, err) : ERR_OK;
     return code == ERR_OK ? remove_markers(&paths, err) : code;
 }
 
 /* --- thread pool jobs --- */
 
-static void job_work(void *arg)
+static void run_disk_job(void *arg)
 {
     struct job *job = arg;
     switch (job->kind) {
@@ -328,13 +324,13 @@ static void job_work(void *arg)
         (void)remove_markers(&job->paths, &job->err);
         break;
     case MEMBER_DISK_SET_ASIDE:
-        (void)set_aside(&job->paths, &job->err);
+        (void)move_etcd_data_aside(&job->paths, &job->err);
         break;
     }
-    scan(&job->paths, &job->facts);
+    scan_disk(&job->paths, &job->facts);
 }
 
-static void job_done(void *arg)
+static void on_disk_job_done(void *arg)
 {
     struct job *job = arg;
     struct member_disk *disk = job->owner;
@@ -358,7 +354,7 @@ void member_disk_run(struct member_disk *disk, enum member_disk_job kind,
         job->marker = *marker;
     job->owner = disk;
     find_paths(disk->config, &job->paths);
-    disk->work = loop_work(disk->loop, job_work, job_done, free, job);
+    disk->work = loop_work(disk->loop, run_disk_job, on_disk_job_done, free, job);
 }
 
 bool member_disk_busy(const struct member_disk *disk)

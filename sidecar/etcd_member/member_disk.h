@@ -41,12 +41,12 @@ struct member_disk *member_disk_new(struct loop *loop, const struct config *conf
 struct member_disk *member_disk_free(struct member_disk *disk);
 
 bool member_disk_busy(const struct member_disk *disk);
-/* NULL before the first scan. */
+/* Returns the result of the last scan, or NULL before the first. */
 const struct member_disk_facts *member_disk_facts(const struct member_disk *disk);
-/* Does nothing while busy. `marker` is used only with MEMBER_DISK_WRITE_MARKER. */
+/* Starts a job unless one is running. `marker` is used only with MEMBER_DISK_WRITE_MARKER. */
 void member_disk_run(struct member_disk *disk, enum member_disk_job kind,
                      const struct member_marker *marker);
-/* E7: moves etcd's data aside, if there is any, and removes the marker files. Blocks. */
+/* Moves etcd's data aside, if there is any, and removes the marker files (E7). Blocks. */
 enum err_code member_disk_discard(const struct config *config, struct err *err);
 /* For tests: scans on the calling thread. */
 void member_disk_scan(const struct config *config, struct member_disk_facts *ret_facts);

@@ -1,5 +1,5 @@
 #pragma once
-/* What the parts of the etcd member work with. etcd_member.c owns all of it or has borrowed it. */
+/* Resources shared by the files in this folder. etcd_member.c owns or has borrowed all of them. */
 #include "etcd/etcd.h"
 #include "http/http.h"
 #include "loop/loop.h"

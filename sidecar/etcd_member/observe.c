@@ -26,7 +26,7 @@ enum {
     SCAN_PGDATA_MS = 5000,
     LIST_VALID_MS = 3000, /* the list stays current this long after the next read is due */
     SAMPLES_MAX = 1024,   /* etcd keeps the counters of removed members until it restarts */
-    POLL_ATTEMPTS = 5,    /* a starting sidecar has scanned its disk after this many responses */
+    POLL_ATTEMPTS = 5,    /* polls of a starting peer before proceeding without its status */
 };
 
 /* The polling state for another member's sidecar and its etcd endpoint. */
@@ -46,10 +46,8 @@ struct peer_watch {
     uint64_t id;           /* member ID in that response */
     int64_t db_bytes;
     int64_t db_used_bytes;
-    /*
-     * When it was last defragmented under NOSPACE. For this member: when leadership was moved for
-     * it.
-     */
+    /* When it was last defragmented under NOSPACE. For the local member: when it gave up Raft
+     * leadership in order to be defragmented. */
     struct mono defragged_at;
 };
 
@@ -102,7 +100,7 @@ struct observer {
     } list;
 };
 
-/* Returns the interval between requests. `interval_ms` is short during a change. */
+/* Returns `idle_ms`, or the cycle's `interval_ms` while that is shortened during a change. */
 static int64_t poll_interval_ms(int64_t idle_ms, int64_t interval_ms)
 {
     return interval_ms < MEMBER_IDLE_MS ? interval_ms : idle_ms;
@@ -120,10 +118,8 @@ static struct mono now_of(const struct observer *observer)
 
 /* --- our own etcd --- */
 
-/*
- * Sends requests to the local member when it begins to serve, and returns to it when there is no
- * sign of a problem. Its failures are then noticed at once (etcd_on_health_hint).
- */
+/* Directs etcd requests to the local member when it begins to serve, and again whenever it shows no
+ * problem. Its failures are then noticed at once (etcd_on_health_hint). */
 static void prefer_local_endpoint(struct observer *observer,
                                   const struct etcd_status_result *result)
 {
@@ -135,7 +131,7 @@ static void prefer_local_endpoint(struct observer *observer,
         etcd_endpoint_prefer(observer->io->etcd, observer->endpoint);
 }
 
-static void note_status(struct observer *observer, const struct etcd_status_result *result)
+static void store_local_status(struct observer *observer, const struct etcd_status_result *result)
 {
     struct mono now = now_of(observer);
     const struct etcd_status_result *before = &observer->status.result;
@@ -153,14 +149,14 @@ static void note_status(struct observer *observer, const struct etcd_status_resu
     etcd_child_note_response(observer->io->child);
 }
 
-static void forget_status(struct observer *observer)
+static void mark_local_etcd_unresponsive(struct observer *observer)
 {
     observer->status.answered = MONO_NEVER;
     observer->status.failing_since = MONO_NEVER;
     observer->status.silent_since = now_of(observer);
 }
 
-/* A single late response is normal on a loaded machine, so failures must persist. */
+/* Counts etcd as unresponsive only after FAILING_MS, because one late response is normal. */
 static void note_status_failure(struct observer *observer, const char *why)
 {
     if (observer->status.answered.ms == INT64_MAX)
@@ -170,21 +166,21 @@ static void note_status_failure(struct observer *observer, const char *why)
         observer->status.failing_since = observer->status.asked;
     }
     if (member_is_due(observer->status.failing_since, now_of(observer), FAILING_MS))
-        forget_status(observer);
+        mark_local_etcd_unresponsive(observer);
 }
 
 static void on_status(void *arg, const struct etcd_status_result *result)
 {
     struct observer *observer = arg;
     if (result->outcome.code == ERR_OK)
-        note_status(observer, result);
+        store_local_status(observer, result);
     else
         note_status_failure(observer, result->outcome.error);
     observer->status.call = etcd_call_free(observer->status.call);
     source_trigger(observer->io->cycle);
 }
 
-static int64_t status_every_ms(const struct observer *observer, int64_t interval_ms)
+static int64_t status_poll_interval_ms(const struct observer *observer, int64_t interval_ms)
 {
     bool filled = observer->status.result.db_bytes > ETCD_QUOTA_BYTES / 2;
     int64_t every_ms = poll_interval_ms(filled ? STATUS_FILLED_MS : STATUS_IDLE_MS, interval_ms);
@@ -193,7 +189,7 @@ static int64_t status_every_ms(const struct observer *observer, int64_t interval
     return observer->status.wanted && every_ms > SUSPECT_MS ? SUSPECT_MS : every_ms;
 }
 
-/* The etcd client has seen a sign of a problem. */
+/* Polls etcd's status early, because the etcd client has seen a sign of a problem. */
 static void on_health_hint(void *arg)
 {
     struct observer *observer = arg;
@@ -208,9 +204,9 @@ static void poll_status(struct observer *observer, int64_t interval_ms)
     if (!observer->io->view->guard.running || changes != observer->status.changes) {
         observer->status.changes = changes;
         observer->status.call = etcd_call_free(observer->status.call);
-        forget_status(observer);
+        mark_local_etcd_unresponsive(observer);
     }
-    int64_t every_ms = status_every_ms(observer, interval_ms);
+    int64_t every_ms = status_poll_interval_ms(observer, interval_ms);
     if (!observer->io->view->guard.running || observer->status.call != NULL ||
         !member_is_due(observer->status.asked, now, every_ms))
         return;
@@ -222,7 +218,7 @@ static void poll_status(struct observer *observer, int64_t interval_ms)
                     on_status, observer);
 }
 
-static void on_list(void *arg, const struct etcd_members_result *result)
+static void on_member_list(void *arg, const struct etcd_members_result *result)
 {
     struct observer *observer = arg;
     if (result->outcome.code == ERR_OK) {
@@ -241,10 +237,8 @@ static void on_list(void *arg, const struct etcd_members_result *result)
     source_trigger(observer->io->cycle);
 }
 
-/*
- * The read is linearizable, so a quorum confirms it. It goes to the local member if that is a
- * responding voter, and otherwise to any member.
- */
+/* Requests the member list if that is due. The read is linearizable, so a quorum confirms it. It
+ * goes to the local member if that is a responding voter, and otherwise to any member. */
 static void poll_member_list(struct observer *observer, int64_t interval_ms)
 {
     struct mono now = now_of(observer);
@@ -258,7 +252,7 @@ static void poll_member_list(struct observer *observer, int64_t interval_ms)
     observer->list.call =
         etcd_member_list(observer->io->etcd, true,
                          (struct etcd_options){ REQUEST_MS, ours ? observer->endpoint : ETCD_ANY },
-                         on_list, observer);
+                         on_member_list, observer);
 }
 
 /* --- the other sidecars --- */
@@ -301,7 +295,7 @@ static void poll_peer_status(struct observer *observer, struct peer_watch *peer,
                    on_peer_status, peer);
 }
 
-static void on_size(void *arg, const struct etcd_status_result *result)
+static void on_peer_db_size(void *arg, const struct etcd_status_result *result)
 {
     struct peer_watch *peer = arg;
     if (result->outcome.code == ERR_OK) {
@@ -322,7 +316,7 @@ static bool is_raft_leader(const struct observer *observer)
            observer->status.result.leader == observer->status.result.outcome.header.member_id;
 }
 
-/* E5: only the raft leader's sidecar polls the sizes, and rarely unless space is short. */
+/* Polls a peer's database size, only on the Raft leader and rarely unless space is short (E5). */
 static void poll_db_size(struct observer *observer, struct peer_watch *peer, bool no_space)
 {
     struct mono now = now_of(observer);
@@ -331,8 +325,9 @@ static void poll_db_size(struct observer *observer, struct peer_watch *peer, boo
         !member_is_due(peer->status_asked, now, every_ms))
         return;
     peer->status_asked = now;
-    peer->status = etcd_status(observer->io->etcd,
-                               (struct etcd_options){ REQUEST_MS, peer->endpoint }, on_size, peer);
+    peer->status =
+        etcd_status(observer->io->etcd, (struct etcd_options){ REQUEST_MS, peer->endpoint },
+                    on_peer_db_size, peer);
 }
 
 bool observer_peer_wants_to_join(const struct observer *observer)
@@ -347,8 +342,8 @@ bool observer_peer_wants_to_join(const struct observer *observer)
 
 /* --- traffic from peers (E3) --- */
 
-static void note_sample(struct traffic_watch *traffic, const struct traffic_sample *sample,
-                        struct mono now)
+static void update_peer_traffic(struct traffic_watch *traffic, const struct traffic_sample *sample,
+                                struct mono now)
 {
     for (size_t at = 0; at < traffic->n; at++) {
         if (traffic->seen[at].sample.id != sample->id)
@@ -365,7 +360,7 @@ static void note_sample(struct traffic_watch *traffic, const struct traffic_samp
 }
 
 /* For a listed member that is absent from the metrics, the silence is counted from now. */
-static void note_silent_peers(struct observer *observer, struct mono now)
+static void track_peers_without_traffic(struct observer *observer, struct mono now)
 {
     for (size_t at = 0; at < observer->list.n; at++) {
         uint64_t id = observer->list.members[at].id;
@@ -373,7 +368,7 @@ static void note_silent_peers(struct observer *observer, struct mono now)
         for (size_t seen = 0; seen < observer->traffic.n; seen++)
             known = known || observer->traffic.seen[seen].sample.id == id;
         if (!known)
-            note_sample(&observer->traffic, &(struct traffic_sample){ .id = id }, now);
+            update_peer_traffic(&observer->traffic, &(struct traffic_sample){ .id = id }, now);
     }
 }
 
@@ -385,10 +380,8 @@ static bool is_listed(const struct observer *observer, uint64_t id)
     return false;
 }
 
-/*
- * The byte counters are cumulative, so a missed sample hides no traffic. Nothing is known about the
- * time since the last sample.
- */
+/* Notes from etcd's /metrics when each peer last sent data. The byte counters are cumulative, so a
+ * missed sample hides no traffic. Nothing is known about the time since the last sample. */
 static void on_metrics(void *arg, const struct http_result *result)
 {
     struct observer *observer = arg;
@@ -400,8 +393,8 @@ static void on_metrics(void *arg, const struct http_result *result)
         traffic->sampled = traffic->asked;
         for (size_t at = 0; at < n; at++)
             if (is_listed(observer, samples[at].id))
-                note_sample(traffic, &samples[at], traffic->asked);
-        note_silent_peers(observer, traffic->asked);
+                update_peer_traffic(traffic, &samples[at], traffic->asked);
+        track_peers_without_traffic(observer, traffic->asked);
     }
     traffic->call = http_call_free(traffic->call);
     source_trigger(observer->io->cycle);
@@ -431,11 +424,9 @@ static void poll_peer_traffic(struct observer *observer)
 
 /* --- the disk --- */
 
-/*
- * PGDATA appears after etcd's data, because initdb and clones run while etcd does. Scanning
- * continues until then, so that later status reports include it (E4).
- */
-static bool pgdata_awaited(const struct observer *observer)
+/* True while a data member has no PGDATA yet. initdb and clones run after etcd has started, so the
+ * disk is rescanned until then, for the status that peers read (E4). */
+static bool pgdata_is_missing(const struct observer *observer)
 {
     const struct member_disk_facts *facts = member_disk_facts(observer->io->disk);
     return observer->io->config->postgresql.data_dir != NULL && facts != NULL && !facts->pgdata;
@@ -457,7 +448,7 @@ static void poll_disk(struct observer *observer)
     bool due =
         observer->scan_wanted ||
         ((down || markers_due || has_error) && member_is_due(observer->scanned, now, SCAN_MS)) ||
-        (pgdata_awaited(observer) && member_is_due(observer->scanned, now, SCAN_PGDATA_MS));
+        (pgdata_is_missing(observer) && member_is_due(observer->scanned, now, SCAN_PGDATA_MS));
     if (!due || member_disk_busy(observer->io->disk))
         return;
     observer->scan_wanted = false;
@@ -482,9 +473,8 @@ void observer_poll(struct observer *observer, int64_t interval_ms, bool no_space
 
 /* --- the view --- */
 
-/*
- * If other members have a quorum, also wait for its member list, which shows whether we are in it.
- */
+/* True until every peer has reported or failed. If other members have a quorum, also waits for its
+ * member list, which shows whether this member is in it. */
 static bool awaits_peer_reports(const struct observer *observer, const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++)
@@ -493,7 +483,7 @@ static bool awaits_peer_reports(const struct observer *observer, const struct me
     return !observer->list.known && observer->list.attempts_left > 0 && member_others_vote(view);
 }
 
-static void fill_list(const struct observer *observer, struct member_view *view)
+static void fill_member_list(const struct observer *observer, struct member_view *view)
 {
     struct member_list *list = &view->list;
     int64_t age_ms = mono_diff(view->now, observer->list.sent);
@@ -516,7 +506,7 @@ static bool may_defrag(const struct peer_watch *watch, struct mono now)
     return member_is_due(watch->defragged_at, now, MEMBER_NOSPACE_DEFRAG_MS);
 }
 
-static void fill_sizes(const struct observer *observer, struct member_view *view)
+static void fill_db_sizes(const struct observer *observer, struct member_view *view)
 {
     for (size_t at = 0; at < view->list.n; at++) {
         struct member_listed *listed = &view->list.members[at];
@@ -599,9 +589,9 @@ void observer_fill(const struct observer *observer, struct member_view *view)
     view->awaits_peers = awaits_peer_reports(observer, view);
     view->just_started = mono_diff(view->now, observer->began) < MEMBER_STARTUP_MS;
     fill_local_member(observer, view);
-    fill_list(observer, view);
+    fill_member_list(observer, view);
     fill_own_status(observer, view);
-    fill_sizes(observer, view);
+    fill_db_sizes(observer, view);
     view->max_learners = etcd_child_max_learners(observer->io->child);
     view->quota_bytes = ETCD_QUOTA_BYTES;
 }
@@ -690,7 +680,7 @@ struct observer *observer_new(const struct member_io *io, struct member_view *vi
     }
     observer->endpoint = observer->peers[view->self].endpoint;
     observer->status.asked = MONO_NEVER;
-    forget_status(observer);
+    mark_local_etcd_unresponsive(observer);
     observer->list.asked = MONO_NEVER;
     observer->list.attempts_left = POLL_ATTEMPTS;
     observer->scanned = now_of(observer);

@@ -14,7 +14,7 @@ static void add_flag(struct text *to, const char *key, bool value)
     text_addf(to, ", \"%s\": %s", key, value ? "true" : "false");
 }
 
-static void add_contacts(struct text *to, const struct member_peer_status *status)
+static void append_last_heard_times(struct text *to, const struct member_peer_status *status)
 {
     if (status->n_contacts == 0)
         return;
@@ -45,7 +45,7 @@ void peer_status_write(struct text *to, const char *name, const struct member_pe
         add_flag(to, "founds", true);
     if (status->plaintext)
         add_flag(to, "plaintext", true);
-    add_contacts(to, status);
+    append_last_heard_times(to, status);
     text_add(to, ", \"says\": ");
     json_write_string(to, reason);
     text_add(to, "}");
@@ -70,7 +70,7 @@ static enum err_code parse_id(struct json_reader reader, const char *key, uint64
     return code;
 }
 
-static void parse_contacts(const json_t *object, struct member_peer_status *status)
+static void parse_last_heard_times(const json_t *object, struct member_peer_status *status)
 {
     const char *key;
     json_t *value;
@@ -121,7 +121,7 @@ static enum err_code parse_status(struct json_reader reader, struct member_peer_
     if (code != ERR_OK)
         return code;
     status->wants_to_join = strcmp(wants, "join") == 0;
-    parse_contacts(json_object_get(reader.object, "heard"), status);
+    parse_last_heard_times(json_object_get(reader.object, "heard"), status);
     return ERR_OK;
 }
 

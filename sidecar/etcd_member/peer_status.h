@@ -9,16 +9,14 @@
 
 enum { PEER_STATUS_MAX = 3072 };
 
-/* `reason` describes what the sidecar is doing or waiting for. */
+/* Formats the status as JSON. `reason` describes what the sidecar is doing or waiting for. */
 void peer_status_write(struct text *to, const char *name, const struct member_peer_status *status,
                        const char *reason);
 /* The response before the first disk scan. It contains no facts that a peer could rely on. */
 void peer_status_write_starting(struct text *to, const char *name);
 
-/*
- * Returns ERR_PROTOCOL for a malformed body, for a sidecar that has not scanned its disk yet, and
- * if the sender's name is not `name`.
- */
+/* Parses a peer's status. Returns ERR_PROTOCOL for a malformed body, for a sidecar that has not
+ * scanned its disk yet, and if the sender's name is not `name`. */
 enum err_code peer_status_parse(const char *body, size_t len, const char *name,
                                 struct member_peer_status *ret_status, struct err *err);
 

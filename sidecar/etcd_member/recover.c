@@ -65,7 +65,7 @@ static void explain_refusal(const struct member_view *view, const struct recover
             find_peer_with_data(view)->name);
 }
 
-static void add_member(struct text *to, const struct member_view *view, size_t at)
+static void append_member_json(struct text *to, const struct member_view *view, size_t at)
 {
     const struct member_peer *peer = &view->peers[at];
     bool answered = at == view->self || peer->answered;
@@ -82,7 +82,8 @@ static void add_member(struct text *to, const struct member_view *view, size_t a
     text_add(to, "}");
 }
 
-static void add_facts(struct text *to, const struct member_view *view, const struct text *why)
+static void format_recovery_check(struct text *to, const struct member_view *view,
+                                  const struct text *why)
 {
     text_add(to, "{\"node\": ");
     json_write_string(to, view->peers[view->self].name);
@@ -93,14 +94,12 @@ static void add_facts(struct text *to, const struct member_view *view, const str
         text_add(to, "null");
     text_add(to, ", \"members\": [");
     for (size_t at = 0; at < view->n; at++)
-        add_member(to, view, at);
+        append_member_json(to, view, at);
     text_add(to, "]}");
 }
 
-/*
- * The new generation must exceed all earlier ones, including one that was created on a lost node
- * and is unknown here. The wall-clock time provides that.
- */
+/* Returns the generation number for a rebuilt etcd cluster. It must exceed all earlier ones, even
+ * one created on a lost node and unknown here, so it is at least the wall-clock time. */
 static int64_t next_generation(const struct member_view *view)
 {
     const struct member_peer_status *us = &view->peers[view->self].status;
@@ -125,7 +124,7 @@ int recovery_request(struct recovery *recovery, const struct member_view *view,
     }
     explain_refusal(view, &request, &why);
     if (request.only_check) {
-        add_facts(ret_body, view, &why);
+        format_recovery_check(ret_body, view, &why);
         return 200;
     }
     if (why.len > 0) {
@@ -145,13 +144,11 @@ int recovery_request(struct recovery *recovery, const struct member_view *view,
     return 202;
 }
 
-/*
- * Two nodes can get a rebuild request at once, and each would create its own cluster. Both
- * therefore advertise the request first and then poll, so at least one sees the other and cancels.
- * The check for a quorum is repeated in every cycle, because one may return while etcd is being
- * stopped and the marker is written.
- */
-static void check_rebuild(struct recovery *recovery, struct member_view *view)
+/* Cancels a requested rebuild if other members have a quorum or are rebuilding one. Two nodes that
+ * get the request at once both advertise it before they poll, so at least one sees the other. The
+ * quorum is checked in every cycle, because it may return while etcd is being stopped and the
+ * marker is written. */
+static void cancel_conflicting_rebuild(struct recovery *recovery, struct member_view *view)
 {
     if (view->request != MEMBER_REQUEST_REBUILD || view->awaits_peers)
         return;
@@ -178,7 +175,7 @@ void recovery_fill(struct recovery *recovery, struct member_view *view)
         recovery->request = MEMBER_REQUEST_NONE;
     view->request = recovery->request;
     view->new_generation = recovery->generation;
-    check_rebuild(recovery, view);
+    cancel_conflicting_rebuild(recovery, view);
 }
 
 void recovery_complete(struct recovery *recovery)

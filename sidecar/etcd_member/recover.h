@@ -1,9 +1,7 @@
 #pragma once
-/*
- * E4: an administrator's request to rebuild the quorum from this node's data, or to discard that
- * data and join the other members. Nothing is done unless every check passes. The response contains
- * the facts for pgvigilctl and its user.
- */
+/* An administrator's request to rebuild etcd's quorum from this node's data, or to discard that
+ * data and join the other members (E4). Nothing is done unless every check passes. The response
+ * contains the facts for pgvigilctl and its user. */
 #include "base/text.h"
 #include "sidecar/core/membership/member_core.h"
 
@@ -30,5 +28,5 @@ int recovery_request(struct recovery *recovery, const struct member_view *view,
 /* Puts the request into the otherwise complete view. Ends a request to join that is fulfilled, and
  * cancels a rebuild if other members have a quorum or are rebuilding one. */
 void recovery_fill(struct recovery *recovery, struct member_view *view);
-/* Call it when etcd is started as a new cluster. */
+/* Clears the request. Call it when etcd is started as a new cluster. */
 void recovery_complete(struct recovery *recovery);

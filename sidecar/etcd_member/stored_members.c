@@ -25,8 +25,8 @@ static bool copy_quoted(char *to, size_t size, const char *from)
     return true;
 }
 
-/* `entry` points at the URL, in a buffer that ends with a zero byte. */
-static void report(const char *entry, stored_member_fn *each, void *arg)
+/* Passes one member's name and URL to `each`. `entry` points at the URL, and is NUL-terminated. */
+static void parse_member_entry(const char *entry, stored_member_fn *each, void *arg)
 {
     char url[LIMIT_URL], name[LIMIT_NAME] = "";
     const char *named = memmem(entry, strcspn(entry, "}"), name_key, strlen(name_key));
@@ -55,7 +55,7 @@ enum err_code stored_members_each(const char *data_dir, stored_member_fn *each, 
                    NULL &&
                at < bytes + CHUNK) {
             at += strlen(peer_urls);
-            report(at, each, arg);
+            parse_member_entry(at, each, arg);
         }
     }
 }
@@ -65,7 +65,7 @@ struct schemes {
     bool has_plain, has_secure;
 };
 
-/* Earlier versions of an entry do no harm: a URL only ever changes from http to https. */
+/* Notes the URL's scheme. Obsolete entries do no harm: a URL changes only from http to https. */
 static void note_scheme(void *arg, const char *name, const char *peer_url)
 {
     struct schemes *schemes = arg;

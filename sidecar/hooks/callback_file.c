@@ -18,7 +18,7 @@ static void read_boot_id(struct text *to)
     (void)file_read("/proc/sys/kernel/random/boot_id", to, NULL);
 }
 
-/* With its ID, the start time identifies a process. 0: there is no such process. */
+/* Returns the process's start time, which detects PID reuse, or 0 if there is no such process. */
 static json_int_t process_start_time(int pid)
 {
     char path[LIMIT_NAME];
@@ -32,7 +32,8 @@ static json_int_t process_start_time(int pid)
     return at != NULL ? strtoll(at, NULL, 10) : 0;
 }
 
-static void parse_names(const char *phase, const char *unfinished, struct callback_state *state)
+static void parse_phase_and_callback(const char *phase, const char *unfinished,
+                                     struct callback_state *state)
 {
     for (enum callback_phase each = 0; each < CALLBACK_PHASE_MAX; each++)
         if (strcmp(phase, callback_phase_name(each)) == 0)
@@ -63,7 +64,7 @@ struct callback_state callback_file_take_over(const char *state_dir)
         return state;
     if (started != 0 && process_start_time(pid) == started)
         (void)kill(-pid, SIGKILL);
-    parse_names(phase, unfinished, &state);
+    parse_phase_and_callback(phase, unfinished, &state);
     state.role = member_role_from_name(role);
     state.server = (struct callback_server){ guard, child };
     return state;

@@ -10,8 +10,8 @@ struct callback_record {
     int pid; /* process ID of the unfinished callback; 0: none is running */
 };
 
-/* All zero if the file is missing, damaged or from an earlier boot. A callback that the previous
- * process left running is killed, so that it cannot undo a later one. */
+/* Returns the saved state, or zeros if the file is missing, damaged or from an earlier boot. Kills
+ * a callback that the previous sidecar left running, so that it cannot undo a later one. */
 struct callback_state callback_file_take_over(const char *state_dir);
 enum err_code callback_file_write(const char *state_dir, const struct callback_record *record,
                                   struct err *err);

@@ -64,7 +64,7 @@ static const char *command_of(const struct callbacks *callbacks, enum callback_k
     return commands[kind];
 }
 
-static bool any_configured(const struct callbacks *callbacks)
+static bool any_callback_configured(const struct callbacks *callbacks)
 {
     for (enum callback_kind kind = 0; kind < CALLBACK_MAX; kind++)
         if (command_of(callbacks, kind) != NULL)
@@ -72,9 +72,9 @@ static bool any_configured(const struct callbacks *callbacks)
     return false;
 }
 
-/* ---- the file ---- */
+/* ---- callbacks.json ---- */
 
-static void start_job(struct callbacks *callbacks, loop_fn *work, loop_fn *done)
+static void start_file_job(struct callbacks *callbacks, loop_fn *work, loop_fn *done)
 {
     struct file_job *job = mem_struct(struct file_job);
     job->callbacks = callbacks;
@@ -83,7 +83,7 @@ static void start_job(struct callbacks *callbacks, loop_fn *work, loop_fn *done)
     callbacks->file = loop_work(callbacks->spec.scripts->loop, work, done, free, job);
 }
 
-static void end_job(struct file_job *job)
+static void end_file_job(struct file_job *job)
 {
     struct callbacks *callbacks = job->callbacks;
     callbacks->file = source_free(callbacks->file);
@@ -91,32 +91,32 @@ static void end_job(struct file_job *job)
     free(job);
 }
 
-static void read_record(void *arg)
+static void read_callback_file(void *arg)
 {
     struct file_job *job = arg;
     job->record.state = callback_file_take_over(job->state_dir);
 }
 
-static void on_record_read(void *arg)
+static void on_callback_file_read(void *arg)
 {
     struct file_job *job = arg;
     job->callbacks->state = job->callbacks->saved.state = job->record.state;
     job->callbacks->loaded = true;
-    end_job(job);
+    end_file_job(job);
 }
 
-static void write_record(void *arg)
+static void write_callback_file(void *arg)
 {
     struct file_job *job = arg;
     (void)callback_file_write(job->state_dir, &job->record, &job->err);
 }
 
-static void on_record_saved(void *arg)
+static void on_callback_file_written(void *arg)
 {
     struct file_job *job = arg;
     if (job->err.code != ERR_OK)
         log_warn("script: %s; a restart of the sidecar may repeat callbacks", job->err.text);
-    end_job(job);
+    end_file_job(job);
 }
 
 static bool same_record(const struct callback_record *a, const struct callback_record *b)
@@ -127,7 +127,8 @@ static bool same_record(const struct callback_record *a, const struct callback_r
            a->state.server.child == b->state.server.child;
 }
 
-/* Callbacks that wait in the queue are left out: the next process finds them due again. */
+/* Writes callbacks.json if needed. Waiting callbacks are omitted: a new sidecar queues them
+ * again. */
 static void save_if_changed(struct callbacks *callbacks)
 {
     struct callback_record record = { .state = callbacks->state };
@@ -137,15 +138,15 @@ static void save_if_changed(struct callbacks *callbacks)
         record.pid = callbacks->running != NULL ? script_pid(callbacks->running) : 0;
     }
     if (callbacks->file != NULL || same_record(&record, &callbacks->saved) ||
-        !any_configured(callbacks))
+        !any_callback_configured(callbacks))
         return;
     callbacks->saved = record;
-    start_job(callbacks, write_record, on_record_saved);
+    start_file_job(callbacks, write_callback_file, on_callback_file_written);
 }
 
 /* ---- the queue ---- */
 
-/* NULL if the callback is not configured. */
+/* Starts the callback's script. Returns NULL if none is configured. */
 static struct script *launch_callback(struct callbacks *callbacks, enum callback_kind kind,
                                       enum member_role role, step_done_fn *done)
 {
@@ -165,7 +166,7 @@ static struct script *launch_callback(struct callbacks *callbacks, enum callback
     return script_start(callbacks->spec.scripts, &spec);
 }
 
-static void drop_first(struct callbacks *callbacks)
+static void drop_oldest_callback(struct callbacks *callbacks)
 {
     callbacks->running = script_free(callbacks->running);
     callbacks->n--;
@@ -177,7 +178,7 @@ static void on_callback_done(void *arg, enum err_code code, const struct err *er
     struct callbacks *callbacks = arg;
     (void)code;
     (void)err;
-    drop_first(callbacks);
+    drop_oldest_callback(callbacks);
     source_arm_in(callbacks->timer, 0);
 }
 
@@ -193,7 +194,7 @@ static void advance_queue(void *arg)
             callbacks->running =
                 launch_callback(callbacks, first->kind, first->after.role, on_callback_done);
         if (superseded || callbacks->running == NULL) {
-            drop_first(callbacks);
+            drop_oldest_callback(callbacks);
             continue;
         }
         if (callbacks->n > 1)
@@ -204,13 +205,14 @@ static void advance_queue(void *arg)
     callbacks->spec.changed(callbacks->spec.arg);
 }
 
-/* The script starts after this cycle, which may have a leader key to release. */
-static void enqueue(struct callbacks *callbacks, enum callback_kind kind)
+/* Queues a callback. It starts after this cycle, so that it cannot delay releasing the leader
+ * key. */
+static void enqueue_callback(struct callbacks *callbacks, enum callback_kind kind)
 {
     if (command_of(callbacks, kind) == NULL)
         return;
     if (callbacks->n == QUEUE_MAX)
-        drop_first(callbacks);
+        drop_oldest_callback(callbacks);
     callbacks->queue[callbacks->n++] =
         (struct due_callback){ kind, callbacks->state, callbacks->spec.machine->view->now };
     source_arm_in(callbacks->timer, 0);
@@ -230,11 +232,11 @@ void callbacks_update(struct callbacks *callbacks, enum member_role role)
                                           run_action(&machine->run) };
     enum callback_kind kind;
     while ((kind = callback_next(&callbacks->state, machine->view, &facts)) != CALLBACK_NONE)
-        enqueue(callbacks, kind);
+        enqueue_callback(callbacks, kind);
     save_if_changed(callbacks);
 }
 
-static void reload_done(void *arg, enum err_code code, const struct err *err)
+static void on_reload_script_done(void *arg, enum err_code code, const struct err *err)
 {
     struct callbacks *callbacks = arg;
     (void)code;
@@ -250,7 +252,7 @@ void callbacks_reloaded(struct callbacks *callbacks)
         return;
     script_free(callbacks->reloading);
     callbacks->reloading =
-        launch_callback(callbacks, CALLBACK_RELOAD, callbacks->state.role, reload_done);
+        launch_callback(callbacks, CALLBACK_RELOAD, callbacks->state.role, on_reload_script_done);
 }
 
 bool callbacks_drained(struct callbacks *callbacks)
@@ -260,7 +262,7 @@ bool callbacks_drained(struct callbacks *callbacks)
         callbacks->drained_by = mono_add(now, DRAIN_MS);
     if (callbacks->n > 0 && !mono_before(now, callbacks->drained_by)) {
         while (callbacks->n > 0)
-            drop_first(callbacks);
+            drop_oldest_callback(callbacks);
         save_if_changed(callbacks);
     }
     bool saves =
@@ -273,9 +275,9 @@ struct callbacks *callbacks_new(const struct callbacks_spec *spec)
     struct callbacks *callbacks = mem_struct(struct callbacks);
     callbacks->spec = *spec;
     callbacks->timer = loop_timer(spec->scripts->loop, advance_queue, callbacks);
-    callbacks->loaded = !any_configured(callbacks);
+    callbacks->loaded = !any_callback_configured(callbacks);
     if (!callbacks->loaded)
-        start_job(callbacks, read_record, on_record_read);
+        start_file_job(callbacks, read_callback_file, on_callback_file_read);
     return callbacks;
 }
 

@@ -19,9 +19,10 @@ struct callbacks *callbacks_new(const struct callbacks_spec *spec);
 /* Kills a running callback, which the next process repeats. */
 struct callbacks *callbacks_free(struct callbacks *callbacks);
 
-/* Called in every cycle, before the running plan advances. `role` is PostgreSQL's role. */
+/* Queues the callbacks due for PostgreSQL's `role`. Call in every cycle, before the plan
+ * advances. */
 void callbacks_update(struct callbacks *callbacks, enum member_role role);
-/* A plan has reloaded PostgreSQL. */
+/* Runs on_reload if it is due. Call it after a plan has reloaded PostgreSQL. */
 void callbacks_reloaded(struct callbacks *callbacks);
 /* During shutdown: true once the queued callbacks, such as on_stop, have finished or timed out. */
 bool callbacks_drained(struct callbacks *callbacks);

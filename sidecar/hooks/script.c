@@ -47,7 +47,7 @@ static void on_exit_of_script(void *arg, const struct process_result *result)
     source_trigger(script->finish);
 }
 
-static void on_line(void *arg, const char *line)
+static void log_script_output(void *arg, const char *line)
 {
     const struct script *script = arg;
     auto_free char *printable = mem_strdup(line);
@@ -72,8 +72,8 @@ static const char **script_environment(void)
     return env;
 }
 
-/* The shell only finds and executes the program, so that a script on a hung file system blocks the
- * child and not the loop. It does not interpret the arguments. */
+/* Starts the command through /bin/sh, so that a script on a hung file system blocks the child and
+ * not the event loop. The shell only executes the program; it does not interpret the arguments. */
 static enum err_code spawn_command(struct script *script, const struct text_list *command_argv,
                                    const char *const *args)
 {
@@ -87,7 +87,7 @@ static enum err_code spawn_command(struct script *script, const struct text_list
     const struct process_spec spec = { .argv = argv,
                                        .env = env,
                                        .deadline = MONO_NEVER,
-                                       .line = on_line,
+                                       .line = log_script_output,
                                        .done = on_exit_of_script,
                                        .arg = script };
     return process_start(script->scripts->loop, &spec, &script->process, &script->err);

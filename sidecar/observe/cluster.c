@@ -17,7 +17,7 @@
 #include "json/json.h"
 
 enum {
-    LEASE_QUERY_MS = 500,       /* L7: interval between queries of the last leader's lease */
+    LEASE_QUERY_MS = 500,       /* interval between queries of the last leader's lease (L7) */
     SCHEDULE_WINDOW_MS = 30000, /* how late a scheduled switchover may still begin */
     READ_TIMEOUT_MIN_MS = 300,  /* minimum timeout of a read, however short the ttl */
 };
@@ -37,13 +37,13 @@ struct cluster {
     int64_t sync_absent_revision; /* the revision at which /sync was seen to be absent */
     struct failover_timing failover;
 
-    /* Queries whether the lease in an unreleased holder record still exists (L7). */
+    /* Queries whether the lease of a last leader that did not release it still exists (L7). */
     struct etcd_call *lease_query;
     /* fires for the next query, or when the last leader's ownership expires */
     struct source *lease_query_timer;
     struct mono asked_at;
     int64_t asked_lease;
-    int64_t asked_revision; /* of the holder record that names asked_lease */
+    int64_t asked_revision; /* of the etcd key that names asked_lease */
     struct holder_expiry expiry;
 };
 
@@ -123,7 +123,7 @@ static void log_if_table_full(struct cluster *cluster)
     cluster->full = full;
 }
 
-static void on_change(void *arg)
+static void on_keys_changed(void *arg)
 {
     struct cluster *cluster = arg;
     cluster_view_read(etcd_feed_table(cluster->feed), cluster->self, &cluster->parsed);
@@ -134,7 +134,7 @@ static void on_change(void *arg)
     source_trigger(cluster->changed);
 }
 
-/* S6: etcd was replaced or restored to an earlier revision, so the derived state is invalid. */
+/* Discards derived state, because etcd was replaced or restored to an earlier revision (S6). */
 static void on_feed_reset(void *arg)
 {
     struct cluster *cluster = arg;
@@ -144,7 +144,7 @@ static void on_feed_reset(void *arg)
     cluster->sync_absent_revision = 0;
 }
 
-/* --- the holder's lease (L7) --- */
+/* --- the last leader's lease (L7) --- */
 
 static void on_lease_query(void *arg, const struct etcd_lease_result *result)
 {
@@ -169,7 +169,7 @@ static void on_lease_query(void *arg, const struct etcd_lease_result *result)
     }
 }
 
-static void query_holder_lease(struct cluster *cluster, struct mono now)
+static void query_last_leader_lease(struct cluster *cluster, struct mono now)
 {
     const struct dcs_view *view = &cluster->parsed.view;
     if (cluster->lease_query != NULL)
@@ -185,10 +185,11 @@ static void query_holder_lease(struct cluster *cluster, struct mono now)
                                                    options, on_lease_query, cluster);
 }
 
-static bool holder_is_gone(struct cluster *cluster, const struct dcs_view *view, struct mono now)
+static bool last_leader_lease_has_expired(struct cluster *cluster, const struct dcs_view *view,
+                                          struct mono now)
 {
     if (holder_expiry_needs_query(&cluster->expiry, view))
-        query_holder_lease(cluster, now);
+        query_last_leader_lease(cluster, now);
     struct mono gone_at = holder_expiry_time(&cluster->expiry, view, cluster->spec.ttl_ms);
     if (!mono_before(now, gone_at))
         return true;
@@ -208,7 +209,8 @@ struct dcs_identity cluster_identity(const struct cluster *cluster)
     };
 }
 
-static void fill_schedule(const struct cluster *cluster, struct failover_request *request)
+static void fill_switchover_schedule(const struct cluster *cluster,
+                                     struct failover_request *request)
 {
     if (!request->exists)
         return;
@@ -231,9 +233,9 @@ void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret
     ret_view->renewed_ttl_ms = cluster->expiry.renewed_ttl_ms;
     if (cluster_value(cluster, KEY_RENEWED) != NULL)
         ret_view->renewed_mod_revision = cluster->expiry.renewed_revision;
-    fill_schedule(cluster, &ret_view->failover);
+    fill_switchover_schedule(cluster, &ret_view->failover);
     failover_timing_fill(&cluster->failover, ret_view, now);
-    ret_view->holder.lease_gone = holder_is_gone(cluster, ret_view, now);
+    ret_view->holder.lease_gone = last_leader_lease_has_expired(cluster, ret_view, now);
 }
 
 /* --- single keys --- */
@@ -310,8 +312,8 @@ static void on_lease_query_timer(void *arg)
     source_trigger(cluster->changed); /* the next cluster_fill repeats the query */
 }
 
-/* The leader rewrites its renewal record every ttl/4 (core/keeper.c), and may need a second
- * attempt. If a watch is silent for longer, it lags or there is no leader. */
+/* Returns how long the watch may be silent before it is checked for lag. The leader writes to etcd
+ * every ttl/4 (core/keeper.c), and may need a second attempt. */
 static int64_t max_watch_silence_ms(int64_t ttl_ms)
 {
     return ttl_ms * 5 / 16;
@@ -337,7 +339,7 @@ struct cluster *cluster_new(const struct cluster_spec *spec)
         .check_ms = max_watch_silence_ms(spec->ttl_ms),
         .check_only_if_silent = true,
         .timeout_ms = read_timeout_ms(spec->ttl_ms),
-        .changed = on_change,
+        .changed = on_keys_changed,
         .reset = on_feed_reset,
         .arg = cluster,
     };

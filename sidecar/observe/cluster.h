@@ -36,9 +36,9 @@ struct cluster *cluster_free(struct cluster *cluster);
 void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms);
 
 /* Fills etcd's part of the view, except for the peers' responses (observe/peers.h). It also queries
- * whether the lease of an unreleased holder record still exists (L7), at most every 500 ms. */
+ * whether the last leader's unreleased lease still exists (L7), at most every 500 ms. */
 void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret_view);
-/* S6: the identity of etcd, for comparison with the state file. Valid once the view is `loaded`. */
+/* Returns etcd's cluster ID and /sync revision, to compare with state.json once `loaded` (S6). */
 struct dcs_identity cluster_identity(const struct cluster *cluster);
 
 /* One key, named without the prefix ("config", "members/a"). The strings are valid until control

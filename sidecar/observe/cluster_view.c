@@ -38,7 +38,7 @@ static void read_leader(const struct etcd_table *table, struct dcs_view *view)
     view->leader_mod_revision = entry->mod_revision;
 }
 
-static void read_holder(const struct etcd_table *table, struct dcs_view *view)
+static void read_lease_holder_key(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_RELEASE);
     if (entry == NULL)
@@ -61,7 +61,7 @@ static void read_sync(const struct etcd_table *table, struct dcs_view *view)
         ERR_OK)
         return;
     warn_unparsable_key(entry, &err);
-    /* Name a leader that no member can be, so that no member may enter the leader race (S1). */
+    /* Name a leader that no member can be, so that no member may try to become leader (S1). */
     view->sync = (struct sync_state){ .exists = true, .mod_revision = entry->mod_revision };
     text_copy(view->sync.leader, sizeof(view->sync.leader), "/unreadable");
 }
@@ -77,7 +77,7 @@ static void read_initialize(const struct etcd_table *table, struct dcs_view *vie
     view->initialize = strtoull(entry->value, NULL, 10);
 }
 
-static void read_confirmed(const struct etcd_table *table, struct dcs_view *view)
+static void read_confirmed_position(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_CONFIRMED);
     if (entry == NULL)
@@ -89,7 +89,7 @@ static void read_confirmed(const struct etcd_table *table, struct dcs_view *view
         return;
     warn_unparsable_key(entry, &err);
     view->confirmed = (struct timeline){ 0 };
-    view->confirmed_lsn = UINT64_MAX; /* S7: no member can have reached this position */
+    view->confirmed_lsn = UINT64_MAX; /* no member can have reached this position (S7) */
 }
 
 static void read_failover(const struct etcd_table *table, struct parsed_cluster_keys *parsed)
@@ -127,8 +127,8 @@ static struct peer *find_or_add_peer(struct dcs_view *view, const char *name)
     return peer;
 }
 
-/* L6: the view needs only the names; failsafe rounds read the addresses themselves. An unreadable
- * key lists no real member, so none may enter the leader race. */
+/* Reads the member names in /failsafe (L6). An unreadable key lists no real member, so that none
+ * may try to become leader. */
 static void read_failsafe(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_FAILSAFE);
@@ -156,7 +156,7 @@ static void read_failsafe(const struct etcd_table *table, struct dcs_view *view)
     names_add(&view->failsafe, "/unreadable");
 }
 
-static void read_self(struct etcd_table *table, const char *self, struct dcs_view *view)
+static void read_own_member_key(struct etcd_table *table, const char *self, struct dcs_view *view)
 {
     char key[sizeof(KEY_MEMBERS) + LIMIT_NAME];
     (void)snprintf(key, sizeof(key), KEY_MEMBERS "%s", self);
@@ -186,9 +186,9 @@ static void read_member(struct etcd_entry *entry, const char *self, struct dcs_v
         peer->timeline.tli = 1; /* timeline 1 has no history */
 }
 
-/* With more members than the view has room for, the leader and those in /sync come first. */
-static void read_essential_members(struct etcd_table *table, const char *self,
-                                   struct dcs_view *view)
+/* Reads the leader and the members in /sync first, if the view has no room for all members. */
+static void read_leader_and_sync_members(struct etcd_table *table, const char *self,
+                                         struct dcs_view *view)
 {
     struct etcd_entry *entry = NULL;
     size_t n = 0;
@@ -206,7 +206,7 @@ static void read_essential_members(struct etcd_table *table, const char *self,
 static void read_peers(struct etcd_table *table, const char *self, struct dcs_view *view)
 {
     struct etcd_entry *entry = NULL;
-    read_essential_members(table, self, view);
+    read_leader_and_sync_members(table, self, view);
     while ((entry = etcd_table_next(table, KEY_MEMBERS, entry ? entry->name : "")) != NULL)
         read_member(entry, self, view);
     while ((entry = etcd_table_next(table, KEY_DATA, entry ? entry->name : "")) != NULL) {
@@ -232,8 +232,8 @@ static void read_status(const struct etcd_table *table, struct dcs_view *view)
 
 /* True if the member's timeline follows the `last` entry of /history. A primary whose timeline
  * number has skipped a value publishes that entry as pgvigil_fork. */
-static bool forked_at(const struct etcd_table *table, const char *member,
-                      const struct history_entry *last)
+static bool member_forked_at(const struct etcd_table *table, const char *member,
+                             const struct history_entry *last)
 {
     char key[sizeof(KEY_MEMBERS) + LIMIT_NAME];
     (void)snprintf(key, sizeof(key), KEY_MEMBERS "%s", member);
@@ -258,7 +258,7 @@ static void assign_history_to_peers(const struct etcd_table *table, const struct
                       peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
         bool next = peer->member.timeline == history_timeline(history);
         bool later = peer->member.timeline > history_timeline(history) &&
-                     forked_at(table, peer->member.name, last);
+                     member_forked_at(table, peer->member.name, last);
         if (!(author && next) && !later)
             continue;
         peer->timeline = (struct timeline){ .tli = peer->member.timeline };
@@ -288,14 +288,14 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     *ret = (struct parsed_cluster_keys){ 0 };
     struct dcs_view *view = &ret->view;
     read_leader(table, view);
-    read_holder(table, view);
+    read_lease_holder_key(table, view);
     read_sync(table, view);
     read_initialize(table, view);
-    read_confirmed(table, view);
+    read_confirmed_position(table, view);
     read_failover(table, ret);
     read_status(table, view);
     read_peers(table, self, view);
-    read_self(table, self, view);
+    read_own_member_key(table, self, view);
     read_failsafe(table, view);
     read_history(table, view);
 

@@ -13,5 +13,6 @@ struct parsed_cluster_keys {
     struct failover failover; /* includes the scheduled time */
 };
 
-/* Logs once for each version of a key that it cannot read. */
+/* Parses the keys in `table` into `ret`. Logs once for each version of a key that it cannot
+ * read. */
 void cluster_view_read(struct etcd_table *table, const char *self, struct parsed_cluster_keys *ret);

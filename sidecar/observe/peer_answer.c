@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "json/json.h"
 
-/* Positions are integers here, and null where there is none. */
+/* Reads a WAL position, which the REST API reports as an integer, or as null if there is none. */
 static enum err_code get_position(struct json_reader reader, const char *key, lsn_t *ret_lsn,
                                   struct err *err)
 {
@@ -26,8 +26,8 @@ static enum err_code get_standby_position(struct json_reader xlog, lsn_t *ret_ls
     return code;
 }
 
-/* S9. Patroni publishes no votes, so the position of a Patroni standby counts as its vote once it
- * has stopped streaming. A malformed vote is ignored. */
+/* Reads the WAL position that a standby reports as its failover vote (S9). Patroni has no votes, so
+ * its position counts once it has stopped streaming. A malformed vote is ignored. */
 static void read_vote(const json_t *json, struct peer_answer *answer)
 {
     const json_t *ours = json_object_get(json, "pgvigil");

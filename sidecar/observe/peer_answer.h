@@ -1,5 +1,5 @@
 #pragma once
-/* The parts of a peer's response to GET /patroni that the leader race needs. */
+/* The parts of a peer's response to GET /patroni that are needed to choose a new leader. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -16,7 +16,7 @@ struct peer_answer {
     struct vote vote;
 };
 
-/* Errors: ERR_PROTOCOL. That includes a response without `xlog`, which means that the peer could
- * not query its PostgreSQL. */
+/* Parses the response. Returns ERR_PROTOCOL if it is malformed or lacks `xlog`, which means that
+ * the peer could not query its PostgreSQL. */
 enum err_code peer_answer_parse(const char *bytes, size_t len, struct peer_answer *ret_answer,
                                 struct err *err);

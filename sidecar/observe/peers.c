@@ -11,7 +11,7 @@
 #include "sidecar/observe/peer_answer.h"
 
 enum {
-    PEER_TIMEOUT_MS = 1000, /* the leader race waits at most this long for a peer */
+    PEER_TIMEOUT_MS = 1000, /* a failover waits at most this long for a peer */
     PEER_ANSWER_MS = 2000,  /* validity of a response, counted from sending the request */
 };
 
@@ -135,7 +135,7 @@ static void fill_peer(const struct query *query, struct mono now, struct peer *p
 {
     bool asked_lately = query->sent.ms != INT64_MAX && mono_diff(now, query->sent) < PEER_ANSWER_MS;
     /* A peer with a request in progress does not count as asked, unless the previous request has
-     * just failed. Otherwise two silent peers whose requests overlap would block the leader race
+     * just failed. Otherwise two silent peers whose requests overlap would block a failover
      * forever. */
     bool failed_lately =
         query->failed_at.ms != 0 && mono_diff(now, query->failed_at) < PEER_ANSWER_MS;
@@ -162,7 +162,7 @@ void peers_fill(const struct peers *peers, struct mono now, struct dcs_view *vie
         if (query < peers->n && !leads)
             fill_peer(&peers->queries[query], now, peer);
         if (peer->member.api_url[0] == '\0')
-            peer->asked = true; /* it cannot be queried, so the leader race must not wait for it */
+            peer->asked = true; /* it cannot be queried, so a failover must not wait for it */
     }
 }
 

@@ -1,7 +1,7 @@
 #pragma once
-/* Queries the other members' REST APIs for their WAL positions: before a leader race, and while a
- * handover waits for the standby (AWAIT_RECEIVED). Requests are sent only on demand and in
- * parallel. They time out after one second, so unreachable peers do not block the race. */
+/* Queries the other members' REST APIs for their WAL positions: before a new leader is chosen, and
+ * while a handover waits for the standby (AWAIT_RECEIVED). Requests are sent only on demand and in
+ * parallel. They time out after one second, so unreachable peers do not block a failover. */
 #include <stdbool.h>
 #include <stdint.h>
 

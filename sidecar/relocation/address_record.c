@@ -81,7 +81,7 @@ enum err_code address_record_write(const struct config *config, const struct add
 
 /* ---- the former addresses ---- */
 
-static void add_etcd(struct addresses *to, const char *address)
+static void add_etcd_address(struct addresses *to, const char *address)
 {
     for (size_t i = 0; i < to->n; i++)
         if (strcmp(to->etcd[i], address) == 0)
@@ -98,9 +98,9 @@ struct search {
     bool named; /* former->peer is from an entry with this member's name */
 };
 
-/* Freed pages of etcd's database can hold earlier addresses too, so any entry with the current
- * address is enough. If no entry has this member's name, as after a restore into a Helm release
- * with a different name, another member's entry is used. */
+/* Collects former addresses from one member entry in etcd's database. Freed pages can hold older
+ * entries too, so any entry with the current address means no change. If none has this member's
+ * name, as after a restore under another Helm release name, another member's entry is used. */
 static void on_stored_member(void *arg, const char *name, const char *peer_url)
 {
     struct search *search = arg;
@@ -108,15 +108,15 @@ static void on_stored_member(void *arg, const char *name, const char *peer_url)
     address_format(peer_url, address);
     if (address[0] == '\0')
         return;
-    add_etcd(search->former, address);
+    add_etcd_address(search->former, address);
     search->unchanged |= strcasecmp(address, search->now->peer) == 0;
     if (!search->named)
         memcpy(search->former->peer, address, LIMIT_URL);
     search->named |= strcmp(name, search->name) == 0;
 }
 
-/* The former host with the REST API's present port. */
-static void guess_rest(const struct addresses *now, struct addresses *former)
+/* Sets former->rest to the former etcd peer's host with the REST API's present port. */
+static void guess_former_rest_address(const struct addresses *now, struct addresses *former)
 {
     const char *port = strrchr(now->rest, ':');
     auto_text struct text rest = text_new(LIMIT_URL - 1);
@@ -125,8 +125,8 @@ static void guess_rest(const struct addresses *now, struct addresses *former)
     (void)text_copy(former->rest, LIMIT_URL, text_str(&rest));
 }
 
-static bool from_etcd_data(const struct config *config, const struct addresses *now,
-                           struct addresses *former)
+static bool infer_addresses_from_etcd_data(const struct config *config, const struct addresses *now,
+                                           struct addresses *former)
 {
     struct search search = { .name = config->managed.name, .now = now, .former = former };
     char host[LIMIT_URL];
@@ -136,7 +136,7 @@ static bool from_etcd_data(const struct config *config, const struct addresses *
     if (former->n == 0)
         return false;
     if (!search.unchanged) {
-        guess_rest(now, former);
+        guess_former_rest_address(now, former);
         return true;
     }
     *former = *now;
@@ -147,9 +147,9 @@ static bool from_etcd_data(const struct config *config, const struct addresses *
     return true;
 }
 
-/* state.json has the other data members' addresses. If all of those members are now configured with
- * different addresses, this member is assumed to have moved with them. */
-static bool from_state_file(const struct config *config, struct addresses *former)
+/* True if all data members that state.json remembers are now configured with different addresses.
+ * This member is then assumed to have moved with them. */
+static bool infer_move_from_state_file(const struct config *config, struct addresses *former)
 {
     auto_json json_t *state = json_file_read(config->state_dir, "state.json");
     const json_t *members = json_object_get(state, "members");
@@ -174,10 +174,10 @@ bool former_addresses_find(const struct config *config, const struct addresses *
     bool recorded = address_record_read(config->state_dir, ret_former);
     bool etcd_knows = config->managed.name != NULL &&
                       (address_record_read(config->managed.marker_dir, &beside_etcd) ||
-                       from_etcd_data(config, now, &beside_etcd));
+                       infer_addresses_from_etcd_data(config, now, &beside_etcd));
     if (etcd_knows && (!recorded || relocation_is_needed(&beside_etcd, now, false)))
         *ret_former = beside_etcd;
     /* Only the Helm chart is sure to use the same address in state.json and in the member list. */
     bool may_guess = config->managed.name != NULL || getenv("KUBERNETES_SERVICE_HOST") != NULL;
-    return recorded || etcd_knows || (may_guess && from_state_file(config, ret_former));
+    return recorded || etcd_knows || (may_guess && infer_move_from_state_file(config, ret_former));
 }

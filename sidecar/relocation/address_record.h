@@ -12,9 +12,9 @@ void address_format(const char *url, char ret_address[LIMIT_URL]);
 /* Collects the configured addresses; `local` stays empty. */
 void addresses_of_config(const struct config *config, struct addresses *ret_addresses);
 
-/* False: there is no readable record in `dir`. */
+/* Reads addresses.json in `dir`. Returns false if it is missing or unreadable. */
 bool address_record_read(const char *dir, struct addresses *ret_addresses);
-/* Writes the record to both directories, unless the file there is up to date. */
+/* Writes addresses.json to both directories, unless the file there is up to date. */
 enum err_code address_record_write(const struct config *config, const struct addresses *addresses,
                                    struct err *err);
 
@@ -26,7 +26,7 @@ enum err_code address_record_write(const struct config *config, const struct add
 
 #define FORMER_ADDRESS_UNKNOWN "another address" /* shown if the former address is unknown */
 
-/* False: nothing is known, as on a new volume. Where the volumes disagree, the result is the one
- * that differs from `now`. */
+/* Returns false if no former address is known, as on a new volume. Where the volumes disagree, the
+ * result is the one that differs from `now`. */
 bool former_addresses_find(const struct config *config, const struct addresses *now,
                            struct addresses *ret_former);

@@ -22,8 +22,8 @@ static bool begins_with_any(const char *line, const char *const *prefixes)
     return false;
 }
 
-static enum err_code comment_out(const char *dir, const char *name, const char *const *prefixes,
-                                 struct err *err)
+static enum err_code comment_out_lines(const char *dir, const char *name,
+                                       const char *const *prefixes, struct err *err)
 {
     char path[LIMIT_PATH];
     struct stat status;
@@ -45,18 +45,19 @@ static enum err_code comment_out(const char *dir, const char *name, const char *
     return file_replace(path, text_str(&after), after.len, mode, err);
 }
 
-/* A standby without a leader keeps the upstream that postgresql.conf names. */
+/* Comments out primary_conninfo and its slot, which a standby without a leader would keep using. */
 static enum err_code forget_upstream(const struct config *config, struct err *err)
 {
     static const char *const upstream[] = { "# upstream:", "primary_conninfo", "primary_slot_name",
                                             NULL };
     const struct config_postgresql *pg = &config->postgresql;
-    return comment_out(pg->config_dir != NULL ? pg->config_dir : pg->data_dir, "postgresql.conf",
-                       upstream, err);
+    return comment_out_lines(pg->config_dir != NULL ? pg->config_dir : pg->data_dir,
+                             "postgresql.conf", upstream, err);
 }
 
-/* The names stay, so that `accept` still waits for each of these members. */
-static enum err_code forget_members(const struct config *config, struct err *err)
+/* Rewrites state.json without the etcd cluster ID and the other members' URLs. Keeps their names,
+ * so that "pgvigilctl accept" still waits for each of them. */
+static enum err_code clear_member_urls(const struct config *config, struct err *err)
 {
     auto_json json_t *before = json_file_read(config->state_dir, "state.json");
     json_t *members = json_object(), *url;
@@ -70,9 +71,9 @@ static enum err_code forget_members(const struct config *config, struct err *err
     return json_file_write(config->state_dir, "state.json", after, err);
 }
 
-/* The data directory's copy of /config will initialize the new etcd. ALTER SYSTEM and the fallback
- * configuration would override it, so they are cleared too. */
-static enum err_code isolate_copy(const struct config *config, struct err *err)
+/* Sets "isolated" in the data directory's copy of /config, which will initialize the new etcd. Also
+ * clears the ALTER SYSTEM settings and fallback configuration that would override it. */
+static enum err_code isolate_copied_cluster(const struct config *config, struct err *err)
 {
     static const char *const external_settings[] = { "archive_", "max_logical_replication_workers",
                                                      NULL };
@@ -85,7 +86,7 @@ static enum err_code isolate_copy(const struct config *config, struct err *err)
     (void)json_object_del(settings, "standby_cluster");
     enum err_code code = json_file_write(data, DATADIR_DYNAMIC, settings, err);
     if (code == ERR_OK)
-        code = comment_out(data, "postgresql.auto.conf", external_settings, err);
+        code = comment_out_lines(data, "postgresql.auto.conf", external_settings, err);
     if (code == ERR_OK)
         code = file_remove(path_join(path, data, CONF_SAVED_FILE), err);
     if (code == ERR_OK)
@@ -106,9 +107,9 @@ enum err_code detach_volumes(const struct config *config, enum relocation as, st
         return file_remove(path_join(path, config->state_dir, "state.json"),
                            err); /* a new member */
     if (code == ERR_OK)
-        code = forget_members(config, err);
+        code = clear_member_urls(config, err);
     if (code == ERR_OK && as == RELOCATION_COPY)
-        code = isolate_copy(config, err);
+        code = isolate_copied_cluster(config, err);
     return code;
 }
 

@@ -50,7 +50,7 @@ static const char *own_address_of(const struct addresses *addresses)
     return addresses->peer[0] != '\0' ? addresses->peer : addresses->rest;
 }
 
-static void release_hold(struct hold *hold)
+static void resume_startup(struct hold *hold)
 {
     hold->status = HOLD_NONE;
     if (hold->end != NULL)
@@ -65,11 +65,12 @@ static void on_lookup(void *arg, const char *address, const struct err *err)
         return;
     (void)text_copy(hold->now.local, sizeof(hold->now.local), address);
     if (hold->status == HOLD_FOREIGN)
-        release_hold(hold);
+        resume_startup(hold);
 }
 
-/* After a failure the lookup continues, because an interface or DNS may come up late. */
-static bool is_local(struct hold *hold, const char *host)
+/* Waits up to LOOKUP_MS. The lookup then continues, because an interface or DNS may come up
+ * late. */
+static bool resolves_to_this_machine(struct hold *hold, const char *host)
 {
     own_address_free(hold->lookup);
     hold->lookup = own_address_start(hold->loop, host, on_lookup, hold);
@@ -77,8 +78,8 @@ static bool is_local(struct hold *hold, const char *host)
     return hold->now.local[0] != '\0';
 }
 
-/* A held member never starts PostgreSQL, so a server under this instance's guard has passed the
- * check. */
+/* True if this instance's guard serves PostgreSQL, which shows that the address check once
+ * passed. */
 static bool postgres_runs(const struct config *config)
 {
     char path[LIMIT_PATH];
@@ -91,8 +92,8 @@ static bool postgres_runs(const struct config *config)
     return instance.data_dir != NULL && guard_serves(socket, &instance) == GUARD_SERVES_THIS;
 }
 
-/* The check that the address still belongs to this machine is skipped if it never did, as behind
- * NAT. It is also skipped in a pod, whose name resolves to the previous pod for a while. */
+/* Checks whether the configured address has changed or no longer belongs to this machine. The
+ * latter is skipped if it never did, as behind NAT, and in a pod, whose name can resolve late. */
 static enum hold_state check_addresses(struct hold *hold)
 {
     const struct addresses *former = &hold->former;
@@ -104,9 +105,9 @@ static enum hold_state check_addresses(struct hold *hold)
                      strcmp(own_address_of(former), own_address_of(&hold->now)) == 0;
     char host[LIMIT_URL];
     int port;
-    bool foreign = !in_pod && !(was_local && is_local(hold, former->local)) &&
+    bool foreign = !in_pod && !(was_local && resolves_to_this_machine(hold, former->local)) &&
                    config_split_address(own_address_of(&hold->now), 0, host, &port) &&
-                   !is_local(hold, host) && was_local;
+                   !resolves_to_this_machine(hold, host) && was_local;
     if ((!changed && !foreign) || postgres_runs(hold->config))
         return HOLD_NONE;
     return changed ? HOLD_CHANGED : HOLD_FOREIGN;
@@ -139,8 +140,8 @@ static void explain_refusal(const struct hold *hold, enum relocation as, struct 
                   hold->former.peer);
 }
 
-static void reply_facts(const struct hold *hold, enum relocation as, const struct text *why,
-                        struct api_pending *pending)
+static void reply_with_relocation_check(const struct hold *hold, enum relocation as,
+                                        const struct text *why, struct api_pending *pending)
 {
     char path[LIMIT_PATH];
     const char *data = hold->config->postgresql.data_dir;
@@ -155,8 +156,8 @@ static void reply_facts(const struct hold *hold, enum relocation as, const struc
     api_pending_reply(pending, 200, text_str(&body));
 }
 
-/* The former addresses are recorded first, because detaching removes the evidence of an older
- * version. The new ones come last, so a crash in between leaves the member held. */
+/* Detaches the volumes if needed. Saves the former addresses first, because detaching erases older
+ * evidence of them, and the new ones last, so that after a crash startup is still blocked. */
 static enum err_code apply_relocation(struct hold *hold, enum relocation as, struct err *err)
 {
     enum err_code code = address_record_write(hold->config, &hold->former, err);
@@ -175,7 +176,7 @@ static void on_relocate(void *arg, const struct api_control_request *request,
     struct err err;
     explain_refusal(hold, as, &why);
     if (json_true_at(request->body, "check")) {
-        reply_facts(hold, as, &why, pending);
+        reply_with_relocation_check(hold, as, &why, pending);
     } else if (why.len > 0) {
         api_pending_reply(pending, 409, text_str(&why));
     } else if (apply_relocation(hold, as, &err) != ERR_OK) {
@@ -184,13 +185,13 @@ static void on_relocate(void *arg, const struct api_control_request *request,
         log_warn("relocate: an administrator declared that this member %s",
                  copy ? "is a copy" : "has moved");
         api_pending_reply(pending, 202, "starting");
-        release_hold(hold);
+        resume_startup(hold);
     }
 }
 
-/* --- the wait --- */
+/* --- waiting for the administrator --- */
 
-static void raise_alarm(struct hold *hold)
+static void raise_address_alarm(struct hold *hold)
 {
     struct alarms *alarms = &hold->state.alarms;
     bool by_peer = hold->former.peer[0] != '\0' && hold->now.peer[0] != '\0' &&
@@ -229,7 +230,7 @@ static void on_details(void *arg, const struct api_control_request *request,
     api_pending_reply(pending, 200, text_str(&body));
 }
 
-/* GET /pgvigil/etcd does not report an empty disk, so no other member bootstraps meanwhile (E1). */
+/* Sets up the REST state. /pgvigil/etcd reports "starting", so that no peer bootstraps (E1). */
 static void init_api_state(struct hold *hold)
 {
     const struct config *config = hold->config;
@@ -257,7 +258,7 @@ static const struct api_state *get_api_state(void *arg)
     return &hold->state;
 }
 
-static void on_end(void *arg)
+static void stop_loop(void *arg)
 {
     loop_stop(arg);
 }
@@ -273,7 +274,7 @@ static void on_signal(void *arg, int signum)
     loop_stop(hold->loop);
 }
 
-static void on_certificates(void *arg)
+static void reload_certificates(void *arg)
 {
     struct hold *hold = arg;
     struct err err;
@@ -282,7 +283,7 @@ static void on_certificates(void *arg)
     source_arm_in(hold->certificates, CERTIFICATES_MS);
 }
 
-static enum err_code serve_while_held(struct hold *hold, struct err *err)
+static enum err_code serve_until_address_confirmed(struct hold *hold, struct err *err)
 {
     const struct api_server_spec spec = { .loop = hold->loop,
                                           .settings = *hold->rest,
@@ -297,8 +298,8 @@ static enum err_code serve_while_held(struct hold *hold, struct err *err)
     if (code != ERR_OK)
         return code;
     api_server_set_plaintext(hold->server, API_PLAINTEXT_READS);
-    hold->end = loop_timer(hold->loop, on_end, hold->loop);
-    hold->certificates = loop_timer(hold->loop, on_certificates, hold);
+    hold->end = loop_timer(hold->loop, stop_loop, hold->loop);
+    hold->certificates = loop_timer(hold->loop, reload_certificates, hold);
     if (hold->rest->certfile != NULL)
         source_arm_in(hold->certificates, CERTIFICATES_MS);
     loop_run(hold->loop);
@@ -322,8 +323,8 @@ enum err_code hold_until_address_confirmed(struct loop *loop, const struct confi
     if (hold->status != HOLD_NONE) {
         if (detach_backup_agent(config, &nonfatal) != ERR_OK)
             log_warn("backup: %s; stop pgvigil-backup on this machine", nonfatal.text);
-        raise_alarm(hold);
-        code = serve_while_held(hold, err);
+        raise_address_alarm(hold);
+        code = serve_until_address_confirmed(hold, err);
     }
     own_address_free(hold->lookup);
     /* A full or read-only volume must not keep the sidecar from starting. */

@@ -1,7 +1,6 @@
 #pragma once
-/* E7: keeps a member whose volumes were last used elsewhere from starting. It runs before the rest
- * of the sidecar is built and serves only the REST API, so nothing exists that could contact the
- * original. */
+/* Keeps a member whose volumes were last used elsewhere from starting (E7). It runs before the rest
+ * of the sidecar is built and serves only the REST API, so nothing can contact the original. */
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/api/server.h"

@@ -13,7 +13,7 @@ static json_t *former_members(const struct dcs_memory *known)
     return names;
 }
 
-static void add_data(json_t *facts, const struct view *view)
+static void add_postgres_facts(json_t *facts, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     bool leads = (view_is_primary(view) && view_self_leads(view)) || remote_self_leads(view);
@@ -42,7 +42,7 @@ static void on_relocate(void *arg, const struct api_control_request *request,
                   detached, "accepted", known->exists && machine->view->dcs.same_cluster, "members",
                   detached ? former_members(known) : json_array());
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    add_data(facts, machine->view);
+    add_postgres_facts(facts, machine->view);
     json_write_python(&body, facts);
     api_pending_reply(pending, 200, text_str(&body));
 }

@@ -40,8 +40,8 @@ struct announcer *announcer_free(struct announcer *announcer)
     return NULL;
 }
 
-/* The switchover request is cleared only after the promotion, so it still shows whether this was a
- * switchover or a failover. */
+/* Publishes a "switchover" or "failover" event. The switchover request is cleared only after the
+ * promotion, so it still tells the two apart. */
 static void announce_takeover(struct announcer *announcer)
 {
     if (announcer->former_leader[0] == '\0')
@@ -82,7 +82,7 @@ static void announce_standby_leader(struct announcer *announcer)
     log_info("role: %s", leads ? "standby leader" : "no longer standby leader");
 }
 
-/* S5: running without a synchronous standby must be reported at once. */
+/* Reports at once when the primary loses its last synchronous standby, or regains one (S5). */
 static void announce_no_sync_standby(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
@@ -108,7 +108,7 @@ static void announce_no_sync_standby(struct announcer *announcer, bool leads)
     }
 }
 
-/* The report is delayed, because another member may take over in a moment. */
+/* Reports that this member refuses promotion, after a delay in which another may take over. */
 static void announce_refused_promotion(struct announcer *announcer)
 {
     const struct decision *decision = &announcer->machine->decision;

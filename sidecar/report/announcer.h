@@ -13,7 +13,7 @@ struct announcer *announcer_new(const struct machine *machine, struct postgres *
                                 struct publish *publish);
 struct announcer *announcer_free(struct announcer *announcer);
 
-/* Called in every cycle, after the decision. */
+/* Announces what has changed. Called in every cycle, after the decision. */
 void announcer_update(struct announcer *announcer, const struct alarms *alarms);
 /* Called when a plan begins; reports an accepted data loss or a bypassed archive. */
 void announcer_plan_began(struct announcer *announcer);

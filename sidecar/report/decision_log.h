@@ -12,5 +12,5 @@ struct decision_log {
     uint64_t rule_counts[DECIDE_RULES_MAX]; /* indexed as for decide_rule_name() */
 };
 
-/* Called after each decision. */
+/* Counts the state machine's latest decision, and logs it if it is new. */
 void decision_log_add(struct decision_log *log, const struct machine *machine);

@@ -7,7 +7,7 @@
 /* At LIMIT_KEYS no member can read the cluster's state, so the alarm comes earlier. */
 enum { MANY_KEYS = LIMIT_KEYS / 4 * 3 };
 
-static void check_members(const struct cluster *cluster, struct alarms *alarms)
+static void check_member_limits(const struct cluster *cluster, struct alarms *alarms)
 {
     struct cluster_key key = { .name = "" };
     size_t n = 0;
@@ -36,7 +36,7 @@ void limit_alarm_add(const struct cluster *cluster, const struct pooler_polls *p
             "pooler %s cannot register, because at most %d are supported. A switchover does "
             "not pause it, so its transactions can fail. Run fewer poolers",
             refused, LIMIT_POOLERS);
-    check_members(cluster, alarms);
+    check_member_limits(cluster, alarms);
     if (cluster_count_keys(cluster) >= MANY_KEYS)
         alarm_raise(alarms, ALARM_LIMIT_EXCEEDED,
                     "etcd has at least %zu keys under %s. At %d no member can read the cluster's "

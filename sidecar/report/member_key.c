@@ -27,8 +27,8 @@ struct member member_key_self(const struct config *config)
     return self;
 }
 
-/* A stopping server keeps its last timeline, because clients of /cluster such as check_patroni
- * expect one. Once it has stopped, its timeline is unknown. */
+/* Fills in the timeline and WAL positions. A stopping server keeps its last timeline, because
+ * clients of /cluster such as check_patroni expect one. */
 void member_key_positions(const struct pg_facts *facts, struct member *member)
 {
     if (facts->queryable || facts->state == MEMBER_STOPPING)
@@ -86,9 +86,9 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
     return extras;
 }
 
-/* /history does not name the current timeline. If its number is not the next one, the primary
- * publishes the history entry that it follows. */
-static void add_fork(const struct view *view, json_t *extras)
+/* Adds pgvigil_fork, the history entry that the primary's timeline follows, if its timeline number
+ * skipped a value. /history does not name the current timeline. */
+static void add_timeline_fork_point(const struct view *view, json_t *extras)
 {
     const struct timeline *timeline = &view->pg.timeline;
     if (!view_is_primary(view) || timeline->n == 0)
@@ -110,7 +110,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     member_key_positions(facts, &member);
     machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);
-    add_fork(machine->view, extras);
+    add_timeline_fork_point(machine->view, extras);
     auto_json json_t *json = member_to_json(&member, extras);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);

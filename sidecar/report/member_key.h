@@ -10,7 +10,7 @@
 
 /* Returns this member's name, conn_url and api_url; the other fields are zero. */
 struct member member_key_self(const struct config *config);
-/* `scheduled`: the JSON of a scheduled restart; NULL: none. */
+/* Publishes members/<name>. `scheduled` is the JSON of a scheduled restart, or NULL. */
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
                         const char *scheduled);

@@ -122,7 +122,7 @@ static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
     }
 }
 
-/* The slots are copied, because they are measured again between two cycles. */
+/* Fills in the storage usage. Copies the slots, because they are measured again between cycles. */
 static void fill_storage(struct snapshot *shot)
 {
     struct storage_usage *usage = &shot->state.storage;
@@ -133,7 +133,7 @@ static void fill_storage(struct snapshot *shot)
     usage->slots = shot->slots;
 }
 
-static void fill_pending(const struct pg_facts *facts, struct snapshot *shot)
+static void fill_pending_restart(const struct pg_facts *facts, struct snapshot *shot)
 {
     shot->state.pending_restart = facts->n_pending > 0;
     shot->state.pending_restart_reason = NULL;
@@ -146,8 +146,8 @@ static void fill_pending(const struct pg_facts *facts, struct snapshot *shot)
         shot->state.pending_restart_reason = text_str(&shot->pending);
 }
 
-/* A load balancer must stop using a stalled server soon. The decision rules wait longer, because a
- * slow server is not a dead one. */
+/* True if PostgreSQL answered within SILENT_MS, so that load balancers drop a stalled server soon.
+ * Failover decisions wait longer, because a slow server is not a dead one. */
 static bool postgres_responds(const struct snapshot *shot, const struct pg_facts *facts)
 {
     return facts->queryable &&
@@ -158,7 +158,7 @@ static void fill_postgres(struct snapshot *shot)
 {
     const struct pg_facts *facts = postgres_facts(shot->spec.postgres);
     fill_walsenders(facts, shot);
-    fill_pending(facts, shot);
+    fill_pending_restart(facts, shot);
     shot->state.postgres = (struct api_postgres){
         .state = facts->state,
         .role = facts->role,
@@ -182,19 +182,19 @@ static void fill_postgres(struct snapshot *shot)
     shot->state.alarms = *shot->spec.alarms;
 }
 
-/* Brief routine actions on a running server. They are not reported as running, so an
- * administrator's request waits for them instead of being refused. */
-static bool is_upkeep(enum action action)
+/* True for actions that an administrator's request waits for instead of being refused. */
+static bool is_brief_routine_action(enum action action)
 {
     return action == ACT_SYNC_ADD || action == ACT_SYNC_REMOVE || action == ACT_SYNC_OFF ||
            action == ACT_SYNC_WAKE || action == ACT_POST_PROMOTION || action == ACT_RELOAD ||
            action == ACT_FOLLOW || action == ACT_FINISH_BOOTSTRAP || action == ACT_CLEAR_FAILOVER;
 }
 
-static void fill_plan(const struct snapshot *shot, struct api_state *state)
+static void fill_running_plan(const struct snapshot *shot, struct api_state *state)
 {
     const struct plan *plan = run_plan(&shot->spec.machine->run);
-    state->running = plan != NULL && !is_upkeep(plan->action) ? action_name(plan->action) : NULL;
+    state->running =
+        plan != NULL && !is_brief_routine_action(plan->action) ? action_name(plan->action) : NULL;
     state->running_step = plan != NULL ? step_name(run_step(&shot->spec.machine->run)->kind) : NULL;
 }
 
@@ -240,7 +240,7 @@ void snapshot_update(struct snapshot *shot)
     if (shot->spec.postgres != NULL)
         fill_postgres(shot);
     state->failsafe_active = !state->witness && failsafe_is_active(shot);
-    fill_plan(shot, state);
+    fill_running_plan(shot, state);
     update_delayed_optime(shot);
     refresh_borrowed_strings(shot);
 }
@@ -251,8 +251,8 @@ const struct api_state *snapshot_cached(struct snapshot *shot)
     return &shot->state;
 }
 
-/* An advancing WAL position does not trigger a cycle, but during a handover the primary polls for
- * this standby's position. */
+/* Updates a standby's WAL positions, and starts a probe if they are old. Their advance triggers no
+ * cycle, but during a handover the primary polls for them. */
 static void refresh_positions(struct snapshot *shot)
 {
     const struct pg_facts *facts = postgres_facts(shot->spec.postgres);

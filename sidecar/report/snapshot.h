@@ -34,7 +34,7 @@ struct snapshot_spec {
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec);
 struct snapshot *snapshot_free(struct snapshot *shot);
-/* Called after each cycle. */
+/* Collects the state from the components. Called after each cycle. */
 void snapshot_update(struct snapshot *shot);
 
 /* Returns the last collected state, which is valid until control returns to the loop. */

@@ -1,5 +1,5 @@
 #pragma once
-/* Reads and writes the state file for the machine (core/record.h), and logs failures. */
+/* Reads and writes state.json for the state machine (core/record.h), and logs failures. */
 #include "loop/loop.h"
 #include "sidecar/core/machine.h"
 
@@ -8,13 +8,13 @@ struct recorder;
 struct recorder_spec {
     struct loop *loop;
     const char *state_dir;       /* copied */
-    const struct record *record; /* the machine's; borrowed */
+    const struct record *record; /* the state machine's content of the file; borrowed */
     machine_send_fn *send;
     void *arg;
 };
 
-/* Begins to read the file. */
+/* Creates the recorder, and starts reading state.json. */
 struct recorder *recorder_new(const struct recorder_spec *spec);
 struct recorder *recorder_free(struct recorder *recorder);
-/* Carries out effects.write_record: writes the state file. */
+/* Starts writing state.json, and reports the outcome to the state machine. */
 void recorder_write(struct recorder *recorder);

@@ -29,7 +29,7 @@ struct candidates {
     char shared[LIMIT_PATH]; /* <parent>/pgvigil */
 };
 
-static void find_candidates(const char *data_dir, struct candidates *ret)
+static void default_state_dirs(const char *data_dir, struct candidates *ret)
 {
     int len = (int)strnlen(data_dir, PG_PATHS_MAX_LEN);
     while (len > 1 && data_dir[len - 1] == '/')
@@ -77,7 +77,8 @@ static int lock_directory(const char *dir)
     return fd;
 }
 
-static enum guard_serves ask_guard(const struct config *config, const char *socket, bool etcd)
+static enum guard_serves query_guard_instance(const struct config *config, const char *socket,
+                                              bool etcd)
 {
     const struct guard_instance instance = {
         .data_dir = etcd ? config->managed.data_dir : state_owner_data_dir(config),
@@ -88,10 +89,10 @@ static enum guard_serves ask_guard(const struct config *config, const char *sock
                                                        : GUARD_SERVES_UNKNOWN;
 }
 
-static enum err_code check_guard(const struct config *config, const char *socket, bool etcd,
-                                 struct err *err)
+static enum err_code check_guard_is_ours(const struct config *config, const char *socket, bool etcd,
+                                         struct err *err)
 {
-    enum guard_serves serves = ask_guard(config, socket, etcd);
+    enum guard_serves serves = query_guard_instance(config, socket, etcd);
     if (serves == GUARD_SERVES_THIS || serves == GUARD_SERVES_UNKNOWN)
         return ERR_OK;
     return err_set(err, ERR_CONFLICT,
@@ -100,27 +101,28 @@ static enum err_code check_guard(const struct config *config, const char *socket
                    socket, serves == GUARD_SERVES_OTHER_DATA ? "data directory" : "scope");
 }
 
-/* A full or read-only volume must not keep the sidecar from starting. */
-static void record_owner(const char *dir, const struct config *config)
+/* Writes owner.json. A failure is only logged, so that a full volume cannot prevent startup. */
+static void write_owner_file(const char *dir, const struct config *config)
 {
     struct err err;
     if (state_owner_write(dir, config, &err) != ERR_OK)
         log_warn("state: could not record the owner of %s: %s", dir, err.text);
 }
 
-static enum err_code claim_state(const struct config *config, struct err *err)
+static enum err_code check_guards_and_write_owner(const struct config *config, struct err *err)
 {
     char path[LIMIT_PATH];
     const char *dir = config->state_dir;
-    enum err_code code = check_guard(config, path_join(path, dir, "guard.sock"), false, err);
+    enum err_code code =
+        check_guard_is_ours(config, path_join(path, dir, "guard.sock"), false, err);
     if (code == ERR_OK)
-        code = check_guard(config, path_join(path, dir, "etcd-guard.sock"), true, err);
+        code = check_guard_is_ours(config, path_join(path, dir, "etcd-guard.sock"), true, err);
     if (code == ERR_OK)
-        record_owner(dir, config);
+        write_owner_file(dir, config);
     return code;
 }
 
-static enum err_code claim_configured(const struct config *config, struct err *err)
+static enum err_code claim_configured_dir(const struct config *config, struct err *err)
 {
     auto_close int lock = lock_directory(config->state_dir);
     (void)lock;
@@ -130,10 +132,10 @@ static enum err_code claim_configured(const struct config *config, struct err *e
             "pgvigil.state_dir: %s belongs to another data directory (see owner.json in it); "
             "choose another directory, or delete that file if its instance no longer exists",
             config->state_dir);
-    return claim_state(config, err);
+    return check_guards_and_write_owner(config, err);
 }
 
-static bool may_use_shared(const char *dir, const struct config *config)
+static bool may_use_shared_dir(const char *dir, const struct config *config)
 {
     char path[LIMIT_PATH];
     enum state_owner owner = state_owner_read(dir, config);
@@ -143,7 +145,8 @@ static bool may_use_shared(const char *dir, const struct config *config)
         return false;
     bool neighbour = owner == STATE_OWNER_NONE && config->postgres_socket == NULL &&
                      state_owner_is_neighbour(dir, config);
-    enum guard_serves serves = ask_guard(config, path_join(path, dir, "guard.sock"), false);
+    enum guard_serves serves =
+        query_guard_instance(config, path_join(path, dir, "guard.sock"), false);
     return serves == GUARD_SERVES_UNKNOWN ? !neighbour : serves != GUARD_SERVES_OTHER_DATA;
 }
 
@@ -152,60 +155,59 @@ static bool socket_path_fits(const char *dir)
     return strlen(dir) + sizeof("/etcd-guard.sock") <= sizeof((struct sockaddr_un){ 0 }.sun_path);
 }
 
-static enum err_code claim_fallback(struct config *config, struct err *err)
+static enum err_code claim_fallback_dir(struct config *config, struct err *err)
 {
     char dir[LIMIT_PATH];
     enum err_code code = state_dir_fallback(state_owner_data_dir(config), dir, err);
     if (code != ERR_OK)
         return code;
     use_state_dir(config, dir);
-    return claim_configured(config, err);
+    return claim_configured_dir(config, err);
 }
 
-static enum err_code claim_default(struct config *config, struct err *err)
+static enum err_code claim_default_dir(struct config *config, struct err *err)
 {
     struct candidates dirs;
     const char *data_dir = state_owner_data_dir(config);
-    find_candidates(data_dir, &dirs);
+    default_state_dirs(data_dir, &dirs);
     if (!file_exists(dirs.own) && state_dir_fallback_exists(data_dir))
-        return claim_fallback(config, err);
+        return claim_fallback_dir(config, err);
     bool shared = !file_exists(dirs.own) && !state_is_inside(dirs.shared, data_dir) &&
                   (file_exists(dirs.shared) || config->postgres_socket != NULL ||
                    !socket_path_fits(dirs.own));
     auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
-    shared = shared_lock >= 0 && may_use_shared(dirs.shared, config);
+    shared = shared_lock >= 0 && may_use_shared_dir(dirs.shared, config);
     /* Existing state is not abandoned merely because its volume is read-only at the moment. */
     bool stays = file_exists(dirs.own) ||
                  (shared && (access(dirs.shared, W_OK) == 0 ||
                              state_owner_read(dirs.shared, config) != STATE_OWNER_NONE));
     if (!stays && data_dir_is_fixed(data_dir) && !path_has_writable_parent(dirs.own))
-        return claim_fallback(config, err);
+        return claim_fallback_dir(config, err);
     auto_close int own_lock = shared ? -1 : lock_directory(dirs.own);
     (void)own_lock;
     use_state_dir(config, shared ? dirs.shared : dirs.own);
-    return claim_state(config, err);
+    return check_guards_and_write_owner(config, err);
 }
 
 static void claim_marker_dir(struct config *config)
 {
     char path[LIMIT_PATH];
     struct candidates dirs;
-    find_candidates(config->managed.data_dir, &dirs);
+    default_state_dirs(config->managed.data_dir, &dirs);
     auto_close int lock = file_exists(dirs.own) ? -1 : lock_directory(dirs.shared);
-    /* This instance's state directory is already marked with its owner, so a state.json in an
-     * unmarked directory belongs to another instance. */
+    /* This instance's state directory already has an owner.json, so a state.json in a directory
+     * without one belongs to another instance. */
     bool foreign = state_owner_read(dirs.shared, config) == STATE_OWNER_NONE &&
                    file_exists(path_join(path, dirs.shared, "state.json"));
     bool shared = lock >= 0 && (strcmp(dirs.shared, config->state_dir) == 0 ||
-                                (!foreign && may_use_shared(dirs.shared, config)));
+                                (!foreign && may_use_shared_dir(dirs.shared, config)));
     if (shared)
-        record_owner(dirs.shared, config);
+        write_owner_file(dirs.shared, config);
     set_path(&config->managed.marker_dir, shared ? dirs.shared : dirs.own);
 }
 
-/* If the data directory is a volume's mount point, users may try to put the other directories
- * inside it. */
-static enum err_code check_outside(const struct config *config, struct err *err)
+/* Refuses state and etcd directories inside a data directory that is a volume's mount point. */
+static enum err_code check_dirs_outside_pgdata(const struct config *config, struct err *err)
 {
     const char *data_dir = config->postgresql.data_dir;
     const struct {
@@ -225,14 +227,14 @@ static enum err_code check_outside(const struct config *config, struct err *err)
 
 enum err_code state_dir_claim(struct config *config, struct err *err)
 {
-    enum err_code code = check_outside(config, err);
+    enum err_code code = check_dirs_outside_pgdata(config, err);
     if (code == ERR_OK)
-        code = check_guard(config, config->postgres_socket, false, err);
+        code = check_guard_is_ours(config, config->postgres_socket, false, err);
     if (code == ERR_OK)
-        code = check_guard(config, config->etcd_socket, true, err);
+        code = check_guard_is_ours(config, config->etcd_socket, true, err);
     if (code == ERR_OK)
-        code = is_configured(config, "pgvigil.state_dir") ? claim_configured(config, err)
-                                                          : claim_default(config, err);
+        code = is_configured(config, "pgvigil.state_dir") ? claim_configured_dir(config, err)
+                                                          : claim_default_dir(config, err);
     if (code != ERR_OK)
         return code;
     if (config->managed.name != NULL)

@@ -24,7 +24,7 @@ bool state_is_inside(const char *dir, const char *data_dir)
            (inner[strlen(outer)] == '/' || inner[strlen(outer)] == '\0');
 }
 
-/* The account's home comes before $HOME, which depends on how the sidecar was started. */
+/* Builds the path under /var/lib/pgvigil (index 0), the account's home (1) or $HOME (2). */
 static bool format_candidate_dir(const char *data_dir, int index, char ret_dir[LIMIT_PATH])
 {
     char buffer[4 * LIMIT_PATH];

@@ -6,9 +6,9 @@
 #include "base/err.h"
 #include "base/limits.h"
 
-/* Is `dir` the data directory or below it, where a clone or rewind would replace it? */
+/* True if `dir` is the data directory or below it, where a clone or rewind would replace it. */
 bool state_is_inside(const char *dir, const char *data_dir);
-/* Does such a directory exist already? */
+/* True if a fallback state directory for `data_dir` exists already. */
 bool state_dir_fallback_exists(const char *data_dir);
 /* Returns the directory that exists, or else the first that can be created. ERR_INVALID: none
  * can. */

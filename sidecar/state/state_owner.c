@@ -104,7 +104,7 @@ static bool sibling_has_stronger_evidence(const char *dir, enum evidence own)
     return found;
 }
 
-/* state.json lists the owner's peers, never the owner. */
+/* True if state.json in `dir` lists this member, and so is not ours: it never lists its owner. */
 static bool lists_as_peer(const char *dir, const struct config *config)
 {
     auto_json json_t *state = read_json(dir, "state.json");

@@ -14,6 +14,6 @@ enum state_owner {
 const char *state_owner_data_dir(const struct config *config);
 enum state_owner state_owner_read(const char *dir, const struct config *config);
 enum err_code state_owner_write(const char *dir, const struct config *config, struct err *err);
-/* For a <parent>/pgvigil without owner.json: do the files in and beside it point to another
- * instance? */
+/* True if `dir`, a shared state directory without owner.json, seems to belong to another instance,
+ * judging by its guard sockets, its state.json and the data directories beside it. */
 bool state_owner_is_neighbour(const char *dir, const struct config *config);
