@@ -253,8 +253,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
         .before_stop = local->scripts.before_stop != NULL,
         .pooler_pause_ms =
             local->pooler_password != NULL ? settings->pooler_pause_timeout_s * 1000 : 0,
-        .standby_cluster =
-            settings->standby.active || live->repair.may_be_standby, /* if in doubt (R3) */
+        /* An invalid /config that may describe a standby cluster counts as one (R3). */
+        .standby_cluster = settings->standby.active || live->repair.may_be_standby,
         .remote_streams = settings->standby.host[0] != '\0',
         .remote_archive = settings->standby.restore_command != NULL &&
                           settings->standby.restore_command[0] != '\0',
