@@ -66,7 +66,7 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
         http_call_free(fetches[i].call);
 }
 
-/* Control characters would break a TSV row or reach the terminal. */
+/* Appends "code: message", without control characters that could break a TSV row or terminal. */
 static void add_alarm(struct text *to, const json_t *alarm)
 {
     size_t at = to->len;

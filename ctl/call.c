@@ -84,7 +84,7 @@ struct etcd_wait {
     bool succeeded;
 };
 
-static void end_wait(struct etcd_wait *wait, const struct etcd_outcome *outcome)
+static void finish_etcd_request(struct etcd_wait *wait, const struct etcd_outcome *outcome)
 {
     wait->code = outcome->code;
     if (outcome->code != ERR_OK)
@@ -97,7 +97,7 @@ static void on_range(void *arg, const struct etcd_range_result *result)
     struct etcd_wait *wait = arg;
     if (result->outcome.code == ERR_OK)
         wait->read(wait->arg, result);
-    end_wait(wait, &result->outcome);
+    finish_etcd_request(wait, &result->outcome);
 }
 
 enum err_code ctl_etcd_range(struct ctl *ctl, struct etcd_range range, struct etcd_options options,
@@ -114,7 +114,7 @@ static void on_txn(void *arg, const struct etcd_txn_result *result)
 {
     struct etcd_wait *wait = arg;
     wait->succeeded = result->succeeded;
-    end_wait(wait, &result->outcome);
+    finish_etcd_request(wait, &result->outcome);
 }
 
 enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeout_ms,

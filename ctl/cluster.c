@@ -83,8 +83,8 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
         read_key(keys, result->kvs[i].key + skip, &result->kvs[i]);
 }
 
-/* L8: true if the last leader has yet to flag fencing as suspended in the holder record. A standby
- * leader has no fencing to suspend, and a leader that runs Patroni does not write the record. */
+/* Returns true if the last leader has not yet confirmed in etcd that it will stay primary without a
+ * lease during the pause (L8). Never true for a standby leader or a leader that runs Patroni. */
 static bool is_fencing_suspension_pending(const struct keys *keys)
 {
     const struct lease_holder *holder = &keys->holder;

@@ -1,4 +1,4 @@
-/* accept (S6): the administrator confirms that a restored or recreated etcd may be trusted. */
+/* "pgvigilctl accept": the administrator confirms that a restored or new etcd is trusted (S6). */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -23,7 +23,7 @@ const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
     return buffer;
 }
 
-/* Returns the HTTP status, or 0 without a usable response. Sets `why` on any failure. */
+/* Calls the backup endpoint. Returns the HTTP status, or 0 if unusable. Sets `why` on failure. */
 static int call_backup_api(struct ctl *ctl, const char *api_url, const json_t *body,
                            json_t **ret_reply, struct err *why)
 {
@@ -79,7 +79,7 @@ static void print_summary(json_t *report)
                (long long)json_int_at_path(verification, "duration_seconds"));
 }
 
-static void print_list(json_t *report, enum ctl_format format)
+static void print_backup_list(json_t *report, enum ctl_format format)
 {
     struct ctl_table table = { .n_columns = 7,
                                .columns = { "Backup", "Type", "Finished", "Seconds", "LSN",
@@ -105,8 +105,9 @@ static void print_list(json_t *report, enum ctl_format format)
         print_summary(report);
 }
 
-/* Prefers the leader's list, which is the newest, and falls back to a standby's. */
-static json_t *fetch_list(struct ctl *ctl, const struct ctl_cluster *cluster, struct err *why)
+/* Returns the leader's list of backups, which is the newest, or else a standby's, or NULL. */
+static json_t *fetch_backup_list(struct ctl *ctl, const struct ctl_cluster *cluster,
+                                 struct err *why)
 {
     json_t *report = NULL, *member;
     size_t i;
@@ -128,14 +129,14 @@ static int list_backups(struct ctl *ctl)
     char read[CTL_UTC_MAX];
     if (!ctl_cluster_require(ctl, &cluster))
         return CTL_FAILED;
-    auto_json json_t *report = fetch_list(ctl, &cluster, &err);
+    auto_json json_t *report = fetch_backup_list(ctl, &cluster, &err);
     if (report == NULL)
         return ctl_fail("%s", err.text);
     const char *failure = json_text_at_path(report, "failure.message");
     if (json_object_get(report, "repository_read") == NULL)
         return ctl_fail("%s",
                         failure[0] != '\0' ? failure : "the repository has not been read yet");
-    print_list(report, ctl->args.format);
+    print_backup_list(report, ctl->args.format);
     (void)fflush(stdout);
     if (failure[0] != '\0' || !json_true_at(report, "primary"))
         fprintf(stderr, "Warning: %s. The list is as of %s.\n",
@@ -180,8 +181,8 @@ static bool find_leader(struct backup_progress *progress)
     return true;
 }
 
-/* A repeated request keeps the first one's time, so that it does not lead to a second backup. */
-static int submit_request(struct backup_progress *progress)
+/* Requests the backup. A repeat carries the first request's time, so it causes no second backup. */
+static int submit_backup_request(struct backup_progress *progress)
 {
     auto_json json_t *reply = NULL;
     bool first = json_object_get(progress->body, "since") == NULL;
@@ -205,7 +206,7 @@ static int submit_request(struct backup_progress *progress)
     return ONGOING;
 }
 
-static int poll_request(struct backup_progress *progress)
+static int poll_backup_request(struct backup_progress *progress)
 {
     auto_json json_t *report = NULL;
     auto_text struct text line = text_new(LIMIT_REASON);
@@ -240,7 +241,8 @@ static int take_backup(struct ctl *ctl)
     struct mono deadline =
         timeout != NULL ? mono_add(clock_mono(), strtol(timeout, NULL, 10) * 1000) : MONO_NEVER;
     for (;;) {
-        int status = progress.id[0] == '\0' ? submit_request(&progress) : poll_request(&progress);
+        int status = progress.id[0] == '\0' ? submit_backup_request(&progress)
+                                            : poll_backup_request(&progress);
         if (status != ONGOING)
             return status;
         if (mono_diff(clock_mono(), progress.answered_at) > NO_PRIMARY_MS)

@@ -19,13 +19,13 @@ struct change {
     json_t *section;  /* the new standby_cluster */
 };
 
-static bool has_role(const struct ctl_cluster *cluster, const struct change *change)
+static bool leader_has_new_role(const struct ctl_cluster *cluster, const struct change *change)
 {
     return strcmp(json_string_or_empty(ctl_cluster_leader(cluster), "role"), change->role) == 0;
 }
 
-/* Prints the alarm or else the reason for which a promotion waits, whenever it changes. */
-static void report_wait(const json_t *status, struct text *message)
+/* Prints why the promotion is waiting, whenever that changes. */
+static void print_promotion_wait_reason(const json_t *status, struct text *message)
 {
     const char *reason = json_text_at_path(status, "pgvigil.reason");
     const char *why = ctl_alarm_message(status, "promotion-blocked");
@@ -39,10 +39,10 @@ static void report_wait(const json_t *status, struct text *message)
     (void)fflush(stdout);
 }
 
-/* Resends --accept-loss on every poll, because the leader forgets it when it loses the key or
- * restarts. Returns true if the leader reports that it is still in recovery. */
-static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
-                             struct text *message)
+/* Polls the leader, and returns true if it is still in recovery. Resends --accept-loss each time,
+ * because the leader forgets it when it loses the leader key or restarts. */
+static bool poll_promotion_pending(struct ctl *ctl, const struct ctl_cluster *cluster,
+                                   struct text *message)
 {
     const char *api_url = ctl_member_url(ctl_cluster_leader(cluster));
     if (api_url[0] == '\0')
@@ -53,7 +53,7 @@ static bool follow_promotion(struct ctl *ctl, const struct ctl_cluster *cluster,
         ctl_answer_done(&consent);
     }
     auto_json json_t *status = ctl_get_json(ctl, api_url, NULL, ASK_MS);
-    report_wait(status, message);
+    print_promotion_wait_reason(status, message);
     return status != NULL && strcmp(json_string_or_empty(status, "role"), "primary") != 0;
 }
 
@@ -66,8 +66,8 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
         if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
             continue;
         bool in_recovery =
-            json_is_null(change->section) && follow_promotion(ctl, &cluster, &message);
-        if (!in_recovery && has_role(&cluster, change) &&
+            json_is_null(change->section) && poll_promotion_pending(ctl, &cluster, &message);
+        if (!in_recovery && leader_has_new_role(&cluster, change) &&
             ctl_member_is_up(ctl_cluster_leader(&cluster))) {
             char now[CTL_UTC_MAX];
             printf("%s cluster is successfully %sd\n", ctl_utc(clock_wall().ms / 1000, now),
@@ -88,12 +88,12 @@ static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluste
     const char *scope = ctl->scope != NULL ? ctl->scope : "the";
     if (cluster->leader == NULL)
         return ctl_fail("Cluster has no leader, %s is not possible", change->noun);
-    /* A demoted primary shows as the leader until it has restarted, and so does one whose promotion
-     * waits for the archive. A demotion cancels a promotion that waits. */
+    /* The role alone is not enough: a demoted primary shows as the leader until it has restarted,
+     * and so does one whose promotion waits for the archive. A demotion cancels that wait. */
     bool already_done =
         demotes ? cluster->config == NULL || standby_cluster_is_set(cluster->config)
                 : ctl_member_is_up(ctl_cluster_leader(cluster)) && !ctl->args.accept_loss;
-    if (has_role(cluster, change) && already_done)
+    if (leader_has_new_role(cluster, change) && already_done)
         return ctl_fail("Cluster is already in the required state");
     if (cluster->pause && demotes)
         return ctl_fail("Cluster is paused, demotion is not possible; run pgvigilctl resume");
@@ -130,7 +130,7 @@ static int change_role(struct ctl *ctl, const struct change *change)
     return status == CTL_OK ? wait_for_role(ctl, change, wait_s) : status;
 }
 
-/* An option that is not given is sent as null, which removes an earlier value. */
+/* Sets standby_cluster. An omitted option is sent as null, which removes an earlier value. */
 int ctl_cmd_demote_cluster(struct ctl *ctl)
 {
     const struct ctl_args *args = &ctl->args;

@@ -18,7 +18,7 @@
 
 enum { WRITE_TIMEOUT_MS = 10000 };
 
-static int fail_denied(void)
+static int fail_config_denied(void)
 {
     return ctl_fail(
         "GET /config was refused; use -c FILE with the credentials in ctl.authentication");
@@ -29,7 +29,7 @@ static bool is_config_unreadable(const struct ctl_cluster *cluster)
     return cluster->config_revision != 0 && !json_is_object(cluster->config);
 }
 
-static int fail_unreadable(void)
+static int fail_config_unreadable(void)
 {
     return ctl_fail("the config key is not a JSON object; run \"pgvigilctl edit-config --replace "
                     "FILE\". Each member has its last valid settings in patroni.dynamic.json in "
@@ -42,9 +42,9 @@ int ctl_cmd_show_config(struct ctl *ctl)
     if (!ctl_cluster_require(ctl, &cluster))
         return CTL_FAILED;
     if (cluster.config_denied)
-        return fail_denied();
+        return fail_config_denied();
     if (is_config_unreadable(&cluster))
-        return fail_unreadable();
+        return fail_config_unreadable();
     if (cluster.config == NULL)
         return ctl_fail("the cluster has no dynamic configuration yet");
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
@@ -67,7 +67,7 @@ static bool read_stream(FILE *file, struct text *to)
     return ferror(file) == 0 && !to->overflow;
 }
 
-/* "-" is standard input. */
+/* Appends the content of the file, or of standard input if `path` is "-". */
 static enum err_code read_file(const char *path, struct text *to, struct err *err)
 {
     bool standard = strcmp(path, "-") == 0;
@@ -141,7 +141,8 @@ static enum err_code edit_text(struct text *text, struct err *err)
 
 /* ---- building the new settings --------------------------------------------------------------- */
 
-static enum err_code read_tree(const char *path, bool whole, json_t **ret_tree, struct err *err)
+static enum err_code read_settings_file(const char *path, bool whole, json_t **ret_tree,
+                                        struct err *err)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
     enum err_code code = read_file(path, &text, err);
@@ -172,7 +173,7 @@ static enum err_code apply_options(const struct ctl_args *args, json_t **tree, s
     enum err_code code = ERR_OK;
     if (args->replace != NULL) {
         json_t *other = NULL;
-        code = read_tree(args->replace, true, &other, err);
+        code = read_settings_file(args->replace, true, &other, err);
         if (code != ERR_OK)
             return code;
         json_decref(*tree);
@@ -180,7 +181,7 @@ static enum err_code apply_options(const struct ctl_args *args, json_t **tree, s
     }
     if (args->apply != NULL) {
         auto_json json_t *changes = NULL;
-        code = read_tree(args->apply, false, &changes, err);
+        code = read_settings_file(args->apply, false, &changes, err);
         if (code != ERR_OK)
             return code;
         apply_merge_patch(*tree, changes);
@@ -277,7 +278,8 @@ static enum err_code validate_change(const struct ctl *ctl, const json_t *before
     return ERR_OK;
 }
 
-static int finish_edit(struct ctl *ctl, const struct ctl_cluster *cluster, const json_t *after)
+static int confirm_and_write_config(struct ctl *ctl, const struct ctl_cluster *cluster,
+                                    const json_t *after)
 {
     struct err err;
     if (json_equal(cluster->config, after)) {
@@ -312,17 +314,17 @@ int ctl_cmd_edit_config(struct ctl *ctl)
     if (!ctl_cluster_require(ctl, &cluster))
         return CTL_FAILED;
     if (is_config_unreadable(&cluster) && ctl->args.replace == NULL)
-        return fail_unreadable();
+        return fail_config_unreadable();
     if (is_config_unreadable(&cluster)) {
         json_decref(cluster.config);
         cluster.config = json_null();
     }
     if (cluster.config == NULL && cluster.config_denied)
-        return fail_denied();
+        return fail_config_denied();
     if (cluster.config == NULL)
         return ctl_fail("The config key does not exist in the cluster %s", ctl->scope);
     auto_json json_t *after = NULL;
     if (build_new_settings(&ctl->args, cluster.config, &after, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
-    return finish_edit(ctl, &cluster, after);
+    return confirm_and_write_config(ctl, &cluster, after);
 }

@@ -58,7 +58,7 @@ static bool has_upstream_standby(const json_t *members, const json_t *member)
     return false;
 }
 
-/* Appends the member and its downstream standbys. A member with a label is already listed. */
+/* Appends the member and its downstream standbys. Skips members that are already listed. */
 static void append_subtree(json_t *members, json_t *member, int depth, json_t *ordered)
 {
     const char *name = json_string_or_empty(member, "name");
@@ -91,8 +91,6 @@ void ctl_order_as_tree(json_t *members)
     json_array_clear(members);
     json_array_extend(members, ordered);
 }
-
-/* ---- the table ---- */
 
 static bool any_member_has(const json_t *members, const char *key)
 {
@@ -161,7 +159,7 @@ static json_t *lag_cell(const json_t *lag)
     return json_integer(mib);
 }
 
-static json_t *reason_cell(const json_t *reasons, bool hide_long)
+static json_t *restart_reason_cell(const json_t *reasons, bool hide_long)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
     const char *name;
@@ -179,7 +177,7 @@ static json_t *reason_cell(const json_t *reasons, bool hide_long)
     return json_string(text_str(&text));
 }
 
-static json_t *schedule_cell(const json_t *restart)
+static json_t *scheduled_restart_cell(const json_t *restart)
 {
     const char *version = json_string_or_empty(restart, "postgres_version");
     return json_sprintf("%s%s%s", json_string_or_empty(restart, "schedule"),
@@ -208,9 +206,9 @@ static json_t *build_cell(const struct row *row, const char *key)
     if (strcmp(key, "pending_restart") == 0)
         return json_string(json_is_true(value) ? "*" : "");
     if (strcmp(key, "pending_restart_reason") == 0)
-        return reason_cell(value, row->ctl->args.format == CTL_PRETTY);
+        return restart_reason_cell(value, row->ctl->args.format == CTL_PRETTY);
     if (strcmp(key, "scheduled_restart") == 0)
-        return schedule_cell(value);
+        return scheduled_restart_cell(value);
     if (strcmp(key, "alarms") == 0 && row->ctl->args.format == CTL_TSV)
         return ctl_alarms_line(value);
     return json_deep_copy(value);
@@ -237,7 +235,7 @@ static json_t *make_rows(const struct ctl *ctl, const json_t *members, const siz
 }
 
 /* Prints patronictl's notes below the table, followed by the witnesses and alarms. */
-static void print_service_info(const struct ctl_cluster *cluster)
+static void print_table_footer(const struct ctl_cluster *cluster)
 {
     const json_t *schedule = json_object_get(cluster->cluster, "scheduled_switchover");
     if (cluster->pause)
@@ -264,7 +262,7 @@ static void print_service_info(const struct ctl_cluster *cluster)
     ctl_alarms_print(json_object_get(cluster->cluster, "members"));
 }
 
-/* Alarms are too long for the pretty table, and -e keeps the columns of patronictl. */
+/* Returns true if the column is printed. Alarms are too long for the pretty table, even with -e. */
 static bool is_column_shown(const struct ctl *ctl, const json_t *members, size_t column)
 {
     const char *key = columns[column].key;
@@ -292,12 +290,11 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
     table.rows = make_rows(ctl, members, shown, table.n_columns);
     ctl_table_print(&table, ctl->args.format, true);
     if (ctl->args.format == CTL_PRETTY)
-        print_service_info(cluster);
+        print_table_footer(cluster);
     json_decref(table.rows);
 }
 
-/* `foreign` is true if the name is not the configured scope, so it may be a member name or a
- * typo. */
+/* Prints one cluster. `foreign`: its name is not the configured scope, so it may be a typo. */
 static int list_cluster(struct ctl *ctl, bool foreign)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
@@ -316,7 +313,7 @@ static int list_cluster(struct ctl *ctl, bool foreign)
     return CTL_OK;
 }
 
-static int list_round(struct ctl *ctl, void *configured)
+static int list_clusters_once(struct ctl *ctl, void *configured)
 {
     const struct ctl_args *args = &ctl->args;
     int status = CTL_OK;
@@ -338,5 +335,5 @@ static int list_round(struct ctl *ctl, void *configured)
 int ctl_cmd_list(struct ctl *ctl)
 {
     auto_free char *configured = mem_strdup(ctl->scope);
-    return ctl_watch(ctl, list_round, configured, true);
+    return ctl_watch(ctl, list_clusters_once, configured, true);
 }

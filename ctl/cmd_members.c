@@ -45,7 +45,8 @@ static void print_success(const struct job *job, const char *name, const struct 
         printf("Success: %s %s member %s\n", job->verb, job->preposition, name);
 }
 
-static struct ctl_answer send_job(struct ctl *ctl, const json_t *member, const struct job *job)
+static struct ctl_answer send_member_request(struct ctl *ctl, const json_t *member,
+                                             const struct job *job)
 {
     return ctl_rest(ctl, job->method != NULL ? job->method : "POST", ctl_member_url(member),
                     job->path, job->body, job->timeout_ms);
@@ -67,9 +68,9 @@ static bool print_outcome(const json_t *member, const struct job *job,
     return good;
 }
 
-static bool run_job(struct ctl *ctl, const json_t *member, const struct job *job)
+static bool request_and_print(struct ctl *ctl, const json_t *member, const struct job *job)
 {
-    auto_answer struct ctl_answer answer = send_job(ctl, member, job);
+    auto_answer struct ctl_answer answer = send_member_request(ctl, member, job);
     return print_outcome(member, job, &answer);
 }
 
@@ -130,7 +131,7 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
     int status = CTL_OK;
     for (size_t i = 0; i < json_array_size(members); i++) {
         const json_t *member = json_array_get(members, i);
-        auto_answer struct ctl_answer answer = send_job(ctl, member, job);
+        auto_answer struct ctl_answer answer = send_member_request(ctl, member, job);
         /* A member that --pg-version or --pending excludes was not touched. */
         bool excluded = text_starts_with(answer.body, "restart conditions are not satisfied");
         bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
@@ -188,7 +189,7 @@ int ctl_cmd_reload(struct ctl *ctl)
         return CTL_FAILED;
     bool good = true;
     for (size_t i = 0; i < json_array_size(members); i++)
-        good &= run_job(ctl, json_array_get(members, i), &job);
+        good &= request_and_print(ctl, json_array_get(members, i), &job);
     return good ? CTL_OK : CTL_FAILED;
 }
 
@@ -257,7 +258,8 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
                            .preposition = "for",
                            .body = body,
                            .timeout_ms = REQUEST_MS };
-        if (!run_job(ctl, member, &job) || (ctl->args.wait && !wait_for_reinit(ctl, member)))
+        if (!request_and_print(ctl, member, &job) ||
+            (ctl->args.wait && !wait_for_reinit(ctl, member)))
             return skip_remaining_members(members, i, &job);
     }
     return CTL_OK;
@@ -294,7 +296,7 @@ static int flush_restarts(struct ctl *ctl, const struct ctl_cluster *cluster)
         if (json_object_get(member, "scheduled_restart") == NULL)
             printf("No scheduled restart for member %s\n", json_string_or_empty(member, "name"));
         else
-            good &= run_job(ctl, member, &job);
+            good &= request_and_print(ctl, member, &job);
     }
     return good ? CTL_OK : CTL_FAILED;
 }

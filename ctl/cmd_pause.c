@@ -14,9 +14,9 @@ static const char manual_start_warning[] =
     "do not start a primary by hand, because a standby could be "
     "promoted beside it after the pause";
 
-/* L8: waits until every member key shows the new pause state. A pause is complete only when the
- * leader has also flagged fencing as suspended in the holder record. */
-static int wait_until_applied(struct ctl *ctl, bool pause)
+/* Waits until every member key shows the new pause state. A pause is complete only when the leader
+ * has also confirmed in etcd that it will stay primary without a lease (L8). */
+static int wait_for_pause_state(struct ctl *ctl, bool pause)
 {
     struct mono until = mono_add(clock_mono(), NOTICE_WAIT_MS);
     bool suspension_pending = false;
@@ -55,7 +55,7 @@ static int set_pause(struct ctl *ctl, bool pause)
     if (!ctl_rest_any(ctl, &cluster, "PATCH", REST_CONFIG, patch, &reply))
         return ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume",
                         text_str(&reply));
-    if (ctl->args.wait && wait_until_applied(ctl, pause) != CTL_OK)
+    if (ctl->args.wait && wait_for_pause_state(ctl, pause) != CTL_OK)
         return CTL_FAILED;
     printf("Success: cluster management is %s\n", pause ? "paused" : "resumed");
     return CTL_OK;

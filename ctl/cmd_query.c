@@ -21,8 +21,6 @@ struct query {
     char *password; /* typed, or read from password_file */
 };
 
-/* ---- SQL and credentials --------------------------------------------------------------------- */
-
 static enum err_code read_sql(const struct ctl_args *args, struct text *sql, struct err *err)
 {
     if (args->command != NULL) {
@@ -78,8 +76,6 @@ static enum err_code choose_login(const struct ctl *ctl, struct query *query, st
     return ERR_OK;
 }
 
-/* ---- one round ------------------------------------------------------------------------------- */
-
 static int member_port(const json_t *member)
 {
     json_int_t port = json_int_at(member, "port");
@@ -123,7 +119,7 @@ static PGconn *connect_to(const json_t *member, const struct query *query)
     return PQconnectdbParams(names, values, 0);
 }
 
-/* As in patronictl, a failure prints a row with a timestamp, except in JSON and YAML. */
+/* Prints the error and, as patronictl does, a timestamped row, except in JSON and YAML. */
 static int report_failure(const struct ctl *ctl, const char *row, const char *detail)
 {
     char now[CTL_LOCAL_TIME_MAX];
@@ -157,8 +153,8 @@ static int report_error(const struct ctl *ctl, const PGconn *conn, const PGresul
     return report_failure(ctl, text_str(&row), PQerrorMessage(conn));
 }
 
-/* etcd can be behind the server, so the server confirms the role before any SQL runs. */
-static bool has_role(PGconn *conn, const char *role)
+/* Asks the server whether it has the requested role, because etcd can be out of date. */
+static bool server_has_role(PGconn *conn, const char *role)
 {
     if (role == NULL || strcmp(role, "any") == 0 || strcmp(role, "leader") == 0)
         return true;
@@ -181,11 +177,11 @@ static int print_rows(const struct ctl *ctl, const PGresult *result)
     return CTL_OK;
 }
 
-static int execute(const struct ctl *ctl, PGconn *conn, const char *sql)
+static int execute_and_print(const struct ctl *ctl, PGconn *conn, const char *sql)
 {
     if (PQstatus(conn) != CONNECTION_OK)
         return report_error(ctl, conn, NULL);
-    if (!has_role(conn, ctl->args.role))
+    if (!server_has_role(conn, ctl->args.role))
         return report_no_member(ctl);
     PGresult *result = PQexec(conn, sql);
     ExecStatusType kind = PQresultStatus(result);
@@ -202,7 +198,7 @@ static int execute(const struct ctl *ctl, PGconn *conn, const char *sql)
     return status;
 }
 
-static int run_round(struct ctl *ctl, void *arg)
+static int run_query_once(struct ctl *ctl, void *arg)
 {
     const struct query *query = arg;
     auto_cluster struct ctl_cluster cluster = { 0 };
@@ -210,7 +206,7 @@ static int run_round(struct ctl *ctl, void *arg)
         return CTL_FAILED;
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     PGconn *conn = member != NULL ? connect_to(member, query) : NULL;
-    int status = member != NULL ? execute(ctl, conn, query->sql) : report_no_member(ctl);
+    int status = member != NULL ? execute_and_print(ctl, conn, query->sql) : report_no_member(ctl);
     PQfinish(conn);
     return status;
 }
@@ -231,10 +227,10 @@ int ctl_cmd_query(struct ctl *ctl)
     if (read_sql(args, &sql, &err) != ERR_OK || choose_login(ctl, &query, &err) != ERR_OK)
         return ctl_fail("%s", err.text);
     query.sql = text_str(&sql) + (text_starts_with(text_str(&sql), bom) ? strlen(bom) : 0);
-    /* Either would send the SQL to another server than the member. */
+    /* These variables would send the SQL to another server than the chosen member. */
     unsetenv("PGHOSTADDR");
     unsetenv("PGSERVICE");
-    int status = ctl_watch(ctl, run_round, &query, false);
+    int status = ctl_watch(ctl, run_query_once, &query, false);
     password_free(query.password);
     return status;
 }

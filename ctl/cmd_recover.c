@@ -1,5 +1,5 @@
 /* recover-quorum (E4): rebuilds etcd after the administrator confirms that the quorum is
- * permanently lost. Surveys the members, explains the consequences, asks for confirmation, sends
+ * permanently lost. Queries the members, explains the consequences, asks for confirmation, sends
  * the request to one member and waits until it is a voter. See docs/recover-quorum.md. */
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +22,7 @@ static size_t count_reachable_with_etcd_data(const struct recover_survey *survey
     return n;
 }
 
-/* S1: prints whether a surviving member has every acknowledged commit, according to /sync. */
+/* Prints whether a surviving member has every acknowledged commit, according to /sync (S1). */
 static void explain_commit_safety(const struct recover_survey *survey)
 {
     const struct sync_state *sync = &survey->sync;
@@ -70,7 +70,7 @@ static void explain_loss(const struct recover_survey *survey, const struct recov
          "form a second quorum and cause split brain. Stop or erase them first.\n");
 }
 
-static bool confirm(struct ctl *ctl, const struct recover_member *chosen, bool joins)
+static bool confirm_recovery(struct ctl *ctl, const struct recover_member *chosen, bool joins)
 {
     if (ctl->args.force)
         return true;
@@ -100,8 +100,8 @@ static bool request_recovery(struct ctl *ctl, const struct recover_member *chose
     return good;
 }
 
-/* Polls the member once and prints its status if that has changed. `former` is passed to
- * recover_is_voter(). */
+/* Polls the member once, and prints its status if that has changed. Returns true if it is an etcd
+ * voter, with another member ID than `former` unless that is NULL. */
 static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover_member *former,
                           struct text *last)
 {
@@ -135,8 +135,8 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen,
                     chosen->name, FORM_WAIT_MS / 1000, url);
 }
 
-/* Used when a quorum exists. Returns the member that must discard its etcd data and join that
- * quorum, or NULL as choose_member() does. */
+/* Returns the member that must discard its etcd data and join the existing quorum. Returns NULL if
+ * there is none; `ret_status` is then the exit status. */
 static const struct recover_member *choose_member_to_rejoin(const struct recover_survey *survey,
                                                             const struct recover_member *named,
                                                             int *ret_status)
@@ -208,7 +208,7 @@ int ctl_cmd_recover_quorum(struct ctl *ctl)
     if (chosen == NULL)
         return status;
     bool joins = recover_has_quorum(&survey) != NULL;
-    if (!confirm(ctl, chosen, joins) || !request_recovery(ctl, chosen, joins))
+    if (!confirm_recovery(ctl, chosen, joins) || !request_recovery(ctl, chosen, joins))
         return CTL_FAILED;
     return wait_for_quorum(ctl, chosen, joins);
 }

@@ -13,7 +13,7 @@
 enum { DEFAULT_TIMEOUT_S = 600 };
 
 /* Appends the member's relocation status and api_url. Returns false after printing an error. */
-static bool add_member(struct relocate *relocate, json_t *members, const char *api_url)
+static bool add_relocation_state(struct relocate *relocate, json_t *members, const char *api_url)
 {
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
     json_t *facts = relocate_check(relocate, api_url, &why);
@@ -32,8 +32,9 @@ static bool add_member(struct relocate *relocate, json_t *members, const char *a
     return false;
 }
 
-/* This member comes first: it refuses if the configuration still names members of the original. */
-static bool survey_members(struct relocate *relocate, json_t *members)
+/* Appends the members' relocation status, or returns false. The local member is asked first,
+ * because it refuses if the configuration still names members of the original cluster. */
+static bool fetch_relocation_states(struct relocate *relocate, json_t *members)
 {
     const struct config *config = relocate->ctl->config;
     const struct config_managed_etcd *managed = &config->managed;
@@ -43,14 +44,14 @@ static bool survey_members(struct relocate *relocate, json_t *members)
             text_add(&own, managed->members[i].api_url);
     if (own.len == 0)
         text_addf(&own, "%s://%s", config_rest_scheme(config), config->restapi.connect_address);
-    if (!add_member(relocate, members, text_str(&own)))
+    if (!add_relocation_state(relocate, members, text_str(&own)))
         return false;
     const json_t *self = json_array_get(members, 0);
     if (json_true_at(self, "held") && !json_true_at(self, "rebuilds"))
         return true;
     for (size_t i = 0; i < managed->n; i++)
         if (!text_equal(managed->members[i].name, managed->name) &&
-            !add_member(relocate, members, managed->members[i].api_url))
+            !add_relocation_state(relocate, members, managed->members[i].api_url))
             return false;
     return true;
 }
@@ -91,7 +92,7 @@ static bool original_cluster_is_running(struct ctl *ctl, const json_t *facts)
     return true;
 }
 
-static bool confirm(const struct relocate *relocate, const json_t *members)
+static bool confirm_relocation(const struct relocate *relocate, const json_t *members)
 {
     bool copy = strcmp(relocate->as, "copy") == 0;
     size_t i;
@@ -131,7 +132,8 @@ static bool request_relocation(struct relocate *relocate, const json_t *members)
     return true;
 }
 
-static enum relocate_step await_members_step(struct relocate *relocate, void *arg, struct text *why)
+static enum relocate_step check_members_started(struct relocate *relocate, void *arg,
+                                                struct text *why)
 {
     size_t i;
     json_t *before;
@@ -146,9 +148,8 @@ static enum relocate_step await_members_step(struct relocate *relocate, void *ar
     return RELOCATE_DONE;
 }
 
-/* E4: a new cluster is requested only when every member has reported that it has no etcd data. */
-static enum relocate_step bootstrap_etcd_step(struct relocate *relocate, void *arg,
-                                              struct text *why)
+/* Requests a new etcd cluster once no member has etcd data (E4). Done when all members vote. */
+static enum relocate_step try_bootstrap_etcd(struct relocate *relocate, void *arg, struct text *why)
 {
     const struct config_managed_etcd *managed = &relocate->ctl->config->managed;
     const struct config_member *bootstrap_member = NULL;
@@ -176,7 +177,7 @@ static enum relocate_step bootstrap_etcd_step(struct relocate *relocate, void *a
 static int run_relocation(struct relocate *relocate)
 {
     auto_json json_t *members = json_array();
-    if (!survey_members(relocate, members))
+    if (!fetch_relocation_states(relocate, members))
         return CTL_FAILED;
     bool held = any_member_has_flag(members, "held"),
          rebuilds =
@@ -185,14 +186,14 @@ static int run_relocation(struct relocate *relocate)
         puts("No member is waiting at a new address: nothing to do.");
         return CTL_OK;
     }
-    if (held && !(confirm(relocate, members) && request_relocation(relocate, members) &&
-                  relocate_await(relocate, await_members_step, members)))
+    if (held && !(confirm_relocation(relocate, members) && request_relocation(relocate, members) &&
+                  relocate_await(relocate, check_members_started, members)))
         return CTL_FAILED;
     if (!rebuilds) {
         puts("Success: the member has started at its new address.");
         return CTL_OK;
     }
-    if (!relocate_await(relocate, bootstrap_etcd_step, NULL) || !relocate_choose_leader(relocate))
+    if (!relocate_await(relocate, try_bootstrap_etcd, NULL) || !relocate_choose_leader(relocate))
         return CTL_FAILED;
     if (strcmp(relocate->as, "copy") == 0)
         puts(

@@ -14,10 +14,8 @@ struct removing {
     struct ctl *ctl;
     struct removal found;
     int64_t revision;        /* etcd revision at which `found` was read */
-    struct mono quiet_since; /* when found.renewed_at was first seen */
+    struct mono quiet_since; /* when the leader's latest lease renewal was first seen */
 };
-
-/* ---- confirmations --------------------------------------------------------------------------- */
 
 static bool prompt_and_match(const char *question, const char *expected, const char *mismatch_error)
 {
@@ -27,7 +25,7 @@ static bool prompt_and_match(const char *question, const char *expected, const c
     return text_equal(answer, expected);
 }
 
-static bool confirm(const struct ctl *ctl, const struct ctl_cluster *cluster)
+static bool confirm_removal(const struct ctl *ctl, const struct ctl_cluster *cluster)
 {
     auto_text struct text warning =
         text_newf(LIMIT_LOG_LINE,
@@ -70,8 +68,8 @@ static bool read_keys(struct removing *removing)
     return false;
 }
 
-/* A member that has started since the keys were checked has written a key, so the comparison
- * fails. */
+/* Deletes the cluster's keys, unless one has changed since they were read, as when a member
+ * starts. */
 static int delete_keys(struct removing *removing)
 {
     struct ctl *ctl = removing->ctl;
@@ -108,7 +106,7 @@ static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
     return NULL;
 }
 
-static int refuse_running(const struct ctl *ctl, const char *evidence, const char *name)
+static int fail_cluster_running(const struct ctl *ctl, const char *evidence, const char *name)
 {
     const struct config *config = ctl->config;
     bool managed =
@@ -122,7 +120,7 @@ static int refuse_running(const struct ctl *ctl, const char *evidence, const cha
                 : "Stop every member and run the command again.");
 }
 
-static int refuse_unfenced(const struct removal *found)
+static int fail_leader_may_be_running(const struct removal *found)
 {
     const char *name = found->last_leader[0] != '\0' ? found->last_leader : "MEMBER";
     return ctl_fail("the last leader may still be running as primary without a lease (pause or "
@@ -131,13 +129,13 @@ static int refuse_unfenced(const struct removal *found)
                     name);
 }
 
-static int await_stopped(struct removing *removing)
+static int wait_until_cluster_stopped(struct removing *removing)
 {
     struct ctl *ctl = removing->ctl;
     const struct removal *found = &removing->found;
     const char *running = find_running_member(ctl, found->api_urls);
     if (running != NULL)
-        return refuse_running(ctl, "got a response from", running);
+        return fail_cluster_running(ctl, "got a response from", running);
     struct mono end = mono_add(clock_mono(), found->ttl_ms + EXPIRY_SLACK_MS);
     for (bool first = true;; first = false) {
         struct mono asked = clock_mono();
@@ -148,10 +146,10 @@ static int await_stopped(struct removing *removing)
         if (verdict == REMOVAL_SAFE)
             return CTL_OK;
         if (verdict == REMOVAL_UNFENCED)
-            return refuse_unfenced(found);
+            return fail_leader_may_be_running(found);
         if (mono_before(end, clock_mono()))
-            return refuse_running(ctl, "a process keeps renewing",
-                                  verdict == REMOVAL_WAIT_KEYS ? found->leased : "its lease");
+            return fail_cluster_running(ctl, "a process keeps renewing",
+                                        verdict == REMOVAL_WAIT_KEYS ? found->leased : "its lease");
         if (first)
             fprintf(stderr, "Waiting up to %lld s for the members' leases to expire\n",
                     (long long)((found->ttl_ms + EXPIRY_SLACK_MS) / 1000));
@@ -185,8 +183,8 @@ int ctl_cmd_remove(struct ctl *ctl)
         return CTL_FAILED;
     ctl_cluster_print(ctl, &cluster);
     fflush(stdout);
-    bool confirmed = read_keys(&removing) && (ctl->args.force || confirm(ctl, &cluster));
-    int status = confirmed ? await_stopped(&removing) : CTL_FAILED;
+    bool confirmed = read_keys(&removing) && (ctl->args.force || confirm_removal(ctl, &cluster));
+    int status = confirmed ? wait_until_cluster_stopped(&removing) : CTL_FAILED;
     if (status == CTL_OK)
         status = delete_keys(&removing);
     if (status == CTL_OK)

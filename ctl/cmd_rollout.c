@@ -36,9 +36,9 @@ static void read_rollout(struct rollout *rollout)
     rollout->code = ctl_etcd_range(ctl, range, options, on_key, rollout, &rollout->err);
 }
 
-/* If a revision was given, it must match, because the key may still describe the previous
- * rollout. */
-static bool is_done(const struct rollout *rollout)
+/* Returns true if the rollout is complete. If a revision was given, it must match, because the key
+ * in etcd may still describe the previous rollout. */
+static bool is_rollout_done(const struct rollout *rollout)
 {
     const struct ctl_args *args = &rollout->ctl->args;
     const char *revision = json_string_or_empty(rollout->value, "revision");
@@ -76,7 +76,7 @@ static int follow_rollout(struct rollout *rollout)
     for (;;) {
         read_rollout(rollout);
         print_progress(rollout, last_line, sizeof(last_line));
-        if (is_done(rollout))
+        if (is_rollout_done(rollout))
             return CTL_OK;
         if (!args->wait)
             return CTL_FAILED;

@@ -17,7 +17,7 @@ struct switchover_request {
     char *scheduled; /* "" for immediately */
 };
 
-static void request_done(struct switchover_request *request)
+static void free_request_fields(struct switchover_request *request)
 {
     free(request->leader);
     free(request->candidate);
@@ -96,8 +96,8 @@ static void pick_time(struct ctl *ctl, struct switchover_request *request)
     request->scheduled = ctl_schedule(answer != NULL ? answer : args->scheduled);
 }
 
-static bool confirm(struct ctl *ctl, const struct ctl_cluster *cluster,
-                    const struct switchover_request *request)
+static bool confirm_switchover(struct ctl *ctl, const struct ctl_cluster *cluster,
+                               const struct switchover_request *request)
 {
     auto_text struct text question = text_new(LIMIT_LOG_LINE);
     const char *leader = cluster->leader;
@@ -161,7 +161,8 @@ static int ask_and_send(struct ctl *ctl, const struct ctl_cluster *cluster,
     if (!pick_leader(ctl, cluster, request) || !pick_candidate(ctl, cluster, request))
         return CTL_FAILED;
     pick_time(ctl, request);
-    return confirm(ctl, cluster, request) ? send_request(ctl, cluster, request) : CTL_FAILED;
+    return confirm_switchover(ctl, cluster, request) ? send_request(ctl, cluster, request)
+                                                     : CTL_FAILED;
 }
 
 static int run_switchover(struct ctl *ctl, bool failover)
@@ -171,7 +172,7 @@ static int run_switchover(struct ctl *ctl, bool failover)
     if (!ctl_cluster_require(ctl, &cluster))
         return CTL_FAILED;
     int status = ask_and_send(ctl, &cluster, &request);
-    request_done(&request);
+    free_request_fields(&request);
     auto_cluster struct ctl_cluster after = { 0 };
     if (status == CTL_OK && ctl->args.format == CTL_PRETTY &&
         ctl_cluster_load(ctl, &after, NULL) == ERR_OK)

@@ -12,7 +12,7 @@
 
 enum { DEAD_PEER_MS = 5000, SRV_MS = 15000, SRV_SHORT_MS = 2000, SRV_POLL_MS = 5 };
 
-static const char *default_config(char buffer[LIMIT_PATH])
+static const char *default_config_path(char buffer[LIMIT_PATH])
 {
     static const char *const variables[] = { "PGVIGILCTL_CONFIG_FILE", "PATRONICTL_CONFIG_FILE" };
     for (size_t i = 0; i < sizeof(variables) / sizeof(variables[0]); i++)
@@ -29,7 +29,7 @@ static const char *default_config(char buffer[LIMIT_PATH])
     return access(buffer, R_OK) == 0 ? buffer : NULL;
 }
 
-static bool environment_names_etcd(void)
+static bool environment_configures_etcd(void)
 {
     static const char *const starts[] = { "PGVIGIL_ETCD3_", "PATRONI_ETCD3_",
                                           "PGVIGIL_CONFIGURATION=", "PATRONI_CONFIGURATION=" };
@@ -48,13 +48,13 @@ static enum err_code read_config(struct ctl *ctl, struct err *err)
         return config_load_ctl(args->config, &ctl->config, err);
     if (args->endpoints != NULL || args->rest != NULL)
         return ERR_OK;
-    const char *path = default_config(buffer);
-    if (path == NULL && !environment_names_etcd())
+    const char *path = default_config_path(buffer);
+    if (path == NULL && !environment_configures_etcd())
         return ERR_OK;
     return config_load_ctl(path, &ctl->config, err);
 }
 
-/* With pgvigil.tls, managed etcd may not have turned TLS on yet. */
+/* Returns true if etcd may lack TLS: with pgvigil.tls, managed etcd may not have it on yet. */
 static bool may_use_plaintext(const struct config *config)
 {
     return config != NULL && config->tls.mode != CONFIG_TLS_OFF && !config->etcd.external;
@@ -119,7 +119,7 @@ static enum err_code connect_etcd(struct ctl *ctl, struct err *err)
     return ERR_OK;
 }
 
-static enum err_code await_endpoints(struct ctl *ctl, struct err *err)
+static enum err_code wait_for_srv_endpoints(struct ctl *ctl, struct err *err)
 {
     bool fallback = etcd_endpoint_current(ctl->etcd) != ETCD_ANY;
     struct mono end = mono_add(clock_mono(), fallback ? SRV_SHORT_MS : SRV_MS);
@@ -185,7 +185,7 @@ enum err_code ctl_open(struct ctl *ctl, struct err *err)
         return code;
     if (ctl->etcd == NULL && args->rest == NULL)
         return err_set(err, ERR_INVALID, "no etcd endpoint is configured; use -e or -d");
-    return ctl->etcd != NULL ? await_endpoints(ctl, err) : ERR_OK;
+    return ctl->etcd != NULL ? wait_for_srv_endpoints(ctl, err) : ERR_OK;
 }
 
 void ctl_close(struct ctl *ctl)

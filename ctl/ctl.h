@@ -87,10 +87,10 @@ json_t *ctl_answer_json(const struct ctl_answer *answer);
 /* The JSON body of a GET, whatever the HTTP status (new reference), or NULL. */
 json_t *ctl_get_json(struct ctl *ctl, const char *api_url, const char *path, int64_t timeout_ms);
 
-/* Blocking etcd requests. `read` is called only if the request succeeds. */
+/* Reads keys from etcd, blocking. `read` is called only if the request succeeds. */
 enum err_code ctl_etcd_range(struct ctl *ctl, struct etcd_range range, struct etcd_options options,
                              etcd_range_fn *read, void *arg, struct err *err);
-/* Frees `txn`. `ret_succeeded` tells whether its comparisons held. */
+/* Runs and frees the transaction. `ret_succeeded` tells whether its comparisons held. */
 enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeout_ms,
                            bool *ret_succeeded, struct err *err);
 
@@ -111,8 +111,8 @@ struct ctl_cluster {
     bool pause;
     bool all_paused; /* every member reports the pause */
     bool none_paused;
-    /* L8: the last leader has not yet flagged fencing as suspended in the holder record. Always
-     * false without etcd. */
+    /* The last leader has not yet confirmed that it will stay primary without a lease during the
+     * pause (L8). Always false without etcd. */
     bool fencing_suspension_pending;
 };
 enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster, struct err *err);
@@ -192,7 +192,7 @@ void ctl_filter_restart_members(json_t *members, bool pending, bool any);
 /* Moves the leader to the end, so that a setting that prevents startup affects a standby first. */
 void ctl_move_leader_last(json_t *members);
 
-/* The body of a request to accept an etcd, with the members of --dead (new reference). */
+/* Returns the body for "pgvigilctl accept", with the members of --dead (new reference). */
 json_t *ctl_accept_body(const struct ctl_args *args);
 
 typedef int ctl_cmd_fn(struct ctl *ctl);

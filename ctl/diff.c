@@ -89,7 +89,8 @@ static size_t add_edits(struct edit *edits, char sign, const struct line *line, 
     return n;
 }
 
-/* If too many lines lie between the first and the last change, they are all shown as replaced. */
+/* Computes the edits from `a` to `b`, and returns their number. If too many lines lie between the
+ * first and the last change, they are all shown as replaced. */
 static size_t build_edits(const struct lines *a, const struct lines *b, struct edit *edits)
 {
     size_t shorter = a->n < b->n ? a->n : b->n, head = 0, tail = 0;

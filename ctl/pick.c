@@ -7,8 +7,8 @@
 #include "base/mem.h"
 #include "ctl/ctl.h"
 
-/* As in patronictl, some subcommands can name any cluster in the same etcd, regardless of the scope
- * in the configuration file. */
+/* Returns true if `subcommand` is the one being run and, as in patronictl, its argument may name
+ * any cluster in the same etcd, regardless of the scope in the configuration file. */
 static bool accepts_any_cluster(const struct ctl *ctl, const char *subcommand)
 {
     return text_equal(ctl->args.subcommand, subcommand) && ctl->etcd != NULL &&

@@ -17,7 +17,7 @@ enum {
     OID_JSONB = 3802,
 };
 
-/* patronictl prints NULL and booleans in Python's spelling, and scripts depend on that. */
+/* Returns a value as text, with NULL and booleans in Python's spelling, as patronictl does. */
 static const char *value_text(const PGresult *result, int row, int column)
 {
     const char *text = PQgetvalue(result, row, column);
@@ -38,7 +38,7 @@ static bool has_json_syntax(Oid type)
     return false;
 }
 
-/* The text may be invalid UTF-8, because the SQL may have changed client_encoding. */
+/* Returns a JSON string even for invalid UTF-8, as when the SQL changed client_encoding. */
 static json_t *json_string_sanitized(const char *text)
 {
     json_t *json = json_string(text);
@@ -52,7 +52,7 @@ static json_t *json_string_sanitized(const char *text)
     return json;
 }
 
-/* numeric stays a string, which keeps its digits. So do NaN and Infinity, which JSON lacks. */
+/* Returns a value as JSON. numeric stays a string to keep its digits, as do NaN and Infinity. */
 static json_t *value_json(const PGresult *result, int row, int column)
 {
     const char *text = PQgetvalue(result, row, column);

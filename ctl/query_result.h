@@ -4,6 +4,6 @@
 
 #include "ctl/ctl.h"
 
-/* `delimiter` separates the columns of CTL_TSV. The caller checks `to` for overflow. */
+/* Appends the rows. `delimiter` separates TSV columns. The caller checks `to` for overflow. */
 void ctl_result_write(struct text *to, const PGresult *result, enum ctl_format format,
                       const char *delimiter);

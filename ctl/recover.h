@@ -1,5 +1,5 @@
 #pragma once
-/* The survey of the members that `recover-quorum` makes before it asks for confirmation (E4). */
+/* The members' state, which `recover-quorum` collects before it asks for confirmation (E4). */
 #include "cluster/sync_state.h"
 #include "ctl/ctl.h"
 

@@ -16,8 +16,6 @@
 
 enum { ASK_TIMEOUT_MS = 3000 };
 
-/* ---- the sidecar ----------------------------------------------------------------------------- */
-
 /* Returns a new reference, or NULL unless the response is a 200 with valid JSON. */
 static json_t *get_json(struct ctl *ctl, const char *api_url, const char *path)
 {
@@ -54,8 +52,6 @@ static void ask_sidecar(struct ctl *ctl, struct recover_member *peer)
     peer->timeline = json_int_at(status, "timeline");
     peer->position = highest_lsn(json_object_get(status, "xlog"));
 }
-
-/* ---- its etcd -------------------------------------------------------------------------------- */
 
 struct etcd_query {
     struct ctl *ctl;
@@ -100,7 +96,7 @@ static void on_sync(void *arg, const struct etcd_range_result *result)
                                                     etcd_query->sync, NULL) == ERR_OK;
 }
 
-/* The read is serializable, so a member without a quorum serves it from its local data. */
+/* Reads /sync with a serializable read, which an etcd member serves even without a quorum. */
 static bool read_sync(struct ctl *ctl, const struct recover_member *peer,
                       struct sync_state *ret_sync)
 {
@@ -112,8 +108,6 @@ static bool read_sync(struct ctl *ctl, const struct recover_member *peer,
     (void)ctl_etcd_range(ctl, range, options, on_sync, &etcd_query, NULL);
     return etcd_query.answered;
 }
-
-/* ---- the survey ------------------------------------------------------------------------------ */
 
 void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey)
 {
@@ -156,7 +150,8 @@ const struct recover_member *recover_second_quorum(const struct recover_survey *
 
 /* Returns true if `a` is better suited than `b` to bootstrap etcd. The criteria, in order: has etcd
  * data, higher raft index, has PostgreSQL data, higher timeline, higher WAL position. */
-static bool is_better(const struct recover_member *a, const struct recover_member *b)
+static bool is_better_bootstrap_member(const struct recover_member *a,
+                                       const struct recover_member *b)
 {
     if (a->data != b->data)
         return a->data;
@@ -176,7 +171,7 @@ const struct recover_member *recover_best_member(const struct recover_survey *su
         const struct recover_member *peer = &survey->members[i];
         if (!peer->rest || (!peer->data && !peer->pgdata))
             continue;
-        if (best == NULL || is_better(peer, best))
+        if (best == NULL || is_better_bootstrap_member(peer, best))
             best = peer;
     }
     return best;

@@ -7,15 +7,14 @@ struct relocate {
     struct ctl *ctl;
     const char *as; /* "copy" or "moved" */
     struct mono deadline;
-    char former_primary[LIMIT_NAME]; /* wins a tie; "" if unknown */
+    char former_primary[LIMIT_NAME]; /* preferred as leader if WAL is equal; "" if unknown */
     struct text waiting_for;         /* the last progress message printed */
 };
 
-/* Defined in ctl/relocate_call.c. */
 /* Sends a dry-run relocation request and returns the member's reply (new reference), or NULL with
  * the cause in `why`. */
 json_t *relocate_check(const struct relocate *relocate, const char *api_url, struct text *why);
-/* True for a status below 300; otherwise the cause is in `why`. */
+/* Sends a POST. Returns true for a status below 300; otherwise the cause is in `why`. */
 bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const json_t *body,
                    struct text *why);
 /* The body of a successful GET. New reference, or NULL. */
@@ -27,5 +26,5 @@ enum relocate_step { RELOCATE_WAITS, RELOCATE_DONE, RELOCATE_FAILED };
 typedef enum relocate_step relocate_step_fn(struct relocate *relocate, void *arg, struct text *why);
 bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg);
 
-/* ctl/relocate_lead.c: makes the member with the most WAL the leader, then accepts the others. */
+/* Makes the member with the most WAL the leader, then lets the others join it. */
 bool relocate_choose_leader(struct relocate *relocate);

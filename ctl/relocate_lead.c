@@ -1,6 +1,6 @@
 /* Chooses the first leader of a copied cluster. Volumes are copied at different moments, so neither
  * the former roles nor /sync show which has the most WAL. Each member replays its WAL to the end,
- * and cannot become leader until "accept" has been run for it (S6). */
+ * and cannot become leader until "pgvigilctl accept" has been run for it (S6). */
 #include <stdio.h>
 #include <string.h>
 
@@ -9,7 +9,7 @@
 #include "cluster/rest.h"
 #include "ctl/relocate.h"
 
-/* A member that has not registered by then is probably blocked by its address change (E7). */
+/* Time for members to register. One that takes longer is probably blocked by its new address. */
 enum { REGISTER_MS = 20000 };
 
 static bool is_declared_dead(const struct ctl_args *args, const char *name)
@@ -22,7 +22,7 @@ static bool is_declared_dead(const struct ctl_args *args, const char *name)
 
 /* Returns each registered member's relocation status and api_url, keyed by name (new reference), or
  * NULL with the cause in `why`. */
-static json_t *survey_members(const struct relocate *relocate, struct text *why)
+static json_t *fetch_relocation_states(const struct relocate *relocate, struct text *why)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
     struct err err;
@@ -78,9 +78,9 @@ static int compare_by(const json_t *a, const json_t *b, const char *key)
     return x < y ? -1 : x > y;
 }
 
-/* The former primary wins a tie, because it has the logical slots. Members come in the order of
- * their names. */
-static bool is_better(const struct relocate *relocate, const json_t *a, const json_t *b)
+/* Returns true if `a` has more WAL than `b`. A tie goes to the member without nofailover, then to
+ * the former primary, which has the logical slots, then to `b`, whose name sorts first. */
+static bool is_better_leader(const struct relocate *relocate, const json_t *a, const json_t *b)
 {
     int order = compare_by(a, b, "timeline");
     if (order == 0)
@@ -93,8 +93,8 @@ static bool is_better(const struct relocate *relocate, const json_t *a, const js
 
 /* Returns the member with the most WAL, or NULL with the reason in `why` if that is not known
  * yet. */
-static const json_t *find_newest_member(const struct relocate *relocate, json_t *members,
-                                        struct text *why)
+static const json_t *find_member_with_most_wal(const struct relocate *relocate, json_t *members,
+                                               struct text *why)
 {
     const json_t *best = NULL;
     const char *name;
@@ -107,7 +107,7 @@ static const json_t *find_newest_member(const struct relocate *relocate, json_t 
                       name);
             return NULL;
         }
-        if (best == NULL || is_better(relocate, facts, best))
+        if (best == NULL || is_better_leader(relocate, facts, best))
             best = facts;
     }
     if (best == NULL)
@@ -115,14 +115,14 @@ static const json_t *find_newest_member(const struct relocate *relocate, json_t 
     return best;
 }
 
-static bool accept_member(struct ctl *ctl, const json_t *facts, struct text *why)
+static bool post_accept_request(struct ctl *ctl, const json_t *facts, struct text *why)
 {
     auto_json json_t *body = ctl_accept_body(&ctl->args);
     return relocate_post(ctl, ctl_member_url(facts), REST_ACCEPT, body, why);
 }
 
-static enum relocate_step accept_newest(struct relocate *relocate, json_t *members,
-                                        struct mono registered_by, struct text *why)
+static enum relocate_step authorize_newest_member(struct relocate *relocate, json_t *members,
+                                                  struct mono registered_by, struct text *why)
 {
     const char *missing = missing_member(&relocate->ctl->args, members);
     if (missing != NULL && mono_before(clock_mono(), registered_by)) {
@@ -137,7 +137,7 @@ static enum relocate_step accept_newest(struct relocate *relocate, json_t *membe
                   missing, relocate->as, missing);
         return RELOCATE_FAILED;
     }
-    const json_t *best = find_newest_member(relocate, members, why);
+    const json_t *best = find_member_with_most_wal(relocate, members, why);
     const char *name = json_string_or_empty(best, "name");
     if (json_true_at(best, "nofailover")) {
         text_addf(why,
@@ -146,20 +146,20 @@ static enum relocate_step accept_newest(struct relocate *relocate, json_t *membe
                   name, name);
         return RELOCATE_FAILED;
     }
-    if (best != NULL && accept_member(relocate->ctl, best, why))
+    if (best != NULL && post_accept_request(relocate->ctl, best, why))
         text_addf(why, "%s has the newest data", name);
     return RELOCATE_WAITS;
 }
 
-static enum relocate_step accept_others(struct relocate *relocate, json_t *members,
-                                        struct text *why)
+static enum relocate_step authorize_other_members(struct relocate *relocate, json_t *members,
+                                                  struct text *why)
 {
     const char *name;
     json_t *facts;
     json_object_foreach (members, name, facts) {
         if (!json_true_at(facts, "detached"))
             continue;
-        if (accept_member(relocate->ctl, facts, why))
+        if (post_accept_request(relocate->ctl, facts, why))
             text_addf(why, "waiting for %s to join", name);
         return RELOCATE_WAITS;
     }
@@ -169,18 +169,18 @@ static enum relocate_step accept_others(struct relocate *relocate, json_t *membe
 static enum relocate_step choose_leader_step(struct relocate *relocate, void *arg, struct text *why)
 {
     const struct mono *registered_by = arg;
-    auto_json json_t *members = survey_members(relocate, why);
+    auto_json json_t *members = fetch_relocation_states(relocate, why);
     if (members == NULL)
         return RELOCATE_WAITS;
     const json_t *leader = find_member_with_flag(members, "leads"),
                  *chosen = find_member_with_flag(members, "accepted");
     if (leader == NULL && chosen == NULL)
-        return accept_newest(relocate, members, *registered_by, why);
+        return authorize_newest_member(relocate, members, *registered_by, why);
     if (leader == NULL) {
         text_addf(why, "waiting for %s to become the leader", json_string_or_empty(chosen, "name"));
         return RELOCATE_WAITS;
     }
-    enum relocate_step result = accept_others(relocate, members, why);
+    enum relocate_step result = authorize_other_members(relocate, members, why);
     if (result == RELOCATE_DONE)
         printf("Success: %s is the leader.\n", json_string_or_empty(leader, "name"));
     return result;

@@ -18,7 +18,7 @@ static int64_t ttl_ms_of(const json_t *value)
     return 1000 * (seconds <= 0 ? DEFAULT_TTL_S : seconds > MAX_TTL_S ? MAX_TTL_S : seconds);
 }
 
-static void read_value(struct removal *removal, const char *name, json_t *value)
+static void read_json_key(struct removal *removal, const char *name, json_t *value)
 {
     if (strcmp(name, KEY_CONFIG) == 0 || strcmp(name, KEY_RENEWED) == 0)
         removal->ttl_ms = ttl_ms_of(value) > removal->ttl_ms ? ttl_ms_of(value) : removal->ttl_ms;
@@ -49,7 +49,7 @@ struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip)
                                    NULL) != ERR_OK)
             removal.holder = (struct lease_holder){ .exists = true };
         if (json_parse(kv->value, kv->value_len, name, &value, NULL) == ERR_OK)
-            read_value(&removal, name, value);
+            read_json_key(&removal, name, value);
         if (strcmp(name, KEY_CONFIG) == 0)
             removal.pause = settings_read_pause(value) != SETTINGS_PAUSE_OFF;
     }
@@ -80,12 +80,13 @@ enum removal_verdict removal_decide(const struct removal *removal, int64_t quiet
     const struct lease_holder *holder = &removal->holder;
     if (removal->leased[0] != '\0')
         return REMOVAL_WAIT_KEYS;
-    /* In pause, a primary may have been started by hand, or by Patroni, since the release. */
+    /* A leader that released its key has stopped. But in a pause, a primary may have been started
+     * since, by hand or by Patroni. */
     if (holder->released && !removal->pause)
         return REMOVAL_SAFE;
     bool unfenced = removal->pause || removal->failsafe || holder->fencing_suspended;
     if (unfenced && !is_declared_dead(removal, args))
         return REMOVAL_UNFENCED;
-    /* L7: etcd can expire a lease while its holder still considers it valid. */
+    /* Wait a full ttl: etcd can expire a lease while the leader still considers it valid (L7). */
     return holder->exists && quiet_ms < removal->ttl_ms ? REMOVAL_WAIT_LEASE : REMOVAL_SAFE;
 }

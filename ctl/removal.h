@@ -9,11 +9,12 @@
 
 struct removal {
     size_t n_keys;
-    char leased[LIMIT_URL];     /* a key that a process keeps alive; "": none */
-    struct lease_holder holder; /* does not exist if only Patroni has led */
+    char leased[LIMIT_URL]; /* a key that a process keeps alive; "": none */
+    /* etcd's record of the last leader; absent if only Patroni has led */
+    struct lease_holder holder;
     char last_leader[LIMIT_NAME];
     int64_t ttl_ms;     /* the longest time for which a renewal may be valid */
-    int64_t renewed_at; /* revision of the leader's last renewal record */
+    int64_t renewed_at; /* etcd revision of the leader's last published lease renewal */
     bool pause;
     bool failsafe;    /* /failsafe lists a member */
     json_t *api_urls; /* REST URLs of the members that the keys mention, by name; owned */
@@ -26,9 +27,9 @@ enum removal_verdict {
     REMOVAL_UNFENCED,   /* the last leader may run without a lease (L6, L8) and is not in --dead */
 };
 
-/* `skip` is the length of the cluster's prefix. */
+/* Summarizes the cluster's keys. `skip` is the length of their common prefix. */
 struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip);
 void removal_done(struct removal *removal);
-/* `quiet_ms` is how long renewed_at has been observed unchanged. */
+/* Decides whether the keys may be deleted. `quiet_ms`: time since a lease renewal was seen. */
 enum removal_verdict removal_decide(const struct removal *removal, int64_t quiet_ms,
                                     const struct ctl_args *args);

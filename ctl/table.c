@@ -1,4 +1,3 @@
-/* Table output in patronictl's formats. */
 #include <stdio.h>
 #include <string.h>
 

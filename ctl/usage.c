@@ -28,7 +28,7 @@ static bool store_format(struct ctl_args *args, const char *text)
     return false;
 }
 
-static bool store_interval(struct ctl_args *args, const char *text)
+static bool store_watch_interval(struct ctl_args *args, const char *text)
 {
     char *end;
     double seconds = strtod(text, &end);
@@ -58,7 +58,7 @@ static bool add_parameter(struct ctl_args *args, const char *pair)
     return add_assignment(args, pair, true);
 }
 
-static bool add_dead(struct ctl_args *args, const char *member)
+static bool add_dead_member(struct ctl_args *args, const char *member)
 {
     if (args->n_dead == LIMIT_MEMBERS)
         return false;
@@ -97,12 +97,12 @@ static const struct ctl_option {
     { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
       .letter = 'x' },
     { "timestamp", "list topology", FLAG(timestamp), .letter = 't' },
-    { "watch", "list topology query", PARSED(store_interval), .letter = 'w' },
+    { "watch", "list topology query", PARSED(store_watch_interval), .letter = 'w' },
     { "role", "dsn query restart reload reinit flush", TEXT(role), .letter = 'r' },
     { "quiet", "edit-config", FLAG(quiet), .letter = 'q' },
     { "set", "edit-config", PARSED(add_setting), .letter = 's' },
     { "pg", "edit-config", PARSED(add_parameter), .letter = 'p' },
-    /* It means "do not prompt", which also holds for subcommands that never do. */
+    /* --force means "do not prompt", so subcommands that never prompt accept it too. */
     { "force", ALL, FLAG(force) },
     /* restart, switchover and failover always wait, unless scheduled. */
     { "wait", "switchover failover restart reinit backup pause resume rollout", FLAG(wait) },
@@ -130,7 +130,7 @@ static const struct ctl_option {
     { "username", "query", TEXT(username), .letter = 'U' },
     { "password", "query", FLAG(ask_password) },
     { "delimiter", "query", TEXT(delimiter) },
-    { "dead", "remove accept relocate", PARSED(add_dead) },
+    { "dead", "remove accept relocate", PARSED(add_dead_member) },
     { "type", "backup", TEXT(type) },
 };
 
@@ -149,12 +149,12 @@ static const struct ctl_option *option_named(const char *name)
     return NULL;
 }
 
-static uint64_t bit_of(const struct ctl_option *option)
+static uint64_t option_bit(const struct ctl_option *option)
 {
     return UINT64_C(1) << (option - options);
 }
 
-static bool is_accepted(const struct ctl_option *option, const char *subcommand)
+static bool subcommand_accepts_option(const struct ctl_option *option, const char *subcommand)
 {
     for (const char *at = option->subcommands; at != ALL && *at != '\0'; at += strspn(at, " ")) {
         size_t len = strcspn(at, " ");
@@ -171,7 +171,7 @@ void ctl_print_options(const char *subcommand)
     size_t printed = 0;
     printf("\nOptions of %s:", subcommand);
     for (size_t i = 0; i < N_OPTIONS; i++)
-        if (is_accepted(&options[i], subcommand))
+        if (subcommand_accepts_option(&options[i], subcommand))
             printf("%s--%s", printed++ % PER_LINE == 0 ? "\n  " : " ", options[i].name);
     putchar('\n');
 }
@@ -181,7 +181,7 @@ void ctl_print_options(const char *subcommand)
 static bool store_option(struct ctl_args *args, const struct ctl_option *option, const char *value)
 {
     void *field = (char *)args + option->offset;
-    args->given |= bit_of(option->alias_of != NULL ? option_named(option->alias_of) : option);
+    args->given |= option_bit(option->alias_of != NULL ? option_named(option->alias_of) : option);
     if (option->store != NULL)
         return option->store(args, value);
     if (option->is_flag)
@@ -249,7 +249,7 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
         if (!add_positional(args, argv[optind++]))
             return false;
     if (text_equal(args->subcommand, "query") &&
-        (args->given & bit_of(option_named("format"))) == 0)
+        (args->given & option_bit(option_named("format"))) == 0)
         args->format = CTL_TSV;
     return true;
 }
@@ -259,7 +259,8 @@ bool ctl_parse_arguments(struct ctl_args *args, int argc, char **argv)
 const char *ctl_unsupported_option(const struct ctl_args *args)
 {
     for (size_t i = 0; i < N_OPTIONS; i++)
-        if ((args->given & bit_of(&options[i])) != 0 && !is_accepted(&options[i], args->subcommand))
+        if ((args->given & option_bit(&options[i])) != 0 &&
+            !subcommand_accepts_option(&options[i], args->subcommand))
             return options[i].name;
     return NULL;
 }
@@ -270,7 +271,7 @@ static bool is_seconds(const char *text)
     return digits > 0 && digits < 10 && (text[digits] == '\0' || strcmp(text + digits, "s") == 0);
 }
 
-/* "remove" requires an explicit cluster name and never defaults to the configured scope. */
+/* Returns an error unless "remove" has a valid cluster name; it never defaults to the scope. */
 static const char *removal_error(const struct ctl_args *args)
 {
     const char *name = args->n_names > 0 ? args->names[0] : args->scope;

@@ -44,7 +44,7 @@ const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX])
     return buffer;
 }
 
-/* Members' text may contain control characters, and truncation may split a character. */
+/* Returns the text as a JSON string, without control characters or a truncated character. */
 json_t *printable(const char *text)
 {
     char line[LIMIT_LOG_LINE];

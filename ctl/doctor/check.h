@@ -1,5 +1,5 @@
 #pragma once
-/* Types and helpers shared by the checks. A check is a pure function of the survey (doctor.h). */
+/* Types and helpers shared by the checks. A check only reads the collected state (doctor.h). */
 #include "ctl/doctor/doctor.h"
 
 /* A check's status is the highest of its findings. */
@@ -26,7 +26,8 @@ void check_add(struct check *check, struct finding finding, const char *format, 
     __attribute__((format(printf, 3, 4)));
 /* Marks the check as not applicable to this cluster. */
 void check_skip(struct check *check, const char *why);
-/* Each of these adds an "unknown" finding when it returns false or NULL. */
+/* These test that a member answered, runs PostgreSQL or reported details. Each adds an "unknown"
+ * finding when it returns false or NULL. */
 bool check_answered(struct check *check, const json_t *member);
 bool check_running(struct check *check, const json_t *member);
 const json_t *check_details(struct check *check, const json_t *member);

@@ -6,9 +6,9 @@
 
 enum { DAY_S = 86400, NOTICE_S = 30 * DAY_S };
 
-/* Issuers such as cert-manager renew with a third of the lifetime left. A sixth means that renewal
- * is overdue, also for a certificate that never had 30 days. */
-static int64_t notice_period(const json_t *certificate)
+/* Returns how long before expiry to warn: a sixth of the lifetime, at most 30 days. Issuers such as
+ * cert-manager renew with a third left, so a sixth means that renewal is overdue. */
+static int64_t expiry_warning_seconds(const json_t *certificate)
 {
     int64_t sixth =
         (json_int_at_path(certificate, "not_after") - json_int_at_path(certificate, "not_before")) /
@@ -51,7 +51,7 @@ static void check_certificate(struct check *check, const json_t *certificate)
                   (struct finding){ LEVEL_CRITICAL, "certificate-not-yet-valid", member,
                                     "Check the clocks of this machine and of the issuer." },
                   "%s is not valid before %s", text_str(&what), date_text(from, date));
-    else if (until - now < notice_period(certificate))
+    else if (until - now < expiry_warning_seconds(certificate))
         check_add(check, (struct finding){ LEVEL_WARNING, "certificate-expiring", member, renew },
                   "%s expires on %s", text_str(&what), date_text(until, date));
 }

@@ -32,7 +32,7 @@ static void check_data_member(struct check *check, const json_t *member)
                   collations);
 }
 
-static size_t count_answers(const json_t *members)
+static size_t count_responding_members(const json_t *members)
 {
     size_t n = 0;
     for (size_t i = 0; i < json_array_size(members); i++)
@@ -42,7 +42,7 @@ static size_t count_answers(const json_t *members)
 
 void check_members(struct check *check)
 {
-    size_t i, answered = count_answers(check->members);
+    size_t i, answered = count_responding_members(check->members);
     json_t *member;
     if (json_array_size(check->members) == 0)
         check_add(check,
@@ -66,10 +66,7 @@ void check_members(struct check *check)
               json_array_size(check->members));
 }
 
-/* ---- leader ---------------------------------------------------------------------------------- */
-
-/* Returns the holder of the leader key, "" if there is none, or NULL if the key could not be
- * read. */
+/* Returns the name in the leader key, "" if there is none, or NULL if etcd could not be read. */
 static const char *leader_key_holder(const struct check *check)
 {
     const json_t *etcd = json_at_path(check->survey, "etcd");
@@ -155,7 +152,7 @@ void check_leader(struct check *check)
     json_array_foreach (check->members, i, member)
         if (is_primary(member))
             text_addf(&primaries, "%s%s", primaries.len > 0 ? ", " : "", name_of(member));
-    if (count_answers(check->members) == 0)
+    if (count_responding_members(check->members) == 0)
         check_add(check,
                   (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
                                     "Run doctor again when a member answers." },
@@ -169,8 +166,6 @@ void check_leader(struct check *check)
                                     "persists, stop PostgreSQL on every member but the leader." },
                   "more than one member is running as primary: %s", text_str(&primaries));
 }
-
-/* ---- pause and restarts ---------------------------------------------------------------------- */
 
 void check_pause(struct check *check)
 {
@@ -195,7 +190,7 @@ void check_pause(struct check *check)
     text_add(&check->summary, "the cluster is not paused");
 }
 
-static void report_restart(struct check *check, const json_t *member)
+static void report_pending_restart(struct check *check, const json_t *member)
 {
     auto_text struct text names = text_new(LIMIT_FILE);
     auto_text struct text remedy = text_new(LIMIT_FILE);
@@ -220,7 +215,7 @@ void check_pending_restart(struct check *check)
         if (json_true_at(member, "witness") || !check_answered(check, member))
             continue;
         if (json_true_at_path(member, "status.pending_restart"))
-            report_restart(check, member);
+            report_pending_restart(check, member);
         else
             (void)check_running(check, member);
     }

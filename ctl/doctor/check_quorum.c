@@ -15,7 +15,7 @@ struct tally {
     bool external;
 };
 
-static struct tally tally_members(const json_t *members)
+static struct tally count_etcd_reachability(const json_t *members)
 {
     struct tally tally = { 0 };
     size_t i;
@@ -69,7 +69,7 @@ static void check_endpoint(struct check *check, const json_t *endpoint, bool quo
                   "etcd at %s reports %s", url, alarms);
 }
 
-static void check_one_cluster(struct check *check, const json_t *endpoints)
+static void check_same_etcd_cluster(struct check *check, const json_t *endpoints)
 {
     const json_t *first = NULL;
     size_t i;
@@ -90,8 +90,8 @@ static void check_one_cluster(struct check *check, const json_t *endpoints)
     }
 }
 
-/* True if there is a quorum. */
-static bool check_directly(struct check *check, const json_t *etcd, struct tally tally)
+/* Adds findings from etcd's own responses. Returns true if there is a quorum. */
+static bool check_quorum_via_etcd(struct check *check, const json_t *etcd, struct tally tally)
 {
     const json_t *endpoints = json_at_path(etcd, "endpoints");
     bool read = json_at_path(etcd, "error") == NULL;
@@ -113,13 +113,13 @@ static bool check_directly(struct check *check, const json_t *etcd, struct tally
                   answered, json_array_size(endpoints));
     json_array_foreach (endpoints, i, endpoint)
         check_endpoint(check, endpoint, read);
-    check_one_cluster(check, endpoints);
+    check_same_etcd_cluster(check, endpoints);
     text_addf(&check->summary, "etcd has a quorum; %zu of %zu endpoints answer", answered,
               json_array_size(endpoints));
     return read;
 }
 
-static bool check_through_members(struct check *check, struct tally tally)
+static bool check_quorum_via_members(struct check *check, struct tally tally)
 {
     const struct finding unknown = { LEVEL_UNKNOWN, "not-checked", NULL,
                                      "Run doctor with -c or -e so that it can ask etcd." };
@@ -139,7 +139,7 @@ static bool check_through_members(struct check *check, struct tally tally)
     return tally.n_reachable > 0;
 }
 
-static void check_member(struct check *check, const json_t *member, bool quorum)
+static void check_member_etcd(struct check *check, const json_t *member, bool quorum)
 {
     const char *name = name_of(member),
                *etcd_error = json_text_at_path(member, "status.pgvigil.etcd");
@@ -164,11 +164,11 @@ static void check_member(struct check *check, const json_t *member, bool quorum)
 void check_quorum(struct check *check)
 {
     const json_t *etcd = json_at_path(check->survey, "etcd");
-    struct tally tally = tally_members(check->members);
-    bool quorum =
-        etcd != NULL ? check_directly(check, etcd, tally) : check_through_members(check, tally);
+    struct tally tally = count_etcd_reachability(check->members);
+    bool quorum = etcd != NULL ? check_quorum_via_etcd(check, etcd, tally)
+                               : check_quorum_via_members(check, tally);
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
-        check_member(check, member, quorum);
+        check_member_etcd(check, member, quorum);
 }

@@ -65,7 +65,7 @@ static void report_not_streaming(struct check *check, const json_t *standby)
         "%s is not streaming from %s", name_of(standby), name_of(check->primary));
 }
 
-/* Returns the standby's replay lag. */
+/* Adds a finding if the standby lags or does not stream. Returns its replay lag in bytes. */
 static int64_t check_standby(struct check *check, const json_t *standby, const json_t *details)
 {
     char size[SIZE_TEXT_MAX];

@@ -13,7 +13,7 @@ static int64_t percent_free(const json_t *volume)
                      (double)json_int_at_path(volume, "size"));
 }
 
-/* Returns the lowest percentage of free space. */
+/* Checks the member's volumes, and returns the lowest percentage of free space. */
 static int64_t check_volumes(struct check *check, const json_t *member, const json_t *details)
 {
     const char *name = name_of(member);
@@ -82,7 +82,7 @@ void check_archive(struct check *check)
                   json_int_at_path(details, "archive_lag_seconds"));
 }
 
-/* Returns the most WAL that one slot retains. */
+/* Reports slots that retain too much WAL. Returns the most bytes that one slot retains. */
 static int64_t check_member_slots(struct check *check, const json_t *member, const json_t *details)
 {
     char size[SIZE_TEXT_MAX];

@@ -17,7 +17,7 @@
 
 struct request {
     struct collector *collector;
-    json_t *target; /* the part of the survey that receives the answer */
+    json_t *target; /* the JSON object that receives the answer */
     struct http_call *http;
     struct etcd_call *etcd;
     struct request *next;
@@ -47,7 +47,7 @@ static void request_done(const struct request *request)
         loop_stop(request->collector->ctl->loop);
 }
 
-static void await_requests(struct collector *collector)
+static void wait_for_requests(struct collector *collector)
 {
     if (collector->n_open > 0)
         loop_run(collector->ctl->loop);
@@ -62,7 +62,7 @@ static void await_requests(struct collector *collector)
 
 /* ---- members --------------------------------------------------------------------------------- */
 
-static void on_member(void *arg, const struct http_result *result)
+static void on_member_status(void *arg, const struct http_result *result)
 {
     const struct request *request = arg;
     if (result->code == ERR_OK)
@@ -83,7 +83,7 @@ static void start_get(struct collector *collector, json_t *target, const char *u
     request->http = http_start(collector->ctl->http, &http, done, request);
 }
 
-static void ask_new_members(struct collector *collector)
+static void query_new_members(struct collector *collector)
 {
     size_t i;
     json_t *member;
@@ -92,17 +92,17 @@ static void ask_new_members(struct collector *collector)
             continue;
         auto_json json_t *url = roster_url(member);
         if (url != NULL)
-            start_get(collector, member, json_string_value(url), on_member);
+            start_get(collector, member, json_string_value(url), on_member_status);
     }
 }
 
-static void merge_and_release(json_t *members, json_t *entry)
+static void merge_member_and_decref(json_t *members, json_t *entry)
 {
     roster_merge(members, entry);
     json_decref(entry);
 }
 
-static void learn_members(json_t *members, const json_t *from)
+static void add_members_reported_by(json_t *members, const json_t *from)
 {
     const json_t *details = json_object_get(json_object_get(from, "status"), "details");
     size_t i;
@@ -111,18 +111,19 @@ static void learn_members(json_t *members, const json_t *from)
         roster_merge(members, entry);
 }
 
-static void add_configured(json_t *members, const struct config *config)
+static void add_configured_members(json_t *members, const struct config *config)
 {
     for (size_t i = 0; config != NULL && i < config->managed.n; i++) {
         const struct config_member *member = &config->managed.members[i];
-        merge_and_release(members, json_pack("{s:s,s:s*,s:s*}", "name", member->name, "api_url",
-                                             member->api_url, "etcd_url", member->client_url));
+        merge_member_and_decref(members,
+                                json_pack("{s:s,s:s*,s:s*}", "name", member->name, "api_url",
+                                          member->api_url, "etcd_url", member->client_url));
     }
 }
 
 /* ---- the member that -d names ---------------------------------------------------------------- */
 
-/* GET /cluster, for a member that predates `details`. */
+/* Adds the members listed by GET /cluster, because an older member's status does not list them. */
 static void on_cluster(void *arg, const struct http_result *result)
 {
     const struct request *request = arg;
@@ -141,17 +142,17 @@ static void query_rest_member(struct collector *collector, json_t *named, json_t
 {
     auto_free char *status = ctl_url(collector->ctl->args.rest, ROSTER_PATH);
     auto_free char *cluster = ctl_url(collector->ctl->args.rest, REST_CLUSTER);
-    start_get(collector, named, status, on_member);
+    start_get(collector, named, status, on_member_status);
     start_get(collector, listed, cluster, on_cluster);
 }
 
-/* Keeps the reply received through -d, because the member's advertised address may not be reachable
- * from here. */
+/* Adds the member that -d names, and those it lists. Its reply is kept, because its advertised
+ * address may not be reachable from here. */
 static void merge_rest_member(struct collector *collector, json_t *named, const json_t *listed)
 {
     struct ctl *ctl = collector->ctl;
     const json_t *identity = json_object_get(json_object_get(named, "status"), "patroni");
-    learn_members(collector->members, named);
+    add_members_reported_by(collector->members, named);
     for (size_t i = 0; identity != NULL && i < json_array_size(listed); i++)
         roster_merge(collector->members, json_array_get(listed, i));
     if (identity != NULL && ctl->scope == NULL)
@@ -184,7 +185,7 @@ static void read_key(const struct request *request, const char *key, const struc
     if (member != NULL || witness != NULL)
         roster_merge_key(members, member != NULL ? member : witness, value, member == NULL);
     else if (has_data != NULL)
-        merge_and_release(members, json_pack("{s:s}", "name", has_data));
+        merge_member_and_decref(members, json_pack("{s:s}", "name", has_data));
     else if (strcmp(key, KEY_LEADER) == 0)
         json_object_set_new(request->target, "leader", json_string(kv->value));
     else if (strcmp(key, KEY_CONFIG) == 0)
@@ -206,7 +207,7 @@ static void on_keys(void *arg, const struct etcd_range_result *result)
     request_done(request);
 }
 
-static void on_endpoint(void *arg, const struct etcd_status_result *result)
+static void on_endpoint_status(void *arg, const struct etcd_status_result *result)
 {
     const struct request *request = arg;
     if (result->outcome.code != ERR_OK)
@@ -231,7 +232,7 @@ static void read_keys(struct collector *collector, json_t *target, int endpoint)
     request->etcd = etcd_range(collector->ctl->etcd, &range, options, on_keys, request);
 }
 
-static void ask_endpoints(struct collector *collector, json_t *endpoints)
+static void query_etcd_endpoints(struct collector *collector, json_t *endpoints)
 {
     for (int i = 0; i < LIMIT_ENDPOINTS; i++) {
         const char *url = etcd_endpoint_url(collector->ctl->etcd, i);
@@ -241,11 +242,11 @@ static void ask_endpoints(struct collector *collector, json_t *endpoints)
         json_array_append_new(endpoints, endpoint);
         const struct etcd_options options = { .timeout_ms = collector->timeout_ms, .endpoint = i };
         struct request *request = request_new(collector, endpoint);
-        request->etcd = etcd_status(collector->ctl->etcd, options, on_endpoint, request);
+        request->etcd = etcd_status(collector->ctl->etcd, options, on_endpoint_status, request);
     }
 }
 
-/* Keeps the linearizable read from spending its timeout on an endpoint that hangs. */
+/* Prefers a voter that sees a leader, so that the linearizable read avoids a hung endpoint. */
 static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
 {
     for (size_t i = 0; i < json_array_size(endpoints); i++) {
@@ -256,9 +257,7 @@ static void prefer_working_endpoint(struct etcd *etcd, const json_t *endpoints)
     }
 }
 
-/* ---- the rounds ------------------------------------------------------------------------------ */
-
-static void first_round(struct collector *collector, json_t *endpoints)
+static void discover_members_and_endpoints(struct collector *collector, json_t *endpoints)
 {
     struct ctl *ctl = collector->ctl;
     auto_json json_t *named = json_object();
@@ -266,25 +265,25 @@ static void first_round(struct collector *collector, json_t *endpoints)
     auto_json json_t *ignored = json_object();
     if (ctl->etcd == NULL) {
         query_rest_member(collector, named, listed);
-        await_requests(collector);
+        wait_for_requests(collector);
         merge_rest_member(collector, named, listed);
         return;
     }
     if (ctl->args.endpoints == NULL)
-        add_configured(collector->members, ctl->config);
-    ask_new_members(collector);
-    ask_endpoints(collector, endpoints);
+        add_configured_members(collector->members, ctl->config);
+    query_new_members(collector);
+    query_etcd_endpoints(collector, endpoints);
     /* Serializable reads list the members even without a quorum. */
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)
         if (etcd_endpoint_url(ctl->etcd, i) != NULL)
             read_keys(collector, ignored, i);
-    await_requests(collector);
+    wait_for_requests(collector);
 }
 
-static void learn_from_replies(json_t *members)
+static void add_reported_members(json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++)
-        learn_members(members, json_array_get(members, i));
+        add_members_reported_by(members, json_array_get(members, i));
 }
 
 json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms)
@@ -293,18 +292,18 @@ json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms)
     json_t *survey = json_pack("{s:o}", "members", members);
     struct collector collector = { .ctl = ctl, .timeout_ms = timeout_ms, .members = members };
     auto_json json_t *endpoints = json_array();
-    first_round(&collector, endpoints);
+    discover_members_and_endpoints(&collector, endpoints);
 
-    learn_from_replies(members);
-    ask_new_members(&collector);
+    add_reported_members(members);
+    query_new_members(&collector);
     if (ctl->etcd != NULL) {
         json_t *etcd = json_pack("{s:O}", "endpoints", endpoints);
         json_object_set_new(survey, "etcd", etcd);
         prefer_working_endpoint(ctl->etcd, endpoints);
         read_keys(&collector, etcd, ETCD_ANY);
     }
-    await_requests(&collector);
-    learn_from_replies(members);
+    wait_for_requests(&collector);
+    add_reported_members(members);
     for (size_t i = 0; i < json_array_size(members); i++) {
         json_t *member = json_array_get(members, i);
         if (json_object_get(member, "status") == NULL && json_object_get(member, "error") == NULL)

@@ -22,8 +22,9 @@ struct probes {
     } running[PROBES_MAX];
 };
 
-/* Returns NULL if the address or file `where` is already listed. */
-static json_t *add_entry(json_t *list, const char *kind, const char *member, const char *where)
+/* Adds a certificate entry. Returns NULL if the address or file `where` is already listed. */
+static json_t *add_certificate_entry(json_t *list, const char *kind, const char *member,
+                                     const char *where)
 {
     for (size_t i = 0; i < json_array_size(list); i++)
         if (strcmp(json_string_or_empty(json_array_get(list, i), "where"), where) == 0)
@@ -33,7 +34,7 @@ static json_t *add_entry(json_t *list, const char *kind, const char *member, con
     return entry;
 }
 
-static void set_result(json_t *entry, const struct tls_result *result)
+static void store_probe_result(json_t *entry, const struct tls_result *result)
 {
     if (result->outcome == TLS_FAILED) {
         roster_set_error(entry, result->error);
@@ -50,7 +51,7 @@ static void probe_server(struct probes *probes, const char *kind, const char *me
 {
     auto_text struct text where =
         text_newf(LIMIT_PATH, strchr(host, ':') != NULL ? "[%s]:%s" : "%s:%s", host, port);
-    json_t *entry = add_entry(probes->list, kind, member, text_str(&where));
+    json_t *entry = add_certificate_entry(probes->list, kind, member, text_str(&where));
     if (entry == NULL)
         return;
     if (probes->n == PROBES_MAX) {
@@ -74,7 +75,7 @@ static void probe_url(struct probes *probes, const char *kind, const char *membe
         host[strcspn(host, "]")] = '\0';
         probe_server(probes, kind, member, host + (host[0] == '['), port);
     } else {
-        roster_set_error(add_entry(probes->list, kind, member, url), "invalid URL");
+        roster_set_error(add_certificate_entry(probes->list, kind, member, url), "invalid URL");
     }
     curl_free(host);
     curl_free(port);
@@ -95,11 +96,11 @@ static void probe_member(struct probes *probes, const json_t *member)
     if (host[0] != '\0')
         probe_server(probes, "PostgreSQL", name, host, port);
     else
-        roster_set_error(add_entry(probes->list, "PostgreSQL", name, name),
+        roster_set_error(add_certificate_entry(probes->list, "PostgreSQL", name, name),
                          "its address is unknown");
 }
 
-static void read_files(json_t *list, const struct config *config)
+static void add_certificate_files(json_t *list, const struct config *config)
 {
     const struct {
         const char *path;
@@ -110,12 +111,13 @@ static void read_files(json_t *list, const struct config *config)
         { config->etcd.cert, false },
     };
     for (size_t i = 0; i < sizeof(files) / sizeof(files[0]); i++) {
-        json_t *entry = files[i].path == NULL
-                            ? NULL
-                            : add_entry(list, files[i].ca ? "CA" : "client", NULL, files[i].path);
+        json_t *entry =
+            files[i].path == NULL
+                ? NULL
+                : add_certificate_entry(list, files[i].ca ? "CA" : "client", NULL, files[i].path);
         if (entry != NULL) {
             struct tls_result result = tls_read_file(files[i].path, files[i].ca);
-            set_result(entry, &result);
+            store_probe_result(entry, &result);
         }
     }
 }
@@ -131,9 +133,9 @@ void doctor_collect_certificates(json_t *survey, const struct config *config, in
         probe_url(&probes, "etcd", NULL, json_string_or_empty(item, "url"));
     for (i = 0; i < probes.n; i++) {
         struct tls_result result = tls_probe_finish(probes.running[i].probe);
-        set_result(probes.running[i].entry, &result);
+        store_probe_result(probes.running[i].entry, &result);
     }
     if (config != NULL)
-        read_files(probes.list, config);
+        add_certificate_files(probes.list, config);
     json_object_set_new(survey, "certificates", probes.list);
 }

@@ -14,12 +14,12 @@
 
 enum { DOCTOR_EXIT_WARNING = 3, DOCTOR_EXIT_UNKNOWN = 4 };
 
-/* Three rounds of parallel requests, each limited to `timeout_ms`. New reference. */
+/* Queries etcd and the members in three parallel rounds of `timeout_ms` each. New reference. */
 json_t *doctor_collect(struct ctl *ctl, int64_t timeout_ms);
-/* The last round: adds `certificates`. `config` may be NULL. */
+/* Adds the validity of the servers' and `config`'s certificates. `config` may be NULL. */
 void doctor_collect_certificates(json_t *survey, const struct config *config, int64_t timeout_ms);
 
-/* New reference. */
+/* Runs every check on the collected state, and returns the report (new reference). */
 json_t *doctor_evaluate(const json_t *survey);
 int doctor_exit_status(const json_t *report);
 

@@ -13,14 +13,14 @@
 
 #include "base/clean.h"
 
-static struct tls_result failure(const char *why)
+static struct tls_result failed_result(const char *why)
 {
     struct tls_result result = { .outcome = TLS_FAILED };
     text_copy(result.error, sizeof(result.error), why);
     return result;
 }
 
-static void note_certificate(struct tls_result *result, const X509 *certificate, bool latest)
+static void merge_validity_period(struct tls_result *result, const X509 *certificate, bool latest)
 {
     struct tm from, until;
     if (ASN1_TIME_to_tm(X509_get0_notBefore(certificate), &from) != 1 ||
@@ -38,11 +38,11 @@ struct tls_result tls_read_file(const char *path, bool ca)
 {
     FILE *file = fopen(path, "re");
     if (file == NULL)
-        return failure(strerror(errno));
-    struct tls_result result = failure("the file contains no certificate");
+        return failed_result(strerror(errno));
+    struct tls_result result = failed_result("the file contains no certificate");
     X509 *certificate;
     while ((certificate = PEM_read_X509(file, NULL, NULL, NULL)) != NULL) {
-        note_certificate(&result, certificate, ca);
+        merge_validity_period(&result, certificate, ca);
         X509_free(certificate);
     }
     ERR_clear_error();
@@ -50,24 +50,25 @@ struct tls_result tls_read_file(const char *path, bool ca)
     return result;
 }
 
-/* Called before the server can reject us for having no client certificate. A root at the end of the
- * chain does not count, because clients use their own copy. */
-static int on_chain(X509_STORE_CTX *store, void *arg)
+/* Notes the chain's earliest expiry, before the server can reject us for having no client
+ * certificate. A root at the end of the chain does not count, because clients use their own
+ * copy. */
+static int on_certificate_chain(X509_STORE_CTX *store, void *arg)
 {
     STACK_OF(X509) *chain = X509_STORE_CTX_get0_untrusted(store);
     for (int i = 0; i < sk_X509_num(chain); i++)
         if (i == 0 || X509_self_signed(sk_X509_value(chain, i), 0) != 1)
-            note_certificate(arg, sk_X509_value(chain, i), false);
+            merge_validity_period(arg, sk_X509_value(chain, i), false);
     return 1;
 }
 
 static struct tls_result handshake(int fd, const char *host)
 {
-    struct tls_result result = failure("the TLS handshake failed");
+    struct tls_result result = failed_result("the TLS handshake failed");
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     if (context == NULL)
         return result;
-    SSL_CTX_set_cert_verify_callback(context, on_chain, &result);
+    SSL_CTX_set_cert_verify_callback(context, on_certificate_chain, &result);
     SSL *ssl = SSL_new(context);
     if (ssl != NULL && SSL_set_fd(ssl, fd) == 1) {
         if (!text_is_address(host))
@@ -88,24 +89,26 @@ static struct tls_result negotiate_tls(int fd, const char *host, bool postgres)
     char answer = 'S';
     if (postgres && (write(fd, ssl_request, sizeof(ssl_request)) != sizeof(ssl_request) ||
                      read(fd, &answer, 1) != 1))
-        return failure("the server closed the connection");
+        return failed_result("the server closed the connection");
     if (answer == 'N')
         return (struct tls_result){ .outcome = TLS_PLAINTEXT };
-    return answer == 'S' ? handshake(fd, host) : failure("the server refused the SSL request");
+    return answer == 'S' ? handshake(fd, host)
+                         : failed_result("the server refused the SSL request");
 }
 
-static struct tls_result probe(const char *host, const char *port, bool postgres)
+static struct tls_result connect_and_read_certificates(const char *host, const char *port,
+                                                       bool postgres)
 {
     struct addrinfo *list;
     int rc = getaddrinfo(host, port, &(struct addrinfo){ .ai_socktype = SOCK_STREAM }, &list);
     if (rc != 0)
-        return failure(gai_strerror(rc));
-    struct tls_result result = failure("the host has no address");
+        return failed_result(gai_strerror(rc));
+    struct tls_result result = failed_result("the host has no address");
     for (const struct addrinfo *at = list; at != NULL && result.outcome == TLS_FAILED;
          at = at->ai_next) {
         auto_close int fd = socket(at->ai_family, SOCK_STREAM, 0);
         bool connected = fd >= 0 && connect(fd, at->ai_addr, at->ai_addrlen) == 0;
-        result = connected ? negotiate_tls(fd, host, postgres) : failure(strerror(errno));
+        result = connected ? negotiate_tls(fd, host, postgres) : failed_result(strerror(errno));
     }
     freeaddrinfo(list);
     return result;
@@ -131,7 +134,7 @@ struct tls_probe tls_probe_start(const char *host, const char *port, bool postgr
     pid_t pid = fork();
     if (pid == 0) {
         arm_kill_timer(timeout_ms);
-        struct tls_result result = probe(host, port, postgres);
+        struct tls_result result = connect_and_read_certificates(host, port, postgres);
         _exit(write(pipe_fds[1], &result, sizeof(result)) == sizeof(result) ? 0 : 1);
     }
     close(pipe_fds[1]);
@@ -142,9 +145,9 @@ struct tls_result tls_probe_finish(struct tls_probe probe)
 {
     auto_close int fd = probe.fd;
     if (probe.pid < 0)
-        return failure("could not start a process for the handshake");
+        return failed_result("could not start a process for the handshake");
     struct tls_result result;
     ssize_t n = TEMP_FAILURE_RETRY(read(fd, &result, sizeof(result)));
     (void)TEMP_FAILURE_RETRY(waitpid(probe.pid, NULL, 0));
-    return n == sizeof(result) ? result : failure("timed out");
+    return n == sizeof(result) ? result : failed_result("timed out");
 }

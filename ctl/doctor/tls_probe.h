@@ -20,8 +20,8 @@ struct tls_probe {
     int fd;
 };
 
-/* Runs in a child process, which the timeout kills: neither getaddrinfo nor a handshake can block
- * us. `postgres`: sends an SSLRequest first. */
+/* Starts reading a server's certificates in a child process, which the timeout kills, so that
+ * neither DNS nor the handshake can block. With `postgres`, sends an SSLRequest first. */
 struct tls_probe tls_probe_start(const char *host, const char *port, bool postgres,
                                  int64_t timeout_ms);
 /* Waits for the probe. The result describes the certificate in the chain that expires first. */
