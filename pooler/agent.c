@@ -40,9 +40,7 @@ struct agent {
     timer_t watchdog;
 };
 
-/* ---- following the primary ------------------------------------------------------------------- */
-
-static void log_intent(struct agent *agent, enum intent before)
+static void log_hold_transition(struct agent *agent, enum intent before)
 {
     const struct follow *follow = &agent->follow;
     struct mono now = loop_now(agent->loop);
@@ -76,14 +74,14 @@ static void follow_primary(struct agent *agent)
         log_info("primary: %s at %s port %d", follow->target.member, follow->target.host,
                  follow->target.port);
     if (follow->confirmed_at.ms != 0 || bouncer_status(agent->bouncer).running)
-        log_intent(agent, before);
+        log_hold_transition(agent, before);
     else
         agent->hold_began = loop_now(agent->loop);
     if (follow_pause(follow) != 0 && bouncer_status(agent->bouncer).drained)
         members_acknowledge(agent->members, follow->target.member, follow_pause(follow));
 }
 
-static void on_change(void *arg)
+static void on_state_change(void *arg)
 {
     struct agent *agent = arg;
     if (agent->phase == PHASE_DRAINING && !bouncer_status(agent->bouncer).running) {
@@ -96,9 +94,7 @@ static void on_change(void *arg)
         loop_stop(agent->loop);
 }
 
-/* ---- configuration reload -------------------------------------------------------------------- */
-
-static enum err_code load_changed(struct agent *agent, struct err *err)
+static enum err_code reload_config_if_changed(struct agent *agent, struct err *err)
 {
     struct pooler_config *config, *former = agent->config;
     enum err_code code = pooler_config_load(agent->path, &config, err);
@@ -130,14 +126,13 @@ void agent_reload(struct agent *agent)
     agent->reload_at = mono_add(loop_now(agent->loop), RELOAD_MS);
     if (agent->phase >= PHASE_DRAINING)
         return;
-    if (load_changed(agent, &err) != ERR_OK && strcmp(err.text, agent->rejected) != 0)
+    if (reload_config_if_changed(agent, &err) != ERR_OK && strcmp(err.text, agent->rejected) != 0)
         log_error("reload: %s; keeping the previous configuration", err.text);
     (void)text_copy(agent->rejected, sizeof(agent->rejected), err.text);
 }
 
-/* ---- timers ---------------------------------------------------------------------------------- */
-
-/* P2: the kernel kills an agent that hangs or was stopped, and its successor resumes PgBouncer. */
+/* Creates a timer with which the kernel kills an agent that hangs or was stopped, so that the next
+ * agent can resume a paused PgBouncer (P2). */
 static enum err_code create_watchdog(struct agent *agent, struct err *err)
 {
     struct sigevent event = { .sigev_notify = SIGEV_SIGNAL, .sigev_signo = SIGKILL };
@@ -155,7 +150,7 @@ static void on_tick(void *arg)
     source_arm_in(agent->tick, TICK_MS);
     if (!mono_before(loop_now(agent->loop), agent->reload_at))
         agent_reload(agent);
-    on_change(agent);
+    on_state_change(agent);
 }
 
 static void on_stop_delay(void *arg)
@@ -178,9 +173,7 @@ void agent_stop(struct agent *agent)
     source_arm_in(agent->stop_delay, agent->config->stop_delay_s * 1000);
 }
 
-/* ---- setup and teardown ---------------------------------------------------------------------- */
-
-static int on_request(void *arg, const char *path, struct text *to)
+static int on_status_request(void *arg, const char *path, struct text *to)
 {
     const struct agent *agent = arg;
     const struct pooler_status status = {
@@ -199,14 +192,15 @@ static int on_request(void *arg, const char *path, struct text *to)
 static enum err_code start_components(struct agent *agent, int version, struct err *err)
 {
     const struct listen_at *at = &agent->config->status;
-    const struct status_server_spec server = { agent->loop, at->host, at->port, on_request, agent };
+    const struct status_server_spec server = { agent->loop, at->host, at->port, on_status_request,
+                                               agent };
     enum err_code code = files_lock(agent->config, &agent->lock_fd, err);
     if (code != ERR_OK)
         return code;
     if (status_server_new(&server, &agent->server, err) != ERR_OK)
         return err_wrap(err, "status_listen");
     agent->members =
-        members_new(&(struct members_spec){ agent->loop, &agent->config, on_change, agent });
+        members_new(&(struct members_spec){ agent->loop, &agent->config, on_state_change, agent });
     code = members_configure(agent->members, err);
     if (code == ERR_OK)
         code = create_watchdog(agent, err);
@@ -215,7 +209,7 @@ static enum err_code start_components(struct agent *agent, int version, struct e
     const struct target former = files_read_target(agent->config);
     agent->follow = follow_start(&former, loop_now(agent->loop));
     agent->bouncer = bouncer_new(&(struct bouncer_spec){
-        agent->loop, &agent->config, &agent->follow, version, on_change, agent });
+        agent->loop, &agent->config, &agent->follow, version, on_state_change, agent });
     agent->stop_delay = loop_timer(agent->loop, on_stop_delay, agent);
     agent->tick = loop_timer(agent->loop, on_tick, agent);
     source_arm_in(agent->tick, 0);

@@ -6,8 +6,8 @@
 
 struct agent;
 
-/* Takes ownership of `config`, even on failure. `path` is borrowed. `version` is PgBouncer's
- * version (pooler/files.h). */
+/* Creates and starts the agent. Takes ownership of `config`, even on failure. `path` is borrowed.
+ * `version` is PgBouncer's version (pooler/files.h). */
 enum err_code agent_new(struct loop *loop, const char *path, struct pooler_config *config,
                         int version, struct agent **ret_agent, struct err *err);
 void agent_free(struct agent *agent);

@@ -34,12 +34,12 @@ struct bouncer {
     struct bouncer_status status;
     bool stopping;
     struct mono start_at, connect_at, totals_at;
-    struct source *timer;      /* runs advance() */
+    struct source *timer;      /* runs reconcile_pgbouncer() */
     struct source *kill_timer; /* fires if PgBouncer hangs or stop_timeout passes */
     struct source *changed;    /* calls spec.changed */
 };
 
-static void advance(void *arg);
+static void reconcile_pgbouncer(void *arg);
 
 static const struct pooler_config *config_of(const struct bouncer *bouncer)
 {
@@ -58,7 +58,7 @@ static int64_t column_int(const PGresult *row, const char *column)
     return strtoll(console_value(row, column), NULL, 10);
 }
 
-static void count_pool(struct pool_counts *counts, const PGresult *row)
+static void add_pool_counts(struct pool_counts *counts, const PGresult *row)
 {
     int64_t wait_us = column_int(row, "maxwait") * 1000000 + column_int(row, "maxwait_us");
     counts->clients_active += column_int(row, "cl_active");
@@ -70,7 +70,7 @@ static void count_pool(struct pool_counts *counts, const PGresult *row)
         counts->longest_wait_us = wait_us;
 }
 
-static void read_total(struct bouncer_status *status, const PGresult *row)
+static void read_totals_row(struct bouncer_status *status, const PGresult *row)
 {
     const char *name = console_value(row, "name");
     if (strcmp(name, "total_xact_count") == 0)
@@ -87,9 +87,9 @@ static void on_row(void *arg, const PGresult *row)
     if (strcmp(console_value(row, "database"), "pgbouncer") == 0)
         return;
     if (bouncer->task == TASK_POOLS)
-        count_pool(&bouncer->counting, row);
+        add_pool_counts(&bouncer->counting, row);
     if (bouncer->task == TASK_TOTALS)
-        read_total(&bouncer->status, row);
+        read_totals_row(&bouncer->status, row);
     if (bouncer->task != TASK_CLIENTS || console_value(row, "link")[0] == '\0' ||
         bouncer->spec.version < PGBOUNCER_SUPPORTED)
         return;
@@ -99,7 +99,7 @@ static void on_row(void *arg, const PGresult *row)
         bouncer->drive.evict = true;
 }
 
-static void finish_task(struct bouncer *bouncer, bool succeeded, const char *error)
+static void finish_command(struct bouncer *bouncer, bool succeeded, const char *error)
 {
     const struct pool_counts *counts = &bouncer->counting;
     if (bouncer->task == TASK_POOLS && succeeded) {
@@ -113,7 +113,7 @@ static void finish_task(struct bouncer *bouncer, bool succeeded, const char *err
                  bouncer->n_evictions);
     if (bouncer->task == TASK_KILL && succeeded)
         bouncer->status.evicted++;
-    /* The client may have left, and after an adoption PgBouncer may not have been paused. */
+    /* KILL_CLIENT fails if the client has left, and RESUME if PgBouncer was not paused. */
     if (!succeeded && bouncer->task != TASK_KILL && bouncer->task != TASK_RESUME)
         log_warn("pgbouncer: a console command failed: %s", error);
 }
@@ -141,8 +141,8 @@ static void on_command_event(void *arg, enum console_event event, const char *er
         source_disarm(bouncer->kill_timer);
     }
     if (event == CONSOLE_DONE || event == CONSOLE_REFUSED)
-        finish_task(bouncer, event == CONSOLE_DONE, error);
-    advance(bouncer);
+        finish_command(bouncer, event == CONSOLE_DONE, error);
+    reconcile_pgbouncer(bouncer);
 }
 
 static void on_pause_event(void *arg, enum console_event event, const char *error)
@@ -154,7 +154,7 @@ static void on_pause_event(void *arg, enum console_event event, const char *erro
     else if (event != CONSOLE_CONNECTED)
         drive_paused(&bouncer->drive, event == CONSOLE_DONE);
     bouncer->drive.pause_in_flight = false;
-    advance(bouncer);
+    reconcile_pgbouncer(bouncer);
 }
 
 /* ---- commands -------------------------------------------------------------------------------- */
@@ -170,14 +170,14 @@ static struct console *connect_console(struct bouncer *bouncer,
                                                .arg = bouncer });
 }
 
-static void send_task(struct bouncer *bouncer, enum task task, const char *command)
+static void send_command(struct bouncer *bouncer, enum task task, const char *command)
 {
     bouncer->task = task;
     source_arm_in(bouncer->kill_timer, UNRESPONSIVE_MS);
     console_send(bouncer->commands, command);
 }
 
-static bool write_files(const struct bouncer *bouncer)
+static bool write_pgbouncer_files(const struct bouncer *bouncer)
 {
     struct err err;
     if (files_write(config_of(bouncer), &bouncer->spec.follow->target, bouncer->spec.version,
@@ -189,11 +189,11 @@ static bool write_files(const struct bouncer *bouncer)
 
 static void send_reload(struct bouncer *bouncer)
 {
-    if (write_files(bouncer)) {
-        send_task(bouncer, TASK_RELOAD, "RELOAD");
+    if (write_pgbouncer_files(bouncer)) {
+        send_command(bouncer, TASK_RELOAD, "RELOAD");
         return;
     }
-    /* P2: the pause must end even if the files cannot be written. SIGUSR2 means RESUME. */
+    /* Resume (SIGUSR2) even though the files cannot be written: every pause must end (P2). */
     if (bouncer->drive.intent != INTENT_HOLD)
         pooler_child_signal(bouncer->child, SIGUSR2);
     close_consoles(bouncer);
@@ -203,7 +203,7 @@ static void send_reload(struct bouncer *bouncer)
 
 static void send_resume(struct bouncer *bouncer)
 {
-    send_task(bouncer, TASK_RESUME, "RESUME");
+    send_command(bouncer, TASK_RESUME, "RESUME");
     if (!bouncer->drive.pause_in_flight)
         return;
     /* Reconnect, because the reply to the cancelled PAUSE would arrive only with the next PAUSE. */
@@ -212,34 +212,34 @@ static void send_resume(struct bouncer *bouncer)
     bouncer->pauses = connect_console(bouncer, on_pause_event);
 }
 
-static void idle_until(struct bouncer *bouncer, struct mono at)
+static void idle_and_poll_totals(struct bouncer *bouncer, struct mono at)
 {
     source_arm_at(bouncer->timer, at);
     if (bouncer->drive.intent != INTENT_SERVE || mono_before(now_of(bouncer), bouncer->totals_at))
         return;
     bouncer->totals_at = mono_add(now_of(bouncer), DRIVE_IDLE_POLL_MS);
-    send_task(bouncer, TASK_TOTALS, "SHOW TOTALS");
+    send_command(bouncer, TASK_TOTALS, "SHOW TOTALS");
 }
 
 /* Sends the next command. Returns false if that was a PAUSE, which leaves the command connection
  * free for another command. */
-static bool send_next(struct bouncer *bouncer)
+static bool send_next_command(struct bouncer *bouncer)
 {
     struct mono next_call_at;
     switch (drive_next(&bouncer->drive, now_of(bouncer), &next_call_at)) {
     case COMMAND_NONE:
-        idle_until(bouncer, next_call_at);
+        idle_and_poll_totals(bouncer, next_call_at);
         break;
     case COMMAND_COUNT:
         bouncer->counting = (struct pool_counts){ 0 };
-        send_task(bouncer, TASK_POOLS, "SHOW POOLS");
+        send_command(bouncer, TASK_POOLS, "SHOW POOLS");
         break;
     case COMMAND_PAUSE:
         bouncer->drive.pause_in_flight = true;
         console_send(bouncer->pauses, "PAUSE");
         return false;
     case COMMAND_EVICT:
-        send_task(bouncer, TASK_CLIENTS, "SHOW CLIENTS");
+        send_command(bouncer, TASK_CLIENTS, "SHOW CLIENTS");
         break;
     case COMMAND_RELOAD:
         send_reload(bouncer);
@@ -260,9 +260,9 @@ static void send_pending_commands(struct bouncer *bouncer)
         char text[LIMIT_NAME];
         (void)snprintf(text, sizeof(text), "KILL_CLIENT %" PRId64,
                        bouncer->evictions[--bouncer->n_evictions]);
-        send_task(bouncer, TASK_KILL, text);
-    } else if (!send_next(bouncer)) {
-        (void)send_next(bouncer);
+        send_command(bouncer, TASK_KILL, text);
+    } else if (!send_next_command(bouncer)) {
+        (void)send_next_command(bouncer);
     }
 }
 
@@ -279,7 +279,7 @@ static void on_exited(void *arg)
     bouncer->child = pooler_child_free(bouncer->child);
     bouncer->status.pools = (struct pool_counts){ 0 };
     source_trigger(bouncer->changed);
-    advance(bouncer);
+    reconcile_pgbouncer(bouncer);
 }
 
 static void on_kill_timer(void *arg)
@@ -310,7 +310,7 @@ static void start_pgbouncer(struct bouncer *bouncer)
         return;
     if (!mono_before(now_of(bouncer), bouncer->start_at)) {
         bouncer->start_at = mono_add(now_of(bouncer), RESTART_MS);
-        if (!adopt_pgbouncer(bouncer) && write_files(bouncer)) {
+        if (!adopt_pgbouncer(bouncer) && write_pgbouncer_files(bouncer)) {
             bouncer->drive = (struct drive){ .pause = PAUSE_OFF };
             bouncer->status.starts++;
             if (pooler_child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
@@ -321,7 +321,7 @@ static void start_pgbouncer(struct bouncer *bouncer)
     source_arm_at(bouncer->timer, bouncer->start_at);
 }
 
-static void advance(void *arg)
+static void reconcile_pgbouncer(void *arg)
 {
     struct bouncer *bouncer = arg;
     if (bouncer->stopping)
@@ -353,7 +353,7 @@ struct bouncer *bouncer_new(const struct bouncer_spec *spec)
 {
     struct bouncer *bouncer = mem_struct(struct bouncer);
     bouncer->spec = *spec;
-    bouncer->timer = loop_timer(spec->loop, advance, bouncer);
+    bouncer->timer = loop_timer(spec->loop, reconcile_pgbouncer, bouncer);
     bouncer->kill_timer = loop_timer(spec->loop, on_kill_timer, bouncer);
     bouncer->changed = loop_defer(spec->loop, spec->changed, spec->arg);
     (void)adopt_pgbouncer(bouncer);
@@ -377,10 +377,10 @@ void bouncer_update(struct bouncer *bouncer, enum target_change change)
 {
     bouncer->drive.reload |= change != TARGET_SAME;
     bouncer->drive.evict |= change == TARGET_REPLACED;
-    advance(bouncer);
+    reconcile_pgbouncer(bouncer);
 }
 
-/* SIGTERM would wait for clients to disconnect, and PgBouncer refuses RESUME meanwhile. */
+/* Stops PgBouncer with SIGINT. SIGTERM would wait for clients to disconnect, refusing RESUME. */
 void bouncer_stop(struct bouncer *bouncer)
 {
     bouncer->stopping = true;

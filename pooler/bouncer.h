@@ -27,17 +27,18 @@ struct bouncer_spec {
     struct loop *loop;
     struct pooler_config *const *config; /* read at each use: a reload replaces it */
     const struct follow *follow;
-    int version;      /* as in pooler/files.h */
+    int version;      /* PgBouncer's version, as major * 100 + minor */
     loop_fn *changed; /* called from the loop when `running` or `drained` changes */
     void *arg;
 };
 
-/* Adopts a PgBouncer that is running already. */
+/* Starts managing PgBouncer, and adopts one that is already running. */
 struct bouncer *bouncer_new(const struct bouncer_spec *spec);
-/* Leaves PgBouncer running. Accepts NULL. */
+/* Frees the state but leaves PgBouncer running. Accepts NULL. */
 void bouncer_free(struct bouncer *bouncer);
 
-/* Call after follow_update(), and with TARGET_READDRESSED after a configuration change. */
+/* Brings PgBouncer in line with the current primary and with whether transactions are held. After a
+ * configuration change, pass TARGET_READDRESSED. */
 void bouncer_update(struct bouncer *bouncer, enum target_change change);
 /* Refuses new transactions, and lets running ones finish for stop_timeout. */
 void bouncer_stop(struct bouncer *bouncer);

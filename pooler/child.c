@@ -31,7 +31,8 @@ static void on_exited(void *arg, int events)
     struct child *child = arg;
     siginfo_t info;
     (void)events;
-    (void)waitid(P_PIDFD, (id_t)child->pid_fd, &info, WEXITED | WNOHANG); /* fails if adopted */
+    /* only reaps our own child */
+    (void)waitid(P_PIDFD, (id_t)child->pid_fd, &info, WEXITED | WNOHANG);
     child->source = source_free(child->source);
     child->exited(child->arg);
 }
@@ -56,8 +57,8 @@ static bool is_supervised(void)
            strcmp(text_str(&name), "pgvigil-guard\n") == 0;
 }
 
-/* Runs in the forked process. Without a supervisor no new agent would resume a paused PgBouncer, so
- * it must die with this one (P2). */
+/* Executes PgBouncer in the forked process. Unless pgvigil-guard supervises the agent, PgBouncer
+ * dies with it, because no new agent would end a PAUSE (P2). */
 static _Noreturn void exec_pgbouncer(const char *bin, const char *ini, bool supervised)
 {
     struct rlimit files;

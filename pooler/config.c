@@ -170,7 +170,7 @@ static enum err_code read_password(struct pooler_config *config, struct err *err
     return code == ERR_OK ? ERR_OK : err_wrap(err, given != NULL ? "password" : "password_file");
 }
 
-static enum err_code check_names(struct pooler_config *config, struct err *err)
+static enum err_code check_name_dir_and_log_level(struct pooler_config *config, struct err *err)
 {
     static const size_t dir_max =
         sizeof(((struct sockaddr_un *)NULL)->sun_path) - sizeof("/.s.PGSQL.65535");
@@ -194,28 +194,28 @@ static enum err_code check_names(struct pooler_config *config, struct err *err)
     return ERR_OK;
 }
 
-static enum err_code add_file(struct text *inputs, const char *key, const char *path,
-                              struct err *err)
+static enum err_code append_file_content(struct text *inputs, const char *key, const char *path,
+                                         struct err *err)
 {
     if (path == NULL || path[0] == '\0' || file_read(path, inputs, err) == ERR_OK)
         return ERR_OK;
     return err_wrap(err, "%s", key);
 }
 
-/* `inputs` holds the configuration file. */
+/* Hashes the configuration text, which is in `inputs`, the files it names and the password. */
 static enum err_code compute_fingerprint(struct pooler_config *config, struct text *inputs,
                                          struct err *err)
 {
     const char *name;
     json_t *value;
-    enum err_code code = add_file(inputs, "rest.cacert", config->cacert, err);
+    enum err_code code = append_file_content(inputs, "rest.cacert", config->cacert, err);
     if (code == ERR_OK)
-        code = add_file(inputs, "rest.certfile", config->certfile, err);
+        code = append_file_content(inputs, "rest.certfile", config->certfile, err);
     if (code == ERR_OK)
-        code = add_file(inputs, "rest.keyfile", config->keyfile, err);
+        code = append_file_content(inputs, "rest.keyfile", config->keyfile, err);
     json_object_foreach (config->settings, name, value)
         if (code == ERR_OK && text_equal(strrchr(name, '_'), "_file"))
-            code = add_file(inputs, name, json_string_value(value), err);
+            code = append_file_content(inputs, name, json_string_value(value), err);
     text_add(inputs, config->password);
     unsigned char digest[SHA256_DIGEST_LENGTH];
     SHA256((const unsigned char *)text_str(inputs), inputs->len, digest);
@@ -231,7 +231,7 @@ static enum err_code validate_config(struct pooler_config *config, struct text *
     if (code == ERR_OK)
         code = read_listen("status_listen", config->status_listen, &config->status, err);
     if (code == ERR_OK)
-        code = check_names(config, err);
+        code = check_name_dir_and_log_level(config, err);
     if (code == ERR_OK)
         code = check_members(config, err);
     if (code == ERR_OK)

@@ -37,7 +37,7 @@ struct pooler_config {
     char fingerprint[FINGERPRINT_MAX]; /* hash of the file and of the files that it names */
 };
 
-/* Errors name the file and the key. Unknown keys are errors. */
+/* Loads and validates the YAML file. Errors name the file and the key. Unknown keys are errors. */
 enum err_code pooler_config_load(const char *path, struct pooler_config **ret_config,
                                  struct err *err);
 struct pooler_config *pooler_config_free(struct pooler_config *config);

@@ -19,13 +19,13 @@ struct console {
     char error[ERR_TEXT_MAX];
 };
 
-static void note_error(struct console *console, const char *error)
+static void save_error(struct console *console, const char *error)
 {
     (void)text_copy(console->error, sizeof(console->error), error);
     text_make_printable(console->error);
 }
 
-/* The callback may free the console, and with it the error. */
+/* Calls the event callback with a copy of the error, because it may free the console. */
 static void report_event(struct console *console, enum console_event event)
 {
     char error[ERR_TEXT_MAX];
@@ -40,18 +40,19 @@ static void on_lost(void *arg)
 
 static void fail_connection(struct console *console)
 {
-    note_error(console, PQerrorMessage(console->conn));
+    save_error(console, PQerrorMessage(console->conn));
     console->state = STATE_BROKEN;
     console->io = source_free(console->io);
     source_trigger(console->lost);
 }
 
-static void on_ready(void *arg, int events);
+static void on_socket_ready(void *arg, int events);
 
-/* libpq closes its socket when it fails, so none is watched during its calls. */
+/* Watches the socket. Callers unwatch it before each libpq call, which may close it. */
 static void watch_socket(struct console *console, int interest)
 {
-    console->io = loop_fd(console->spec.loop, PQsocket(console->conn), interest, on_ready, console);
+    console->io =
+        loop_fd(console->spec.loop, PQsocket(console->conn), interest, on_socket_ready, console);
 }
 
 static void continue_connecting(struct console *console)
@@ -85,12 +86,12 @@ static void continue_reading(struct console *console)
         if (PQresultStatus(result) == PGRES_SINGLE_TUPLE)
             console->spec.row(console->spec.arg, result);
         if (PQresultStatus(result) == PGRES_FATAL_ERROR)
-            note_error(console, PQresultErrorMessage(result));
+            save_error(console, PQresultErrorMessage(result));
         PQclear(result);
     }
 }
 
-static void on_ready(void *arg, int events)
+static void on_socket_ready(void *arg, int events)
 {
     struct console *console = arg;
     (void)events;
@@ -134,7 +135,7 @@ bool console_idle(const struct console *console)
     return console != NULL && console->state == STATE_IDLE;
 }
 
-/* One short command always fits into the socket's buffer, so this does not block. */
+/* Sends a command. It always fits into the socket's buffer, so this does not block. */
 void console_send(struct console *console, const char *command)
 {
     assert(console->state == STATE_IDLE);

@@ -15,10 +15,10 @@
 #define FILES_HBA "pg_hba.conf"
 #define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s,s:b}"
 
-/* pgbouncer.settings overrides these. */
+/* Default PgBouncer settings, which pgbouncer.settings overrides. */
 static const struct {
     const char *name, *value;
-    int since, before; /* versions; 0: no limit */
+    int since, before; /* range of PgBouncer versions; 0: no limit */
 } defaults[] = {
     { "auth_query", "SELECT username, verifier FROM " POOLER_LOOKUP "($1)" },
     { "max_client_conn", "1000" },
@@ -74,8 +74,8 @@ static void add_managed_settings(const struct pooler_config *config, const struc
         text_add(to, "auth_type = scram-sha-256\n");
 }
 
-/* The user's settings come last: PgBouncer stops reading at an invalid one, and must have seen the
- * primary's address by then. */
+/* Appends the text of pgbouncer.ini. The user's settings come last: PgBouncer stops reading at an
+ * invalid one, and must have seen the primary's address by then. */
 void files_render_ini(const struct pooler_config *config, const struct target *target, int version,
                       struct text *to)
 {
@@ -87,7 +87,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
     json_write(to, record);
     text_addf(to, "\n; pgvigil-pooler overwrites this file.\n[databases]\n* = host=%s port=%d\n",
               target->host, target->port);
-    /* KILL_CLIENT does not find a client whose auth_query hangs on a lost node. */
+    /* Set query_timeout, as KILL_CLIENT misses a client whose auth_query hangs on a lost node. */
     text_addf(to, "[users]\n" POOLER_ROLE " = %s\n[pgbouncer]\n",
               version >= PGBOUNCER_SUPPORTED ? "pool_size=4 query_timeout=2"
                                              : "max_user_connections=4");
@@ -103,7 +103,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
         text_addf(to, "%s = %s\n", name, json_string_value(value));
 }
 
-/* PgBouncer rereads the password file by itself, so the files are replaced atomically. */
+/* Replaces PgBouncer's files atomically, because it rereads the password file by itself. */
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
                           int version, struct err *err)
 {

@@ -17,5 +17,5 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
                       struct text *to);
 enum err_code files_write(const struct pooler_config *config, const struct target *target,
                           int version, struct err *err);
-/* The target of the last files_write; an empty one if there was none. */
+/* Returns the primary saved in pgbouncer.ini, or an empty target if there is none. */
 struct target files_read_target(const struct pooler_config *config);

@@ -1,4 +1,3 @@
-/* The entry point of pgvigil-pooler. */
 #include <libpq-fe.h>
 #include <malloc.h>
 #include <signal.h>
@@ -49,7 +48,7 @@ static void on_version(void *arg, const struct process_result *result)
     loop_stop(query->loop);
 }
 
-static enum err_code ask_version(const char *bin, int *ret_version, struct err *err)
+static enum err_code query_pgbouncer_version(const char *bin, int *ret_version, struct err *err)
 {
     struct version_query query = { .loop = loop_new() };
     const char *const argv[] = { bin, "--version", NULL };
@@ -80,7 +79,7 @@ static void on_signal(void *arg, int signum)
 }
 
 /* Takes ownership of `config`. */
-static int run(const char *path, struct pooler_config *config, int version)
+static int run_agent(const char *path, struct pooler_config *config, int version)
 {
     struct agent *agent;
     struct err err;
@@ -118,14 +117,14 @@ static void drop_libpq_environment(void)
     (void)unsetenv("PGGEQO");
 }
 
-static int start(const char *path, bool only_check)
+static int load_config_and_run(const char *path, bool only_check)
 {
     struct pooler_config *config = NULL;
     struct err err;
     int version = 0;
     enum err_code code = pooler_config_load(path, &config, &err);
     if (code == ERR_OK)
-        code = ask_version(config->bin, &version, &err);
+        code = query_pgbouncer_version(config->bin, &version, &err);
     if (code == ERR_OK && !only_check && getuid() == 0)
         code = err_set(&err, ERR_REFUSED, "PgBouncer does not run as root; use another user");
     if (code != ERR_OK)
@@ -136,7 +135,7 @@ static int start(const char *path, bool only_check)
     }
     auto_free char *name = mem_strdup(config->name);
     log_open(name, config->log_level, config->log_type == 1);
-    return run(path, config, version);
+    return run_agent(path, config, version);
 }
 
 int main(int argc, char **argv)
@@ -161,5 +160,5 @@ int main(int argc, char **argv)
     drop_libpq_environment();
     json_setup();
     http_setup();
-    return start(argv[argc - 1], only_check);
+    return load_config_and_run(argv[argc - 1], only_check);
 }

@@ -27,7 +27,7 @@ struct link {
     char host[LIMIT_URL];
     bool configured;
     char name[LIMIT_NAME];
-    char address[LIMIT_NAME]; /* the last one that worked, or that the primary reported */
+    char address[LIMIT_NAME]; /* the IP address that last worked, or that the primary reported */
     char reported[LIMIT_NAME];
     bool by_dns; /* the next request does not use `address` */
     char tag[LIMIT_NAME];
@@ -90,8 +90,6 @@ static void send_poll(void *arg)
     link->call = http_start(members->http, &request, on_response, link);
 }
 
-/* ---- the set of links ------------------------------------------------------------------------ */
-
 static bool build_poll_url(const char *api_url, char ret_url[LIMIT_URL])
 {
     auto_text struct text url = text_new(LIMIT_URL - 1);
@@ -99,9 +97,10 @@ static bool build_poll_url(const char *api_url, char ret_url[LIMIT_URL])
            text_copy(ret_url, LIMIT_URL, text_str(&url));
 }
 
-/* The link with that URL or member name, or a new one. NULL: the URL is invalid, or no slot is
- * free. */
-static struct link *find_or_add_link(struct members *members, const char *api_url, const char *name)
+/* Returns the polling state for that URL or member name, adding it if needed. Returns NULL if the
+ * URL is invalid or no slot is free. */
+static struct link *find_or_add_member(struct members *members, const char *api_url,
+                                       const char *name)
 {
     char url[LIMIT_URL];
     struct url parts;
@@ -127,7 +126,7 @@ static struct link *find_or_add_link(struct members *members, const char *api_ur
     return link;
 }
 
-static void drop_link(struct link *link)
+static void stop_polling_member(struct link *link)
 {
     if (link->members == NULL)
         return;
@@ -137,8 +136,8 @@ static void drop_link(struct link *link)
     *link = (struct link){ .members = NULL };
 }
 
-/* A member that streams from a new address has been recreated, and DNS may lag behind. */
-static void note_address(struct link *link, const char *address)
+/* Takes a member's new address as the primary reports it, because DNS may lag behind. */
+static void use_reported_address(struct link *link, const char *address)
 {
     if (!text_is_address(address) || strcmp(link->reported, address) == 0)
         return;
@@ -157,22 +156,24 @@ static void discover_members(struct members *members, const struct pooler_answer
     bool listed[MEMBERS_MAX] = { false };
     for (size_t i = 0; i < answer->n_members; i++) {
         const struct pooler_member *member = &answer->members[i];
-        struct link *link = find_or_add_link(members, member->api_url, member->name);
+        struct link *link = find_or_add_member(members, member->api_url, member->name);
         if (link == NULL)
             continue;
         listed[link - members->links] = true;
-        note_address(link, member->address);
+        use_reported_address(link, member->address);
     }
     for (size_t i = 0; i < MEMBERS_MAX && answer->report.server == POOLER_SERVER_PRIMARY; i++)
         if (!listed[i] && !members->links[i].configured && members->links[i].status == 0)
-            drop_link(&members->links[i]);
+            stop_polling_member(&members->links[i]);
 }
 
 /* ---- responses ------------------------------------------------------------------------------- */
 
-/* PgBouncer gets the address that has just worked, unless it has to verify the host name. */
-static enum err_code read_server(const struct link *link, const struct pooler_answer *answer,
-                                 const char *address, struct target *ret_server, struct err *err)
+/* Sets the PostgreSQL host and port for PgBouncer. Prefers the IP address at which the member has
+ * just responded, unless PgBouncer has to verify the host name. */
+static enum err_code read_server_address(const struct link *link,
+                                         const struct pooler_answer *answer, const char *address,
+                                         struct target *ret_server, struct err *err)
 {
     const char *sslmode = pooler_config_setting(*link->members->spec.config, "server_tls_sslmode");
     char origin[LIMIT_URL];
@@ -194,10 +195,10 @@ static enum err_code read_server(const struct link *link, const struct pooler_an
     return ERR_OK;
 }
 
-/* An address can pass to a member of another cluster, even one with the same scope. That member
- * does not know the password, and has another URL. */
-static enum err_code read_answer(const struct link *link, const struct http_result *result,
-                                 struct pooler_answer *ret_answer, struct err *err)
+/* Parses a poll response, and rejects one from another cluster's member that now has the address.
+ * Even with the same scope, that member does not know the password and has another URL. */
+static enum err_code parse_poll_response(const struct link *link, const struct http_result *result,
+                                         struct pooler_answer *ret_answer, struct err *err)
 {
     const char *scope = (*link->members->spec.config)->scope;
     auto_json json_t *json = NULL;
@@ -220,7 +221,7 @@ static enum err_code read_answer(const struct link *link, const struct http_resu
     return ERR_OK;
 }
 
-static void note_failure(struct link *link, const char *error)
+static void handle_poll_failure(struct link *link, const char *error)
 {
     if (link->status != 0)
         log_warn("member: cannot follow %s: %s; retrying", link->url, error);
@@ -236,7 +237,7 @@ static void note_failure(struct link *link, const char *error)
     source_arm_in(link->timer, link->retry_ms);
 }
 
-static void log_status(const struct link *link, int status)
+static void log_registration_change(const struct link *link, int status)
 {
     if (status == link->status)
         return;
@@ -249,8 +250,8 @@ static void log_status(const struct link *link, int status)
                                : "has too many poolers");
 }
 
-static void note_answer(struct link *link, const struct http_result *result,
-                        const struct pooler_answer *answer)
+static void handle_poll_success(struct link *link, const struct http_result *result,
+                                const struct pooler_answer *answer)
 {
     struct members *members = link->members;
     link->sighting->at = loop_now(members->spec.loop);
@@ -258,10 +259,10 @@ static void note_answer(struct link *link, const struct http_result *result,
     (void)text_copy(link->name, sizeof(link->name), answer->name);
     (void)text_copy(link->tag, sizeof(link->tag), answer->tag);
     (void)text_copy(link->address, sizeof(link->address), result->address);
-    log_status(link, result->status);
+    log_registration_change(link, result->status);
     link->status = result->status;
     if (link->paused != answer->report.pause)
-        /* A delayed poll with the stale pause would overwrite the next acknowledgement. */
+        /* Stop repeating the acknowledgement, lest a delayed poll overwrite the next one. */
         link->paused = 0;
     link->by_dns = false;
     link->retry_ms = 0;
@@ -278,16 +279,15 @@ static void on_response(void *arg, const struct http_result *result)
     struct err err;
     link->call = http_call_free(link->call);
     if (members->leaving)
-        drop_link(link);
-    else if (read_answer(link, result, &answer, &err) == ERR_OK &&
-             read_server(link, &answer, result->address, &link->sighting->server, &err) == ERR_OK)
-        note_answer(link, result, &answer);
+        stop_polling_member(link);
+    else if (parse_poll_response(link, result, &answer, &err) == ERR_OK &&
+             read_server_address(link, &answer, result->address, &link->sighting->server, &err) ==
+                 ERR_OK)
+        handle_poll_success(link, result, &answer);
     else
-        note_failure(link, err.text);
+        handle_poll_failure(link, err.text);
     members->spec.changed(members->spec.arg);
 }
-
-/* ---- public functions ------------------------------------------------------------------------ */
 
 struct members *members_new(const struct members_spec *spec)
 {
@@ -303,7 +303,7 @@ void members_free(struct members *members)
     if (members == NULL)
         return;
     for (size_t i = 0; i < MEMBERS_MAX; i++)
-        drop_link(&members->links[i]);
+        stop_polling_member(&members->links[i]);
     http_free(members->http);
     http_tls_free(members->tls);
     free(members);
@@ -321,7 +321,7 @@ enum err_code members_configure(struct members *members, struct err *err)
     for (size_t i = 0; i < MEMBERS_MAX; i++)
         members->links[i].configured = false;
     for (size_t i = 0; i < config->members.n; i++) {
-        struct link *link = find_or_add_link(members, config->members.item[i], NULL);
+        struct link *link = find_or_add_member(members, config->members.item[i], NULL);
         if (link != NULL)
             link->configured = true;
     }
@@ -366,5 +366,5 @@ void members_leave(struct members *members)
         if (link->status == 200)
             send_poll(link);
         else
-            drop_link(link);
+            stop_polling_member(link);
 }

@@ -27,11 +27,11 @@ struct members_status {
 struct members *members_new(const struct members_spec *spec);
 void members_free(struct members *members);
 
-/* Call at startup and after each reload. On an error, the previous certificates and members stay in
- * use. */
+/* Loads the certificates and starts polling the configured members. Call at startup and after each
+ * reload. On an error, the previous certificates and members stay in use. */
 enum err_code members_configure(struct members *members, struct err *err);
 
-/* Returns a borrowed array of MEMBERS_MAX entries. */
+/* Returns each member's last response, as a borrowed array of MEMBERS_MAX entries. */
 const struct member_report *members_last_reports(const struct members *members);
 struct members_status members_status(const struct members *members);
 /* True if the member accepted the last poll, so that it waits for this pooler before a planned

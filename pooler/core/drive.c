@@ -1,7 +1,7 @@
 #include "pooler/core/drive.h"
 
-static enum command count_when_due(struct drive *drive, int64_t interval_ms, struct mono now,
-                                   struct mono *ret_next_call_at)
+static enum command show_pools_when_due(struct drive *drive, int64_t interval_ms, struct mono now,
+                                        struct mono *ret_next_call_at)
 {
     *ret_next_call_at = mono_add(drive->counted_at, interval_ms);
     if (mono_before(now, *ret_next_call_at))
@@ -10,9 +10,9 @@ static enum command count_when_due(struct drive *drive, int64_t interval_ms, str
     return COMMAND_COUNT;
 }
 
-/* PAUSE and RELOAD close a server connection that is logging in, and PgBouncer records that as a
- * failed login. Until the next login succeeds, it disconnects clients that find their pool
- * empty. */
+/* Returns true once no server login is in progress, or the wait has timed out. PAUSE and RELOAD
+ * abort a login, which PgBouncer counts as failed; until the next login succeeds, it then
+ * disconnects clients that find their pool empty. */
 static bool login_wait_is_over(struct drive *drive, struct mono now)
 {
     if (drive->login_wait_since.ms == 0) {
@@ -25,7 +25,7 @@ static bool login_wait_is_over(struct drive *drive, struct mono now)
 static enum command begin_pause(struct drive *drive, struct mono now, struct mono *ret_next_call_at)
 {
     if (drive->planned && !login_wait_is_over(drive, now))
-        return count_when_due(drive, DRIVE_URGENT_POLL_MS, now, ret_next_call_at);
+        return show_pools_when_due(drive, DRIVE_URGENT_POLL_MS, now, ret_next_call_at);
     drive->login_wait_since = (struct mono){ 0 };
     drive->pause = PAUSE_SENT;
     return COMMAND_PAUSE;
@@ -35,21 +35,22 @@ static enum command begin_reload(struct drive *drive, struct mono now,
                                  struct mono *ret_next_call_at)
 {
     if (drive->pause == PAUSE_OFF && !login_wait_is_over(drive, now))
-        return count_when_due(drive, DRIVE_URGENT_POLL_MS, now, ret_next_call_at);
+        return show_pools_when_due(drive, DRIVE_URGENT_POLL_MS, now, ret_next_call_at);
     drive->login_wait_since = (struct mono){ 0 };
     drive->reload = false;
     return COMMAND_RELOAD;
 }
 
-/* Eviction precedes the reload, which also records the new primary for an agent that takes over. */
 enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_next_call_at)
 {
     bool running = drive->pause == PAUSE_OFF || drive->pause == PAUSE_UNKNOWN;
     if (running && (drive->intent == INTENT_HOLD || drive->evict))
         return begin_pause(drive, now, ret_next_call_at);
-    /* One round trip, so that no command on this connection overtakes the PAUSE on the other. */
+    /* Send SHOW POOLS first, so that no later command overtakes the PAUSE on its connection. */
     if (drive->pause == PAUSE_SENT)
-        return count_when_due(drive, 0, now, ret_next_call_at);
+        return show_pools_when_due(drive, 0, now, ret_next_call_at);
+    /* Disconnect the former primary's clients before RELOAD writes the new primary to
+     * pgbouncer.ini. After that, a restarted agent could not tell that the primary changed. */
     bool evict = drive->evict && drive->pause != PAUSE_DRAINED;
     drive->evict = false;
     if (evict)
@@ -62,8 +63,8 @@ enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_n
         return COMMAND_RESUME;
     }
     bool polls = drive->pause == PAUSE_DRAINING && drive->planned && !drive->pause_in_flight;
-    return count_when_due(drive, polls ? DRIVE_URGENT_POLL_MS : DRIVE_IDLE_POLL_MS, now,
-                          ret_next_call_at);
+    return show_pools_when_due(drive, polls ? DRIVE_URGENT_POLL_MS : DRIVE_IDLE_POLL_MS, now,
+                               ret_next_call_at);
 }
 
 void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now)

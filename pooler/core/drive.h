@@ -11,7 +11,7 @@
 
 enum {
     DRIVE_LOGIN_WAIT_MS = 250, /* a planned PAUSE or RELOAD waits this long for logins to finish */
-    DRIVE_URGENT_POLL_MS = 2,  /* interval of COMMAND_COUNT while its result is awaited */
+    DRIVE_URGENT_POLL_MS = 2,  /* interval of SHOW POOLS during a wait for logins or draining */
     DRIVE_IDLE_POLL_MS = 2000,
 };
 
@@ -35,24 +35,24 @@ enum pause_state {
 struct drive {
     /* Set by the caller: */
     enum intent intent;
-    bool planned;         /* the primary still works, and waits for an acknowledgement */
+    bool planned;         /* planned stop: the primary still runs, and waits for us to pause */
     bool reload;          /* the configuration has changed */
-    bool evict;           /* the primary was replaced */
+    bool evict;           /* disconnect clients whose transactions run on a former primary */
     bool pause_in_flight; /* a PAUSE has not returned */
 
     enum pause_state pause;
     struct mono counted_at;
-    bool counted_after_pause;     /* the pending COMMAND_COUNT was sent after the PAUSE */
+    bool counted_after_pause;     /* the pending SHOW POOLS was sent after the PAUSE */
     bool no_logins;               /* at counted_at, no server connection was being opened */
     struct mono login_wait_since; /* start of the wait for logins; 0 if not waiting */
 };
 
-/* Call while no command other than a PAUSE is under way, and send what it returns. With
- * COMMAND_NONE, `ret_next_call_at` is when to ask again if nothing happens. */
+/* Returns the next command to send. Call only while no command other than a PAUSE is under way.
+ * With COMMAND_NONE, `ret_next_call_at` is when to ask again if nothing happens. */
 enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_next_call_at);
 
 void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now);
-/* Call when PAUSE has returned. PAUSE fails if PgBouncer was already paused. */
+/* Takes in the result of PAUSE, which fails if PgBouncer was already paused. */
 void drive_paused(struct drive *drive, bool succeeded);
-/* Call when the console connection is lost, possibly with a command in progress. */
+/* Forgets PgBouncer's pause state and schedules a RELOAD, after the console connection is lost. */
 void drive_connection_lost(struct drive *drive);

@@ -29,8 +29,8 @@ static const struct member_report *find_leader(const struct follow *follow,
     return leader;
 }
 
-/* A missing response does not count, because PostgreSQL keeps serving while its sidecar
- * restarts. */
+/* Returns true if another member leads, or the target reports its PostgreSQL as unavailable. A
+ * missing response does not count, because PostgreSQL keeps serving while its sidecar restarts. */
 static bool target_is_unavailable(const struct follow *follow,
                                   const struct member_report *sightings, size_t n,
                                   const struct member_report *leader, struct mono now)
@@ -91,7 +91,7 @@ enum target_change follow_update(struct follow *follow, const struct member_repo
         set_intent_hold(follow, follow->pause, now);
     }
     follow->timed_out = mono_true_for(follow->waiting_since, now, hold_timeout_ms);
-    if (follow->timed_out) /* P2 */
+    if (follow->timed_out) /* never hold transactions indefinitely (P2) */
         follow->intent = INTENT_SERVE;
     return change;
 }

@@ -13,14 +13,14 @@ struct target {
     char host[LIMIT_URL];
     int port;
     char database[LIMIT_NAME]; /* for auth_query */
-    bool verified_tls;         /* stays set, so that a forged report cannot turn verification off */
+    bool verified_tls;         /* verify the server's TLS; never cleared, even by a forged report */
 };
 
 /* The last response of one member. */
 struct member_report {
     struct mono at; /* when it arrived; 0 if there is none or the last request failed */
     struct pooler_report report;
-    struct target server; /* revision is not used */
+    struct target server; /* its PostgreSQL address; `revision` is not used */
 };
 
 enum intent {
@@ -36,7 +36,7 @@ struct follow {
     enum intent intent;
     struct mono waiting_since; /* start of the wait for a serving primary; 0 if not waiting */
     bool timed_out;            /* the wait has exceeded hold_timeout */
-    int64_t pause;             /* the last request to pause, until a primary serves again */
+    int64_t pause; /* ID of the primary's last pause request; 0 once a primary serves again */
 };
 
 enum target_change {
@@ -45,9 +45,9 @@ enum target_change {
     TARGET_REPLACED,    /* a new primary; old transactions cannot commit (I1) */
 };
 
-/* `former` is the target of an already running PgBouncer, or an empty target. */
+/* Returns the initial state. `former` is the server of an already running PgBouncer, or empty. */
 struct follow follow_start(const struct target *former, struct mono now);
 enum target_change follow_update(struct follow *follow, const struct member_report *sightings,
                                  size_t n, struct mono now, int64_t hold_timeout_ms);
-/* The pause to acknowledge once no transaction is running; 0: none. */
+/* Returns the primary's pause request to acknowledge once no transaction is running, or 0. */
 int64_t follow_pause(const struct follow *follow);
