@@ -20,14 +20,13 @@ enum {
     STOP_MS = 1000,
 };
 
-/* Schedules a reconciliation in this iteration of the event loop. */
-static void controller_wake(void *arg)
+static void schedule_reconcile(void *arg)
 {
     struct controller *controller = arg;
     source_trigger(controller->cycle);
 }
 
-/* ---- the cycle ------------------------------------------------------------------------------- */
+/* ---- reconciliation -------------------------------------------------------------------------- */
 
 /* Updates the election's view of pod placement, so that one node failure does not take both the
  * Lease holder and the primary. */
@@ -45,8 +44,8 @@ static void update_lease_placement(struct controller *controller, const struct p
     kube_lease_set_holder_terminating(controller->lease, holder != NULL && holder->deleting);
 }
 
-static void track_primary(struct controller *controller, const struct cluster_view *cluster,
-                          const struct pod *primary)
+static void note_primary_change(struct controller *controller, const struct cluster_view *cluster,
+                                const struct pod *primary)
 {
     const char *name = primary != NULL ? primary->name : "";
     if (!cluster->known || strcmp(controller->primary, name) == 0)
@@ -57,12 +56,12 @@ static void track_primary(struct controller *controller, const struct cluster_vi
         log_info("primary: %s is no longer primary; no primary is available for client connections",
                  controller->primary);
     if (controller->had_primary)
-        kube_lease_suspend_handover(controller->lease); /* its node may host a controller */
+        kube_lease_suspend_handover(controller->lease); /* a controller may share its node */
     controller->had_primary = true;
     (void)text_copy(controller->primary, sizeof(controller->primary), name);
 }
 
-static void write_labels(struct controller *controller, const struct cluster_view *cluster)
+static void patch_role_labels(struct controller *controller, const struct cluster_view *cluster)
 {
     struct pods *pods = &controller->pods.pods;
     struct label_plan plan = labels_plan(cluster, pods, &controller->options->labels);
@@ -86,7 +85,7 @@ static void step_settings_and_rollout(struct controller *controller,
 }
 
 /* Returns the creation time of the oldest data or witness pod, or 0 if it is unknown. */
-static struct wall oldest_pod(const struct controller *controller)
+static struct wall oldest_member_pod_created_at(const struct controller *controller)
 {
     struct wall oldest = { 0 };
     if (!kube_watch_current(controller->pods_watch))
@@ -103,7 +102,7 @@ static struct wall oldest_pod(const struct controller *controller)
     return oldest;
 }
 
-static void on_cycle(void *arg)
+static void on_reconcile(void *arg)
 {
     struct controller *controller = arg;
     struct mono now = clock_mono();
@@ -118,7 +117,7 @@ static void on_cycle(void *arg)
         dcs_fill(controller->dcs, now, cluster);
     controller->dcs_known = cluster->known;
     const struct pod *primary = labels_primary(cluster, &controller->pods.pods);
-    track_primary(controller, cluster, primary);
+    note_primary_change(controller, cluster, primary);
     kube_lease_set_ttl(controller->lease, cluster->ttl_ms);
     update_lease_placement(controller, primary);
     bool holds_lease = kube_lease_held(controller->lease, now);
@@ -126,7 +125,7 @@ static void on_cycle(void *arg)
         slices_forget(controller->slices);
     controller->holds_lease = holds_lease;
     const struct tls_gate tls = controller_tls_step(controller, holds_lease);
-    secrets_set_oldest_pod(controller->secrets, oldest_pod(controller));
+    secrets_set_oldest_pod(controller->secrets, oldest_member_pod_created_at(controller));
     if (kube_watch_current(controller->pods_watch))
         secrets_observe_pods(controller->secrets);
     secrets_set_active(controller->secrets, holds_lease);
@@ -138,7 +137,7 @@ static void on_cycle(void *arg)
             slices_remove(controller->slices);
         else if (cluster->known)
             slices_set(controller->slices, primary);
-        write_labels(controller, cluster);
+        patch_role_labels(controller, cluster);
         step_settings_and_rollout(controller, cluster, &tls);
     }
     controller_report_changes(controller, cluster, holds_lease);
@@ -164,7 +163,7 @@ static void on_tick(void *arg)
     struct controller *controller = arg;
     source_arm_in(controller->tick, TICK_MS);
     reload_etcd_certificates(controller);
-    controller_wake(controller);
+    schedule_reconcile(controller);
 }
 
 /* ---- pods ------------------------------------------------------------------------------------ */
@@ -192,7 +191,7 @@ static bool apply_pod_change(struct controller *controller, enum kube_change cha
     return pod_table_put(&controller->pods, &pod);
 }
 
-static void on_pods(void *arg, enum kube_change change, const json_t *object)
+static void on_pod_watch_event(void *arg, enum kube_change change, const json_t *object)
 {
     struct controller *controller = arg;
     bool changed = true;
@@ -209,12 +208,12 @@ static void on_pods(void *arg, enum kube_change change, const json_t *object)
         break;
     }
     if (changed)
-        controller_wake(controller);
+        schedule_reconcile(controller);
 }
 
 /* ---- setup ----------------------------------------------------------------------------------- */
 
-static enum err_code build_kube(struct controller *controller, struct err *err)
+static enum err_code create_kube_client(struct controller *controller, struct err *err)
 {
     const struct options *options = controller->options;
     controller->kube_http = http_new(controller->loop, KUBE_DEAD_PEER_MS);
@@ -228,7 +227,7 @@ static enum err_code build_kube(struct controller *controller, struct err *err)
     return ERR_OK;
 }
 
-static void share_dcs(struct controller *controller, const struct dcs *dcs)
+static void pass_dcs_to_components(struct controller *controller, const struct dcs *dcs)
 {
     if (controller->values != NULL)
         values_set_dcs(controller->values, dcs);
@@ -238,10 +237,10 @@ static void share_dcs(struct controller *controller, const struct dcs *dcs)
 
 /* Creates or recreates the etcd client and its watches, also after the client certificate has
  * changed. Takes ownership of `tls`. */
-static void build_dcs(struct controller *controller, struct http_tls *tls)
+static void recreate_etcd_client(struct controller *controller, struct http_tls *tls)
 {
     const struct options *options = controller->options;
-    share_dcs(controller, NULL);
+    pass_dcs_to_components(controller, NULL);
     dcs_free(controller->dcs);
     etcd_free(controller->etcd);
     http_tls_free(controller->etcd_tls);
@@ -258,13 +257,13 @@ static void build_dcs(struct controller *controller, struct http_tls *tls)
     const struct dcs_spec dcs = { .loop = controller->loop,
                                   .etcd = controller->etcd,
                                   .prefix = options->prefix,
-                                  .changed = controller_wake,
+                                  .changed = schedule_reconcile,
                                   .arg = controller };
     controller->dcs = dcs_new(&dcs);
-    share_dcs(controller, controller->dcs);
+    pass_dcs_to_components(controller, controller->dcs);
 }
 
-static const char *member_address(void *arg, const char *host)
+static const char *resolve_member_host(void *arg, const char *host)
 {
     struct controller *controller = arg;
     const char *address =
@@ -276,9 +275,10 @@ static const char *member_address(void *arg, const char *host)
     return text_str(&controller->address);
 }
 
-/* Certificate files configured for an external etcd take precedence over the release's client
- * certificate. If that certificate is needed, the client is created once it has been read. */
-static enum err_code build_etcd(struct controller *controller, struct err *err)
+/* Sets up the connection to etcd. Certificate files configured for an external etcd take precedence
+ * over the release's client certificate. If that certificate is needed, the etcd client is created
+ * later, once its Secret has been read. */
+static enum err_code set_up_etcd_access(struct controller *controller, struct err *err)
 {
     const struct options *options = controller->options;
     const struct http_tls_files files = { .ca = options->etcd_ca,
@@ -288,7 +288,7 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
     controller->rest = rest_new(controller->etcd_http, options->rest_user);
     text_addf(&controller->domain, ".%s.%s.svc.%s", options->release, controller->ns,
               options->cluster_domain);
-    http_set_hosts(controller->etcd_http, member_address, controller);
+    http_set_hosts(controller->etcd_http, resolve_member_host, controller);
     bool needs_certificate =
         !options->etcd_negotiates && text_starts_with(options->etcd_urls[0], "https:");
     if (options->etcd_ca == NULL && options->certificates != CERTIFICATES_OFF && needs_certificate)
@@ -296,11 +296,11 @@ static enum err_code build_etcd(struct controller *controller, struct err *err)
     struct http_tls *tls;
     enum err_code code = http_tls_load(&files, &tls, err);
     if (code == ERR_OK)
-        build_dcs(controller, tls);
+        recreate_etcd_client(controller, tls);
     return code;
 }
 
-static void on_own_secrets(void *arg, const struct secrets_own *own)
+static void on_own_credentials_changed(void *arg, const struct secrets_own *own)
 {
     struct controller *controller = arg;
     rest_set_password(controller->rest, own->rest_password);
@@ -310,17 +310,17 @@ static void on_own_secrets(void *arg, const struct secrets_own *own)
     const struct http_tls_pem pem = { .ca = own->ca, .cert = own->cert, .key = own->key };
     rest_set_tls(controller->rest, http_tls_new(&pem));
     if (controller->options->etcd_ca == NULL)
-        build_dcs(controller, http_tls_new(&pem));
+        recreate_etcd_client(controller, http_tls_new(&pem));
 }
 
-static void build_secrets(struct controller *controller)
+static void create_secrets_manager(struct controller *controller)
 {
     const struct secrets_spec spec = { .loop = controller->loop,
                                        .kube = controller->kube,
                                        .ns = controller->ns,
                                        .options = controller->options,
                                        .pods = &controller->pods.pods,
-                                       .fn = on_own_secrets,
+                                       .fn = on_own_credentials_changed,
                                        .write_event = controller_write_event,
                                        .arg = controller };
     controller->secrets = secrets_new(&spec);
@@ -338,12 +338,12 @@ static void watch_pods(struct controller *controller)
                                           .what = "pods",
                                           .path = text_str(&path),
                                           .query = text_str(&query),
-                                          .fn = on_pods,
+                                          .fn = on_pod_watch_event,
                                           .arg = controller };
     controller->pods_watch = kube_watch_new(&spec);
 }
 
-static void build_lease(struct controller *controller)
+static void create_lease(struct controller *controller)
 {
     auto_text struct text name =
         text_newf(LIMIT_PATH, "%s-controller", controller->options->release);
@@ -352,12 +352,12 @@ static void build_lease(struct controller *controller)
                                            .ns = controller->ns,
                                            .name = text_str(&name),
                                            .self = controller->options->name,
-                                           .changed = controller_wake,
+                                           .changed = schedule_reconcile,
                                            .arg = controller };
     controller->lease = kube_lease_new(&lease);
 }
 
-static void build_routing(struct controller *controller)
+static void create_labeller_and_slices(struct controller *controller)
 {
     const struct options *options = controller->options;
     const struct labeller_spec labeller = { .loop = controller->loop,
@@ -367,7 +367,7 @@ static void build_routing(struct controller *controller)
                                             .key = options->labels.key,
                                             .primary = options->labels.primary,
                                             .table = &controller->pods,
-                                            .changed = controller_wake,
+                                            .changed = schedule_reconcile,
                                             .arg = controller };
     controller->labeller = labeller_new(&labeller);
     text_addf(&controller->service, "%s-primary", options->release);
@@ -380,7 +380,7 @@ static void build_routing(struct controller *controller)
     controller->slices = slices_new(&slices);
 }
 
-static void build_values(struct controller *controller)
+static void create_settings_applier(struct controller *controller)
 {
     const struct values_spec spec = { .loop = controller->loop,
                                       .kube = controller->kube,
@@ -388,12 +388,12 @@ static void build_values(struct controller *controller)
                                       .release = controller->options->release,
                                       .rest = controller->rest,
                                       .events = controller->events,
-                                      .changed = controller_wake,
+                                      .changed = schedule_reconcile,
                                       .arg = controller };
     controller->values = values_new(&spec);
 }
 
-static void build_rollout_runner(struct controller *controller)
+static void create_rollout_runner(struct controller *controller)
 {
     const struct rollout_runner_spec spec = { .loop = controller->loop,
                                               .kube = controller->kube,
@@ -404,12 +404,12 @@ static void build_rollout_runner(struct controller *controller)
                                               .roles = controller->roles,
                                               .rest = controller->rest,
                                               .events = controller->events,
-                                              .changed = controller_wake,
+                                              .changed = schedule_reconcile,
                                               .arg = controller };
     controller->rollout_runner = rollout_runner_new(&spec);
 }
 
-static void build_management(struct controller *controller)
+static void create_optional_components(struct controller *controller)
 {
     const struct options *options = controller->options;
     const struct kube_events_spec events = { .loop = controller->loop,
@@ -420,7 +420,7 @@ static void build_management(struct controller *controller)
     if (options->manages_events)
         controller->events = kube_events_new(&events);
     if (options->manages_settings)
-        build_values(controller);
+        create_settings_applier(controller);
     if (options->roles && options->manages_secrets)
         controller->roles = roles_new(&(struct roles_spec){ .loop = controller->loop,
                                                             .kube = controller->kube,
@@ -428,11 +428,11 @@ static void build_management(struct controller *controller)
                                                             .options = options,
                                                             .pods = &controller->pods.pods });
     if (options->manages_rollout || options->manages_scale || options->watch_nodes)
-        build_rollout_runner(controller);
-    share_dcs(controller, controller->dcs);
+        create_rollout_runner(controller);
+    pass_dcs_to_components(controller, controller->dcs);
 }
 
-static enum err_code build_status(struct controller *controller, struct err *err)
+static enum err_code start_status_server(struct controller *controller, struct err *err)
 {
     const struct status_server_spec spec = { .loop = controller->loop,
                                              .host = controller->options->listen_host,
@@ -459,22 +459,22 @@ enum err_code controller_new(struct loop *loop, const struct options *options,
     controller->service = text_new(LIMIT_KUBE_NAME);
     controller->domain = text_new(LIMIT_URL);
     controller->address = text_new(LIMIT_URL);
-    controller->cycle = loop_defer(loop, on_cycle, controller);
+    controller->cycle = loop_defer(loop, on_reconcile, controller);
     controller->tick = loop_timer(loop, on_tick, controller);
     controller->stop_timer = loop_timer(loop, on_stop_timeout, controller);
-    enum err_code code = build_kube(controller, err);
+    enum err_code code = create_kube_client(controller, err);
     if (code == ERR_OK)
-        code = build_etcd(controller, err);
+        code = set_up_etcd_access(controller, err);
     if (code == ERR_OK)
-        code = build_status(controller, err);
+        code = start_status_server(controller, err);
     if (code != ERR_OK) {
         controller_free(controller);
         return code;
     }
-    build_lease(controller);
-    build_routing(controller);
-    build_management(controller);
-    build_secrets(controller);
+    create_lease(controller);
+    create_labeller_and_slices(controller);
+    create_optional_components(controller);
+    create_secrets_manager(controller);
     watch_pods(controller);
     source_arm_in(controller->tick, TICK_MS);
     *ret_controller = controller;

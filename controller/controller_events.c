@@ -28,7 +28,7 @@ static void to_camel_case(const char *kind, char *to, size_t size)
     to[len] = '\0';
 }
 
-static bool is_warning(const char *kind)
+static bool is_warning_event(const char *kind)
 {
     static const char *const good[] = { "two-copies", "switchover", "promoted", "standby-back",
                                         "backup-completed" };
@@ -38,8 +38,9 @@ static bool is_warning(const char *kind)
     return true;
 }
 
-/* The text of an alarm is "<code>: <message>", and its Event is named after the code. */
-static void event_reason(const char *kind, const char *text, char ret_reason[LIMIT_NAME])
+/* Derives the Event reason from the event's kind or, for an alarm ("<code>: <message>"), its
+ * code. */
+static void format_event_reason(const char *kind, const char *text, char ret_reason[LIMIT_NAME])
 {
     char code[LIMIT_NAME];
     size_t len = strspn(text, "abcdefghijklmnopqrstuvwxyz-");
@@ -61,14 +62,14 @@ static void copy_sidecar_event(struct controller *controller, const struct etcd_
     if (clock_wall().ms - wall.ms > MAX_AGE_MS)
         return;
     char reason[LIMIT_NAME];
-    event_reason(kind, text, reason);
+    format_event_reason(kind, text, reason);
     auto_text struct text name =
         text_newf(LIMIT_KUBE_NAME, "%s.event.%" PRIx64 ".%" PRIx64, controller->options->release,
                   (uint64_t)wall.ms, (uint64_t)entry->mod_revision);
     const struct kube_event_text event = { .name = text_str(&name),
                                            .reason = reason,
                                            .message = text,
-                                           .warning = is_warning(kind),
+                                           .warning = is_warning_event(kind),
                                            .pod = pods_named(&controller->pods.pods, member) };
     kube_events_add(controller->events, &event);
 }

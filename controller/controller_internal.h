@@ -54,18 +54,18 @@ struct controller {
     struct source *cycle; /* deferred, so that many wake-ups cause one reconciliation */
     struct source *tick;  /* periodic reconciliation, for staleness and lag */
     struct source *stop_timer;
-    struct values *values; /* this and the next two are NULL if the task is not managed */
+    struct values *values; /* this and the next two are NULL if disabled in the options */
     struct rollout_runner *rollout_runner;
     struct roles *roles;
     bool stopping;
-    bool dcs_known;                /* as of the last cycle */
+    bool dcs_known;                /* etcd was readable in the last reconciliation */
     bool holds_lease;              /* this controller held the Lease in the last cycle */
-    char primary[LIMIT_KUBE_NAME]; /* as last seen, for the log */
+    char primary[LIMIT_KUBE_NAME]; /* the primary's pod as last seen, for the log */
     bool had_primary;              /* a primary has been seen since startup */
     struct mono certificates_at;   /* when an external etcd's certificates were last reloaded */
 };
 
-/* The status_fn for /healthz, /readyz and /metrics (controller_status.c). */
+/* Serves /healthz, /readyz and /metrics. Returns the HTTP status (controller_status.c). */
 int controller_status(void *arg, const char *path, struct text *to);
 
 /* Writes an Event about the release (controller_events.c). Usable as a secrets_event_fn. */
@@ -76,5 +76,5 @@ void controller_report_changes(struct controller *controller, const struct clust
 
 /* Validates the user-provided certificates (controller_tls.c). */
 void controller_tls_check(struct controller *controller, const struct secrets_own *own);
-/* Evaluates tls.mode; call in each cycle. Writes Events only if `holds_lease` is set. */
+/* Decides whether the chart's tls.mode can be applied. Writes Events only if `holds_lease`. */
 struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease);

@@ -14,7 +14,7 @@ static void add_metric(struct text *to, const char *name, const char *kind, cons
     text_addf(to, "%s %" PRId64 "\n", name, value);
 }
 
-static int count_pods(const struct controller *controller, const char *label)
+static int count_pods_with_label(const struct controller *controller, const char *label)
 {
     int n = 0;
     for (size_t i = 0; i < controller->pods.pods.n; i++)
@@ -34,9 +34,9 @@ static void write_metrics(const struct controller *controller, struct text *to)
                "1 if the controller has heard from etcd within the last second.",
                controller->dcs_known);
     add_metric(to, "pgvigil_controller_primaries", "gauge", "Pods labelled as primary.",
-               count_pods(controller, names->primary));
+               count_pods_with_label(controller, names->primary));
     add_metric(to, "pgvigil_controller_replicas", "gauge", "Pods labelled as replica.",
-               count_pods(controller, names->replica));
+               count_pods_with_label(controller, names->replica));
     add_metric(to, "pgvigil_controller_label_patches_total", "counter", "Label patches sent.",
                (int64_t)counts->sent);
     add_metric(to, "pgvigil_controller_label_failures_total", "counter",
@@ -51,7 +51,7 @@ int controller_status(void *arg, const char *path, struct text *to)
 {
     const struct controller *controller = arg;
     if (strcmp(path, "/healthz") == 0 || strcmp(path, "/livez") == 0) {
-        text_add(to, "ok\n"); /* a restart could only fix a stuck event loop */
+        text_add(to, "ok\n"); /* always healthy while the event loop responds */
         return 200;
     }
     if (strcmp(path, "/readyz") == 0) {

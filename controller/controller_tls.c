@@ -13,9 +13,10 @@
 
 enum { REPEAT_MS = 1800000 /* Kubernetes drops an Event after an hour */ };
 
-static enum err_code check_secret(const struct controller *controller, const char *suffix,
-                                  const struct http_tls_pem *pem,
-                                  const struct certificate_requirements *needs, struct err *err)
+static enum err_code check_certificate_secret(const struct controller *controller,
+                                              const char *suffix, const struct http_tls_pem *pem,
+                                              const struct certificate_requirements *needs,
+                                              struct err *err)
 {
     const char *release = controller->options->release;
     if (pem->cert == NULL)
@@ -26,9 +27,9 @@ static enum err_code check_secret(const struct controller *controller, const cha
                : err_wrap(err, "Secret %s-%s", release, suffix);
 }
 
-/* Each certificate must verify against both its own ca.crt and the other Secret's. */
-static enum err_code check_given(const struct controller *controller, const struct secrets_own *own,
-                                 struct err *err)
+/* Validates the server and client Secrets, each against its own ca.crt and the other's. */
+static enum err_code check_user_certificates(const struct controller *controller,
+                                             const struct secrets_own *own, struct err *err)
 {
     char first[LIMIT_PATH], second[LIMIT_PATH], witness[LIMIT_PATH];
     bool managed = controller->options->etcd_negotiates;
@@ -43,8 +44,8 @@ static enum err_code check_given(const struct controller *controller, const stru
     const struct certificate_requirements as_client = { .client = true };
     struct http_tls_pem server = own->server;
     struct http_tls_pem client = { .ca = own->ca, .cert = own->cert, .key = own->key };
-    if (check_secret(controller, "server", &server, &as_server, err) != ERR_OK ||
-        check_secret(controller, "client", &client, &as_client, err) != ERR_OK)
+    if (check_certificate_secret(controller, "server", &server, &as_server, err) != ERR_OK ||
+        check_certificate_secret(controller, "client", &client, &as_client, err) != ERR_OK)
         return ERR_INVALID;
     server.ca = own->ca;
     client.ca = own->server.ca;
@@ -60,12 +61,12 @@ void controller_tls_check(struct controller *controller, const struct secrets_ow
     struct err err;
     char *problem = controller->tls.problem;
     problem[0] = '\0';
-    if (own->given && check_given(controller, own, &err) != ERR_OK)
+    if (own->given && check_user_certificates(controller, own, &err) != ERR_OK)
         (void)snprintf(problem, sizeof(controller->tls.problem),
                        "cannot use TLS: %.200s; correct the Secret or run helm rollback", err.text);
 }
 
-static struct tls_survey survey_members(const struct dcs *dcs)
+static struct tls_survey summarize_member_tls(const struct dcs *dcs)
 {
     struct tls_survey survey = { 0 };
     const struct etcd_entry *entry = NULL;
@@ -91,8 +92,8 @@ static void warn_with_event(struct controller *controller, const char *reason, c
 struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease)
 {
     struct controller_tls *tls = &controller->tls;
-    struct tls_survey survey = survey_members(controller->dcs);
-    /* Members' keys expire, but TLS is never turned off. */
+    struct tls_survey survey = summarize_member_tls(controller->dcs);
+    /* Remember that a member has used TLS even after its key expires; TLS is never turned off. */
     survey.any_on = tls->seen.any_on |= survey.any_on;
     survey.any_verified = tls->seen.any_verified |= survey.any_verified;
     survey.any_https = tls->seen.any_https |= survey.any_https;

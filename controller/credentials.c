@@ -10,8 +10,8 @@ static const char *const keys[] = { "superuser-password", "replication-password"
                                     CREDENTIALS_REST_KEY, CREDENTIALS_APP_KEY };
 enum { KEYS = sizeof(keys) / sizeof(keys[0]), OWN_KEYS = KEYS - 1 };
 
-static enum err_code read_key(const json_t *secret, const char *key, char **ret_password,
-                              struct err *err)
+static enum err_code read_password_key(const json_t *secret, const char *key, char **ret_password,
+                                       struct err *err)
 {
     const json_t *value = json_object_get(secret, key);
     if (value == NULL)
@@ -24,7 +24,7 @@ static enum err_code read_key(const json_t *secret, const char *key, char **ret_
 char *credentials_password(const json_t *secret, const char *key)
 {
     char *password = NULL;
-    (void)read_key(secret, key, &password, NULL);
+    (void)read_password_key(secret, key, &password, NULL);
     return password;
 }
 
@@ -36,8 +36,7 @@ json_t *credentials_updates(const struct credentials_input *input)
         auto_free char *wanted = credentials_password(input->existing, keys[i]);
         if (own != NULL && (wanted == NULL || input->keep || text_equal(own, wanted)))
             continue;
-        /* Removing a key requests a new password. An unusable value is a mistake and is
-         * reverted. */
+        /* A removed key gets a new password. An unusable value is reverted to the previous one. */
         if (wanted == NULL && json_object_get(input->own, keys[i]) != NULL)
             wanted = credentials_password(input->before, keys[i]);
         json_object_set_new(updates, keys[i],
@@ -51,7 +50,7 @@ void credentials_check_values(const json_t *secret, struct text *problem)
     for (size_t i = 0; i < KEYS; i++) {
         auto_free char *password = NULL;
         struct err err;
-        if (read_key(secret, keys[i], &password, &err) == ERR_INVALID)
+        if (read_password_key(secret, keys[i], &password, &err) == ERR_INVALID)
             text_addf(problem, "%skey %s: %s", problem->len > 0 ? "; " : "", keys[i], err.text);
     }
 }

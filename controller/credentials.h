@@ -17,11 +17,11 @@ struct credentials_input {
     const json_t *existing; /* the user's Secret */
     bool keep;              /* values of `own` must not be replaced by those of `existing` yet */
 };
-/* The keys to write; new reference, possibly empty. */
+/* Returns the keys to write to <release>-credentials (new reference, possibly empty). */
 json_t *credentials_updates(const struct credentials_input *input);
 
 /* Appends why a password in the Secret cannot be used, or nothing. */
 void credentials_check_values(const json_t *secret, struct text *problem);
-/* Like credentials_check_values, for the user's Secret, and appends the remedy. `only` means that
- * no other Secret supplies the keys that it lacks. */
+/* Appends what is wrong with the user's Secret and how to fix it, or nothing. `only` means that no
+ * other Secret supplies the keys that it lacks. */
 void credentials_check_existing(const json_t *existing, bool only, struct text *problem);

@@ -57,7 +57,7 @@ static const char *find_password(const char *uri, const char *user, size_t *ret_
     return at + prefix.len;
 }
 
-/* Only the password changes, so that options that an administrator added to the URI stay. */
+/* Replaces the password in a URI, keeping any options that an administrator added. */
 static void update_uri_password(json_t *updates, const char *key, const char *uri, const char *user,
                                 const char *password)
 {

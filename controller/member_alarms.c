@@ -25,7 +25,7 @@ struct member_alarms {
     struct reading readings[LIMIT_MEMBERS]; /* in the order of the cluster's members */
 };
 
-static bool reports_failure(const json_t *status)
+static bool has_rollout_blocking_alarm(const json_t *status)
 {
     size_t at;
     const json_t *alarm;
@@ -40,7 +40,7 @@ static bool reports_failure(const json_t *status)
     return false;
 }
 
-/* The body is parsed whatever the HTTP status is. */
+/* Reads a member's alarms from its response to GET /patroni, whatever the HTTP status. */
 static void on_status(void *arg, const struct http_result *result)
 {
     struct reading *reading = arg;
@@ -52,11 +52,11 @@ static void on_status(void *arg, const struct http_result *result)
                   result->status, result->error);
         return;
     }
-    reading->failed = reports_failure(status);
+    reading->failed = has_rollout_blocking_alarm(status);
     reading->valid_until = mono_add(reading->sent, VALID_MS);
 }
 
-static void reset_reading(struct reading *reading, const char *member)
+static void reset_member_poll(struct reading *reading, const char *member)
 {
     http_call_free(reading->call);
     *reading = (struct reading){ 0 };
@@ -70,7 +70,7 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
         const struct member *member = &cluster->members[i];
         struct reading *reading = &alarms->readings[i];
         if (strcmp(reading->member, member->name) != 0)
-            reset_reading(reading, member->name);
+            reset_member_poll(reading, member->name);
         if (reading->call != NULL || mono_diff(now, reading->sent) < POLL_MS)
             continue;
         const struct rest_request request = { .api_url = member->api_url,
@@ -85,7 +85,7 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
 void member_alarms_forget(struct member_alarms *alarms)
 {
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
-        reset_reading(&alarms->readings[i], "");
+        reset_member_poll(&alarms->readings[i], "");
 }
 
 void member_alarms_fill(const struct member_alarms *alarms, struct rollout_view *view)

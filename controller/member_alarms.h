@@ -10,7 +10,7 @@ struct rest;
 struct member_alarms *member_alarms_new(const struct rest *rest);
 struct member_alarms *member_alarms_free(struct member_alarms *alarms);
 
-/* Sends the requests that are due. */
+/* Sends GET /patroni to each member whose next poll is due. */
 void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view *cluster,
                         struct mono now);
 /* Discards the alarms read so far. Call after an action that may have changed them. */

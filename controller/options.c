@@ -8,27 +8,28 @@
 #include "base/mem.h"
 #include "base/url.h"
 
-/* One variable while it is being read. */
+/* The environment variable that is being parsed, and the field of the options that it sets. */
 struct input {
     const char *name;
     const char *value; /* the default if the variable is unset or empty; NULL if it has none */
     void *field;
-    size_t size;             /* of the field */
+    size_t size;             /* size of `field` */
     struct options *options; /* has the values of the preceding variables */
 };
 
-static enum err_code not_set(const char *name, struct err *err)
+static enum err_code fail_not_set(const char *name, struct err *err)
 {
     return err_set(err, ERR_INVALID, "%s is not set; see docs/controller.md", name);
 }
 
-static enum err_code unexpected(const struct input *in, const char *expected, struct err *err)
+static enum err_code fail_unexpected_value(const struct input *in, const char *expected,
+                                           struct err *err)
 {
     return err_set(err, ERR_INVALID, "%s: expected %s, not \"%.60s\"", in->name, expected,
                    in->value);
 }
 
-static bool is(const struct input *in, const char *choice)
+static bool value_equals(const struct input *in, const char *choice)
 {
     return strcmp(in->value, choice) == 0;
 }
@@ -44,8 +45,10 @@ static enum err_code read_text(const struct input *in, struct err *err)
 
 static enum err_code read_bool(const struct input *in, struct err *err)
 {
-    *(bool *)in->field = is(in, "true");
-    return is(in, "true") || is(in, "false") ? ERR_OK : unexpected(in, "true or false", err);
+    *(bool *)in->field = value_equals(in, "true");
+    return value_equals(in, "true") || value_equals(in, "false")
+               ? ERR_OK
+               : fail_unexpected_value(in, "true or false", err);
 }
 
 static enum err_code read_port(const struct input *in, struct err *err)
@@ -58,7 +61,7 @@ static enum err_code read_port(const struct input *in, struct err *err)
     return ERR_OK;
 }
 
-static enum err_code read_prefix(const struct input *in, struct err *err)
+static enum err_code read_key_prefix(const struct input *in, struct err *err)
 {
     (void)err;
     const char *folder = in->value + strspn(in->value, "/");
@@ -75,49 +78,53 @@ static enum err_code read_name(const struct input *in, struct err *err)
     char host[LIMIT_KUBE_NAME] = "";
     (void)gethostname(host, sizeof(host) - 1);
     in->options->name = mem_strdup(in->value != NULL ? in->value : host);
-    return in->options->name[0] != '\0' ? ERR_OK : not_set(in->name, err);
+    return in->options->name[0] != '\0' ? ERR_OK : fail_not_set(in->name, err);
 }
 
 static enum err_code read_certificates(const struct input *in, struct err *err)
 {
-    in->options->keeps_foreign = is(in, "auto");
-    if (is(in, "make") || is(in, "auto"))
+    in->options->keeps_foreign = value_equals(in, "auto");
+    if (value_equals(in, "make") || value_equals(in, "auto"))
         in->options->certificates = CERTIFICATES_MAKE;
-    else if (is(in, "given"))
+    else if (value_equals(in, "given"))
         in->options->certificates = CERTIFICATES_GIVEN;
-    else if (!is(in, "off"))
-        return unexpected(in, "one of off, given, make, auto", err);
+    else if (!value_equals(in, "off"))
+        return fail_unexpected_value(in, "one of off, given, make, auto", err);
     return ERR_OK;
 }
 
 static enum err_code read_routing(const struct input *in, struct err *err)
 {
-    in->options->slice = is(in, "slice");
-    return is(in, "label") || is(in, "slice") ? ERR_OK : unexpected(in, "one of label, slice", err);
+    in->options->slice = value_equals(in, "slice");
+    return value_equals(in, "label") || value_equals(in, "slice")
+               ? ERR_OK
+               : fail_unexpected_value(in, "one of label, slice", err);
 }
 
 static enum err_code read_log_type(const struct input *in, struct err *err)
 {
-    in->options->log_json = is(in, "json");
-    return is(in, "plain") || is(in, "json") ? ERR_OK : unexpected(in, "one of plain, json", err);
+    in->options->log_json = value_equals(in, "json");
+    return value_equals(in, "plain") || value_equals(in, "json")
+               ? ERR_OK
+               : fail_unexpected_value(in, "one of plain, json", err);
 }
 
 static enum err_code read_log_level(const struct input *in, struct err *err)
 {
     return log_level_from_name(in->value, in->field)
                ? ERR_OK
-               : unexpected(in, "debug, info, warn or error", err);
+               : fail_unexpected_value(in, "debug, info, warn or error", err);
 }
 
 static enum err_code read_label_preset(const struct input *in, struct err *err)
 {
     return label_preset(in->value, in->field)
                ? ERR_OK
-               : unexpected(in, "one of patroni, spilo, cloudnativepg", err);
+               : fail_unexpected_value(in, "one of patroni, spilo, cloudnativepg", err);
 }
 
-/* Overrides one string of the preset. */
-static enum err_code read_label(const struct input *in, struct err *err)
+/* Overrides the key or one value of the preset role label, if the variable is set. */
+static enum err_code read_label_override(const struct input *in, struct err *err)
 {
     if (in->value != NULL && !text_copy(in->field, in->size, in->value))
         return err_set(err, ERR_INVALID, "%s: longer than %zu bytes", in->name, in->size - 1);
@@ -126,7 +133,7 @@ static enum err_code read_label(const struct input *in, struct err *err)
 
 static enum err_code read_replica_label(const struct input *in, struct err *err)
 {
-    enum err_code code = read_label(in, err);
+    enum err_code code = read_label_override(in, err);
     if (code == ERR_OK && strcmp(in->options->labels.primary, in->options->labels.replica) == 0)
         return err_set(err, ERR_INVALID, "PGVIGIL_LABEL_PRIMARY and %s must differ", in->name);
     return code;
@@ -169,7 +176,7 @@ static enum err_code read_listen(const struct input *in, struct err *err)
 {
     const char *listen = in->value, *colon = strrchr(listen, ':');
     if (colon == NULL)
-        return unexpected(in, "host:port", err);
+        return fail_unexpected_value(in, "host:port", err);
     bool bracket = listen[0] == '[' && colon > listen + 1 && colon[-1] == ']';
     in->options->listen_host =
         mem_strndup(listen + bracket, (size_t)(colon - listen) - (bracket ? 2 : 0));
@@ -177,24 +184,25 @@ static enum err_code read_listen(const struct input *in, struct err *err)
     return read_port(&port, err);
 }
 
-static enum err_code read_tasks(const struct input *in, struct err *err)
+static enum err_code read_managed_tasks(const struct input *in, struct err *err)
 {
     auto_free char *list = mem_strdup(in->value);
     char *rest = list;
     struct input task = *in;
     while ((task.value = strsep(&rest, ", ")) != NULL) {
-        if (is(&task, "secrets"))
+        if (value_equals(&task, "secrets"))
             in->options->manages_secrets = true;
-        else if (is(&task, "settings"))
+        else if (value_equals(&task, "settings"))
             in->options->manages_settings = true;
-        else if (is(&task, "events"))
+        else if (value_equals(&task, "events"))
             in->options->manages_events = true;
-        else if (is(&task, "roll"))
+        else if (value_equals(&task, "roll"))
             in->options->manages_rollout = true;
-        else if (is(&task, "scale"))
+        else if (value_equals(&task, "scale"))
             in->options->manages_scale = true;
-        else if (!is(&task, "none") && !is(&task, ""))
-            return unexpected(&task, "secrets, settings, events, roll, scale or none", err);
+        else if (!value_equals(&task, "none") && !value_equals(&task, ""))
+            return fail_unexpected_value(&task, "secrets, settings, events, roll, scale or none",
+                                         err);
     }
     return ERR_OK;
 }
@@ -218,12 +226,12 @@ static const struct variable {
     bool allocated; /* the field is a string that options_free() frees */
     enum err_code (*read)(const struct input *in, struct err *err);
     const char *fallback;
-    bool plus_release; /* the default continues with the name of the release */
+    bool plus_release; /* the release's name is appended to `fallback` */
     bool required;
 } variables[] = {
     { "PGVIGIL_RELEASE", STRING(release), read_text, .required = true },
     { "PGVIGIL_SCOPE", STRING(scope), read_text, "", .plus_release = true },
-    { "PGVIGIL_NAMESPACE", STRING(prefix), read_prefix, "service" },
+    { "PGVIGIL_NAMESPACE", STRING(prefix), read_key_prefix, "service" },
     { "PGVIGIL_POD_NAMESPACE", STRING(namespace), read_text },
     { "PGVIGIL_NAME", STRING(name), read_name },
     { "PGVIGIL_NODE_NAME", STRING(node), read_text, "" },
@@ -238,8 +246,8 @@ static const struct variable {
     { "PGVIGIL_POSTGRES_PORT", FIELD(postgres_port), read_port, "5432" },
     { "PGVIGIL_LOG_LEVEL", FIELD(log_level), read_log_level, "info" },
     { "PGVIGIL_LABELS", FIELD(labels), read_label_preset, "patroni" },
-    { "PGVIGIL_LABEL_KEY", FIELD(labels.key), read_label },
-    { "PGVIGIL_LABEL_PRIMARY", FIELD(labels.primary), read_label },
+    { "PGVIGIL_LABEL_KEY", FIELD(labels.key), read_label_override },
+    { "PGVIGIL_LABEL_PRIMARY", FIELD(labels.primary), read_label_override },
     { "PGVIGIL_LABEL_REPLICA", FIELD(labels.replica), read_replica_label },
     { "PGVIGIL_ETCD3_USERNAME", STRING(etcd_user), read_text },
     { "PGVIGIL_ETCD3_PASSWORD", STRING(etcd_password), read_text },
@@ -249,7 +257,7 @@ static const struct variable {
     { "PGVIGIL_ETCD3_PROTOCOL", STRING(etcd_scheme), read_etcd_protocol },
     { "PGVIGIL_ETCD3_HOSTS", FIELD(etcd_urls), read_etcd_hosts, .required = true },
     { "PGVIGIL_RESTAPI_LISTEN", STRING(listen_host), read_listen, "*:8008" },
-    { "PGVIGIL_MANAGE", .read = read_tasks, "secrets,settings,events,roll,scale" },
+    { "PGVIGIL_MANAGE", .read = read_managed_tasks, "secrets,settings,events,roll,scale" },
     { "PGVIGIL_CERTIFICATE_NAMES", STRING(certificate_names), read_text, "" },
     { "PGVIGIL_CLUSTER_DOMAIN", STRING(cluster_domain), read_text, "cluster.local" },
     { "PGVIGIL_RESTAPI_USERNAME", STRING(rest_user), read_text, "pgvigil" },
@@ -272,7 +280,7 @@ static enum err_code read_variable(struct options *options, const struct variabl
     const char *value = getenv(variable->name);
     if (value == NULL || value[0] == '\0') {
         if (variable->required)
-            return not_set(variable->name, err);
+            return fail_not_set(variable->name, err);
         if (variable->plus_release)
             text_addf(&fallback, "%s%s", variable->fallback, options->release);
         value = variable->plus_release ? text_str(&fallback) : variable->fallback;

@@ -45,6 +45,6 @@ struct options {
     bool log_json;
 };
 
-/* Fails with ERR_INVALID, naming the variable and its valid values. */
+/* Reads the environment. Fails with ERR_INVALID, naming the variable and its valid values. */
 enum err_code options_read(struct options **ret_options, struct err *err);
 struct options *options_free(struct options *options);

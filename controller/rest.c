@@ -48,7 +48,7 @@ void rest_set_password(struct rest *rest, const char *password)
     free(rest->previous);
     rest->previous = rest->password;
     rest->password = clean;
-    /* Members that read it from their environment keep a trailing newline. */
+    /* A member that reads the password from its environment keeps a trailing newline. */
     if (rest->previous == NULL && !text_equal(clean, password))
         rest->previous = mem_strdup(password);
 }

@@ -21,7 +21,7 @@ struct rest_request {
     const json_t *body; /* borrowed; NULL: none */
     int64_t timeout_ms; /* 0 selects a default that is long enough for a switchover */
 };
-/* The caller frees the returned handle. */
+/* Sends a request to a member's REST API. The caller frees the returned handle. */
 struct http_call *rest_send(const struct rest *rest, const struct rest_request *rest_request,
                             http_done_fn *done, void *arg);
 /* Maps a response to ERR_OK (2xx), ERR_UNREACHABLE (5xx; retry later) or ERR_REFUSED (any other

@@ -18,9 +18,9 @@
 
 enum {
     ROUND_MS = 10000,
-    PER_SECRET_MS = 250, /* added to a round's interval, which bounds the request rate */
+    PER_SECRET_MS = 250, /* added per Secret to the interval, to bound the request rate */
     RETRY_MS = 1000,
-    /* Rounds that wait for an unavailable Secret before it is reported. Helm updates the Role and
+    /* Passes that wait for an unavailable Secret before it is reported. Helm updates the Role and
      * creates the parent chart's Secrets at about the same time as the ConfigMap. */
     INCOMPLETE_ROUNDS_MAX = 3,
 };
@@ -32,14 +32,12 @@ struct roles {
     struct kube_refresh *refresh;
     struct source *timer;
     json_t *declared; /* roles.json from the ConfigMap, or NULL */
-    /* OwnerReference to the ConfigMap, so that a later installation does not find a stale
-     * Secret. */
+    /* Makes the ConfigMap own the Secret, so that a later installation finds no stale one. */
     json_t *owner;
     json_t *member; /* owns the string that roles_wait_reason returns */
     char last_error[ERR_TEXT_MAX];
 
-    /* State of the current round, which reads each referenced Secret and then writes the members'
-     * one. */
+    /* State of the current pass, which reads each password Secret, then writes <release>-roles. */
     struct kube_secret *current;
     json_t *references;
     size_t at;
@@ -55,8 +53,8 @@ static json_t *parse_roles_json(const char *text)
     return text != NULL ? json_parse_or_null(text, strlen(text)) : NULL;
 }
 
-static void open_secret(struct roles *roles, const char *name, json_t *owner, kube_secret_fn *fn,
-                        kube_secret_done_fn *done)
+static void start_secret_update(struct roles *roles, const char *name, json_t *owner,
+                                kube_secret_fn *fn, kube_secret_done_fn *done)
 {
     const struct kube_secret_spec spec = { .kube = roles->spec.kube,
                                            .ns = roles->spec.ns,
@@ -69,17 +67,15 @@ static void open_secret(struct roles *roles, const char *name, json_t *owner, ku
     roles->current = kube_secret_new(&spec);
 }
 
-/* Returns the response's Retry-After. */
-static int64_t close_secret(struct roles *roles)
+/* Frees the current Secret's handle, and returns the Retry-After of its last response. */
+static int64_t finish_secret_update(struct roles *roles)
 {
     int64_t retry_after_ms = kube_secret_retry_ms(roles->current);
     roles->current = kube_secret_free(roles->current);
     return retry_after_ms;
 }
 
-/* ---- the members' Secret ---- */
-
-static json_t *file_updates(void *arg, const json_t *data)
+static json_t *roles_secret_updates(void *arg, const json_t *data)
 {
     struct roles *roles = arg;
     auto_json json_t *previous = parse_roles_json(json_string_at(data, FILE_KEY));
@@ -93,7 +89,7 @@ static json_t *file_updates(void *arg, const json_t *data)
     return json_pack("{s:s}", FILE_KEY, text_str(&text));
 }
 
-static void on_file(void *arg, const json_t *data, const struct err *err)
+static void on_roles_secret_done(void *arg, const json_t *data, const struct err *err)
 {
     struct roles *roles = arg;
     (void)data;
@@ -103,12 +99,10 @@ static void on_file(void *arg, const json_t *data, const struct err *err)
     if (err == NULL && roles->written)
         kube_refresh_request(roles->refresh);
     int64_t delay_ms = err != NULL ? RETRY_MS : ROUND_MS + (int64_t)roles->at * PER_SECRET_MS;
-    source_arm_in(roles->timer, delay_ms + close_secret(roles));
+    source_arm_in(roles->timer, delay_ms + finish_secret_update(roles));
 }
 
-/* ---- the referenced Secrets ---- */
-
-static json_t *reference_updates(void *arg, const json_t *data)
+static json_t *password_secret_updates(void *arg, const json_t *data)
 {
     const struct roles *roles = arg;
     const json_t *reference = json_array_get(roles->references, roles->at);
@@ -127,7 +121,7 @@ static json_t *reference_updates(void *arg, const json_t *data)
     return json_incref(updates);
 }
 
-static void on_reference(void *arg, const json_t *data, const struct err *err)
+static void on_password_secret_done(void *arg, const json_t *data, const struct err *err)
 {
     struct roles *roles = arg;
     const char *name = json_string_at(json_array_get(roles->references, roles->at++), "name");
@@ -140,7 +134,7 @@ static void on_reference(void *arg, const json_t *data, const struct err *err)
     roles->incomplete |= data == NULL;
     /* An outage of the API server says nothing about the Secret. */
     bool outage = err != NULL && (err->code == ERR_UNREACHABLE || err->code == ERR_TIMEOUT);
-    int64_t retry_after_ms = close_secret(roles);
+    int64_t retry_after_ms = finish_secret_update(roles);
     if (outage)
         source_arm_in(roles->timer, ROUND_MS + retry_after_ms);
     else
@@ -151,8 +145,8 @@ static void process_next_secret(struct roles *roles)
 {
     const json_t *reference = json_array_get(roles->references, roles->at);
     if (reference != NULL) {
-        open_secret(roles, json_string_at(reference, "name"), NULL, reference_updates,
-                    on_reference);
+        start_secret_update(roles, json_string_at(reference, "name"), NULL, password_secret_updates,
+                            on_password_secret_done);
         return;
     }
     if (!roles->incomplete) {
@@ -164,10 +158,11 @@ static void process_next_secret(struct roles *roles)
     }
     auto_text struct text name =
         text_newf(LIMIT_KUBE_NAME, "%s-roles", roles->spec.options->release);
-    open_secret(roles, text_str(&name), roles->owner, file_updates, on_file);
+    start_secret_update(roles, text_str(&name), roles->owner, roles_secret_updates,
+                        on_roles_secret_done);
 }
 
-static void on_timer(void *arg)
+static void start_secrets_pass(void *arg)
 {
     struct roles *roles = arg;
     json_decref(roles->references);
@@ -180,7 +175,7 @@ static void on_timer(void *arg)
     process_next_secret(roles);
 }
 
-static void restart_round(struct roles *roles)
+static void restart_secrets_pass(struct roles *roles)
 {
     roles->current = kube_secret_free(roles->current);
     roles->incomplete_rounds = 0;
@@ -189,8 +184,6 @@ static void restart_round(struct roles *roles)
     else
         source_disarm(roles->timer);
 }
-
-/* ---- the ConfigMap ---- */
 
 /* Applies the ConfigMap's content. `object` is NULL if it does not exist. */
 static void on_config_map(void *arg, const json_t *object)
@@ -211,7 +204,7 @@ static void on_config_map(void *arg, const json_t *object)
     json_decref(roles->owner);
     roles->declared = take(declared);
     roles->owner = take(owner);
-    restart_round(roles);
+    restart_secrets_pass(roles);
 }
 
 const char *roles_wait_reason(struct roles *roles, const char *revision, const struct dcs *dcs,
@@ -229,14 +222,14 @@ void roles_set_active(struct roles *roles, bool active)
     if (roles == NULL || roles->active == active)
         return;
     roles->active = active;
-    restart_round(roles);
+    restart_secrets_pass(roles);
 }
 
 struct roles *roles_new(const struct roles_spec *spec)
 {
     struct roles *roles = mem_struct(struct roles);
     roles->spec = *spec;
-    roles->timer = loop_timer(spec->loop, on_timer, roles);
+    roles->timer = loop_timer(spec->loop, start_secrets_pass, roles);
     roles->refresh = kube_refresh_new(spec->loop, spec->kube, spec->ns, spec->pods);
     roles->map = (struct kube_config_map){ .fn = on_config_map, .arg = roles };
     kube_config_map_watch(&roles->map, spec->loop, spec->kube, spec->ns, spec->options->release,

@@ -10,7 +10,6 @@
 
 struct roles;
 
-/* Everything is borrowed. */
 struct roles_spec {
     struct loop *loop;
     struct kube *kube;

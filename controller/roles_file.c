@@ -10,28 +10,29 @@ static json_t *role_named(const json_t *file, const char *name)
     return NULL;
 }
 
-static bool is_reference(const json_t *reference)
+static bool is_secret_reference(const json_t *reference)
 {
     return json_string_at(reference, "name") != NULL && json_string_at(reference, "key") != NULL;
 }
 
-static const json_t *secret_of(const json_t *secrets, const json_t *reference)
+static const json_t *referenced_secret(const json_t *secrets, const json_t *reference)
 {
-    return is_reference(reference) ? json_object_get(secrets, json_string_at(reference, "name"))
-                                   : NULL;
+    return is_secret_reference(reference)
+               ? json_object_get(secrets, json_string_at(reference, "name"))
+               : NULL;
 }
 
-static const char *password_of(const json_t *secrets, const json_t *reference)
+static const char *referenced_password(const json_t *secrets, const json_t *reference)
 {
-    const json_t *secret = secret_of(secrets, reference);
+    const json_t *secret = referenced_secret(secrets, reference);
     return secret != NULL ? json_string_at(secret, json_string_at(reference, "key")) : NULL;
 }
 
 static void set_password(json_t *role, const json_t *reference, const json_t *secrets)
 {
-    const json_t *secret = secret_of(secrets, reference);
+    const json_t *secret = referenced_secret(secrets, reference);
     const char *name = json_string_at(reference, "name"),
-               *password = password_of(secrets, reference);
+               *password = referenced_password(secrets, reference);
     if (password != NULL)
         json_object_set_new(role, "password", json_string(password));
     else if (json_is_string(secret))
@@ -44,27 +45,28 @@ static void set_password(json_t *role, const json_t *reference, const json_t *se
                                          name, json_string_at(reference, "key")));
 }
 
-/* Earlier versions did not apply this Secret, so the role may have a newer password than the
- * Secret. That password is kept until the Secret changes, unless the values supply one. */
-static bool keeps_password(const json_t *application, const json_t *secrets, const json_t *role,
-                           const json_t *previous)
+/* Returns true if the application role keeps its current password, which may be newer than the
+ * Secret's because earlier versions did not apply the Secret. It is kept until the Secret changes,
+ * unless the Helm values supply a password. */
+static bool keeps_existing_password(const json_t *application, const json_t *secrets,
+                                    const json_t *role, const json_t *previous)
 {
     const json_t *before = role_named(previous, json_string_at(role, "name"));
     if (!json_true_at(application, "keep_existing") ||
-        password_of(secrets, json_object_get(application, "source")) != NULL)
+        referenced_password(secrets, json_object_get(application, "source")) != NULL)
         return false;
     return json_string_at(before, "password") == NULL ||
            (json_true_at(before, "keep_existing") &&
             text_equal(json_string_at(before, "password"), json_string_at(role, "password")));
 }
 
-/* The role's name is read from the Secret, because an administrator may have created the Secret for
- * a different user. */
-static void add_application(json_t *file, const json_t *application, const json_t *secrets,
-                            const json_t *previous)
+/* Adds the application's role and password to the roles file. The role's name is read from the
+ * Secret, because an administrator may have created the Secret for a different user. */
+static void add_application_role(json_t *file, const json_t *application, const json_t *secrets,
+                                 const json_t *previous)
 {
     const json_t *reference = json_object_get(application, "secret");
-    const char *user = json_string_at(secret_of(secrets, reference), "user");
+    const char *user = json_string_at(referenced_secret(secrets, reference), "user");
     if (user == NULL)
         return;
     json_t *role = role_named(file, user);
@@ -77,8 +79,9 @@ static void add_application(json_t *file, const json_t *application, const json_
         return;
     set_password(role, reference, secrets);
     json_object_set_new(role, "password_policy", json_string("on-change"));
-    json_object_set_new(role, "keep_existing",
-                        json_boolean(keeps_password(application, secrets, role, previous)));
+    json_object_set_new(
+        role, "keep_existing",
+        json_boolean(keeps_existing_password(application, secrets, role, previous)));
 }
 
 json_t *roles_file_make(const json_t *declared, const json_t *secrets, const json_t *previous)
@@ -90,14 +93,14 @@ json_t *roles_file_make(const json_t *declared, const json_t *secrets, const jso
         set_password(role, json_object_get(role, "password_secret"), secrets);
         (void)json_object_del(role, "password_secret");
     }
-    add_application(file, json_object_get(declared, "application"), secrets, previous);
+    add_application_role(file, json_object_get(declared, "application"), secrets, previous);
     (void)json_object_del(file, "application");
     return file;
 }
 
 static void add_reference(json_t *references, const json_t *reference, const char *user)
 {
-    if (!is_reference(reference))
+    if (!is_secret_reference(reference))
         return;
     json_t *copy = json_deep_copy(reference);
     if (user != NULL && json_true_at(reference, "generate"))

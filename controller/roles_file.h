@@ -3,8 +3,9 @@
  * a Secret with the password in it. No I/O. */
 #include "json/json.h"
 
-/* `secrets` has an entry for each Secret that was read: its data, or the reason (a string) why
- * there is none. `previous` is the file as last written, or NULL. New reference. */
+/* Builds the members' roles file (new reference). `secrets` maps each Secret that was read to its
+ * data, or to a string that says why there is none. `previous` is the file last written, or
+ * NULL. */
 json_t *roles_file_make(const json_t *declared, const json_t *secrets, const json_t *previous);
 
 /* Returns the Secret references {name, key, ...} in `declared` as a new array. A reference to a

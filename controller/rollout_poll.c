@@ -10,17 +10,17 @@
 enum { POLL_MS = 3000, ANSWER_MS = 5000 };
 
 /* Returns true if the object's status reflects its latest generation. */
-static bool is_observed(const json_t *object)
+static bool has_observed_generation(const json_t *object)
 {
     return json_int_at_path(object, "status.observedGeneration") >=
            json_int_at_path(object, "metadata.generation");
 }
 
-static void apply_stateful_set(struct rollout_runner *runner, const json_t *object)
+static void store_stateful_set_status(struct rollout_runner *runner, const json_t *object)
 {
     if (object != NULL && runner->spec.events != NULL)
         kube_events_set_uid(runner->spec.events, json_text_at_path(object, "metadata.uid"));
-    runner->set_known = object != NULL && is_observed(object);
+    runner->set_known = object != NULL && has_observed_generation(object);
     if (!runner->set_known)
         return;
     runner->replicas = (int)json_int_at_path(object, "spec.replicas");
@@ -32,7 +32,7 @@ static void apply_stateful_set(struct rollout_runner *runner, const json_t *obje
     runner->set_known = runner->revision[0] != '\0';
 }
 
-static void apply_witness(struct rollout_runner *runner, const json_t *object)
+static void store_witness_status(struct rollout_runner *runner, const json_t *object)
 {
     runner->witness_known = true;
     runner->witness_exists = object != NULL;
@@ -40,7 +40,7 @@ static void apply_witness(struct rollout_runner *runner, const json_t *object)
         return;
     const json_t *status = json_object_get(object, "status");
     int replicas = (int)json_int_at_path(object, "spec.replicas");
-    runner->witness_complete = is_observed(object) &&
+    runner->witness_complete = has_observed_generation(object) &&
                                json_int_at(status, "updatedReplicas") == replicas &&
                                json_int_at(status, "replicas") == replicas &&
                                json_int_at(status, "availableReplicas") == replicas;
@@ -48,7 +48,7 @@ static void apply_witness(struct rollout_runner *runner, const json_t *object)
                     json_text_at_path(object, REVISION_ANNOTATION));
 }
 
-static void apply_node(struct rollout_runner *runner, const json_t *object)
+static void store_node_cordon(struct rollout_runner *runner, const json_t *object)
 {
     struct pods *pods = runner->spec.pods;
     const char *name = json_text_at_path(object, "metadata.name");
@@ -57,17 +57,17 @@ static void apply_node(struct rollout_runner *runner, const json_t *object)
             pods->pod[i].cordoned = json_true_at(json_object_get(object, "spec"), "unschedulable");
 }
 
-static void apply_object(struct rollout_runner *runner, const json_t *object)
+static void store_polled_object(struct rollout_runner *runner, const json_t *object)
 {
     switch (runner->object) {
     case ROLLOUT_POLL_STATEFUL_SET:
-        apply_stateful_set(runner, object);
+        store_stateful_set_status(runner, object);
         break;
     case ROLLOUT_POLL_WITNESS:
-        apply_witness(runner, object);
+        store_witness_status(runner, object);
         break;
     case ROLLOUT_POLL_NODES:
-        apply_node(runner, object);
+        store_node_cordon(runner, object);
         break;
     }
 }
@@ -82,7 +82,7 @@ static void on_object(void *arg, const struct http_result *result)
     runner->poll_call = http_call_free(runner->poll_call);
     enum err_code code = kube_parse_response(runner->spec.kube, result, "object", &object, &err);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
-        apply_object(runner, object);
+        store_polled_object(runner, object);
     else
         log_debug("fleet: %s", err.text);
     runner->throttled = kube_retry_ms(result, 0) > 0;

@@ -49,9 +49,9 @@ static void on_rest_response(void *arg, const struct http_result *result)
     finish_action(runner, rest_outcome(result, &err), &err);
 }
 
-/* A leader of an older version leaves a key behind, so a successful removal is remembered and not
- * requested again. */
-static void on_removed(void *arg, const struct http_result *result)
+/* Handles the response to a member's removal. A success is remembered and not requested again,
+ * because a leader of an older version leaves one of the member's keys behind. */
+static void on_member_removed(void *arg, const struct http_result *result)
 {
     struct rollout_runner *runner = arg;
     struct err err = { .code = ERR_OK };
@@ -95,7 +95,7 @@ static void switch_over(struct rollout_runner *runner, const struct cluster_view
     runner->call = rest_send(runner->spec.rest, &request, on_rest_response, runner);
 }
 
-/* The UID precondition protects a replacement pod with the same name. */
+/* Deletes the pod, with a UID precondition that protects a replacement with the same name. */
 static void delete_pod(struct rollout_runner *runner, const struct pod *pod, const char *why)
 {
     auto_text struct text path =
@@ -110,7 +110,7 @@ static void delete_pod(struct rollout_runner *runner, const struct pod *pod, con
     runner->call = kube_send(runner->spec.kube, &request, on_kube_response, runner);
 }
 
-/* With restart_pending, the member restarts only if a restart is still pending. */
+/* Asks the member to restart PostgreSQL if it still has a pending restart. */
 static void restart_member(struct rollout_runner *runner, const struct cluster_view *cluster,
                            const struct pod *pod)
 {
@@ -128,7 +128,7 @@ static void restart_member(struct rollout_runner *runner, const struct cluster_v
 
 /* ---- progress for pgvigilctl rollout --------------------------------------------------------- */
 
-static void on_written(void *arg, const struct etcd_write_result *result)
+static void on_progress_written(void *arg, const struct etcd_write_result *result)
 {
     struct rollout_runner *runner = arg;
     runner->write = etcd_call_free(runner->write);
@@ -136,7 +136,8 @@ static void on_written(void *arg, const struct etcd_write_result *result)
         runner->last_written[0] = '\0';
 }
 
-static void write_rollout(struct rollout_runner *runner, const struct rollout_decision *decision)
+static void publish_rollout_progress(struct rollout_runner *runner,
+                                     const struct rollout_decision *decision)
 {
     auto_text struct text summary =
         text_newf(sizeof(runner->last_written) - 1, "%s %s %s", runner->revision,
@@ -148,7 +149,7 @@ static void write_rollout(struct rollout_runner *runner, const struct rollout_de
     auto_json json_t *json =
         json_pack("{s:s,s:s,s:b,s:s}", "revision", runner->chart_revision, "pods", runner->revision,
                   "done", decision->action == ROLLOUT_DONE, "text", decision->reason);
-    runner->write = dcs_put(runner->dcs, KEY_ROLLOUT, json, on_written, runner);
+    runner->write = dcs_put(runner->dcs, KEY_ROLLOUT, json, on_progress_written, runner);
     if (decision->action == ROLLOUT_WAIT)
         log_info("fleet: rollout is waiting: %s", decision->reason);
 }
@@ -215,7 +216,7 @@ static bool step_rollout(struct rollout_runner *runner, const struct cluster_vie
         decision = (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = tls->refusal };
     else if (decision.action == ROLLOUT_DONE && tls->pending != NULL)
         decision = (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = tls->pending };
-    write_rollout(runner, &decision);
+    publish_rollout_progress(runner, &decision);
     switch (decision.action) {
     case ROLLOUT_DONE:
     case ROLLOUT_WAIT:
@@ -251,9 +252,8 @@ static bool recover_stuck_cluster(struct rollout_runner *runner, const struct cl
     return true;
 }
 
-/* ---- a cordoned node ------------------------------------------------------------------------- */
-
-static bool leave_cordoned_node(struct rollout_runner *runner, const struct cluster_view *cluster)
+static bool switch_over_if_cordoned(struct rollout_runner *runner,
+                                    const struct cluster_view *cluster)
 {
     const struct pod *primary = labels_primary(cluster, runner->spec.pods);
     struct mono now = loop_now(runner->spec.loop);
@@ -279,8 +279,8 @@ static bool has_pod(const struct rollout_runner *runner, const char *name)
     return pods_named(runner->spec.pods, name) != NULL;
 }
 
-/* The leader refuses the removal while the member is the leader or its key's lease has not
- * expired. */
+/* Returns true if a scale-in has deleted the member's pod and the member can be removed. Removal is
+ * refused while the member is the leader or its member key's lease has not expired. */
 static bool is_scaled_in(const struct rollout_runner *runner, const struct cluster_view *cluster,
                          const char *member)
 {
@@ -304,11 +304,11 @@ static void remove_member(struct rollout_runner *runner, const struct cluster_vi
     const struct rest_request request = { .api_url = leader_url(cluster),
                                           .method = "DELETE",
                                           .path = text_str(&path) };
-    runner->call = rest_send(runner->spec.rest, &request, on_removed, runner);
+    runner->call = rest_send(runner->spec.rest, &request, on_member_removed, runner);
 }
 
-static const char *find_scaled_in_under(const struct rollout_runner *runner,
-                                        const struct cluster_view *cluster, const char *prefix)
+static const char *find_scaled_in_by_prefix(const struct rollout_runner *runner,
+                                            const struct cluster_view *cluster, const char *prefix)
 {
     const struct etcd_entry *entry = NULL;
     while ((entry = dcs_next(runner->dcs, prefix, entry ? entry->name : "")) != NULL)
@@ -317,7 +317,7 @@ static const char *find_scaled_in_under(const struct rollout_runner *runner,
     return NULL;
 }
 
-static void record_scaled_in_pods(struct rollout_runner *runner)
+static void remember_scaled_in_pods(struct rollout_runner *runner)
 {
     const struct pods *pods = runner->spec.pods;
     for (size_t i = 0; i < pods->n; i++)
@@ -326,37 +326,35 @@ static void record_scaled_in_pods(struct rollout_runner *runner)
 }
 
 /* Returns the next member to remove, or NULL. After its member key has expired, a member is found
- * by its data ID key. One that reused its predecessor's claims has no such key, and is known only
- * because its pod was seen. */
+ * by its key under KEY_DATA. One that reused an earlier member's volumes has no such key, and is
+ * known only because its pod was seen. */
 static const char *next_scaled_in(const struct rollout_runner *runner,
                                   const struct cluster_view *cluster)
 {
-    const char *member = find_scaled_in_under(runner, cluster, KEY_MEMBERS);
+    const char *member = find_scaled_in_by_prefix(runner, cluster, KEY_MEMBERS);
     if (member == NULL)
-        member = find_scaled_in_under(runner, cluster, KEY_DATA);
+        member = find_scaled_in_by_prefix(runner, cluster, KEY_DATA);
     for (size_t i = 0; i < runner->leaving.n && member == NULL; i++)
         if (is_scaled_in(runner, cluster, runner->leaving.name[i]))
             member = runner->leaving.name[i];
     return member;
 }
 
-static bool remove_scaled_in(struct rollout_runner *runner, const struct cluster_view *cluster)
+static bool remove_next_scaled_in(struct rollout_runner *runner, const struct cluster_view *cluster)
 {
     if (has_pod(runner, runner->removed))
         runner->removed[0] = '\0';
     if (!runner->set_known || runner->replicas <= 0)
         return false;
-    record_scaled_in_pods(runner);
+    remember_scaled_in_pods(runner);
     const char *member = next_scaled_in(runner, cluster);
     if (member != NULL)
         remove_member(runner, cluster, member);
     return member != NULL;
 }
 
-/* ---- entry points ---------------------------------------------------------------------------- */
-
-/* Only an outdated pod is ever deleted for having no vote. */
-static void poll_voters(struct rollout_runner *runner)
+/* Polls which etcd members vote. That matters only while a data pod is outdated. */
+static void poll_etcd_voters(struct rollout_runner *runner)
 {
     const struct pods *pods = runner->spec.pods;
     bool outdated = false;
@@ -372,7 +370,7 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
 {
     const struct options *options = runner->spec.options;
     if (options->manages_rollout)
-        poll_voters(runner);
+        poll_etcd_voters(runner);
     if (runner->call != NULL || source_armed(runner->pause) ||
         (options->manages_rollout && tls->refusal == NULL &&
          recover_stuck_cluster(runner, cluster)))
@@ -382,9 +380,9 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
     if (options->manages_rollout)
         member_alarms_poll(runner->alarms, cluster, loop_now(runner->spec.loop));
     bool has_leader = leader_url(cluster)[0] != '\0';
-    if (leave_cordoned_node(runner, cluster))
+    if (switch_over_if_cordoned(runner, cluster))
         return;
-    if (has_leader && options->manages_scale && remove_scaled_in(runner, cluster))
+    if (has_leader && options->manages_scale && remove_next_scaled_in(runner, cluster))
         return;
     if (options->manages_rollout)
         (void)step_rollout(runner, cluster, tls);
@@ -412,7 +410,7 @@ void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs
 
 void rollout_runner_set_active(struct rollout_runner *runner, bool active)
 {
-    if (!active) /* another controller may overwrite the key meanwhile */
+    if (!active) /* another controller may overwrite pgvigil/rollout meanwhile */
         runner->last_written[0] = '\0';
     runner->active = active;
 }

@@ -13,7 +13,6 @@
 
 struct rollout_runner;
 
-/* Everything is borrowed. */
 struct rollout_runner_spec {
     struct loop *loop;
     struct kube *kube;
@@ -35,6 +34,6 @@ struct rollout_runner *rollout_runner_free(struct rollout_runner *runner);
 void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs);
 /* Sets whether this controller holds the Lease. Objects are polled only while it does. */
 void rollout_runner_set_active(struct rollout_runner *runner, bool active);
-/* Called by the active controller in each cycle. */
+/* Starts the next rollout, switchover or scale-in action, if one is due. Needs the Lease. */
 void rollout_runner_step(struct rollout_runner *runner, const struct cluster_view *cluster,
                          const struct tls_gate *tls);

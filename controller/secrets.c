@@ -55,7 +55,7 @@ struct secrets {
     struct kube_secret *current;
     enum kind kind;         /* the Secret that is being processed */
     bool missing;           /* a Secret was missing or unreadable in this round */
-    json_t *data[KIND_MAX]; /* as last read */
+    json_t *data[KIND_MAX]; /* each Secret's content as last read */
     bool read[KIND_MAX];
     char last_error[ERR_TEXT_MAX];
     bool throttled; /* the timer is waiting out a Retry-After */
@@ -73,7 +73,7 @@ struct secrets {
 
 static void process_next_secret(struct secrets *secrets);
 
-static struct text name_of(const struct secrets *secrets, enum kind kind)
+static struct text secret_name(const struct secrets *secrets, enum kind kind)
 {
     const struct options *options = secrets->spec.options;
     if (kind == KIND_EXISTING)
@@ -81,9 +81,9 @@ static struct text name_of(const struct secrets *secrets, enum kind kind)
     return text_newf(LIMIT_PATH, "%s-%s", options->release, kinds[kind].suffix);
 }
 
-static void report_invalid(struct secrets *secrets, enum kind kind, const char *problem)
+static void report_invalid_secret(struct secrets *secrets, enum kind kind, const char *problem)
 {
-    auto_text struct text name = name_of(secrets, kind);
+    auto_text struct text name = secret_name(secrets, kind);
     auto_text struct text line =
         text_newf(LIMIT_LOG_LINE, "%s %s: %s", kind == KIND_EXISTING ? "existingSecret" : "Secret",
                   text_str(&name), problem);
@@ -92,7 +92,7 @@ static void report_invalid(struct secrets *secrets, enum kind kind, const char *
     secrets->spec.write_event(secrets->spec.arg, "SecretInvalid", true, text_str(&line));
 }
 
-static void report_authority(void *arg, bool warning, const char *text)
+static void report_ca_state(void *arg, bool warning, const char *text)
 {
     struct secrets *secrets = arg;
     log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "CertificateAuthority" }, "secrets: %s",
@@ -100,31 +100,28 @@ static void report_authority(void *arg, bool warning, const char *text)
     secrets->spec.write_event(secrets->spec.arg, "CertificateAuthority", warning, text);
 }
 
-/* ---- passwords ------------------------------------------------------------------------------- */
-
-static const char *existing_name(const struct secrets *secrets)
+static const char *user_secret_name(const struct secrets *secrets)
 {
     return secrets->spec.options->existing_secret;
 }
 
-/* If existingSecret names <release>-credentials itself, the controller must not write that
- * Secret. */
-static bool existing_is_own(const struct secrets *secrets)
+/* Returns true if existingSecret is <release>-credentials, which must then not be written. */
+static bool user_secret_is_credentials(const struct secrets *secrets)
 {
-    auto_text struct text own = name_of(secrets, KIND_CREDENTIALS);
-    return text_equal(text_str(&own), existing_name(secrets));
+    auto_text struct text own = secret_name(secrets, KIND_CREDENTIALS);
+    return text_equal(text_str(&own), user_secret_name(secrets));
 }
 
-/* Passwords are not generated while the user's Secret, which may supply them, is still missing. */
-static bool awaits_existing(const struct secrets *secrets, const json_t *data)
+/* Returns true if no passwords may be generated yet, because the user's Secret is missing. */
+static bool must_wait_for_user_secret(const struct secrets *secrets, const json_t *data)
 {
-    return data == NULL && existing_name(secrets)[0] != '\0' &&
+    return data == NULL && user_secret_name(secrets)[0] != '\0' &&
            secrets->data[KIND_EXISTING] == NULL;
 }
 
-/* A pod of an older version has its passwords in its environment, and a rotation would lock it
- * out. */
-static bool pods_can_rotate(const struct secrets *secrets)
+/* Returns true if every member reads its passwords from files. A pod of an older version has them
+ * in its environment, and a rotation would lock it out. */
+static bool pods_support_password_rotation(const struct secrets *secrets)
 {
     const struct pods *pods = secrets->spec.pods;
     for (size_t i = 0; i < pods->n; i++) {
@@ -136,8 +133,6 @@ static bool pods_can_rotate(const struct secrets *secrets)
     return true;
 }
 
-/* A sidecar that starts with a new superuser password cannot tell that it has changed, so rotation
- * waits until the new sidecars are running. */
 static bool data_pods_are_ready(const struct pods *pods)
 {
     size_t n = 0;
@@ -152,24 +147,25 @@ static bool data_pods_are_ready(const struct pods *pods)
 }
 
 /* Reports each problem with the user's Secret once, and again before its Event expires. */
-static void check_existing(struct secrets *secrets)
+static void check_user_secret(struct secrets *secrets)
 {
     struct mono now = loop_now(secrets->spec.loop);
     auto_text struct text problem = text_new(sizeof(secrets->problem) - 1);
-    credentials_check_existing(secrets->data[KIND_EXISTING], existing_is_own(secrets), &problem);
+    credentials_check_existing(secrets->data[KIND_EXISTING], user_secret_is_credentials(secrets),
+                               &problem);
     if (text_equal(secrets->problem, text_str(&problem)) &&
         mono_diff(now, secrets->problem_at) < REPEAT_MS)
         return;
     (void)text_copy(secrets->problem, sizeof(secrets->problem), text_str(&problem));
     secrets->problem_at = now;
     if (problem.len > 0)
-        report_invalid(secrets, KIND_EXISTING, text_str(&problem));
+        report_invalid_secret(secrets, KIND_EXISTING, text_str(&problem));
 }
 
 static json_t *credentials_secret_updates(struct secrets *secrets, const json_t *data)
 {
     auto_text struct text problem = text_new(LIMIT_LOG_LINE);
-    if (existing_is_own(secrets) || awaits_existing(secrets, data))
+    if (user_secret_is_credentials(secrets) || must_wait_for_user_secret(secrets, data))
         return NULL;
     json_t *updates =
         credentials_updates(&(struct credentials_input){ .own = data,
@@ -181,7 +177,7 @@ static json_t *credentials_secret_updates(struct secrets *secrets, const json_t 
         text_add(
             &problem,
             ". The previous or a generated password was put there; set a valid one, or remove the key to get a new one");
-        report_invalid(secrets, KIND_CREDENTIALS, text_str(&problem));
+        report_invalid_secret(secrets, KIND_CREDENTIALS, text_str(&problem));
     }
     return updates;
 }
@@ -189,7 +185,7 @@ static json_t *credentials_secret_updates(struct secrets *secrets, const json_t 
 static json_t *app_secret_updates(const struct secrets *secrets, const json_t *data)
 {
     const struct options *options = secrets->spec.options;
-    if (awaits_existing(secrets, data))
+    if (must_wait_for_user_secret(secrets, data))
         return NULL;
     bool keep = !secrets->can_rotate && json_string_at(data, "password") != NULL;
     auto_free char *password =
@@ -203,8 +199,9 @@ static json_t *app_secret_updates(const struct secrets *secrets, const json_t *d
                                                                 .password = password });
 }
 
-/* `before` and `now` are two states of <release>-credentials. */
-static void announce_rotation(struct secrets *secrets, const json_t *before, const json_t *now)
+/* Logs and writes an Event that names the keys of <release>-credentials that have changed. */
+static void report_password_rotation(struct secrets *secrets, const json_t *before,
+                                     const json_t *now)
 {
     auto_text struct text changed = text_new(LIMIT_REASON);
     const char *key;
@@ -225,10 +222,10 @@ static void announce_rotation(struct secrets *secrets, const json_t *before, con
 
 /* ---- processing each Secret in turn ---------------------------------------------------------- */
 
-static json_t *leaf_updates(struct secrets *secrets, const json_t *data)
+static json_t *certificate_secret_updates(struct secrets *secrets, const json_t *data)
 {
     enum kind kind = secrets->kind;
-    auto_text struct text name = name_of(secrets, kind);
+    auto_text struct text name = secret_name(secrets, kind);
     const struct tls_leaf leaf = {
         .use = kind == KIND_SERVER   ? TLS_LEAF_SERVER
                : kind == KIND_CLIENT ? TLS_LEAF_CLIENT
@@ -241,7 +238,7 @@ static json_t *leaf_updates(struct secrets *secrets, const json_t *data)
     return tls_secrets_leaf_updates(&secrets->tls, &leaf);
 }
 
-static json_t *compute_updates(void *arg, const json_t *data)
+static json_t *current_secret_updates(void *arg, const json_t *data)
 {
     struct secrets *secrets = arg;
     auto_json json_t *updates = NULL;
@@ -265,7 +262,7 @@ static json_t *compute_updates(void *arg, const json_t *data)
     case KIND_SERVER:
     case KIND_CLIENT:
         if (secrets->spec.options->certificates == CERTIFICATES_MAKE)
-            updates = leaf_updates(secrets, data);
+            updates = certificate_secret_updates(secrets, data);
         break;
     case KIND_EXISTING: /* never written */
     case KIND_MAX:
@@ -301,7 +298,7 @@ static void publish_own_credentials(const struct secrets *secrets)
     secrets->spec.fn(secrets->spec.arg, &own);
 }
 
-static void record_secret(struct secrets *secrets, enum kind kind, const json_t *data)
+static void handle_secret_content(struct secrets *secrets, enum kind kind, const json_t *data)
 {
     auto_json json_t *before = secrets->data[kind];
     bool differs = !json_equal(data, before) && data != before;
@@ -319,35 +316,35 @@ static void record_secret(struct secrets *secrets, enum kind kind, const json_t 
     if (!secrets->active || !secrets->spec.options->manages_secrets)
         return;
     if (kind == KIND_EXISTING)
-        check_existing(secrets);
+        check_user_secret(secrets);
     if (kind == KIND_POOLER_TLS && (differs || first) &&
         (data != NULL || options->certificates == CERTIFICATES_GIVEN)) {
         const char *problem = tls_secrets_pooler_problem(data, secrets->data[KIND_SERVER]);
         if (problem != NULL)
-            report_invalid(secrets, kind, problem);
+            report_invalid_secret(secrets, kind, problem);
     }
     if (kind != KIND_CREDENTIALS || data == NULL || !differs)
         return;
     if (before != NULL)
-        announce_rotation(secrets, before, data);
+        report_password_rotation(secrets, before, data);
     if (before != NULL || secrets->wrote)
         kube_refresh_request(secrets->refresh);
 }
 
-static void on_done(void *arg, const json_t *data, const struct err *err)
+static void on_secret_done(void *arg, const json_t *data, const struct err *err)
 {
     struct secrets *secrets = arg;
     enum kind kind = secrets->kind;
     int64_t retry_after_ms = kube_secret_retry_ms(secrets->current);
     secrets->current = kube_secret_free(secrets->current);
     if (err != NULL) {
-        auto_text struct text name = name_of(secrets, kind);
+        auto_text struct text name = secret_name(secrets, kind);
         if (strcmp(secrets->last_error, err->text) != 0)
             log_warn("secrets: %s: %s; will retry", text_str(&name), err->text);
         (void)text_copy(secrets->last_error, sizeof(secrets->last_error), err->text);
         secrets->missing = true;
     } else {
-        record_secret(secrets, kind, data);
+        handle_secret_content(secrets, kind, data);
     }
     secrets->kind++;
     secrets->wrote = false;
@@ -358,13 +355,13 @@ static void on_done(void *arg, const json_t *data, const struct err *err)
         process_next_secret(secrets);
 }
 
-static bool is_wanted(const struct secrets *secrets, enum kind kind)
+static bool is_secret_needed(const struct secrets *secrets, enum kind kind)
 {
     const struct options *options = secrets->spec.options;
     bool may_write = secrets->active && options->manages_secrets;
     switch (kind) {
     case KIND_EXISTING:
-        return may_write && existing_name(secrets)[0] != '\0';
+        return may_write && user_secret_name(secrets)[0] != '\0';
     case KIND_CREDENTIALS:
         return true;
     case KIND_APP:
@@ -389,7 +386,7 @@ static bool is_wanted(const struct secrets *secrets, enum kind kind)
 
 static void process_next_secret(struct secrets *secrets)
 {
-    while (secrets->kind < KIND_MAX && !is_wanted(secrets, secrets->kind))
+    while (secrets->kind < KIND_MAX && !is_secret_needed(secrets, secrets->kind))
         secrets->kind++;
     if (secrets->kind == KIND_MAX) {
         if (!secrets->missing)
@@ -397,18 +394,18 @@ static void process_next_secret(struct secrets *secrets)
         source_arm_in(secrets->timer, secrets->missing || secrets->changed ? RETRY_MS : IDLE_MS);
         return;
     }
-    auto_text struct text name = name_of(secrets, secrets->kind);
+    auto_text struct text name = secret_name(secrets, secrets->kind);
     const struct kube_secret_spec spec = { .kube = secrets->spec.kube,
                                            .ns = secrets->spec.ns,
                                            .name = text_str(&name),
                                            .type = kinds[secrets->kind].type,
-                                           .fn = compute_updates,
-                                           .done = on_done,
+                                           .fn = current_secret_updates,
+                                           .done = on_secret_done,
                                            .arg = secrets };
     secrets->current = kube_secret_new(&spec);
 }
 
-static void on_timer(void *arg)
+static void start_secrets_pass(void *arg)
 {
     struct secrets *secrets = arg;
     if (secrets->current != NULL)
@@ -420,7 +417,7 @@ static void on_timer(void *arg)
     process_next_secret(secrets);
 }
 
-static void on_changed(void *arg)
+static void schedule_secrets_pass(void *arg)
 {
     struct secrets *secrets = arg;
     secrets->changed = true;
@@ -432,12 +429,12 @@ static void on_watch_event(void *arg, enum kube_change change, const json_t *obj
 {
     (void)object;
     if (change != KUBE_CHANGE_LIST_BEGIN)
-        on_changed(arg);
+        schedule_secrets_pass(arg);
 }
 
 static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)
 {
-    auto_text struct text name = name_of(secrets, kind);
+    auto_text struct text name = secret_name(secrets, kind);
     auto_text struct text path =
         text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/secrets", secrets->spec.ns);
     return kube_watch_new(&(struct kube_watch_spec){ .loop = secrets->spec.loop,
@@ -449,10 +446,10 @@ static struct kube_watch *watch_secret(struct secrets *secrets, enum kind kind)
                                                      .arg = secrets });
 }
 
-static void watch_passwords(struct secrets *secrets)
+static void watch_password_secrets(struct secrets *secrets)
 {
     const struct secrets_spec *spec = &secrets->spec;
-    const bool wanted[] = { [KIND_EXISTING] = existing_name(secrets)[0] != '\0',
+    const bool wanted[] = { [KIND_EXISTING] = user_secret_name(secrets)[0] != '\0',
                             [KIND_CREDENTIALS] = true,
                             [KIND_APP] = spec->options->app_database[0] != '\0' };
     for (enum kind kind = KIND_EXISTING; kind <= KIND_APP; kind++)
@@ -463,11 +460,13 @@ static void watch_passwords(struct secrets *secrets)
 void secrets_observe_pods(struct secrets *secrets)
 {
     bool could = secrets->can_rotate;
-    secrets->upgrading = !pods_can_rotate(secrets) ||
+    /* After an upgrade, rotate only once the new sidecars run: one that starts with a new superuser
+     * password cannot tell that it has changed. */
+    secrets->upgrading = !pods_support_password_rotation(secrets) ||
                          (secrets->upgrading && !data_pods_are_ready(secrets->spec.pods));
     secrets->can_rotate = !secrets->upgrading;
-    if (secrets->can_rotate && !could && existing_name(secrets)[0] != '\0')
-        on_changed(secrets);
+    if (secrets->can_rotate && !could && user_secret_name(secrets)[0] != '\0')
+        schedule_secrets_pass(secrets);
 }
 
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall made)
@@ -490,12 +489,12 @@ struct secrets *secrets_new(const struct secrets_spec *spec)
     struct secrets *secrets = mem_struct(struct secrets);
     secrets->spec = *spec;
     secrets->tls = (struct tls_secrets){
-        .options = spec->options, .ns = spec->ns, .report = report_authority, .arg = secrets
+        .options = spec->options, .ns = spec->ns, .report = report_ca_state, .arg = secrets
     };
-    secrets->timer = loop_timer(spec->loop, on_timer, secrets);
+    secrets->timer = loop_timer(spec->loop, start_secrets_pass, secrets);
     secrets->refresh = kube_refresh_new(spec->loop, spec->kube, spec->ns, spec->pods);
     if (spec->options->manages_secrets)
-        watch_passwords(secrets);
+        watch_password_secrets(secrets);
     source_arm_in(secrets->timer, 0);
     return secrets;
 }

@@ -38,7 +38,7 @@ struct secrets_spec {
 
 struct secrets *secrets_new(const struct secrets_spec *spec);
 struct secrets *secrets_free(struct secrets *secrets);
-/* Call it in each cycle in which the pods are known. */
+/* Updates whether the pods support password rotation. Call whenever the pod list is current. */
 void secrets_observe_pods(struct secrets *secrets);
 /* Sets the creation time of the oldest pod that uses a certificate; 0 if unknown. */
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall created);

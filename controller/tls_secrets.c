@@ -15,7 +15,8 @@ static struct text generated_ca_name(const struct tls_secrets *tls)
     return text_newf(LIMIT_PATH, "pgvigil %s", tls->options->release);
 }
 
-static json_t *make_ca(const struct tls_secrets *tls, const char *cert_key, const char *key_key)
+static json_t *make_ca_secret_data(const struct tls_secrets *tls, const char *cert_key,
+                                   const char *key_key)
 {
     struct pki_pair pair;
     struct err err;
@@ -29,8 +30,8 @@ static json_t *make_ca(const struct tls_secrets *tls, const char *cert_key, cons
     return json;
 }
 
-/* The result borrows `name` and the strings in `data`. */
-static struct authority authority_of(const json_t *data, const char *name)
+/* Returns the CA certificates in a Secret's data. The result borrows from `data` and `name`. */
+static struct authority authority_from_secret(const json_t *data, const char *name)
 {
     return (struct authority){ .cert = json_string_at(data, "tls.crt"),
                                .next = json_string_at(data, "next.crt"),
@@ -60,7 +61,7 @@ static json_t *promote_next_ca(const json_t *data)
 static json_t *ca_rotation_updates(struct tls_secrets *tls, const json_t *data)
 {
     auto_text struct text name = generated_ca_name(tls);
-    const struct authority authority = authority_of(data, text_str(&name));
+    const struct authority authority = authority_from_secret(data, text_str(&name));
     enum authority_action move = authority_action(&authority, clock_wall(), tls->oldest_pod);
     switch (move) {
     case AUTHORITY_KEEP:
@@ -69,7 +70,7 @@ static json_t *ca_rotation_updates(struct tls_secrets *tls, const json_t *data)
         report_ca_step(
             tls, move,
             "a third of the CA's lifetime is left. The next CA was added to ca.crt and starts signing when a sixth is left; update ca.crt on clients that verify the server");
-        return make_ca(tls, "next.crt", "next.key");
+        return make_ca_secret_data(tls, "next.crt", "next.key");
     case AUTHORITY_PROMOTE:
         report_ca_step(tls, move,
                        "a sixth of the CA's lifetime is left; the next CA now signs certificates");
@@ -91,7 +92,7 @@ static json_t *ca_rotation_updates(struct tls_secrets *tls, const json_t *data)
 json_t *tls_secrets_ca_updates(struct tls_secrets *tls, const json_t *data)
 {
     if (json_string_at(data, "tls.crt") == NULL || json_string_at(data, "tls.key") == NULL)
-        return make_ca(tls, "tls.crt", "tls.key");
+        return make_ca_secret_data(tls, "tls.crt", "tls.key");
     return ca_rotation_updates(tls, data);
 }
 
@@ -103,7 +104,7 @@ static void add_service_names(const struct tls_secrets *tls, struct text *to, co
               tls->options->cluster_domain);
 }
 
-static void add_given_names(const struct tls_secrets *tls, struct text *to)
+static void add_configured_alt_names(const struct tls_secrets *tls, struct text *to)
 {
     auto_free char *more = mem_strdup(tls->options->certificate_names);
     char *rest = more;
@@ -113,7 +114,7 @@ static void add_given_names(const struct tls_secrets *tls, struct text *to)
             text_addf(to, text_is_address(name) ? ",IP:%s" : ",DNS:%s", name);
 }
 
-static void server_names(const struct tls_secrets *tls, struct text *to)
+static void add_server_alt_names(const struct tls_secrets *tls, struct text *to)
 {
     const char *release = tls->options->release;
     static const char *const suffixes[] = { "", "-primary", "-replicas" };
@@ -125,18 +126,19 @@ static void server_names(const struct tls_secrets *tls, struct text *to)
     }
     auto_text struct text pods = text_newf(LIMIT_PATH, "*.%s", release);
     add_service_names(tls, to, text_str(&pods));
-    add_given_names(tls, to);
+    add_configured_alt_names(tls, to);
 }
 
-static void pooler_names(const struct tls_secrets *tls, struct text *to)
+static void add_pooler_alt_names(const struct tls_secrets *tls, struct text *to)
 {
     auto_text struct text host = text_newf(LIMIT_PATH, "%s-pooler", tls->options->release);
     text_addf(to, "DNS:%s", text_str(&host));
     add_service_names(tls, to, text_str(&host));
-    add_given_names(tls, to);
+    add_configured_alt_names(tls, to);
 }
 
-static json_t *make_leaf(const char *ca, const char *ca_key, const struct pki_leaf *leaf)
+static json_t *make_leaf_secret_data(const char *ca, const char *ca_key,
+                                     const struct pki_leaf *leaf)
 {
     struct pki_pair pair;
     struct err err;
@@ -180,9 +182,10 @@ static bool members_may_use_other_ca(const struct tls_secrets *tls, const json_t
     return certificate_check(&pem, &needs, &err) == ERR_OK;
 }
 
-/* Running members trust only the CA that they started with, so certificates from a CA that replaced
- * a lost one would break every new connection. */
-static bool is_orphaned(struct tls_secrets *tls, const struct tls_leaf *secret, const char *ca)
+/* Returns true, and reports it once, if the certificate in use is from a CA that was lost. It is
+ * then kept, because running members trust only the CA that they started with. */
+static bool issuing_ca_is_lost(struct tls_secrets *tls, const struct tls_leaf *secret,
+                               const char *ca)
 {
     const json_t *data = secret->data;
     const char *trusted = json_string_at(data, "ca.crt"), *release = tls->options->release;
@@ -211,13 +214,13 @@ json_t *tls_secrets_leaf_updates(struct tls_secrets *tls, const struct tls_leaf 
     const char *ca = json_string_at(secret->ca, "tls.crt");
     const char *ca_key = json_string_at(secret->ca, "tls.key");
     if (ca == NULL || ca_key == NULL || tls_secrets_is_foreign(tls, secret->ca, data) ||
-        is_orphaned(tls, secret, ca))
+        issuing_ca_is_lost(tls, secret, ca))
         return json_object();
     auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
     if (pooler)
-        pooler_names(tls, &names);
+        add_pooler_alt_names(tls, &names);
     else if (server)
-        server_names(tls, &names);
+        add_server_alt_names(tls, &names);
     const struct pki_leaf leaf = { .common_name = secret->name,
                                    .names = server ? text_str(&names) : NULL,
                                    .server = server,
@@ -225,8 +228,8 @@ json_t *tls_secrets_leaf_updates(struct tls_secrets *tls, const struct tls_leaf 
     const char *cert = json_string_at(data, "tls.crt");
     bool due = cert == NULL || json_string_at(data, "tls.key") == NULL ||
                pki_leaf_needs_renewal(cert, ca, &leaf, clock_wall());
-    json_t *updates = due ? make_leaf(ca, ca_key, &leaf) : json_object();
-    const struct authority authority = authority_of(secret->ca, "");
+    json_t *updates = due ? make_leaf_secret_data(ca, ca_key, &leaf) : json_object();
+    const struct authority authority = authority_from_secret(secret->ca, "");
     auto_text struct text bundle = text_new(LIMIT_FILE);
     authority_bundle(&authority, clock_wall(), &bundle);
     const char *trusted = json_string_at(data, "ca.crt");

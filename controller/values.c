@@ -28,7 +28,7 @@ struct values {
     struct values_spec spec;
     const struct dcs *dcs;
     struct kube_config_map map;
-    json_t *sent; /* all values patched since pgvigil/values was last current; NULL: none */
+    json_t *sent; /* values sent to /config but not yet saved in pgvigil/values, or NULL */
     json_t *now;  /* the settings in the ConfigMap; NULL if it is absent or was never valid */
     struct source *timer;
     struct http_call *call;
@@ -63,8 +63,8 @@ json_t *values_patch(const json_t *before, const json_t *now)
     return patch;
 }
 
-/* A slot without attributes is a physical slot, so one that left the values is removed as a whole.
- * No null is sent for a slot that /config lacks, because that could declare it. */
+/* Sets each slot that left the values to null, because one without attributes would be a physical
+ * slot. No null is sent for a slot that /config lacks, because that could declare it. */
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
 {
     json_t *slots = json_copy(json_object_get(patch, "slots")); /* `now` may share the original */
@@ -190,7 +190,7 @@ static void on_config_map(void *arg, const json_t *object)
 
 /* ---- applying the settings ------------------------------------------------------------------- */
 
-static void on_patched(void *arg, const struct http_result *result)
+static void on_config_patched(void *arg, const struct http_result *result)
 {
     struct values *values = arg;
     struct err err;
@@ -219,7 +219,7 @@ static void on_patched(void *arg, const struct http_result *result)
     source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
 }
 
-static void on_recorded(void *arg, const struct etcd_write_result *result)
+static void on_applied_values_written(void *arg, const struct etcd_write_result *result)
 {
     struct values *values = arg;
     values->write = etcd_call_free(values->write);
@@ -245,8 +245,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
         return;
     auto_json json_t *config = dcs_get_json(values->dcs, "", KEY_CONFIG);
     auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_VALUES);
-    /* A rollback may arrive before the upgrade was recorded, and must still remove what that
-     * added. */
+    /* Include values not yet saved in pgvigil/values, so that a quick rollback removes them. */
     auto_json json_t *before = merge_objects(stored, values->sent);
     if (config == NULL)
         return;
@@ -265,7 +264,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
         values->sent = merge_objects(before, values->now);
-        values->call = rest_send(values->spec.rest, &request, on_patched, values);
+        values->call = rest_send(values->spec.rest, &request, on_config_patched, values);
         return;
     }
     if (values->since.ms == 0)
@@ -273,7 +272,8 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     if (json_equal(stored, recorded))
         json_decref(take(values->sent));
     else
-        values->write = dcs_put(values->dcs, KEY_VALUES, recorded, on_recorded, values);
+        values->write =
+            dcs_put(values->dcs, KEY_VALUES, recorded, on_applied_values_written, values);
 }
 
 /* ---- restarts -------------------------------------------------------------------------------- */

@@ -13,7 +13,6 @@
 
 struct values;
 
-/* Everything is borrowed. */
 struct values_spec {
     struct loop *loop;
     struct kube *kube;
@@ -49,11 +48,11 @@ void values_pending_restarts(const struct values *values, const struct cluster_v
 /* Returns the JSON merge patch from `before` to `now`: all of `now`, plus null for each key at any
  * depth that only `before` has. New reference. */
 json_t *values_patch(const json_t *before, const json_t *now);
-/* Corrects such a patch for the section `slots`, whose entries are removed as a whole. */
+/* Adjusts a merge patch for /config so that a slot that left the values is removed as a whole. */
 void values_remove_slots(json_t *patch, const json_t *now, const json_t *config);
 
-/* An administrator has promoted the standby cluster that the `applied` values created. Demoting it
- * again would discard its commits, so standby_cluster is taken out of the patch. */
+/* Removes standby_cluster from the patch if an administrator has promoted the standby cluster that
+ * the `applied` values created. Demoting it again would discard its commits. */
 void values_keep_promotion(json_t *patch, const json_t *applied, const json_t *config);
 
 /* Returns the value for pgvigil/values once `now` is in `config`: `now`, plus null for each

@@ -23,10 +23,10 @@ static struct change *add_change(struct change_list *list, const char *reason, b
     return change;
 }
 
-static void set_text(struct change *change, const char *format, ...)
+static void set_change_text(struct change *change, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-static void set_text(struct change *change, const char *format, ...)
+static void set_change_text(struct change *change, const char *format, ...)
 {
     if (change == NULL)
         return;
@@ -35,8 +35,6 @@ static void set_text(struct change *change, const char *format, ...)
     (void)vsnprintf(change->text, sizeof(change->text), format, args);
     va_end(args);
 }
-
-/* ---- standbys and nodes ---------------------------------------------------------------------- */
 
 static struct watched_pod *find_or_add_pod(struct changes *changes, const char *name)
 {
@@ -60,14 +58,15 @@ static bool is_streaming(const struct cluster_view *cluster, const char *name)
 
 /* Reports a standby that has stopped streaming for one ttl, and its return. Nothing is reported as
  * lost while there is no primary to stream from. */
-static void check_standby(struct watched_pod *pod, const struct cluster_view *cluster,
-                          const struct pod *primary, struct mono now, struct change_list *list)
+static void detect_standby_change(struct watched_pod *pod, const struct cluster_view *cluster,
+                                  const struct pod *primary, struct mono now,
+                                  struct change_list *list)
 {
     bool leads = strcmp(cluster->leader, pod->name) == 0;
     if (leads || is_streaming(cluster, pod->name)) {
         if (pod->standby_lost_reported)
-            set_text(add_change(list, "StandbyBack", false, pod->name), "%s is %s again", pod->name,
-                     leads ? "the leader" : "streaming");
+            set_change_text(add_change(list, "StandbyBack", false, pod->name), "%s is %s again",
+                            pod->name, leads ? "the leader" : "streaming");
         pod->streamed = true;
         pod->not_streaming_since = (struct mono){ 0 };
         pod->standby_lost_reported = false;
@@ -80,9 +79,9 @@ static void check_standby(struct watched_pod *pod, const struct cluster_view *cl
         !mono_true_for(pod->not_streaming_since, now, cluster->ttl_ms))
         return;
     pod->standby_lost_reported = true;
-    set_text(add_change(list, "StandbyLost", true, pod->name),
-             "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
-             (int)(cluster->ttl_ms / 1000), pod->name);
+    set_change_text(add_change(list, "StandbyLost", true, pod->name),
+                    "%s has not streamed for %d s; see kubectl logs %s -c sidecar", pod->name,
+                    (int)(cluster->ttl_ms / 1000), pod->name);
 }
 
 /* A node is presumed lost if it stays unreachable or its pod is stuck terminating. */
@@ -97,12 +96,12 @@ static bool is_node_lost(struct watched_pod *watch, const struct pod *pod, struc
 static void drop_truncated_commands(struct change *change, const struct pod *pod, const char *what)
 {
     if (change != NULL && strlen(change->text) == sizeof(change->text) - 1)
-        set_text(change, "pod %s %s on node %s, which may be lost; see docs/kubernetes.md",
-                 pod->name, what, pod->node);
+        set_change_text(change, "pod %s %s on node %s, which may be lost; see docs/kubernetes.md",
+                        pod->name, what, pod->node);
 }
 
-static void check_node(struct watched_pod *watch, const struct pod *pod, struct mono now,
-                       struct change_list *list)
+static void detect_lost_node(struct watched_pod *watch, const struct pod *pod, struct mono now,
+                             struct change_list *list)
 {
     bool reported = watch->node_lost_reported;
     watch->node_lost_reported = is_node_lost(watch, pod, now);
@@ -111,13 +110,13 @@ static void check_node(struct watched_pod *watch, const struct pod *pod, struct 
     struct change *change = add_change(list, "NodeLost", true, pod->name);
     const char *what = pod->node_unreachable ? "is unreachable" : "is stuck terminating";
     if (pod->claims[0] == '\0') {
-        set_text(
+        set_change_text(
             change,
             "pod %s %s on node %s, which may be lost. The pod has no volume and is recreated on another node. If the node is permanently lost, run: kubectl delete node %s",
             pod->name, what, pod->node, pod->node);
         return;
     }
-    set_text(
+    set_change_text(
         change,
         "pod %s %s on node %s, which may be lost. If the node is permanently lost, make sure it is powered off. With network storage, run: kubectl taint nodes %s node.kubernetes.io/out-of-service=nodeshutdown:NoExecute. With local disks, run: kubectl cordon %s, then kubectl delete pvc %s --wait=false -n %s, then kubectl delete pod %s --force --grace-period=0 -n %s. Finally run: kubectl delete node %s",
         pod->name, what, pod->node, pod->node, pod->node, pod->claims, pod->namespace, pod->name,
@@ -125,19 +124,18 @@ static void check_node(struct watched_pod *watch, const struct pod *pod, struct 
     drop_truncated_commands(change, pod, what);
 }
 
-/* ---- the witness ----------------------------------------------------------------------------- */
-
-static void check_witness(struct changes *changes, const struct pod *pod, struct change_list *list)
+static void detect_witness_replacement(struct changes *changes, const struct pod *pod,
+                                       struct change_list *list)
 {
     if (pod->deleting || !pod->ready || strcmp(changes->witness, pod->uid) == 0)
         return;
     if (changes->witness[0] != '\0')
-        set_text(add_change(list, "WitnessReplaced", false, pod->name),
-                 "the witness is now %s on node %s", pod->name, pod->node);
+        set_change_text(add_change(list, "WitnessReplaced", false, pod->name),
+                        "the witness is now %s on node %s", pod->name, pod->node);
     (void)text_copy(changes->witness, sizeof(changes->witness), pod->uid);
 }
 
-static void forget_unseen(struct changes *changes)
+static void forget_deleted_pods(struct changes *changes)
 {
     size_t kept = 0;
     for (size_t i = 0; i < changes->n; i++)
@@ -159,17 +157,17 @@ struct change_list changes_detect(struct changes *changes, const struct changes_
     for (size_t i = 0; i < pods->n; i++) {
         const struct pod *pod = &pods->pod[i];
         if (pod->component == COMPONENT_WITNESS)
-            check_witness(changes, pod, &list);
+            detect_witness_replacement(changes, pod, &list);
         if (pod->component != COMPONENT_DATA && pod->component != COMPONENT_WITNESS)
             continue;
         struct watched_pod *watch = find_or_add_pod(changes, pod->name);
         if (watch == NULL)
             continue;
         watch->seen = true;
-        check_node(watch, pod, view->now, &list);
+        detect_lost_node(watch, pod, view->now, &list);
         if (pod->component == COMPONENT_DATA)
-            check_standby(watch, cluster, primary, view->now, &list);
+            detect_standby_change(watch, cluster, primary, view->now, &list);
     }
-    forget_unseen(changes);
+    forget_deleted_pods(changes);
     return list;
 }

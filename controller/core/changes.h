@@ -28,7 +28,6 @@ struct watched_pod {
     bool seen; /* the pod is in the current pod list */
 };
 
-/* The input of one comparison. */
 struct changes_view {
     struct mono now;
     const struct cluster_view *cluster;

@@ -16,8 +16,9 @@ struct election_times election_times(int64_t ttl_ms)
     };
 }
 
-/* A controller on the primary's node waits one more Lease duration, so that the other one wins. */
-static bool may_acquire(const struct election_view *view)
+/* Returns true if the Lease is released or expired. A controller on the primary's node waits one
+ * more Lease duration, so that the other controller wins. */
+static bool may_acquire_lease(const struct election_view *view)
 {
     bool defers = view->on_primary_node && view->successor != NULL;
     int64_t wait_ms = view->holder[0] == '\0' ? 0 : view->duration_ms;
@@ -31,7 +32,7 @@ enum election_action election_action(const struct election_view *view)
     if (view->holder == NULL)
         return ELECTION_ACQUIRE;
     if (strcmp(view->holder, view->self) != 0)
-        return may_acquire(view) ? ELECTION_ACQUIRE : ELECTION_WAIT;
+        return may_acquire_lease(view) ? ELECTION_ACQUIRE : ELECTION_WAIT;
     if (view->on_primary_node && view->successor != NULL)
         return ELECTION_HAND_OVER;
     return ELECTION_RENEW;

@@ -12,8 +12,8 @@ struct election_times {
     int64_t deadline_ms;
     int64_t retry_ms;
 };
-/* Duration, deadline and retry are 4, 3 and 1 s for a ttl of 10 s, and at least 2, 1.5 and 0.5
- * s. */
+/* Derives the Lease's duration, renewal deadline and retry interval from the cluster's ttl. They
+ * are 4, 3 and 1 s for a ttl of 10 s, and at least 2, 1.5 and 0.5 s. */
 struct election_times election_times(int64_t ttl_ms);
 
 struct election_view {

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-/* The witness's pod is called "<host name>-<hash>". */
+/* Returns true if the pod is named `host` or, for the witness, "<host>-<hash>". */
 static bool has_host_name(const struct pod *pod, const char *host, size_t len)
 {
     return strncmp(pod->name, host, len) == 0 &&

@@ -4,6 +4,6 @@
  * members as well. No I/O. */
 #include "controller/core/view.h"
 
-/* `domain` is that of the headless Service, with a leading dot. Returns NULL for a host outside it,
- * and "" if the member has no address. */
+/* Returns the IP address of the pod for `host`, "" if it has none, or NULL if `host` is outside
+ * `domain`, which is the headless Service's domain with a leading dot. */
 const char *hosts_address(const struct pods *pods, const char *domain, const char *host);

@@ -48,8 +48,8 @@ bool label_preset(const char *name, struct label_names *ret_names)
     return false;
 }
 
-/* A pod that has terminated runs nothing. One that is being deleted may still be the primary, and
- * serves clients until it has handed over the leader key (G2). */
+/* Returns true if the pod holds the leader key and runs as primary. A pod that is being deleted
+ * still counts, because it serves clients until it has handed over the leader key (G2). */
 static bool is_primary(const struct cluster_view *cluster, const struct pod *pod)
 {
     const struct member *member = cluster_member(cluster, pod->name);
@@ -71,10 +71,11 @@ static bool exceeds_maximum_lag(const struct cluster_view *cluster, const struct
     return cluster->optime - at > (lsn_t)cluster->maximum_lag;
 }
 
-/* `keeps_label` is set for an existing replica while there is no primary to stream from. Removing
- * and restoring its label in every takeover would change the replicas' Service twice, and
- * kube-proxy would then delay the update of the primary's Service. */
-static bool is_replica(const struct cluster_view *cluster, const struct pod *pod, bool keeps_label)
+/* Returns true if the pod should have the replica label. With `keeps_label`, it need not stream:
+ * relabelling replicas in every failover would change the replicas' Service twice, and kube-proxy
+ * would then delay the update of the primary's Service. */
+static bool deserves_replica_label(const struct cluster_view *cluster, const struct pod *pod,
+                                   bool keeps_label)
 {
     const struct member *member = cluster_member(cluster, pod->name);
     return pod->component == COMPONENT_DATA && !pod->ended && !pod->deleting && member != NULL &&
@@ -92,7 +93,7 @@ const struct pod *labels_primary(const struct cluster_view *cluster, const struc
 }
 
 /* Returns true if the pod has the primary label, or may get it from an unanswered patch. */
-static bool has_primary_label(const struct pod *pod, const struct label_names *names)
+static bool may_have_primary_label(const struct pod *pod, const struct label_names *names)
 {
     return strcmp(pod->label, names->primary) == 0 || pod->maybe_primary;
 }
@@ -115,8 +116,9 @@ struct label_plan labels_plan(const struct cluster_view *cluster, const struct p
         if (pod == primary)
             continue;
         bool keeps_label = primary == NULL && strcmp(pod->label, names->replica) == 0;
-        const char *value = is_replica(cluster, pod, keeps_label) ? names->replica : NULL;
-        bool was_primary = has_primary_label(pod, names);
+        const char *value =
+            deserves_replica_label(cluster, pod, keeps_label) ? names->replica : NULL;
+        bool was_primary = may_have_primary_label(pod, names);
         elsewhere |= was_primary;
         if (pod->patching ||
             (!pod->maybe_primary && strcmp(pod->label, value != NULL ? value : "") == 0))

@@ -20,7 +20,7 @@ static bool is_seen_voting(const struct rollout_view *view, const char *suffix)
     return view->voters.known && names_has(&view->voters.voting, name);
 }
 
-/* A pod that has outlasted its grace period is presumably on a lost node, and is not waited for. */
+/* Returns true for a pod in its deletion grace period. After that, its node is presumed lost. */
 static bool is_terminating(const struct pod *pod)
 {
     return pod->deleting && !pod->ended && pod->overdue_ms == 0;
@@ -58,7 +58,7 @@ bool quorum_can_spare(const struct rollout_view *view, const struct pod *pod)
         return true;
     if (!pod->has_running_container && quorum_is_not_voting(view, pod))
         return true;
-    /* A terminating witness stays only for as long as its vote is needed. */
+    /* A terminating witness stays only while its vote is needed, so it is about to leave. */
     if (quorum_holds_without(view, pod))
         return !is_witness_terminating(view) || quorum_is_not_voting(view, pod);
     bool no_quorum = view->voters.known && view->voters.voting.n == 0 && !view->cluster->known;

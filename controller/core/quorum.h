@@ -7,8 +7,7 @@
 bool quorum_includes(const struct rollout_view *view, const struct pod *pod);
 /* Returns true if the pod's etcd member has been polled and is not voting. */
 bool quorum_is_not_voting(const struct rollout_view *view, const struct pod *pod);
-/* Returns true if both other etcd members are voting and the other data voter is not
- * terminating. */
+/* Returns true if the other data voter and the witness vote, and the former is not terminating. */
 bool quorum_holds_without(const struct rollout_view *view, const struct pod *pod);
 /* Returns true if deleting the pod neither breaks the quorum nor delays its return once a
  * terminating voter has been replaced. */

@@ -19,7 +19,8 @@ struct data_pods {
     int unproven; /* up-to-date pods in which PostgreSQL has not been seen running */
 };
 
-static bool is_in_state(const struct rollout_view *view, const char *name, enum member_state state)
+static bool member_is_in_state(const struct rollout_view *view, const char *name,
+                               enum member_state state)
 {
     const struct member *member = cluster_member(view->cluster, name);
     return view->cluster->known && member != NULL && member->state == state;
@@ -36,12 +37,13 @@ static struct data_pods count_data_pods(const struct rollout_view *view)
         count.ever_ready += pod->was_ready;
         count.labelled += pod->label[0] != '\0';
         count.unproven += strcmp(pod->revision, view->revision) == 0 && !pod->was_ready &&
-                          !is_in_state(view, pod->name, MEMBER_RUNNING);
+                          !member_is_in_state(view, pod->name, MEMBER_RUNNING);
     }
     return count;
 }
 
-/* /config is also absent after etcd was rebuilt, but then a standby has been ready before. */
+/* Returns true if the cluster's first bootstrap is incomplete. /config is also absent after etcd
+ * was rebuilt, but then more than one data pod has been ready before. */
 static bool is_bootstrapping(const struct rollout_view *view)
 {
     return view->cluster->known && !view->cluster->configured &&
@@ -64,7 +66,7 @@ static bool may_disturb_primary(const struct rollout_view *view)
     const struct cluster_view *cluster = view->cluster;
     if (!cluster->known)
         return !cluster->failsafe_off && count_data_pods(view).labelled > 0;
-    return is_in_state(view, cluster->leader, MEMBER_STARTING) &&
+    return member_is_in_state(view, cluster->leader, MEMBER_STARTING) &&
            !names_has(&view->failed, cluster->leader);
 }
 

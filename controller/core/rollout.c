@@ -16,7 +16,7 @@ static bool is_leader(const struct rollout_view *view, const struct pod *pod)
     return strcmp(view->cluster->leader, pod->name) == 0;
 }
 
-static bool is_broken(const struct rollout_view *view, const struct pod *pod)
+static bool is_broken_pod(const struct rollout_view *view, const struct pod *pod)
 {
     return rollout_is_outdated(view, pod) && !pod->ready && !is_leader(view, pod);
 }
@@ -32,8 +32,8 @@ bool rollout_is_healthy(const struct rollout_view *view)
         if (pod->component != COMPONENT_DATA)
             continue;
         data += available;
-        broken += is_broken(view, pod);
-        broken_voters += is_broken(view, pod) && quorum_includes(view, pod);
+        broken += is_broken_pod(view, pod);
+        broken_voters += is_broken_pod(view, pod) && quorum_includes(view, pod);
     }
     return data + broken >= view->replicas && broken_voters < 2 &&
            (witnesses > 0 || !view->witness_exists);
@@ -67,8 +67,9 @@ const struct pod *rollout_next_pod_to_recreate(const struct rollout_view *view)
     return first;
 }
 
-/* In synchronous mode, /sync must name synchronous_node_count standbys, or all eligible ones. */
-static bool sync_is_full(const struct rollout_view *view)
+/* Returns false if synchronous mode is on and /sync names too few standbys: it must name
+ * synchronous_node_count of them, or all eligible ones. */
+static bool has_enough_sync_standbys(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     size_t n = cluster->sync.standbys.n;
@@ -80,18 +81,18 @@ static bool sync_is_full(const struct rollout_view *view)
     return n > 0 && (n >= eligible || (int64_t)n >= cluster->sync_count);
 }
 
-static const struct pod *first_broken(const struct rollout_view *view)
+static const struct pod *first_broken_pod(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
-        if (is_broken(view, &view->pods->pod[i]))
+        if (is_broken_pod(view, &view->pods->pod[i]))
             return &view->pods->pod[i];
     return NULL;
 }
 
 /* Returns the next standby to delete: a broken one first, then the one with the highest name. */
-static const struct pod *next_standby(const struct rollout_view *view)
+static const struct pod *next_standby_to_delete(const struct rollout_view *view)
 {
-    const struct pod *best = first_broken(view);
+    const struct pod *best = first_broken_pod(view);
     if (best != NULL)
         return best;
     for (size_t i = 0; i < view->pods->n; i++) {
@@ -121,7 +122,7 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
     return NULL;
 }
 
-static bool any_outdated(const struct rollout_view *view)
+static bool any_pod_outdated(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
         if (rollout_is_outdated(view, &view->pods->pod[i]))
@@ -139,8 +140,8 @@ static bool is_witness_terminating(const struct rollout_view *view)
     return false;
 }
 
-/* The witness learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar
- * is down. */
+/* Returns true if the terminating witness cannot exit until this pod votes in etcd. The witness
+ * learns of a vote from the pod's sidecar, so it also waits for a voter whose sidecar is down. */
 static bool witness_waits_for(const struct rollout_view *view, const struct pod *pod)
 {
     bool sidecar_down = cluster_member(view->cluster, pod->name) == NULL &&
@@ -152,7 +153,8 @@ static bool witness_waits_for(const struct rollout_view *view, const struct pod 
 bool rollout_witness_is_waiting(const struct rollout_view *view)
 {
     for (size_t i = 0; i < view->pods->n; i++)
-        if (is_broken(view, &view->pods->pod[i]) && witness_waits_for(view, &view->pods->pod[i]))
+        if (is_broken_pod(view, &view->pods->pod[i]) &&
+            witness_waits_for(view, &view->pods->pod[i]))
             return true;
     return false;
 }
@@ -165,14 +167,14 @@ static const struct pod *first_broken_non_voter(const struct rollout_view *view)
         const struct pod *pod = &view->pods->pod[i];
         bool idle = !pod->has_running_container &&
                     (!quorum_includes(view, pod) || quorum_is_not_voting(view, pod));
-        if (is_broken(view, pod) && (idle || (witness_waits && witness_waits_for(view, pod))))
+        if (is_broken_pod(view, pod) && (idle || (witness_waits && witness_waits_for(view, pod))))
             return pod;
     }
     return NULL;
 }
 
-/* The chart leaves the witness at its old revision if a data pod is not ready during an upgrade.
- * That same upgrade may be what repairs the data pod. */
+/* Returns true if the witness has another chart revision than the data pods. The chart leaves the
+ * witness unchanged if a data pod is not ready during an upgrade, which that upgrade may repair. */
 static bool is_witness_outdated(const struct rollout_view *view)
 {
     return view->witness_exists && strcmp(view->chart_revision, view->witness_chart_revision) != 0;
@@ -186,7 +188,7 @@ static const char pause_unknown[] =
 
 bool rollout_has_broken_pod(const struct rollout_view *view)
 {
-    return first_broken(view) != NULL;
+    return first_broken_pod(view) != NULL;
 }
 
 static struct rollout_decision decide_wait(const char *reason)
@@ -194,7 +196,7 @@ static struct rollout_decision decide_wait(const char *reason)
     return (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = reason };
 }
 
-/* Only members of the newest revision count: replacing an outdated one may be the fix. */
+/* Returns true if one of `members` has a pod that is not outdated. */
 static bool any_up_to_date_in(const struct rollout_view *view, const struct names *members)
 {
     for (size_t i = 0; i < view->pods->n; i++) {
@@ -206,7 +208,7 @@ static bool any_up_to_date_in(const struct rollout_view *view, const struct name
 }
 
 /* Returns why the rollout must not proceed to another working member, or NULL if it may. */
-static const char *member_failure(const struct rollout_view *view)
+static const char *member_alarm_wait_reason(const struct rollout_view *view)
 {
     if (any_up_to_date_in(view, &view->failed))
         return "a member reports start-failed, config-rejected or version-mismatch; see pgvigilctl list, then correct the values or roll back";
@@ -216,7 +218,7 @@ static const char *member_failure(const struct rollout_view *view)
 }
 
 /* Returns why no pod may be replaced now, or NULL. */
-static const char *wait_reason(const struct rollout_view *view)
+static const char *replacement_wait_reason(const struct rollout_view *view)
 {
     if (view->cluster->paused)
         return view->cluster->pause_unknown ? pause_unknown : "the cluster is paused";
@@ -229,21 +231,22 @@ static const char *wait_reason(const struct rollout_view *view)
         return "the witness is still being rolled out";
     if (labels_primary(view->cluster, view->pods) == NULL)
         return "there is no primary";
-    if (first_broken(view) == NULL && member_failure(view) != NULL)
-        return member_failure(view);
+    if (first_broken_pod(view) == NULL && member_alarm_wait_reason(view) != NULL)
+        return member_alarm_wait_reason(view);
     if (!rollout_is_healthy(view))
         return "not every pod is ready";
     if (!mono_true_for(view->healthy_since, view->now, ROLLOUT_HEALTHY_MS))
         return "waiting until all pods have been ready for 10 s";
-    /* Deleting a broken standby does not reduce redundancy. */
-    return sync_is_full(view) || first_broken(view) != NULL ? NULL
-                                                            : "too few standbys are synchronous";
+    /* Deleting an outdated standby that is not ready does not reduce redundancy. */
+    return has_enough_sync_standbys(view) || first_broken_pod(view) != NULL
+               ? NULL
+               : "too few standbys are synchronous";
 }
 
 /* ---- pending restarts ------------------------------------------------------------------------ */
 
 /* Returns the next member to restart, or NULL: standbys from the highest name, then the primary. */
-static const struct pod *next_restart(const struct rollout_view *view)
+static const struct pod *next_pod_to_restart(const struct rollout_view *view)
 {
     const struct pod *best = NULL;
     for (size_t i = 0; i < view->pods->n; i++) {
@@ -268,9 +271,9 @@ static bool all_standbys_streaming(const struct rollout_view *view)
 
 static struct rollout_decision decide_restart(const struct rollout_view *view)
 {
-    const struct pod *pod = next_restart(view);
-    if (member_failure(view) != NULL)
-        return decide_wait(member_failure(view));
+    const struct pod *pod = next_pod_to_restart(view);
+    if (member_alarm_wait_reason(view) != NULL)
+        return decide_wait(member_alarm_wait_reason(view));
     if (pod == NULL && !rollout_is_healthy(view))
         return decide_wait("not every pod is ready");
     if (pod == NULL && is_witness_outdated(view))
@@ -284,7 +287,7 @@ static struct rollout_decision decide_restart(const struct rollout_view *view)
                                : "a restart is pending, but the cluster is paused");
     if (labels_primary(view->cluster, view->pods) == NULL)
         return decide_wait("there is no primary");
-    if (!all_standbys_streaming(view) || !sync_is_full(view))
+    if (!all_standbys_streaming(view) || !has_enough_sync_standbys(view))
         return decide_wait("a restart is pending, but not every standby is streaming");
     if (strcmp(view->restarted, pod->name) == 0 &&
         mono_diff(view->now, view->restarted_at) < ROLLOUT_RESTART_AGAIN_MS)
@@ -298,7 +301,7 @@ struct rollout_decision rollout_decide(const struct rollout_view *view)
 {
     if (!view->cluster->known || !view->set_known)
         return decide_wait("etcd or the StatefulSet has not been read yet");
-    if (!any_outdated(view))
+    if (!any_pod_outdated(view))
         return view->settings_current
                    ? decide_restart(view)
                    : decide_wait("the chart's settings have not been applied yet");
@@ -308,11 +311,11 @@ struct rollout_decision rollout_decide(const struct rollout_view *view)
                                           .pod = pod,
                                           .reason =
                                               "it is outdated and its etcd member is not voting" };
-    const char *why = wait_reason(view);
+    const char *why = replacement_wait_reason(view);
     if (why != NULL)
         return decide_wait(why);
-    pod = next_standby(view);
-    if (pod != NULL && pod->cordoned && !is_broken(view, pod))
+    pod = next_standby_to_delete(view);
+    if (pod != NULL && pod->cordoned && !is_broken_pod(view, pod))
         return decide_wait("the next standby's node is cordoned");
     if (pod != NULL)
         return (struct rollout_decision){ .action = ROLLOUT_DELETE,

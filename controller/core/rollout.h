@@ -27,10 +27,10 @@ struct rollout_view {
     bool witness_complete; /* the latest generation is rolled out and available */
     char witness_chart_revision[LIMIT_LABEL];
     struct voters_view voters;
-    struct mono healthy_since;     /* since when rollout_is_healthy has been true, or 0 */
-    struct mono never_ready_since; /* since when rollout_was_never_ready has been true, or 0 */
-    struct mono broken_since;      /* since when rollout_has_broken_pod has been true, or 0 */
-    /* since when rollout_witness_is_waiting has been true, or 0 */
+    struct mono healthy_since;     /* since when all pods have been ready, or 0 */
+    struct mono never_ready_since; /* since when no data pod is known to have worked, or 0 */
+    struct mono broken_since;      /* since when an outdated standby has been unready, or 0 */
+    /* since when the terminating witness has waited for a data pod to vote, or 0 */
     struct mono witness_waiting_since;
     /* The chart's settings for this revision have been in /config long enough for the members to
      * report pending restarts. */
@@ -42,7 +42,7 @@ struct rollout_view {
     /* Members whose PostgreSQL failed to start or runs on its fallback configuration. */
     struct names failed;
     struct names unchecked;  /* members whose alarms have not been read since the last action */
-    struct mono stuck_since; /* since when recovery_is_stuck has been true, or 0 */
+    struct mono stuck_since; /* since when there is no primary or no bootstrap yet, or 0 */
     struct wall settings_modified; /* when the settings ConfigMap was last modified; 0 if unknown */
 };
 
@@ -57,7 +57,7 @@ enum rollout_action {
 struct rollout_decision {
     enum rollout_action action;
     const struct pod *pod; /* set for DELETE, SWITCHOVER and RESTART */
-    const char *reason;    /* static */
+    const char *reason;    /* for the log; a static string */
 };
 
 /* Returns true if all data pods and the witness exist and are ready; readiness of an etcd member

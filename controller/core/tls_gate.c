@@ -28,21 +28,21 @@ void tls_survey_add(struct tls_survey *survey, const struct tls_report *report)
     survey->any_not_https |= !report->https;
 }
 
-/* Members that predate the pgvigil.tls setting reveal TLS only through their api_url. */
-static bool uses_tls(const struct tls_survey *survey)
+/* Returns true if any member uses TLS. Older members show that only by an https api_url. */
+static bool any_member_uses_tls(const struct tls_survey *survey)
 {
     return survey->any_verified || survey->any_https;
 }
 
-static const char *refusal_reason(enum tls_mode mode, const struct tls_survey *survey,
-                                  const char *problem)
+static const char *tls_refusal_reason(enum tls_mode mode, const struct tls_survey *survey,
+                                      const char *problem)
 {
-    if ((mode == TLS_MODE_OFF || mode == TLS_MODE_INHERITED) && uses_tls(survey))
+    if ((mode == TLS_MODE_OFF || mode == TLS_MODE_INHERITED) && any_member_uses_tls(survey))
         return "tls.mode is off, but TLS cannot be turned off in a running cluster; run helm rollback or restore the previous value";
     if ((mode == TLS_MODE_AUTO || mode == TLS_MODE_REQUIRE) && survey->any_https)
         return "port 8008 cannot go back from HTTPS to HTTP; run helm rollback or set tls.mode to make or given";
     /* A certificate problem only blocks turning TLS on. After that, new pods may be the remedy. */
-    bool turns_on = (mode == TLS_MODE_REQUIRE && !uses_tls(survey)) ||
+    bool turns_on = (mode == TLS_MODE_REQUIRE && !any_member_uses_tls(survey)) ||
                     (mode == TLS_MODE_HTTPS && !survey->any_https);
     return turns_on && problem[0] != '\0' ? problem : NULL;
 }
@@ -50,11 +50,11 @@ static const char *refusal_reason(enum tls_mode mode, const struct tls_survey *s
 struct tls_gate tls_gate_decide(enum tls_mode mode, const struct tls_survey *survey,
                                 const char *problem)
 {
-    struct tls_gate gate = { .refusal = refusal_reason(mode, survey, problem) };
+    struct tls_gate gate = { .refusal = tls_refusal_reason(mode, survey, problem) };
     bool https = mode == TLS_MODE_HTTPS;
     if (((https || mode == TLS_MODE_REQUIRE) && survey->any_not_on) ||
         (https && survey->any_not_https))
         gate.pending = "TLS is being turned on; pgvigilctl list shows what the members wait for";
-    gate.holds_settings = gate.refusal != NULL || (https && !uses_tls(survey));
+    gate.holds_settings = gate.refusal != NULL || (https && !any_member_uses_tls(survey));
     return gate;
 }

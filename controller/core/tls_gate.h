@@ -23,7 +23,7 @@ struct tls_survey {
 };
 void tls_survey_add(struct tls_survey *survey, const struct tls_report *report);
 
-/* The strings are static or borrowed from `problem`, and NULL if they do not apply. */
+/* What TLS permits of the current Helm revision. Each string is borrowed, or NULL for none. */
 struct tls_gate {
     const char *refusal; /* why nothing of this revision may be applied */
     const char *pending; /* why the rollout is not complete yet */
@@ -31,6 +31,6 @@ struct tls_gate {
     bool holds_settings;
 };
 
-/* `problem` describes what is wrong with the user-provided certificates, or is "". */
+/* Decides whether `mode` can be applied. `problem` is a user certificate's defect, or "". */
 struct tls_gate tls_gate_decide(enum tls_mode mode, const struct tls_survey *survey,
                                 const char *problem);

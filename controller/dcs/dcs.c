@@ -41,8 +41,6 @@ struct dcs {
     size_t next_optime;
 };
 
-/* ---- choosing a feed ------------------------------------------------------------------------- */
-
 static struct etcd_feed *newest_feed(const struct dcs *dcs)
 {
     struct etcd_feed *best = NULL;
@@ -55,7 +53,7 @@ static struct etcd_feed *newest_feed(const struct dcs *dcs)
     return best;
 }
 
-static bool is_current(const struct dcs *dcs, struct mono now)
+static bool has_recent_linearizable_read(const struct dcs *dcs, struct mono now)
 {
     for (int i = 0; i < FEEDS; i++) {
         const struct etcd_feed_state *state = etcd_feed_state(dcs->feeds[i]);
@@ -139,7 +137,7 @@ static void read_sync(struct etcd_table *table, struct cluster_view *view)
         warn_unparsable(entry, &err);
 }
 
-static void record_optime(struct dcs *dcs, struct etcd_table *table)
+static void sample_leader_lsn(struct dcs *dcs, struct etcd_table *table)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
     auto_status struct status status = { .optime = LSN_NONE };
@@ -153,7 +151,7 @@ static void record_optime(struct dcs *dcs, struct etcd_table *table)
     }
 }
 
-static void on_change(void *arg)
+static void on_keys_changed(void *arg)
 {
     struct dcs *dcs = arg;
     struct etcd_feed *feed = newest_feed(dcs);
@@ -167,13 +165,13 @@ static void on_change(void *arg)
     read_members(table, &view);
     read_config(table, &view);
     read_sync(table, &view);
-    record_optime(dcs, table);
+    sample_leader_lsn(dcs, table);
     dcs->view = view;
     source_trigger(dcs->changed);
 }
 
-/* Returns the leader's WAL position as of half a ttl ago, or LSN_NONE if no sample is that old. */
-static lsn_t old_optime(const struct dcs *dcs, struct mono now)
+/* Returns the newest sampled leader LSN that is half a ttl old, or LSN_NONE. */
+static lsn_t leader_lsn_half_ttl_ago(const struct dcs *dcs, struct mono now)
 {
     struct optime found = { 0 };
     for (size_t i = 0; i < OPTIMES; i++) {
@@ -188,11 +186,9 @@ static lsn_t old_optime(const struct dcs *dcs, struct mono now)
 void dcs_fill(struct dcs *dcs, struct mono now, struct cluster_view *ret_view)
 {
     *ret_view = dcs->view;
-    ret_view->known = is_current(dcs, now);
-    ret_view->optime = old_optime(dcs, now);
+    ret_view->known = has_recent_linearizable_read(dcs, now);
+    ret_view->optime = leader_lsn_half_ttl_ago(dcs, now);
 }
-
-/* ---- single keys ----------------------------------------------------------------------------- */
 
 const struct etcd_entry *dcs_get(const struct dcs *dcs, const char *name)
 {
@@ -239,7 +235,7 @@ struct dcs *dcs_new(const struct dcs_spec *spec)
         .prefix = spec->prefix,
         .check_ms = CHECK_MS,
         .timeout_ms = ANSWER_MS,
-        .changed = on_change,
+        .changed = on_keys_changed,
         .arg = dcs,
     };
     for (int i = 0; i < FEEDS; i++)

@@ -33,7 +33,7 @@ struct etcd_entry;
 const struct etcd_entry *dcs_get(const struct dcs *dcs, const char *name);
 const struct etcd_entry *dcs_next(const struct dcs *dcs, const char *prefix, const char *after);
 
-/* Parses the key `prefix` + `name`. Returns a new reference, or NULL if it is absent or not JSON. */
+/* Parses the key `prefix` + `name`. Returns a new reference, or NULL if absent or not JSON. */
 json_t *dcs_get_json(const struct dcs *dcs, const char *prefix, const char *name);
 
 /* Writes a key unconditionally. The caller must free the call before the etcd client is freed. */

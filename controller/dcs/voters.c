@@ -22,7 +22,7 @@ struct voters {
     struct reading readings[LIMIT_ENDPOINTS];
 };
 
-static void on_status(void *arg, const struct etcd_status_result *result)
+static void on_etcd_status(void *arg, const struct etcd_status_result *result)
 {
     struct reading *reading = arg;
     reading->votes = result->outcome.code == ERR_OK && !result->learner && result->leader != 0;
@@ -39,7 +39,7 @@ void voters_poll(struct voters *voters, struct mono now)
             continue;
         const struct etcd_options options = { .timeout_ms = ANSWER_MS, .endpoint = i };
         reading->sent = now;
-        reading->call = etcd_status(voters->etcd, options, on_status, reading);
+        reading->call = etcd_status(voters->etcd, options, on_etcd_status, reading);
     }
 }
 

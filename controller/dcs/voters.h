@@ -10,6 +10,6 @@ struct voters;
 struct voters *voters_new(struct etcd *etcd);
 struct voters *voters_free(struct voters *voters);
 
-/* Sends the requests that are due. */
+/* Sends a status request to each etcd member whose next poll is due. */
 void voters_poll(struct voters *voters, struct mono now);
 struct voters_view voters_seen(const struct voters *voters, struct mono now);

@@ -14,8 +14,6 @@
 
 #define ACCOUNT "/var/run/secrets/kubernetes.io/serviceaccount/"
 
-/* ---- strings --------------------------------------------------------------------------------- */
-
 struct kube_config *kube_config_free(struct kube_config *config)
 {
     if (config == NULL)
@@ -44,7 +42,7 @@ bool kube_config_equal(const struct kube_config *a, const struct kube_config *b)
 }
 
 /* Reads a file and strips trailing newlines and spaces. */
-static enum err_code read_text(const char *path, char **ret_text, struct err *err)
+static enum err_code read_trimmed_file(const char *path, char **ret_text, struct err *err)
 {
     auto_text struct text content = text_new(LIMIT_FILE);
     enum err_code code = file_read(path, &content, err);
@@ -56,8 +54,6 @@ static enum err_code read_text(const char *path, char **ret_text, struct err *er
     *ret_text = text_take(&content);
     return ERR_OK;
 }
-
-/* ---- in the cluster -------------------------------------------------------------------------- */
 
 static enum err_code load_service_account(struct kube_config *config, struct err *err)
 {
@@ -71,11 +67,11 @@ static enum err_code load_service_account(struct kube_config *config, struct err
     bool bare_v6 = strchr(host, ':') != NULL && host[0] != '[';
     text_addf(&server, bare_v6 ? "https://[%s]:%s" : "https://%s:%s", host, port);
     config->server = text_take(&server);
-    enum err_code code = read_text(ACCOUNT "token", &config->token, err);
+    enum err_code code = read_trimmed_file(ACCOUNT "token", &config->token, err);
     if (code == ERR_OK)
-        code = read_text(ACCOUNT "ca.crt", &config->ca, err);
+        code = read_trimmed_file(ACCOUNT "ca.crt", &config->ca, err);
     if (code == ERR_OK)
-        (void)read_text(ACCOUNT "namespace", &config->ns, NULL);
+        (void)read_trimmed_file(ACCOUNT "namespace", &config->ns, NULL);
     return code;
 }
 
@@ -135,7 +131,7 @@ static enum err_code read_pem(const struct kubeconfig *kubeconfig, struct json_r
     if (file[0] != '/')
         text_addf(&path, "%s/", kubeconfig->directory);
     text_add(&path, file);
-    return read_text(text_str(&path), ret_pem, err);
+    return read_trimmed_file(text_str(&path), ret_pem, err);
 }
 
 static enum err_code read_cluster(const struct kubeconfig *kubeconfig, const char *name,
@@ -177,7 +173,7 @@ static enum err_code read_user(const struct kubeconfig *kubeconfig, const char *
         return code;
     config->token = mem_strdup(token);
     if (file != NULL)
-        code = read_text(file, &config->token, err);
+        code = read_trimmed_file(file, &config->token, err);
     if (code == ERR_OK)
         code = read_pem(kubeconfig, user, "client-certificate", &config->cert, err);
     if (code == ERR_OK)

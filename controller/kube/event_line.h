@@ -20,10 +20,10 @@ struct kube_event {
     char version[KUBE_VERSION_MAX]; /* metadata.resourceVersion; "" for the last two kinds */
 };
 
-/* Errors: ERR_PROTOCOL, ERR_LIMIT (a version that is too long). */
+/* Parses one watch event. Fails with ERR_PROTOCOL, or ERR_LIMIT for an overlong version. */
 enum err_code kube_event_parse(const char *line, size_t len, struct kube_event *ret_event,
                                struct err *err);
 
-/* metadata.resourceVersion of an object or a list. Errors as above. */
+/* Copies metadata.resourceVersion of an object or list. Fails with ERR_PROTOCOL or ERR_LIMIT. */
 enum err_code kube_version_of(const json_t *object, char ret_version[KUBE_VERSION_MAX],
                               struct err *err);

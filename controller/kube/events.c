@@ -29,9 +29,9 @@ struct kube_events {
     char uid[LIMIT_UID]; /* the StatefulSet's UID; "" until it is known */
 };
 
-static void send_first(void *arg);
+static void send_oldest_event(void *arg);
 
-static void drop_first(struct kube_events *events)
+static void drop_oldest_event(struct kube_events *events)
 {
     json_decref(events->queue[0]);
     events->n--;
@@ -45,19 +45,19 @@ static void on_sent(void *arg, const struct http_result *result)
     struct err err;
     events->call = http_call_free(events->call);
     enum err_code code = kube_outcome(events->spec.kube, result, &err);
-    if (code == ERR_OK || code == ERR_CONFLICT) { /* a conflict means that it exists */
-        drop_first(events);
-        send_first(events);
+    if (code == ERR_OK || code == ERR_CONFLICT) { /* conflict: the Event already exists */
+        drop_oldest_event(events);
+        send_oldest_event(events);
         return;
     }
     if (++events->tries == TRIES || code == ERR_REFUSED) {
         log_warn("events: could not create an Event: %s; dropping it", err.text);
-        drop_first(events);
+        drop_oldest_event(events);
     }
     source_arm_in(events->timer, kube_retry_ms(result, RETRY_MS));
 }
 
-static void send_first(void *arg)
+static void send_oldest_event(void *arg)
 {
     struct kube_events *events = arg;
     if (events->n == 0 || events->call != NULL || source_armed(events->timer))
@@ -107,7 +107,7 @@ void kube_events_add(struct kube_events *events, const struct kube_event_text *e
                   events->spec.instance, "firstTimestamp", at, "lastTimestamp", at, "count", 1);
     if (events->n == QUEUE) {
         events->call = http_call_free(events->call);
-        drop_first(events);
+        drop_oldest_event(events);
     }
     events->queue[events->n++] = json;
     if (events->call == NULL && !source_armed(events->timer))
@@ -118,7 +118,7 @@ struct kube_events *kube_events_new(const struct kube_events_spec *spec)
 {
     struct kube_events *events = mem_struct(struct kube_events);
     events->spec = *spec;
-    events->timer = loop_timer(spec->loop, send_first, events);
+    events->timer = loop_timer(spec->loop, send_oldest_event, events);
     return events;
 }
 
@@ -129,7 +129,7 @@ struct kube_events *kube_events_free(struct kube_events *events)
     http_call_free(events->call);
     source_free(events->timer);
     while (events->n > 0)
-        drop_first(events);
+        drop_oldest_event(events);
     free(events);
     return NULL;
 }

@@ -88,7 +88,7 @@ static void reload_done(void *arg)
     reload_free(work);
 }
 
-static void on_timer(void *arg)
+static void on_reload_timer(void *arg)
 {
     struct kube *kube = arg;
     if (kube->work != NULL)
@@ -110,7 +110,7 @@ enum err_code kube_new(struct loop *loop, struct http *http, struct kube **ret_k
     kube->http = http;
     kube->ns = mem_strdup(config->ns);
     adopt_config(kube, config);
-    kube->timer = loop_timer(loop, on_timer, kube);
+    kube->timer = loop_timer(loop, on_reload_timer, kube);
     source_arm_in(kube->timer, RELOAD_MS);
     *ret_kube = kube;
     return ERR_OK;

@@ -9,7 +9,7 @@
 
 struct kube;
 
-/* Fails with the errors of kube_config_load. `http` is borrowed and must outlive the client. */
+/* Loads the credentials and creates a client. `http` is borrowed and must outlive it. */
 enum err_code kube_new(struct loop *loop, struct http *http, struct kube **ret_kube,
                        struct err *err);
 struct kube *kube_free(struct kube *kube);

@@ -106,8 +106,8 @@ static enum err_code read_pod(const struct patch *patch, const struct http_resul
     return code != ERR_OK ? code : pod_from_json(object, patch->labeller->spec.key, ret_pod, err);
 }
 
-/* After a 422 (another UID) or a 409 (concurrent update), the pod is read to find out whether it
- * still exists. */
+/* Handles the GET that checks whether the pod still exists after a label patch failed with 422
+ * (another UID) or 409 (concurrent update). */
 static void on_pod_fetched(void *arg, const struct http_result *result)
 {
     struct patch *patch = arg;
@@ -155,8 +155,6 @@ static void on_patched(void *arg, const struct http_result *result)
     else
         patch_failed(patch, result, err.text);
 }
-
-/* ---- sending --------------------------------------------------------------------------------- */
 
 void labeller_send(struct labeller *labeller, struct pod *pod, const char *value)
 {

@@ -28,12 +28,12 @@ struct kube_lease {
     struct source *changed;
     struct http_call *call;
     json_t *record; /* the Lease as last read; NULL if it is absent or unknown */
-    bool known;     /* `record` reflects the last known state, including absence */
+    bool known;     /* the last read or write told whether the Lease exists, and its content */
     struct mono seen;
     struct mono sent;       /* when the write in flight was sent */
     struct mono held_until; /* 0: not held */
     bool writing_self;      /* the write in flight names this controller as holder */
-    int64_t sent_for_ms;    /* how long after `sent` that write lets it hold the Lease */
+    int64_t sent_for_ms;    /* the Lease is held this long after `sent` if the write succeeds */
     bool resigned;
     struct mono no_handover_until; /* no handover to another controller before this time */
     bool holder_terminating;
@@ -43,7 +43,7 @@ struct kube_lease {
 };
 
 static void run_election(struct kube_lease *lease);
-static void read_record(struct kube_lease *lease);
+static void fetch_lease(struct kube_lease *lease);
 
 /* ---- the Lease object ------------------------------------------------------------------------ */
 
@@ -52,7 +52,7 @@ static const json_t *spec_of(const json_t *record)
     return json_object_get(record, "spec");
 }
 
-static const char *holder_of(const json_t *record)
+static const char *holder_identity_of(const json_t *record)
 {
     return json_string_or_empty(spec_of(record), "holderIdentity");
 }
@@ -65,14 +65,14 @@ static bool same_version(const json_t *a, const json_t *b)
 }
 
 /* Stores the Lease object, stealing the reference. NULL means that it does not exist. */
-static void adopt_record(struct kube_lease *lease, json_t *record)
+static void cache_lease(struct kube_lease *lease, json_t *record)
 {
     if (!lease->known || record == NULL || !same_version(record, lease->record))
         lease->seen = clock_mono();
     lease->known = true;
     json_decref(lease->record);
     lease->record = record;
-    (void)text_copy(lease->holder, sizeof(lease->holder), holder_of(record));
+    (void)text_copy(lease->holder, sizeof(lease->holder), holder_identity_of(record));
 }
 
 /* Returns the current time as a Kubernetes MicroTime, such as "2026-11-23T07:00:00.000000Z". */
@@ -87,7 +87,7 @@ static json_t *micro_time(void)
 }
 
 /* Builds the Lease object to write, with the given holder. Returns a new reference. */
-static json_t *next_record(const struct kube_lease *lease, const char *holder)
+static json_t *build_lease_object(const struct kube_lease *lease, const char *holder)
 {
     json_t *record = lease->record != NULL
                          ? json_deep_copy(lease->record)
@@ -128,7 +128,7 @@ static void on_expiry(void *arg)
     become_standby(arg, "not renewed in time");
 }
 
-static void extend_hold(struct kube_lease *lease)
+static void extend_lease_ownership(struct kube_lease *lease)
 {
     bool first = lease->held_until.ms == 0;
     lease->held_until = mono_add(lease->sent, lease->sent_for_ms);
@@ -146,7 +146,7 @@ static void schedule_next_request(struct kube_lease *lease, const struct http_re
     source_arm_in(lease->timer, kube_retry_ms(result, usual_ms));
 }
 
-static void on_written(void *arg, const struct http_result *result)
+static void on_lease_written(void *arg, const struct http_result *result)
 {
     struct kube_lease *lease = arg;
     struct err err;
@@ -160,19 +160,19 @@ static void on_written(void *arg, const struct http_result *result)
         log_debug("lease: %s", err.text);
         lease->known = false;
         if (code == ERR_CONFLICT && lease->resigned) /* raced with a renewal in flight */
-            read_record(lease);
+            fetch_lease(lease);
         else if (code == ERR_CONFLICT || code == ERR_NOT_FOUND)
             source_arm_in(lease->timer, 0); /* another controller wrote it; read it again */
         return;
     }
-    adopt_record(lease, record);
+    cache_lease(lease, record);
     if (lease->writing_self && !lease->resigned)
-        extend_hold(lease);
+        extend_lease_ownership(lease);
 }
 
-static void write_record(struct kube_lease *lease, const char *holder)
+static void write_lease(struct kube_lease *lease, const char *holder)
 {
-    auto_json json_t *record = next_record(lease, holder);
+    auto_json json_t *record = build_lease_object(lease, holder);
     auto_text struct text path = text_new(LIMIT_PATH);
     text_add(&path, lease->path);
     if (lease->record != NULL)
@@ -186,12 +186,12 @@ static void write_record(struct kube_lease *lease, const char *holder)
     lease->writing_self = strcmp(holder, lease->self) == 0;
     lease->sent_for_ms = lease->times.deadline_ms;
     lease->sent = clock_mono();
-    lease->call = kube_send(lease->spec.kube, &request, on_written, lease);
+    lease->call = kube_send(lease->spec.kube, &request, on_lease_written, lease);
 }
 
 /* ---- reading --------------------------------------------------------------------------------- */
 
-static void on_read(void *arg, const struct http_result *result)
+static void on_lease_read(void *arg, const struct http_result *result)
 {
     struct kube_lease *lease = arg;
     struct err err;
@@ -206,19 +206,19 @@ static void on_read(void *arg, const struct http_result *result)
         log_debug("lease: %s", err.text);
         return;
     }
-    adopt_record(lease, record);
+    cache_lease(lease, record);
     if (strcmp(lease->holder, lease->self) != 0)
         become_standby(lease, "held by another controller");
     else if (lease->resigned)
-        write_record(lease, "");
+        write_lease(lease, "");
     if (!lease->resigned)
         run_election(lease);
 }
 
-static void read_record(struct kube_lease *lease)
+static void fetch_lease(struct kube_lease *lease)
 {
-    lease->call = kube_get(lease->spec.kube, lease->times.deadline_ms, on_read, lease, "%s/%s",
-                           lease->path, lease->name);
+    lease->call = kube_get(lease->spec.kube, lease->times.deadline_ms, on_lease_read, lease,
+                           "%s/%s", lease->path, lease->name);
 }
 
 static void run_election(struct kube_lease *lease)
@@ -240,19 +240,19 @@ static void run_election(struct kube_lease *lease)
     case ELECTION_ACQUIRE:
         if (lease->holder[0] != '\0') /* the holder let the Lease expire */
             kube_lease_suspend_handover(lease);
-        write_record(lease, lease->self);
+        write_lease(lease, lease->self);
         break;
     case ELECTION_RENEW:
-        write_record(lease, lease->self);
+        write_lease(lease, lease->self);
         break;
     case ELECTION_HAND_OVER:
         become_standby(lease, "released because the primary runs on this node");
-        write_record(lease, lease->successor);
+        write_lease(lease, lease->successor);
         break;
     }
 }
 
-static void on_timer(void *arg)
+static void on_election_timer(void *arg)
 {
     struct kube_lease *lease = arg;
     if (lease->call != NULL || lease->resigned)
@@ -261,7 +261,7 @@ static void on_timer(void *arg)
     if (lease->known && strcmp(lease->holder, lease->self) == 0)
         run_election(lease);
     else
-        read_record(lease);
+        fetch_lease(lease);
 }
 
 /* ---- setup and teardown ---------------------------------------------------------------------- */
@@ -276,7 +276,7 @@ struct kube_lease *kube_lease_new(const struct kube_lease_spec *spec)
     lease->name = mem_strdup(spec->name);
     lease->self = mem_strdup(spec->self);
     lease->times = election_times(10000);
-    lease->timer = loop_timer(spec->loop, on_timer, lease);
+    lease->timer = loop_timer(spec->loop, on_election_timer, lease);
     lease->expiry_timer = loop_timer(spec->loop, on_expiry, lease);
     lease->changed = loop_defer(spec->loop, spec->changed, spec->arg);
     source_arm_in(lease->timer, 0);
@@ -307,7 +307,7 @@ bool kube_lease_resign(struct kube_lease *lease)
     if (!held || lease->record == NULL)
         return false;
     lease->call = http_call_free(lease->call);
-    write_record(lease, "");
+    write_lease(lease, "");
     return true;
 }
 

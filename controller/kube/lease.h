@@ -22,12 +22,12 @@ bool kube_lease_resign(struct kube_lease *lease);
 bool kube_lease_resigned(const struct kube_lease *lease);
 struct kube_lease *kube_lease_free(struct kube_lease *lease);
 
-/* Returns true if no other controller can write during this iteration of the event loop. */
+/* Returns true if this controller holds the Lease at `now`, so that only it may write. */
 bool kube_lease_held(const struct kube_lease *lease, struct mono now);
 /* Returns the timeout for a write that starts now: at most `ms`, and no longer than the Lease
  * remains valid, because a later write could overwrite the next holder's changes. */
 int64_t kube_lease_write_timeout_ms(const struct kube_lease *lease, int64_t ms);
-/* Returns the holder as last read, or "". Borrowed. */
+/* Returns the Lease's holderIdentity as last read, or "". Borrowed. */
 const char *kube_lease_holder(const struct kube_lease *lease);
 
 void kube_lease_set_ttl(struct kube_lease *lease, int64_t ttl_ms);

@@ -84,8 +84,7 @@ static void read_addresses(const json_t *status, struct pod *pod)
     }
 }
 
-/* A StatefulSet names a pod's own claims <volume>-<pod>. Any other claim, such as the backup
- * volume, is shared. */
+/* Returns true for the pod's own claim, <volume>-<pod>, as opposed to a shared one. */
 static bool is_own_claim(const char *claim, const char *volume, const char *pod)
 {
     size_t length = strlen(volume);
@@ -156,7 +155,7 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
 
 /* ---- the table ------------------------------------------------------------------------------- */
 
-static size_t index_of(const struct pod_table *table, const char *name)
+static size_t find_pod_index(const struct pod_table *table, const char *name)
 {
     size_t at = 0;
     while (at < table->pods.n && strcmp(table->pods.pod[at].name, name) != 0)
@@ -166,7 +165,7 @@ static size_t index_of(const struct pod_table *table, const char *name)
 
 struct pod *pod_table_find(struct pod_table *table, const char *name, const char *uid)
 {
-    size_t at = index_of(table, name);
+    size_t at = find_pod_index(table, name);
     if (at == table->pods.n || strcmp(table->pods.pod[at].uid, uid) != 0)
         return NULL;
     return &table->pods.pod[at];
@@ -182,8 +181,8 @@ static void remove_at(struct pod_table *table, size_t at)
             (table->pods.n - at) * sizeof(table->listed[0]));
 }
 
-/* Poolers and jobs must not keep a member or a controller out of a full table. */
-static void evict_other_pod(struct pod_table *table)
+/* If the table is full, drops a pooler or job pod to make room for a member or a controller. */
+static void make_room_in_table(struct pod_table *table)
 {
     for (size_t at = table->pods.n; table->pods.n == LIMIT_PODS && at-- > 0;)
         if (table->pods.pod[at].component == COMPONENT_OTHER)
@@ -193,7 +192,7 @@ static void evict_other_pod(struct pod_table *table)
 static bool add_pod(struct pod_table *table, const struct pod *pod)
 {
     if (pod->component != COMPONENT_OTHER)
-        evict_other_pod(table);
+        make_room_in_table(table);
     size_t at = table->pods.n;
     if (at == LIMIT_PODS) {
         if (!table->full)
@@ -212,7 +211,7 @@ bool pod_table_put(struct pod_table *table, const struct pod *pod)
 {
     if (pod->ended && pod->component != COMPONENT_DATA)
         return pod_table_remove(table, pod->name, pod->uid);
-    size_t at = index_of(table, pod->name);
+    size_t at = find_pod_index(table, pod->name);
     if (at == table->pods.n)
         return add_pod(table, pod);
     struct pod *known = &table->pods.pod[at];

@@ -5,8 +5,8 @@
 #include "controller/core/view.h"
 #include "json/json.h"
 
-/* `label_key` is the key of the role label. The fields that the labeller maintains (patching,
- * maybe_primary) are left zero. Fails with ERR_PROTOCOL or ERR_LIMIT. */
+/* Parses a Pod object. `label_key` is the key of the role label. The fields that the labeller
+ * maintains (patching, maybe_primary) are left zero. Fails with ERR_PROTOCOL or ERR_LIMIT. */
 enum err_code pod_from_json(const json_t *object, const char *label_key, struct pod *ret_pod,
                             struct err *err);
 
@@ -16,13 +16,13 @@ struct pod_table {
     bool full;               /* the table overflowed, and a warning was logged */
 };
 
-/* Returns true if the table changed. A pod with the same name and another UID replaces the former
- * one. A terminated pod that is not a data pod counts as deleted, because Kubernetes can keep
- * thousands of them after evictions. */
+/* Adds or updates a pod, and returns true if the table changed. A pod with the same name and
+ * another UID replaces the former one. A terminated pod that is not a data pod counts as deleted,
+ * because Kubernetes can keep thousands of them after evictions. */
 bool pod_table_put(struct pod_table *table, const struct pod *pod);
 bool pod_table_remove(struct pod_table *table, const char *name, const char *uid);
 struct pod *pod_table_find(struct pod_table *table, const char *name, const char *uid);
-/* Call when a new list begins. Listed pods are accepted whatever their resource version, because
- * the API server's etcd may have been restored from a snapshot. */
+/* Starts a relist, whose end removes the pods that were not listed. Listed pods are accepted
+ * whatever their resource version, because the API server's etcd may have been restored. */
 void pod_table_begin(struct pod_table *table);
 bool pod_table_end(struct pod_table *table);

@@ -34,7 +34,7 @@ static void on_patched(void *arg, const struct http_result *result)
     patch->call = http_call_free(patch->call);
 }
 
-static void on_timer(void *arg)
+static void annotate_member_pods(void *arg)
 {
     struct kube_refresh *refresh = arg;
     auto_json json_t *body =
@@ -65,7 +65,7 @@ struct kube_refresh *kube_refresh_new(struct loop *loop, struct kube *kube, cons
     refresh->kube = kube;
     refresh->ns = ns;
     refresh->pods = pods;
-    refresh->timer = loop_timer(loop, on_timer, refresh);
+    refresh->timer = loop_timer(loop, annotate_member_pods, refresh);
     return refresh;
 }
 

@@ -7,9 +7,9 @@
 
 struct kube_refresh;
 
-/* Everything is borrowed. */
+/* `kube`, `ns` and `pods` are borrowed. */
 struct kube_refresh *kube_refresh_new(struct loop *loop, struct kube *kube, const char *ns,
                                       const struct pods *pods);
 struct kube_refresh *kube_refresh_free(struct kube_refresh *refresh);
-/* Call it after a Secret was written. */
+/* Schedules the annotation of the pods. Call it after a Secret was written. */
 void kube_refresh_request(struct kube_refresh *refresh);

@@ -25,7 +25,7 @@ struct kube_secret_spec {
     void *arg;
 };
 
-/* Sends the first request immediately. */
+/* Starts reading the Secret at once; it is then written if `spec->fn` returns keys. */
 struct kube_secret *kube_secret_new(const struct kube_secret_spec *spec);
 /* Cancels any pending callback. Accepts NULL and returns NULL. */
 struct kube_secret *kube_secret_free(struct kube_secret *secret);

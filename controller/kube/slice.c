@@ -30,7 +30,7 @@ struct slice {
     struct target wanted;
     struct target sent;
     struct target confirmed;
-    bool known;  /* `confirmed` is valid */
+    bool known;  /* the slice's state in the API is known, and is in `confirmed` */
     bool create; /* the slice does not exist and must be created with POST */
     struct http_call *call;
     struct source *timer;
@@ -47,7 +47,7 @@ struct slices {
 
 static void send_slice(struct slice *slice);
 
-static bool same_target(const struct target *a, const struct target *b)
+static bool same_endpoint(const struct target *a, const struct target *b)
 {
     return strcmp(a->address, b->address) == 0 && strcmp(a->uid, b->uid) == 0 &&
            strcmp(a->node, b->node) == 0;
@@ -69,7 +69,7 @@ static json_t *build_endpoints(const struct slice *slice)
     return list;
 }
 
-/* The same body serves for creation and as a JSON merge patch, which replaces lists as a whole. */
+/* Builds the EndpointSlice, for a POST or a JSON merge patch, which replaces lists as a whole. */
 static json_t *slice_body(const struct slice *slice)
 {
     const struct slices_spec *spec = &slice->slices->spec;
@@ -89,7 +89,7 @@ static void on_sent(void *arg, const struct http_result *result)
     slice->call = http_call_free(slice->call);
     enum err_code code = kube_outcome(slice->slices->spec.kube, result, &err);
     if (code == ERR_OK) {
-        if (!slice->known || !same_target(&slice->confirmed, &slice->sent))
+        if (!slice->known || !same_endpoint(&slice->confirmed, &slice->sent))
             log_info("slice: %s endpoint of %s set to %s in %d ms", slice->type,
                      slice->slices->spec.service, slice->sent.pod[0] ? slice->sent.pod : "none",
                      (int)mono_diff(clock_mono(), slice->begun));
@@ -97,7 +97,7 @@ static void on_sent(void *arg, const struct http_result *result)
         slice->known = true;
         slice->create = false;
         source_arm_in(slice->timer,
-                      same_target(&slice->confirmed, &slice->wanted) ? REWRITE_MS : 0);
+                      same_endpoint(&slice->confirmed, &slice->wanted) ? REWRITE_MS : 0);
         return;
     }
     bool missing = code == ERR_NOT_FOUND && !slice->create;
@@ -141,7 +141,7 @@ static void send_slice(struct slice *slice)
     send_request(slice, slice->create ? "POST" : "PATCH", body, on_sent);
 }
 
-static void on_timer(void *arg)
+static void on_resend_timer(void *arg)
 {
     struct slice *slice = arg;
     if (slice->call == NULL && slice->slices->on)
@@ -161,7 +161,7 @@ struct slices *slices_new(const struct slices_spec *spec)
         slice->slices = slices;
         slice->type = families[i].type;
         slice->suffix = families[i].suffix;
-        slice->timer = loop_timer(spec->loop, on_timer, slice);
+        slice->timer = loop_timer(spec->loop, on_resend_timer, slice);
     }
     return slices;
 }
@@ -178,10 +178,10 @@ struct slices *slices_free(struct slices *slices)
     return NULL;
 }
 
-/* The slice is not emptied during a takeover. That change would make kube-proxy delay the next one,
- * to the new primary, by its minimum sync period of one second by default. The former primary no
- * longer accepts writes anyway. */
-static bool in_takeover(struct slices *slices, const struct pod *primary)
+/* Returns true for the first NO_PRIMARY_MS without a primary, when the slice is left as it is.
+ * Emptying it would make kube-proxy delay the change to the new primary by its minimum sync period,
+ * one second by default. The former primary no longer accepts writes anyway. */
+static bool within_failover_grace(struct slices *slices, const struct pod *primary)
 {
     struct mono now = clock_mono();
     slices->no_primary_since =
@@ -191,7 +191,7 @@ static bool in_takeover(struct slices *slices, const struct pod *primary)
 
 void slices_set(struct slices *slices, const struct pod *primary)
 {
-    if (in_takeover(slices, primary))
+    if (within_failover_grace(slices, primary))
         return;
     slices->on = true;
     for (int i = 0; i < FAMILIES; i++) {
@@ -208,11 +208,11 @@ void slices_set(struct slices *slices, const struct pod *primary)
             (void)text_copy(wanted.uid, sizeof(wanted.uid), primary->uid);
             (void)text_copy(wanted.node, sizeof(wanted.node), primary->node);
         }
-        bool changed = !slice->known || !same_target(&wanted, &slice->confirmed);
+        bool changed = !slice->known || !same_endpoint(&wanted, &slice->confirmed);
         slice->wanted = wanted;
         /* After a failed write of the same endpoint, wait for the retry timer. */
         if (changed && slice->call == NULL && !mono_before(clock_mono(), slice->not_before) &&
-            !(source_armed(slice->timer) && same_target(&wanted, &slice->sent)))
+            !(source_armed(slice->timer) && same_endpoint(&wanted, &slice->sent)))
             send_slice(slice);
     }
 }

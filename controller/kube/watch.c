@@ -40,7 +40,7 @@ struct kube_watch {
 
 static void start_request(struct kube_watch *watch);
 
-static int64_t age_ms(const struct kube_watch *watch)
+static int64_t request_age_ms(const struct kube_watch *watch)
 {
     return mono_diff(loop_now(watch->spec.loop), watch->begun);
 }
@@ -55,7 +55,7 @@ static uint32_t random_below(uint32_t below)
 /* Schedules a retry after Retry-After plus an exponential backoff with a jitter of ±50%. */
 static void schedule_retry(struct kube_watch *watch, int64_t retry_after_ms)
 {
-    bool first = watch->backoff_ms == 0 || age_ms(watch) > BACKOFF_RESET_MS;
+    bool first = watch->backoff_ms == 0 || request_age_ms(watch) > BACKOFF_RESET_MS;
     int64_t backoff_ms = first ? BACKOFF_MIN_MS : watch->backoff_ms * 2;
     watch->backoff_ms = backoff_ms > BACKOFF_MAX_MS ? BACKOFF_MAX_MS : backoff_ms;
     watch->call = http_call_free(watch->call);
@@ -143,7 +143,7 @@ static void on_watch_end(void *arg, const struct http_result *result)
         return;
     }
     /* The watch timed out, or a working connection broke. Resume from the same version. */
-    if (watch->got_event && age_ms(watch) > REOPEN_AT_ONCE_MS) {
+    if (watch->got_event && request_age_ms(watch) > REOPEN_AT_ONCE_MS) {
         watch->call = http_call_free(watch->call);
         start_request(watch);
     } else {
@@ -151,7 +151,7 @@ static void on_watch_end(void *arg, const struct http_result *result)
     }
 }
 
-static void watch_begin(struct kube_watch *watch)
+static void send_watch_request(struct kube_watch *watch)
 {
     auto_text struct text path = text_new(LIMIT_HTTP_HEADER);
     text_addf(&path,
@@ -222,7 +222,7 @@ static void on_page(void *arg, const struct http_result *result)
     start_request(watch);
 }
 
-static void list_begin(struct kube_watch *watch)
+static void send_list_request(struct kube_watch *watch)
 {
     auto_text struct text path = text_new(LIMIT_HTTP_HEADER);
     text_addf(&path, "%s?limit=%d", watch->path, PAGE);
@@ -243,12 +243,12 @@ static void start_request(struct kube_watch *watch)
 {
     watch->begun = loop_now(watch->spec.loop);
     if (watch->version[0] == '\0')
-        list_begin(watch);
+        send_list_request(watch);
     else
-        watch_begin(watch);
+        send_watch_request(watch);
 }
 
-static void on_timer(void *arg)
+static void on_retry_or_silence_timer(void *arg)
 {
     struct kube_watch *watch = arg;
     if (watch->call != NULL) {
@@ -272,7 +272,7 @@ struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec)
         kube_add_query(&query, spec->name);
     }
     watch->query = text_take(&query);
-    watch->timer = loop_timer(spec->loop, on_timer, watch);
+    watch->timer = loop_timer(spec->loop, on_retry_or_silence_timer, watch);
     start_request(watch);
     return watch;
 }

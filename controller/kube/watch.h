@@ -18,7 +18,8 @@ enum kube_change {
     KUBE_CHANGE_DELETED,    /* this object was deleted */
     KUBE_CHANGE_LIST_END,   /* the list is complete; objects that were not in it do not exist */
 };
-/* `object` is NULL for LIST and LISTED, else borrowed. The callback must not free the watch. */
+/* Reports a change. `object` is borrowed, and NULL at the beginning and end of a list. The callback
+ * must not free the watch. */
 typedef void kube_watch_fn(void *arg, enum kube_change change, const json_t *object);
 
 struct kube_watch_spec {
@@ -51,6 +52,6 @@ struct kube_config_map {
     bool seen;                /* the ConfigMap has been seen since the current list began */
     bool listed;              /* a list has completed, so its existence is known */
 };
-/* The caller has set `fn` and `arg`. `what` is static. */
+/* Starts watching the ConfigMap. The caller has set map->fn and map->arg. `what` is static. */
 void kube_config_map_watch(struct kube_config_map *map, struct loop *loop, struct kube *kube,
                            const char *ns, const char *release, const char *what);

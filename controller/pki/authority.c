@@ -6,7 +6,7 @@
 
 enum { SPREAD_MS = 600000 }; /* time for a new ca.crt bundle to reach newly created pods */
 
-static bool has_next(const struct authority *authority)
+static bool has_next_ca(const struct authority *authority)
 {
     return authority->next != NULL && strcmp(authority->next, authority->cert) != 0;
 }
@@ -24,7 +24,7 @@ enum authority_action authority_action(const struct authority *authority, struct
         return near_expiry ? AUTHORITY_EXPIRING : AUTHORITY_KEEP;
     if (left_ms >= life_ms / 3)
         return AUTHORITY_KEEP;
-    if (!has_next(authority) || !pki_read_facts(authority->next, &next))
+    if (!has_next_ca(authority) || !pki_read_facts(authority->next, &next))
         return AUTHORITY_PREPARE;
     if (!near_expiry)
         return AUTHORITY_KEEP;
@@ -36,7 +36,7 @@ void authority_bundle(const struct authority *authority, struct wall now, struct
 {
     struct pki_facts previous;
     text_add(to, authority->cert);
-    if (has_next(authority))
+    if (has_next_ca(authority))
         text_add(to, authority->next);
     if (authority->previous != NULL && pki_read_facts(authority->previous, &previous) &&
         previous.until.ms > now.ms)

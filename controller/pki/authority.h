@@ -28,7 +28,8 @@ enum authority_action {
     AUTHORITY_EXPIRING,
 };
 
-/* `oldest_pod` is the creation time of the oldest pod that uses a certificate, or 0 if unknown. */
+/* Returns the next step of the CA's rotation. `oldest_pod` is the creation time of the oldest pod
+ * that uses a certificate, or 0 if unknown. */
 enum authority_action authority_action(const struct authority *authority, struct wall now,
                                        struct wall oldest_pod);
 

@@ -187,7 +187,7 @@ enum err_code pki_make_leaf(const char *ca_cert, const char *ca_key, const struc
 
 /* ---- inspecting ------------------------------------------------------------------------------ */
 
-static bool to_wall(const ASN1_TIME *time, struct wall *ret_wall)
+static bool asn1_time_to_wall(const ASN1_TIME *time, struct wall *ret_wall)
 {
     struct tm parts;
     if (ASN1_TIME_to_tm(time, &parts) != 1)
@@ -200,8 +200,8 @@ bool pki_read_facts(const char *pem, struct pki_facts *ret_facts)
 {
     auto_x509 *cert = read_cert(pem);
     struct pki_facts facts = { 0 };
-    if (cert == NULL || !to_wall(X509_get0_notBefore(cert), &facts.from) ||
-        !to_wall(X509_get0_notAfter(cert), &facts.until))
+    if (cert == NULL || !asn1_time_to_wall(X509_get0_notBefore(cert), &facts.from) ||
+        !asn1_time_to_wall(X509_get0_notAfter(cert), &facts.until))
         return false;
     (void)X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, facts.common_name,
                                     sizeof(facts.common_name));
@@ -220,9 +220,9 @@ static bool has_name(const GENERAL_NAMES *names, GENERAL_NAME *wanted)
     return false;
 }
 
-/* Compares the names literally, because OpenSSL's host name check matches no certificate for some
- * of them (*.lan, a_b). */
-static bool has_names(X509 *cert, const char *names)
+/* Returns true if subjectAltName has all of `names`. They are compared literally, because OpenSSL's
+ * host name check matches no certificate for some of them (*.lan, a_b). */
+static bool has_all_alt_names(X509 *cert, const char *names)
 {
     if (names == NULL)
         return true;
@@ -249,5 +249,6 @@ bool pki_leaf_needs_renewal(const char *cert_pem, const char *ca_pem, const stru
         return true;
     }
     time_t renewal = (time_t)(now.ms / 1000) + (time_t)LEAF_DAYS * DAY_S / 3;
-    return X509_cmp_time(X509_get0_notAfter(cert), &renewal) <= 0 || !has_names(cert, leaf->names);
+    return X509_cmp_time(X509_get0_notAfter(cert), &renewal) <= 0 ||
+           !has_all_alt_names(cert, leaf->names);
 }
