@@ -51,18 +51,18 @@ struct postgres {
     struct passwords *passwords;
     struct declared *declared;
 
-    /* postgres.c: what it derives from the probe's rounds. */
+    /* State that postgres.c derives from the probe's results. */
     struct probe_fingerprint fingerprint;
     bool busy;
     lsn_t paused_at; /* where replay was last seen paused; LSN_NONE: not paused */
     struct follower followers[LIMIT_MEMBERS];
     struct mono followers_updated_at; /* time of the probe result that last updated `followers` */
 
-    /* postgres_facts.c */
+    /* State of postgres_facts.c. */
     struct pg_facts facts;
     struct pending_restart pending;
 };
 
-/* postgres_facts.c */
+/* Defined in postgres_facts.c. */
 void facts_fill(struct postgres *postgres);
 bool postgres_replay_held(const struct postgres *postgres);

@@ -11,7 +11,7 @@ struct listen_name {
     struct pg_server *server;
     loop_fn *moved;
     void *arg;
-    char name[LIMIT_URL];    /* "": the configuration has an address */
+    char name[LIMIT_URL];    /* the host name in postgresql.listen; "": it has an IP address */
     char address[LIMIT_URL]; /* result of the last lookup of `name`; "": none yet */
     struct own_address *lookup;
     bool starting; /* the lookup is for a server that this process starts */
@@ -47,7 +47,7 @@ static void on_address(void *arg, const char *address, const struct err *err)
     probe_run_now(listen->server->probe);
 }
 
-static void resolve(struct listen_name *listen, bool starting)
+static void start_lookup(struct listen_name *listen, bool starting)
 {
     char name[LIMIT_URL];
     listen->lookup = own_address_free(listen->lookup);
@@ -67,7 +67,7 @@ static void resolve(struct listen_name *listen, bool starting)
 void listen_name_starting(struct listen_name *listen)
 {
     (void)pg_paths_set_address(listen->server->config, &listen->server->paths); /* validated */
-    resolve(listen, true);
+    start_lookup(listen, true);
 }
 
 void listen_name_load(struct listen_name *listen, const struct conf_state *recorded)
@@ -96,7 +96,7 @@ struct listen_name *listen_name_new(struct pg_server *server, loop_fn *moved, vo
 {
     struct listen_name *listen = mem_struct(struct listen_name);
     *listen = (struct listen_name){ .server = server, .moved = moved, .arg = arg };
-    resolve(listen, false);
+    start_lookup(listen, false);
     return listen;
 }
 

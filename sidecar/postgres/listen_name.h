@@ -7,13 +7,13 @@
 
 struct listen_name;
 
-/* Keeps the address in server->paths. `moved` is called when a lookup has changed it. */
+/* Keeps server->paths.local_host up to date. `moved` is called when a lookup has changed it. */
 struct listen_name *listen_name_new(struct pg_server *server, loop_fn *moved, void *arg);
 void listen_name_free(struct listen_name *listen);
 
-/* Takes the configured address, because a server is about to start. */
+/* Call before a server starts: switches to the address in postgresql.listen. */
 void listen_name_starting(struct listen_name *listen);
-/* Takes the address that postgresql.conf has recorded, where it applies. */
+/* Restores the server's address from postgresql.conf, if it runs or the name is unresolved. */
 void listen_name_load(struct listen_name *listen, const struct conf_state *recorded);
-/* The host for a program that connects to the local server, and may check its certificate. */
+/* Returns the host for programs that connect to the local server and may check its certificate. */
 const char *listen_name_host(const struct listen_name *listen);

@@ -8,9 +8,9 @@
 
 enum { QUERY_MS = 5000, RETRY_MS = 5000 };
 
-/* One transaction. The function hides the verifiers of roles that can read the server's files or
- * take over the cluster: superusers, replication roles, the role for pg_rewind, and their
- * members. */
+/* Creates the pooler's role and its password lookup function, in one transaction. The function
+ * hides the verifiers of roles that can read the server's files or take over the cluster:
+ * superusers, replication roles, the role for pg_rewind, and their members. */
 static const char setup_sql[] =
     "DO $$ BEGIN"
     " IF to_regrole('" POOLER_ROLE "') IS NULL THEN CREATE ROLE " POOLER_ROLE "; END IF;"
@@ -37,7 +37,7 @@ static const char setup_sql[] =
 
 struct pooler_role {
     struct upkeep upkeep;
-    char *password; /* being set or already set; NULL: this member has nothing to do */
+    char *password; /* the pooler role's password; NULL: this member need not set it */
     bool ready;
     bool warned;
 };

@@ -11,6 +11,6 @@ struct pooler_role;
 struct pooler_role *pooler_role_new(const struct pg_server *server);
 void pooler_role_free(struct pooler_role *role);
 
-/* Call once per cycle. */
+/* Call once per cycle. On the primary, starts setting up the role if that is due. */
 void pooler_role_update(struct pooler_role *role, const struct view *view);
 bool pooler_role_ready(const struct pooler_role *role);

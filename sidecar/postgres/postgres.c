@@ -16,13 +16,13 @@ enum {
 
 static void on_probed(void *arg);
 
-static void on_inspected(void *arg, json_t *saved)
+static void on_saved_conf_read(void *arg, json_t *saved)
 {
     struct postgres *postgres = arg;
     fallback_loaded(postgres->conf, saved);
 }
 
-static void on_scanned(void *arg)
+static void on_datadir_scanned(void *arg)
 {
     struct postgres *postgres = arg;
     postgres->pending.round = 0; /* the minimum parameter values in pg_control may have changed */
@@ -61,8 +61,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     struct upstream *upstream = &postgres->upstream;
     init_server(postgres, parts);
     postgres->activity = (struct pg_activity){ .state = MEMBER_STATE_UNKNOWN, .clone_percent = -1 };
-    postgres->scan =
-        datadir_scan_new(&(struct datadir_scan_spec){ server, on_inspected, on_scanned, postgres });
+    postgres->scan = datadir_scan_new(
+        &(struct datadir_scan_spec){ server, on_saved_conf_read, on_datadir_scanned, postgres });
     const struct scan_result *found = &datadir_scan_state(postgres->scan)->result;
     struct pg_conf *conf = postgres->conf = pg_conf_new(server, postgres->scan, parts->http);
     postgres->postmaster = postmaster_new(&(struct postmaster_spec){
@@ -110,8 +110,6 @@ struct postgres *postgres_free(struct postgres *postgres)
     return NULL;
 }
 
-/* ---- changes of the settings, the guard and the probe ---- */
-
 void postgres_settings_changed(struct postgres *postgres, const struct settings *settings)
 {
     postgres->server.settings = settings;
@@ -134,7 +132,7 @@ void postgres_guard_changed(struct postgres *postgres)
     pg_server_changed(&postgres->server);
 }
 
-/* Updates the followers only after a successful probe round, which advances viewed_at. */
+/* Updates the state of this server's standbys, once for each successful probe round. */
 static void update_followers(struct postgres *postgres, const struct probe_state *probe)
 {
     if (postgres->followers_updated_at.ms == probe->viewed_at.ms)
@@ -143,7 +141,8 @@ static void update_followers(struct postgres *postgres, const struct probe_state
     followers_update(postgres->followers, &probe->view, probe->viewed_at);
 }
 
-/* LSNs are left out: they change constantly, and the next regular cycle sees them soon enough. */
+/* Summarizes a probe result, to detect changes. LSNs are left out: they change constantly, and the
+ * next regular cycle sees them soon enough. */
 static struct probe_fingerprint compute_fingerprint(const struct probe_state *probe)
 {
     const struct pg_view *view = &probe->view;
@@ -173,15 +172,16 @@ static bool is_replication_stuck(const struct postgres *postgres)
            mono_diff(now, probe->not_streaming_since) > FOLLOW_STUCK_MS;
 }
 
-/* I2: a standby that is still replaying its own WAL has not asked for a stream yet. */
+/* True if the standby has replayed all its WAL and has not streamed for FOLLOW_STUCK_MS. One that
+ * is still replaying has not asked for a stream yet, so nothing is known (I2). */
 static bool is_starved_of_wal(const struct postgres *postgres)
 {
     return is_replication_stuck(postgres) &&
            probe_state(postgres->server.probe)->view.standby.wal_exhausted;
 }
 
-/* A standby that is still starting may be replaying WAL, or waiting for WAL that never comes. The
- * server does not report which. */
+/* True if a standby has been starting for FOLLOW_STUCK_MS. It may be replaying WAL, or waiting for
+ * WAL that never comes; the server does not report which. */
 static bool is_standby_start_slow(const struct postgres *postgres)
 {
     struct mono now = loop_now(postgres->server.loop);
@@ -230,8 +230,6 @@ void postgres_set_busy(struct postgres *postgres, bool busy)
     postgres->busy = busy;
     probe_set_busy(postgres->server.probe, busy);
 }
-
-/* ---- the view ---- */
 
 /* A standby that does not answer yet has at least the WAL that its control file names. */
 static void fill_starting_view(const struct postgres *postgres, struct pg_view *pg)

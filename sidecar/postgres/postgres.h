@@ -29,7 +29,7 @@ typedef void postgres_stale_fn(void *arg);
 struct postgres_parts {
     struct loop *loop;
     struct guard_client *guard;      /* borrowed; must outlive struct postgres */
-    struct http *http;               /* likewise; resolves names */
+    struct http *http;               /* borrowed like `guard`; used for DNS lookups */
     const struct config *config;     /* borrowed until postgres_config_changed */
     const struct settings *settings; /* borrowed until postgres_settings_changed */
     postgres_stale_fn *stale;        /* called from the loop, never from inside a postgres_* call */
@@ -40,8 +40,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts);
 /* Accepts NULL and returns NULL. The PostgreSQL server keeps running. */
 struct postgres *postgres_free(struct postgres *postgres);
 
-/* The previous settings or config may be freed afterwards. No file is written here: a difference
- * shows as pending_reload, and the reload plan writes the files. */
+/* These switch to new settings or a new config; the previous one may be freed afterwards. No file
+ * is written here: a difference sets pending_reload, and the reload plan writes the files. */
 void postgres_settings_changed(struct postgres *postgres, const struct settings *settings);
 void postgres_config_changed(struct postgres *postgres, const struct config *config);
 
@@ -74,5 +74,6 @@ const char *postgres_saved_dynamic_config(const struct postgres *postgres);
 void postgres_probe_now(struct postgres *postgres);
 void postgres_set_busy(struct postgres *postgres, bool busy);
 
-/* Calls slots_expire_now for the replication slot of `member`. */
+/* Has the next plan drop the replication slot of `member` without waiting for member_slots_ttl,
+ * unless it is in use. Returns false if pgvigil manages no such slot. */
 bool postgres_drop_slot(struct postgres *postgres, const char *member);

@@ -115,7 +115,7 @@ static enum pg_state current_pg_state(const struct postmaster *postmaster)
     return conf_role_known(postmaster->spec.conf) || for_ms > READ_ROLE_MS ? PG_UP : PG_STARTING;
 }
 
-/* A postmaster loads its libraries and allocates its shared memory before it listens. */
+/* True early in a start, while the postmaster may be loading libraries and not listening yet. */
 static bool may_not_listen_yet(const struct pg_server *server, const struct probe_state *probe)
 {
     enum { LISTEN_MS = 30000 };

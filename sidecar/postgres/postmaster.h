@@ -1,6 +1,6 @@
 #pragma once
-/* Follows the postmasters that the guard starts, and derives the state in struct pg_server from the
- * guard's status and the probe. Counts failed starts, and raises probe-failing. */
+/* Tracks the postmasters that the guard starts, and derives the state in struct pg_server from the
+ * guard's status and the probe. Counts failed starts, and raises the alarm probe-failing. */
 #include "sidecar/postgres/conf/pg_conf.h"
 
 struct postmaster;
@@ -14,13 +14,13 @@ struct start_history {
     unsigned failures;   /* consecutive failed starts */
 };
 
-/* Everything is borrowed. */
+/* The pointers are borrowed, and must outlive struct postmaster. */
 struct postmaster_spec {
     struct pg_server *server;
     struct pg_conf *conf;
     struct datadir_scan *scan;
     struct pg_activity *activity; /* gets the error of a failed start */
-    loop_fn *replaced;            /* the guard has started a new child, or is itself new */
+    loop_fn *replaced;            /* called when the guard has a new child, or has restarted */
     void *arg;
 };
 
@@ -28,7 +28,7 @@ struct postmaster_spec {
 struct postmaster *postmaster_new(const struct postmaster_spec *spec);
 const struct start_history *postmaster_starts(const struct postmaster *postmaster);
 
-/* Applies the guard's latest status. `unmanaged`: another server runs, which is probed instead. */
+/* Applies the guard's latest status. `unmanaged`: probe a server that the guard did not start. */
 void postmaster_refresh(struct postmaster *postmaster, bool unmanaged);
 void postmaster_probed(struct postmaster *postmaster);
 void postmaster_note_stop_requested(struct postmaster *postmaster);

@@ -7,8 +7,8 @@
 /* Returns the command that locates the programs. The caller adds the deadline and the callback. */
 struct tool_spec programs_lookup(const struct pg_server *server);
 
-/* Stores the result of programs_lookup. Among several installations, one of version `major` (0:
- * any) is preferred. */
+/* Parses the output of the programs_lookup command, and stores the version and directory in
+ * server->tools. Among several installations, one of version `major` (0: any) is preferred. */
 enum err_code programs_store_lookup(const struct pg_server *server,
                                     const struct tool_result *result, int major, struct err *err);
 

@@ -22,8 +22,8 @@ struct restore_watch {
     struct mono check_at;
     bool promoting;
     lsn_t replayed;
-    long pid;          /* of the running command; 0: none */
-    struct mono since; /* when it was first seen */
+    long pid;          /* PID of the running restore_command; 0: none */
+    struct mono since; /* when that restore_command was first seen running */
     int64_t stalled_ms;
     struct conf_archive archive;
     struct mono bypass_ends_at; /* when to end the bypass if it has not helped */
@@ -32,8 +32,8 @@ struct restore_watch {
     bool ledger_read;
 };
 
-/* A promotion runs restore_command several times, so during one the stall time accumulates across
- * those runs until replay advances. */
+/* Updates how long restore_command has been running. A promotion runs it several times, so during
+ * one the time accumulates across those runs until replay advances. */
 static void on_restore_command_checked(void *arg, const struct tool_result *result)
 {
     struct restore_watch *watch = arg;
@@ -56,12 +56,12 @@ static void end_bypass_if_due(struct restore_watch *watch, struct view *view, bo
     watch->archive.bypassed = false;
     conf_set_archive(watch->conf, watch->archive);
     watch->needed = !healthy;
-    view->pg.standby.wal_missing = false; /* the archive may have it */
+    view->pg.standby.wal_missing = false; /* the archive may have the missing WAL */
     upstream_reset(watch->upstream);
     conf_compare(watch->conf);
 }
 
-/* Recovery reads the backup repository only while the upstream lacks the WAL that comes next, or if
+/* Lets recovery read the backup repository, but only while the upstream lacks the next WAL, or if
  * this member may be promoted without WAL that the last leader has reported (I2). */
 static void update_repository_use(struct restore_watch *watch, struct view *view, bool healthy)
 {
@@ -85,8 +85,8 @@ static void update_repository_use(struct restore_watch *watch, struct view *view
     conf_compare(watch->conf);
 }
 
-/* Tracks the newest timeline in the archive ledger. Until the leader has archived its history file,
- * the latest one in the archive may belong to another cluster. */
+/* Limits recovery to the newest timeline that this cluster has archived (the archive ledger). Until
+ * the leader has archived its history file, the archive's latest may be another cluster's. */
 static void update_newest_timeline(struct restore_watch *watch)
 {
     const struct archive_ledger *ledger = archiver_known_ledger(watch->archiver);

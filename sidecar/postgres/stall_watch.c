@@ -22,15 +22,15 @@
 #include "sidecar/postgres/datadir/paths.h"
 
 enum {
-    TICK_MS = 200,       /* between cycles while something is outstanding */
-    SILENT_MS = 1500,    /* the probe is normally answered at least once a second */
+    TICK_MS = 200,       /* interval between cycles while a stall test is outstanding */
+    SILENT_MS = 1500,    /* a probe that is unanswered for this long suggests a stall */
     TIME_JUMP_MS = 2000, /* a longer gap between cycles means that the sidecar itself stalled */
     VERIFY_MS = 500,     /* between the tests of a standby whose leader is stalled */
-    /* query timeout; long, because a backend that waits for the disk would stay */
+    /* Timeout of test queries. It is long because a backend stuck on the disk would outlive it. */
     QUERY_TIMEOUT_MS = 60000,
 };
 
-/* A transactional message makes a commit record and touches no table. */
+/* The test commit: a transactional message writes a commit record and touches no table. */
 static const char commit_sql[] = "SELECT pg_logical_emit_message(true, 'pgvigil', 'stall')";
 /* The only way to make PostgreSQL itself call fsync without writing WAL. The temporary slot is
  * dropped with the session. */
@@ -46,10 +46,10 @@ static const char fsync_sql[] =
 struct connect_attempt {
     struct connect_check *check;
     int fd;
-    struct source *source; /* NULL: none is under way */
+    struct source *source; /* watches `fd`; NULL: no attempt is under way */
 };
 
-/* Zero is the state before the first attempt. */
+/* The state of the connection test. Zero-initialize it. */
 struct connect_check {
     struct mono since; /* no attempt has ended since then; 0: none is outstanding */
     /* The oldest attempt, which a slow server answers first, and the newest, in case only one child
@@ -72,7 +72,7 @@ static void connect_check_end(struct connect_check *check)
     check->since = (struct mono){ 0 };
 }
 
-/* A refusal also ends the test: the server is down or elsewhere, which is not a stall. */
+/* Advances a test connection. A refusal ends the test too: a server that is down is not stalled. */
 static void on_socket(void *arg, int events)
 {
     struct connect_attempt *attempt = arg;
@@ -152,7 +152,7 @@ struct test_write {
     bool passed;
 };
 
-/* On a file system without unnamed files, such as NFS, the directory is synchronized instead. */
+/* Writes and syncs a temporary file. Without O_TMPFILE, as on NFS, it fsyncs the directory. */
 static void write_and_sync(void *value)
 {
     struct test_write *job = value;
@@ -181,7 +181,7 @@ struct stall_watch {
     struct disk_check disk;
     struct session *commit, *fsync;
     struct policy policy; /* copied in the last cycle */
-    bool verifies;        /* the last result of stall_wants_verification */
+    bool verifies;        /* this standby should test its own disk (stall_wants_verification) */
     struct mono updated_at, resumed_at;
 
     /* State that is reset for each new postmaster. */
@@ -211,10 +211,8 @@ static bool is_probe_unanswered(const struct stall_watch *watch)
     return mono_diff(current_time(watch), since) > SILENT_MS;
 }
 
-/* ---- the test commit ---- */
-
-/* Only a timeout indicates a stall. An error comes from a working server, or shows that none is
- * running. */
+/* Handles the result of the test commit. Only a timeout indicates a stall: an error comes from a
+ * working server, or shows that none is running. */
 static void on_committed(void *arg, const struct session_answer *answer)
 {
     struct stall_watch *watch = arg;
@@ -224,8 +222,8 @@ static void on_committed(void *arg, const struct session_answer *answer)
     session_close(watch->commit);
 }
 
-/* If the probe gets no response, only a commit can distinguish a slow server from a stalled one. If
- * processes wait for I/O and no client writes, one commit makes a stall visible in the samples. */
+/* Makes a test commit if the probe gets no response, to tell a slow server from a stalled one; and
+ * once if processes wait for I/O while no client writes, so that the samples show a stall. */
 static void test_commit(struct stall_watch *watch)
 {
     struct stall_run *run = &watch->run;
@@ -246,11 +244,9 @@ static void test_commit(struct stall_watch *watch)
     session_run(watch->commit, commit_sql, QUERY_TIMEOUT_MS, on_committed, watch);
 }
 
-/* ---- test writes ---- */
-
-/* If no replication slot can be created (53400, 55000), the new session and the sidecar's own test
- * writes count as verification. */
-static void on_synced(void *arg, const struct session_answer *answer)
+/* Handles the result of the fsync test. It also counts as passed if no replication slot can be
+ * created (53400, 55000): the new session and the sidecar's own test writes have succeeded. */
+static void on_fsync_tested(void *arg, const struct session_answer *answer)
 {
     struct stall_watch *watch = arg;
     if (answer->code == ERR_OK || strcmp(answer->sqlstate, "53400") == 0 ||
@@ -270,13 +266,13 @@ static void test_fsync(struct stall_watch *watch)
         return;
     watch->run.fsync_at = mono_add(now, watch->policy.ttl_ms);
     mono_track_since(&watch->run.facts.fsync_since, true, current_time(watch));
-    session_run(watch->fsync, fsync_sql, QUERY_TIMEOUT_MS, on_synced, watch);
+    session_run(watch->fsync, fsync_sql, QUERY_TIMEOUT_MS, on_fsync_tested, watch);
 }
 
-static void on_written(void *arg, const void *value);
+static void on_test_write_done(void *arg, const void *value);
 
-/* No write may be under way. If no thread is available, the test ends without a result. */
-static void begin_write(struct stall_watch *watch, int volume)
+/* Starts a test write on `volume`; none may be under way. Without a thread, the test just ends. */
+static void begin_test_write(struct stall_watch *watch, int volume)
 {
     struct disk_check *check = &watch->disk;
     const struct pg_paths *paths = &watch->server->paths;
@@ -287,18 +283,18 @@ static void begin_write(struct stall_watch *watch, int volume)
         (void)text_copy(job.directory, sizeof(job.directory),
                         volume == VOLUME_DATA ? paths->data : paths->state_dir);
     check->volume = volume;
-    check->write =
-        detached_start(watch->server->loop, write_and_sync, &job, sizeof(job), on_written, watch);
+    check->write = detached_start(watch->server->loop, write_and_sync, &job, sizeof(job),
+                                  on_test_write_done, watch);
     mono_track_since(&check->since, check->write != NULL, current_time(watch));
 }
 
-static void on_written(void *arg, const void *value)
+static void on_test_write_done(void *arg, const void *value)
 {
     struct stall_watch *watch = arg;
     bool passed = ((const struct test_write *)value)->passed;
     disk_check_end(&watch->disk);
     if (passed && watch->disk.volume + 1 < VOLUME_MAX)
-        begin_write(watch, watch->disk.volume + 1);
+        begin_test_write(watch, watch->disk.volume + 1);
     else if (passed)
         test_fsync(watch);
 }
@@ -321,15 +317,13 @@ static void test_disk(struct stall_watch *watch)
         return;
     watch->run.disk_at =
         mono_add(now, watch->verifies ? VERIFY_MS : stall_test_interval_ms(&watch->policy));
-    begin_write(watch, VOLUME_WAL);
+    begin_test_write(watch, VOLUME_WAL);
 }
-
-/* ---- observing ---- */
 
 static void test_connect(struct stall_watch *watch)
 {
     struct mono now = current_time(watch);
-    /* A full listen queue is tried again at once. */
+    /* If the last attempt found the listen queue full, retry without waiting. */
     bool queued = watch->connect.attempts[0].source != NULL || watch->connect.since.ms == 0;
     if (queued && mono_before(now, watch->run.connect_at))
         return;
@@ -337,7 +331,7 @@ static void test_connect(struct stall_watch *watch)
     connect_check_begin(&watch->connect, watch->server->loop, &watch->server->paths);
 }
 
-static void take_sample(struct stall_watch *watch)
+static void sample_probe_result(struct stall_watch *watch)
 {
     struct stall_run *run = &watch->run;
     const struct probe_state *probe = probe_state(watch->server->probe);
@@ -394,7 +388,7 @@ void stall_watch_probed(struct stall_watch *watch)
     apply_guard_status(watch, guard);
     if (guard->child != GUARD_CHILD_RUNNING || watch->policy.ttl_ms == 0)
         return;
-    take_sample(watch);
+    sample_probe_result(watch);
     test_connect(watch);
     test_commit(watch);
     test_disk(watch);
@@ -402,8 +396,8 @@ void stall_watch_probed(struct stall_watch *watch)
         source_arm_with_slack(watch->tick, TICK_MS, TICK_MS);
 }
 
-/* A primary that does not answer the sidecar may still serve clients, and then its standbys receive
- * WAL. */
+/* Resets stall tracking if the primary does not answer the probe but its standbys still receive
+ * WAL, which shows that it still serves clients. */
 static void reset_if_standbys_advance(struct stall_watch *watch, const struct view *view)
 {
     lsn_t received = 0;

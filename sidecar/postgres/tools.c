@@ -15,7 +15,7 @@
 
 enum { RETRY_MS = 50, MAX_ENV = 16, ENV_MAX_BYTES = LIMIT_FRAME * 3 / 4, LINE_MAX_BYTES = 1024 };
 
-/* The guard inserts its own PATH after the first directory. */
+/* The default PATH of programs. The guard inserts its own PATH after the first directory. */
 static const char *const usual_path =
     "/usr/local/sbin:/usr/local/bin:/usr/bin:/bin:/usr/sbin:/sbin";
 
@@ -53,7 +53,7 @@ struct tools {
 };
 
 static void start_next_call(void *arg);
-static void check_environment(const struct tools *tools);
+static void warn_if_environment_too_large(const struct tools *tools);
 
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir)
 {
@@ -108,7 +108,7 @@ struct tools *tools_new(struct loop *loop, struct guard_client *guard, const cha
     tools->configured = bin_dir != NULL;
     tools_set_bin_dir(tools, bin_dir);
     tools->next = loop_timer(loop, start_next_call, tools);
-    check_environment(tools);
+    warn_if_environment_too_large(tools);
     return tools;
 }
 
@@ -138,8 +138,6 @@ bool tools_busy(const struct tools *tools)
     return tools->run != NULL || tools->first != NULL;
 }
 
-/* ---- calls ---- */
-
 size_t tools_program_argv(const struct tools *tools, const char *program, char *ret_argv[2])
 {
     const char *renamed = json_string_at(tools->names, program);
@@ -163,7 +161,7 @@ static char **copy_argv(const struct tools *tools, const struct tool_spec *spec)
     size_t count = 0;
     while (spec->args[count] != NULL)
         count++;
-    char **argv = mem_array(count + 3, sizeof(char *)); /* the program takes up to two */
+    char **argv = mem_array(count + 3, sizeof(char *)); /* tools_program_argv adds up to two */
     size_t n = tools_program_argv(tools, spec->program, argv);
     for (size_t i = 0; i < count; i++)
         argv[n++] = mem_strdup(spec->args[i]);
@@ -172,7 +170,8 @@ static char **copy_argv(const struct tools *tools, const struct tool_spec *spec)
 
 /* Collects as many of this process's variables as fit into a guard frame. The guard adds its
  * own. */
-static size_t default_env(const struct tools *tools, bool tool, const char *ret_env[TOOLS_ENV_MAX])
+static size_t collect_inherited_env(const struct tools *tools, bool tool,
+                                    const char *ret_env[TOOLS_ENV_MAX])
 {
     size_t n = 0;
     size_t room = ENV_MAX_BYTES;
@@ -185,10 +184,10 @@ static size_t default_env(const struct tools *tools, bool tool, const char *ret_
     return n;
 }
 
-static void check_environment(const struct tools *tools)
+static void warn_if_environment_too_large(const struct tools *tools)
 {
     const char *passed[TOOLS_ENV_MAX];
-    size_t n = default_env(tools, false, passed) - 1, wanted = 0; /* without PATH */
+    size_t n = collect_inherited_env(tools, false, passed) - 1, wanted = 0; /* without PATH */
     for (char *const *variable = environ; *variable != NULL; variable++)
         wanted += env_is_inherited(*variable, false);
     if (wanted > n)
@@ -200,7 +199,7 @@ static void check_environment(const struct tools *tools)
 
 size_t tools_environment(const struct tools *tools, const char *ret_env[TOOLS_ENV_MAX])
 {
-    size_t n = default_env(tools, false, ret_env);
+    size_t n = collect_inherited_env(tools, false, ret_env);
     ret_env[n++] = ENV_INHERIT_SERVER;
     return n;
 }
@@ -216,12 +215,12 @@ static bool is_overridden(const char *variable, const char *const *overrides)
 static char **copy_env(const struct tools *tools, const struct tool_spec *spec)
 {
     const char *base[TOOLS_ENV_MAX + 1];
-    size_t n_base = default_env(tools, !spec->inherits, base);
+    size_t n_base = collect_inherited_env(tools, !spec->inherits, base);
     /* The LANG of the PostgreSQL image must not decide the collation of a new cluster. */
     bool server = spec->inherits && strcmp(spec->program, "initdb") != 0;
     base[n_base++] = server ? ENV_INHERIT_SERVER : ENV_INHERIT_TOOL;
     if (!spec->inherits)
-        base[n_base++] = "LC_ALL=C"; /* its output is parsed */
+        base[n_base++] = "LC_ALL=C"; /* the tool's output is parsed */
     char **env = mem_array(n_base + MAX_ENV + 1, sizeof(char *));
     size_t n = 0;
     for (size_t i = 0; i < n_base; i++)
@@ -291,8 +290,6 @@ struct tool_call *tool_call_free(struct tool_call *call)
     return NULL;
 }
 
-/* ---- running ---- */
-
 static void report_result(struct tool_call *call, enum err_code code, const struct err *err,
                           int status, const struct text *output)
 {
@@ -307,7 +304,7 @@ static void report_result(struct tool_call *call, enum err_code code, const stru
     call->done(call->arg, &result);
 }
 
-/* Keeps the end of the output when the buffer is full, because errors are printed last. */
+/* Appends a program's output. A full buffer drops the oldest part, as errors are printed last. */
 static void append_output(struct tool_run *run, const char *bytes, size_t len)
 {
     struct text *output = &run->output;
@@ -350,8 +347,7 @@ static bool requeue_if_refused(struct tools *tools, struct tool_call *call, enum
      * sidecar. */
     if (code != ERR_REFUSED || !mono_before(loop_now(tools->loop), call->deadline))
         return false;
-    /* G3: do not retry if another server holds the data directory lock. It will not exit in
-     * time. */
+    /* Do not retry if another server holds the data directory lock; it will not exit soon (G3). */
     if (!guard_client_status(tools->guard)->lock_held)
         return false;
     call->next = tools->first;
@@ -423,8 +419,6 @@ static void start_next_call(void *arg)
     source_arm_in(tools->next, 0);
     report_result(call, ERR_TIMEOUT, &err, 0, &(struct text){ .len = 0 });
 }
-
-/* ---- results ---- */
 
 /* Joins the last three lines of `output`, as far as they fit, into one line. */
 static const char *output_tail(const char *output, char *buffer, size_t size)

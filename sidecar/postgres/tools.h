@@ -34,22 +34,22 @@ struct tool_spec {
     void *arg;
 };
 
-/* `guard` is borrowed; `bin_dir` is copied. NULL: programs are found in PATH until
- * tools_set_bin_dir. */
+/* `guard` is borrowed; `bin_dir` is copied. If `bin_dir` is NULL, programs are looked up in PATH
+ * until tools_set_bin_dir is called. */
 struct tools *tools_new(struct loop *loop, struct guard_client *guard, const char *bin_dir);
 struct tools *tools_free(struct tools *tools);
 
-/* Copies postgresql.bin_name. */
+/* Copies postgresql.bin_name, the configured names of PostgreSQL's programs. */
 void tools_set_names(struct tools *tools, const struct config_postgresql *pg);
-/* Applies to the calls that are made from now on. */
+/* Sets the directory of PostgreSQL's programs, for the calls that are made from now on. */
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir);
 const char *tools_bin_dir(const struct tools *tools); /* "": not known yet */
-bool tools_is_configured(const struct tools *tools);  /* tools_new was given a directory */
+bool tools_is_configured(const struct tools *tools);  /* bin_dir or bin_name is configured */
 /* The version of the programs, as programs.h has found it; 0: it must be looked up. */
 int tools_version(const struct tools *tools);
 void tools_set_version(struct tools *tools, int version);
 
-/* Never returns NULL. The caller frees the call, even after `done`. Freeing it earlier cancels
+/* Queues a program to run. The caller frees the call, even after `done`; earlier, that cancels
  * it. */
 struct tool_call *tools_run(struct tools *tools, const struct tool_spec *spec);
 struct tool_call *tool_call_free(struct tool_call *call);

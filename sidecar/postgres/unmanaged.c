@@ -9,8 +9,8 @@
 enum {
     CHECK_INTERVAL_MS = 1000,
     CHECK_TIMEOUT_MS = 3000,
-    /* Delay after the server stops. The guard runs one command at a time, and those of a takeover
-     * come first. */
+    /* Delay of the first check after the server stops. The guard runs one command at a time, and
+     * those of a failover come first. */
     FIRST_CHECK_MS = 200,
     VALID_MS = 5000,
 };
@@ -69,8 +69,8 @@ static void on_postmaster_checked(void *arg, const struct tool_result *result)
     unmanaged->tool = tool_call_free(unmanaged->tool);
 }
 
-/* A server that was found counts as running until a check finds none. A step's long-running command
- * delays the checks, so the last result does not expire while one is running. */
+/* Reports in the view whether an unmanaged server runs. One that was found counts as running until
+ * a check finds none. The result does not expire while another command delays the checks. */
 static void fill_unmanaged_view(struct unmanaged *unmanaged, struct view *view)
 {
     const struct probe_state *probe = probe_state(unmanaged->server->probe);
@@ -94,7 +94,7 @@ void unmanaged_update(struct unmanaged *unmanaged, struct view *view)
         return;
     }
     fill_unmanaged_view(unmanaged, view);
-    /* A step's own tools, such as single-user recovery, are servers on the directory too. */
+    /* Skip the check while a step runs a tool: single-user recovery would look like a server. */
     if (!unmanaged->server->paths_valid || mono_before(view->now, unmanaged->check_at) ||
         unmanaged->tool != NULL || tools_busy(unmanaged->server->tools))
         return;

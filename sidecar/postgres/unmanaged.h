@@ -12,5 +12,5 @@ void unmanaged_free(struct unmanaged *unmanaged);
 /* Once per cycle, after view->pg is filled. Sets view->pg.unmanaged and unmanaged_primary. */
 void unmanaged_update(struct unmanaged *unmanaged, struct view *view);
 bool unmanaged_running(const struct unmanaged *unmanaged);
-/* Records whether such a server is running, as a step has found out. */
+/* Records whether a postmaster that the guard did not start is running, as found by a step. */
 void unmanaged_set_running(struct unmanaged *unmanaged, bool running);

@@ -1,7 +1,7 @@
 #pragma once
-/* The common part of the tasks that run beside the plans, so that they never delay a failover. A
- * task embeds this struct, takes its duty from a pure function (core/upkeep.h), and starts a round
- * whenever one is due. A round observes, decides and acts, and can be abandoned at any point. */
+/* The common part of background maintenance tasks, which run outside the plans so that they never
+ * delay a failover. A task embeds this struct, gets its duty (what this member must do in its role)
+ * from core/upkeep.h, and runs in rounds that can be abandoned at any point. */
 #include "sidecar/core/upkeep.h"
 #include "sidecar/postgres/server.h"
 
@@ -13,9 +13,9 @@ struct upkeep {
     struct source *work;     /* the round's job in the thread pool; NULL: none */
 };
 
-/* Returns true if the duty has changed. */
+/* Sets what the task must do in this member's current role. Returns true if that has changed. */
 bool upkeep_assign(struct upkeep *upkeep, enum upkeep_duty duty);
-/* True if no query or job is running, and the time has come. */
+/* True if the task's next round is due, and no query or job of the last one is running. */
 bool upkeep_is_due(const struct upkeep *upkeep, struct mono now);
 void upkeep_due_in(struct upkeep *upkeep, int64_t ms);
 /* Abandons the query and the job, and closes the connection. */

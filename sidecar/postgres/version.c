@@ -42,7 +42,7 @@ static bool parse_line(const char *line, size_t len, struct installation *ret)
     return true;
 }
 
-/* Higher is better. All directories in PATH rank equally, so the first one wins. */
+/* Ranks an installation; higher is better. Those in PATH rank equally, so the first one wins. */
 static int installation_rank(const struct installation *found, bool in_path, int major)
 {
     enum { IN_PATH = 1000000, WANTED = 2 * IN_PATH }; /* above every version number */

@@ -28,8 +28,6 @@ void conf_files_done(struct conf_files *files)
     *files = (struct conf_files){ 0 };
 }
 
-/* ---- quoting ---- */
-
 static void add_quoted(struct text *text, const char *value)
 {
     text_add(text, "'");
@@ -66,29 +64,27 @@ static void add_keyword(struct text *conninfo, const char *name, const char *val
     text_add(conninfo, "'");
 }
 
-/* ---- connections ---- */
-
-static void add_options(struct text *conninfo, enum session_level level, int version)
+static void add_session_options(struct text *conninfo, enum session_level level, int version)
 {
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
     session_settings(level, version, &options);
     add_keyword(conninfo, "options", text_str(&options));
 }
 
-/* The WAL receiver truncates a longer primary_conninfo. */
+/* Appends `keywords` unless that exceeds the length at which primary_conninfo is truncated. */
 static void add_if_fits(struct text *conninfo, const char *keywords)
 {
     if (conninfo->len + 1 + strlen(keywords) <= PRIMARY_CONNINFO_MAX)
         text_addf(conninfo, " %s", keywords);
 }
 
-/* The WAL receiver ignores connect_timeout, and recovery does not read the archive while it
- * connects. Without tcp_user_timeout the kernel would retry for two minutes, with pauses of up to a
- * minute. */
+/* Appends the WAL receiver's session options and tcp_user_timeout. The receiver ignores
+ * connect_timeout, and recovery does not read the archive while it connects. Without
+ * tcp_user_timeout the kernel would retry for two minutes, with pauses of up to a minute. */
 static void add_streaming_options(struct text *conninfo)
 {
     auto_text struct text options = text_new(SESSION_SETTINGS_MAX);
-    add_options(&options, SESSION_STREAMING, 0);
+    add_session_options(&options, SESSION_STREAMING, 0);
     add_if_fits(conninfo, text_str(&options));
     add_if_fits(conninfo, "tcp_user_timeout='20000'");
 }
@@ -98,8 +94,8 @@ static bool has_hostaddr(const char *hostaddr)
     return hostaddr != NULL && hostaddr[0] != '\0';
 }
 
-/* libpq needs one host entry for each hostaddr entry. It uses the name for TLS and the password
- * file. */
+/* Appends host and hostaddr. libpq needs one host entry for each hostaddr entry, and uses the name
+ * for TLS and the password file. */
 static void add_host(struct text *conninfo, const struct conf_target *target)
 {
     const char *name = local_tls_host_name(target->host);
@@ -143,7 +139,8 @@ void conf_conninfo(const struct pg_paths *paths, const struct conf_target *targe
     add_keyword(to, "channel_binding", login->channel_binding);
     add_keyword(to, "sslnegotiation", target->version >= 170000 ? login->sslnegotiation : NULL);
     if (!target->no_session_options)
-        add_options(to, target->superuser ? SESSION_SUPERUSER : SESSION_TOOL, target->version);
+        add_session_options(to, target->superuser ? SESSION_SUPERUSER : SESSION_TOOL,
+                            target->version);
 }
 
 void conf_use_remote(const struct config_postgresql *pg, const char *peer,
@@ -199,7 +196,7 @@ static void add_parameters(struct text *conf, const struct conf_input *input)
     }
 }
 
-static void add_tls(struct text *conf, const struct conf_input *input)
+static void add_tls_settings(struct text *conf, const struct conf_input *input)
 {
     const struct config_tls *tls = &input->config->tls;
     const char *const settings[][2] = { { "ssl", "on" },
@@ -210,8 +207,8 @@ static void add_tls(struct text *conf, const struct conf_input *input)
             conf_add_setting(conf, settings[i][0], settings[i][1]);
 }
 
-/* As in Patroni, the user's own value applies if synchronous_mode is off and ours has been
- * cleared. */
+/* Writes synchronous_standby_names. As in Patroni, the user's own value applies if synchronous_mode
+ * is off and pgvigil's has been cleared. */
 static void add_sync_names(struct text *conf, const struct conf_input *input)
 {
     char value[LIMIT_SYNC_NAMES];
@@ -226,9 +223,9 @@ static void add_sync_names(struct text *conf, const struct conf_input *input)
     conf_add_setting(conf, "synchronous_standby_names", value);
 }
 
-/* Keeps the consumers of failover slots from receiving changes that a synchronous standby lacks.
- * The list is written together with synchronous_standby_names, so one reload applies both (S2). A
- * value set by the user takes precedence. */
+/* Writes synchronized_standby_slots, unless the user has set it. It keeps the consumers of failover
+ * slots from receiving changes that a synchronous standby lacks. It is written together with
+ * synchronous_standby_names, so one reload applies both (S2). */
 static void add_synchronized_slots(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
@@ -250,8 +247,8 @@ static void add_synchronized_slots(struct text *conf, const struct conf_input *i
     conf_add_setting(conf, "synchronized_standby_slots", text_str(&slots));
 }
 
-/* Written on a primary too. These parameters need a restart, so a value that changed at promotion
- * would show as a pending restart. */
+/* Writes recovery_target_timeline = latest and clears the other targets, on a primary too: they
+ * need a restart, so a value that changed at promotion would show as a pending restart. */
 static void add_recovery_target(struct text *conf)
 {
     static const char *const no_target[] = { "recovery_target", "recovery_target_lsn",
@@ -274,7 +271,7 @@ static void streaming_conninfo(const struct pg_paths *paths, struct conf_target 
     add_streaming_options(ret_conninfo);
 }
 
-static void add_standby(struct text *conf, const struct conf_input *input)
+static void add_standby_settings(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
@@ -305,9 +302,9 @@ static void add_standby(struct text *conf, const struct conf_input *input)
         conf_add_setting(conf, "hot_standby_feedback", "on");
     if (input->slot_sync && slot[0] != '\0' && input->server_version >= 170000)
         conf_add_setting(conf, "sync_replication_slots", "on");
-    /* S9: the probe detects the end of WAL while recovery waits between two attempts to fetch more.
-     * PostgreSQL skips that wait if restore_command alone takes longer than the interval. A reload
-     * or promotion ends the wait. */
+    /* The probe detects the end of WAL (S9) while recovery waits between two attempts to fetch
+     * more. PostgreSQL skips that wait if restore_command alone takes longer than the interval. A
+     * reload or promotion ends the wait. */
     if (role->upstream[0] == '\0' && input->settings->synchronous_mode == SYNC_QUORUM)
         conf_add_setting(conf, "wal_retrieve_retry_interval", "5s");
     if (input->bypass_archive)
@@ -328,7 +325,7 @@ static void add_auth_file_paths(struct text *conf, const struct conf_input *inpu
                          path_join(path, input->paths->conf_dir, "pg_ident.conf"));
 }
 
-/* Read back by conf_state.c. */
+/* Records the upstream's name and address in a comment, which conf_state.c reads back. */
 static void add_upstream_comment(struct text *conf, const struct conf_input *input)
 {
     const struct conf_role *role = input->role;
@@ -353,20 +350,19 @@ static char *render_conf(const struct conf_input *input)
     add_quoted(&conf, base != NULL ? base : "postgresql.base.conf");
     text_add(&conf, "\n\n");
     add_parameters(&conf, input);
-    add_tls(&conf, input);
+    add_tls_settings(&conf, input);
     add_sync_names(&conf, input);
     add_synchronized_slots(&conf, input);
     add_auth_file_paths(&conf, input);
     add_recovery_target(&conf);
     if (input->role->standby)
-        add_standby(&conf, input);
+        add_standby_settings(&conf, input);
     return text_take(&conf);
 }
 
-/* ---- the other files ---- */
-
-/* `secured`: the role whose "host replication" lines become hostssl; NULL: none. */
-static char *render_lines(const struct text_list *lines, const char *secured)
+/* Renders pg_hba.conf or pg_ident.conf. The "host replication" lines of role `secured` (may be
+ * NULL) become hostssl. */
+static char *render_auth_file(const struct text_list *lines, const char *secured)
 {
     auto_text struct text plain =
         text_newf(LIMIT_PATH, "host replication %s ", secured != NULL ? secured : "");
@@ -392,7 +388,7 @@ static void add_pgpass_field(struct text *text, const char *field)
     }
 }
 
-static void add_login(struct text *text, const struct config_login *login)
+static void add_pgpass_line(struct text *text, const struct config_login *login)
 {
     if (login->username == NULL || login->password == NULL)
         return;
@@ -407,13 +403,13 @@ void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
                         struct conf_files *files)
 {
     struct text text = text_new(LIMIT_FILE);
-    if (with_remote) { /* the first match wins */
-        add_login(&text, &pg->remote);
-        add_login(&text, &pg->remote_rewind);
+    if (with_remote) { /* first, because libpq uses the first matching line */
+        add_pgpass_line(&text, &pg->remote);
+        add_pgpass_line(&text, &pg->remote_rewind);
     }
-    add_login(&text, &pg->replication);
-    add_login(&text, &pg->rewind);
-    add_login(&text, &pg->superuser);
+    add_pgpass_line(&text, &pg->replication);
+    add_pgpass_line(&text, &pg->rewind);
+    add_pgpass_line(&text, &pg->superuser);
     password_free(files->pgpass);
     files->pgpass = text_take(&text);
 }
@@ -435,8 +431,8 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files)
                               ? config->postgresql.replication.username
                               : NULL;
     ret_files->conf = render_conf(input);
-    ret_files->hba = own_hba ? render_lines(&input->settings->pg_hba, secured) : NULL;
-    ret_files->ident = own_ident ? render_lines(&input->settings->pg_ident, NULL) : NULL;
+    ret_files->hba = own_hba ? render_auth_file(&input->settings->pg_hba, secured) : NULL;
+    ret_files->ident = own_ident ? render_auth_file(&input->settings->pg_ident, NULL) : NULL;
     ret_files->pgpass = NULL;
     conf_render_pgpass(&config->postgresql, input->settings->standby.active, ret_files);
     ret_files->dynamic_config = render_dynamic_config(input->settings);

@@ -24,12 +24,12 @@ struct conf_role {
     bool cancel_blocking_queries; /* set max_standby_*_delay = 0, so that no query blocks replay */
 };
 
-/* What conf_survey.h needs to know about the user's files besides their content. */
+/* What is known about errors in the user's configuration files; the input of conf_survey_new. */
 struct conf_evidence {
-    json_t *rejected;           /* keys: unrecognized names, and settings with an invalid value */
+    json_t *rejected; /* keys: unrecognized parameter names, and invalid "name=value" pairs */
     char blocked[LIMIT_REASON]; /* PostgreSQL's error in the base file or its includes; "": none */
-    uint64_t blocked_digest;    /* digest of those files when the error was reported */
-    json_t *last_base;          /* their last valid settings, by name */
+    uint64_t blocked_digest;    /* digest of the base file and its includes at that error */
+    json_t *last_base;          /* the base file's last valid settings, by name */
     bool synchronous;           /* pgvigil manages synchronous_standby_names */
 };
 
@@ -53,7 +53,7 @@ struct conf_input {
     const struct pg_paths *paths;
     const struct parameters *parameters;
     const struct conf_role *role;
-    const char *hostaddr;    /* of the upstream, as in conf_target */
+    const char *hostaddr;    /* the upstream's IP addresses, as in conf_target */
     const char *remote_slot; /* standby_cluster.primary_slot_name; NULL: none */
     bool bypass_archive;     /* a standby runs without restore_command */
     /* This standby, or a standby that streams from it, keeps logical slots. */
@@ -66,9 +66,9 @@ void conf_render(const struct conf_input *input, struct conf_files *ret_files);
 void conf_render_pgpass(const struct config_postgresql *pg, bool with_remote,
                         struct conf_files *files);
 
-/* S2: synchronous_standby_names is empty on a standby, unless it is the placeholder. The
- * placeholder is kept so that a standby promoted in strict mode acknowledges no commit before it
- * has a synchronous standby. */
+/* Returns the kind of synchronous_standby_names to write. On a standby it is empty, unless it is
+ * the placeholder (a name that matches no standby). That is kept, so that a standby promoted in
+ * strict mode acknowledges no commit before it has a synchronous standby (S2). */
 enum sync_names_kind conf_sync_names_kind(const struct conf_role *role);
 
 struct conf_target {

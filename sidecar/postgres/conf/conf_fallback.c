@@ -13,8 +13,6 @@
 
 enum { FAILURE_TEXT_WAIT_MS = 200, SAVE_RETRY_MS = 10000, NAMES_MAX = 200 };
 
-/* ---- the parameters in use ---- */
-
 void fallback_update_alarm(struct pg_conf *conf)
 {
     auto_text struct text names = text_new(NAMES_MAX);
@@ -32,9 +30,7 @@ void fallback_update_alarm(struct pg_conf *conf)
                 fallback_revert_input(conf, NULL).reason, text_str(&names));
 }
 
-/* ---- failures ---- */
-
-/* True: the next start uses other values. */
+/* Reverts the parameters that the error `reason` implicates. True if any were newly reverted. */
 static bool choose_fallback(struct pg_conf *conf, const char *reason)
 {
     json_t *saved = conf->fallback.saved;
@@ -50,13 +46,13 @@ static bool choose_fallback(struct pg_conf *conf, const char *reason)
                                       "values", values, "reason", reason));
     else if (repeated) /* the fallback has not helped, so those values were not the cause */
         json_object_del(saved, "fallback");
-    reject_forget(conf, false); /* the other values may be valid */
+    reject_forget(conf, false); /* parameters rejected earlier may be valid now */
     fallback_update_alarm(conf);
     return more;
 }
 
-/* Alarms are public, and a misquoted option in pg_hba.conf may be part of an LDAP or RADIUS
- * secret. */
+/* Cuts a pg_hba.conf option out of `reason`. Alarms are public, and a misquoted option may be part
+ * of an LDAP or RADIUS secret. */
 static void hide_hba_option(char *reason)
 {
     char *option = strstr(reason, "authentication option");
@@ -70,7 +66,7 @@ static void hide_hba_option(char *reason)
         memmove(token, context, strlen(context) + 1);
 }
 
-static void handle_failure(void *arg)
+static void handle_start_failure(void *arg)
 {
     struct pg_conf *conf = arg;
     struct fallback *fallback = &conf->fallback;
@@ -107,12 +103,12 @@ bool fallback_awaits_cause(const struct pg_conf *conf)
 
 void fallback_guard_changed(struct pg_conf *conf)
 {
-    /* The whole node was restarted, possibly with another image. */
+    /* No server runs, so the whole node was restarted, possibly with another image. */
     if (conf->fallback.inherited && !conf->server->running)
         fallback_stopped(conf);
     conf->fallback.inherited = false;
     if (conf->fallback.failed && guard_client_status(conf->server->guard)->failure[0] != '\0')
-        handle_failure(conf);
+        handle_start_failure(conf);
 }
 
 bool fallback_after_recovery(struct pg_conf *conf, const char *output)
@@ -133,8 +129,6 @@ void fallback_stopped(struct pg_conf *conf)
         conf->checked = false;
 }
 
-/* ---- saving ---- */
-
 struct save_job {
     struct pg_conf *conf;
     struct pg_paths paths;
@@ -150,7 +144,7 @@ static void free_job(void *arg)
     free(job);
 }
 
-static void write_saved(void *arg)
+static void write_saved_conf(void *arg)
 {
     struct save_job *job = arg;
     job->code = job->json.overflow ? err_set(&job->err, ERR_LIMIT, "it is too large")
@@ -170,8 +164,8 @@ static void on_saved(void *arg)
     free_job(job);
 }
 
-/* Called only while the server runs, so its guard holds the lock on PGDATA (G3). */
-static void save(struct pg_conf *conf)
+/* Saves the last working configuration. Called only while the server runs and PGDATA is locked. */
+static void save_if_changed(struct pg_conf *conf)
 {
     struct fallback *fallback = &conf->fallback;
     if (fallback->saving != NULL || json_equal(fallback->saved, fallback->on_disk) ||
@@ -185,10 +179,8 @@ static void save(struct pg_conf *conf)
     json_write(&job->json, fallback->saved);
     json_decref(fallback->on_disk);
     fallback->on_disk = json_deep_copy(fallback->saved);
-    fallback->saving = loop_work(conf->server->loop, write_saved, on_saved, free_job, job);
+    fallback->saving = loop_work(conf->server->loop, write_saved_conf, on_saved, free_job, job);
 }
-
-/* ---- successful starts ---- */
 
 void fallback_starting(struct pg_conf *conf)
 {
@@ -201,7 +193,7 @@ void fallback_starting(struct pg_conf *conf)
     fallback->due = false;
 }
 
-static void record_start(struct pg_conf *conf)
+static void record_successful_start(struct pg_conf *conf)
 {
     struct fallback *fallback = &conf->fallback;
     auto_json json_t *attempt = take(fallback->attempt);
@@ -214,8 +206,8 @@ static void record_start(struct pg_conf *conf)
     fallback_update_alarm(conf);
 }
 
-/* For a server that was started by a release that saved no parameters. Its postgresql.conf may have
- * values that still need a restart, so record the values that the server reports. */
+/* Records the parameter values that the server reports, if it was started by a release that saved
+ * none. Its postgresql.conf cannot be used: it may have values that still need a restart. */
 static void record_running_values(struct pg_conf *conf, const struct probe_state *probe)
 {
     const struct revert_input input = fallback_revert_input(conf, NULL);
@@ -238,10 +230,10 @@ void fallback_probed(struct pg_conf *conf)
     if (probe->answered)
         alarm_clear(conf->server->alarms, ALARM_START_FAILED);
     if (probe->answered && fallback->attempt != NULL)
-        record_start(conf);
+        record_successful_start(conf);
     if (probe->settings_round > 0 && !fallback->reconciled)
         record_running_values(conf, probe);
-    save(conf);
+    save_if_changed(conf);
 }
 
 void fallback_loaded(struct pg_conf *conf, json_t *saved)
@@ -255,7 +247,7 @@ void fallback_loaded(struct pg_conf *conf, json_t *saved)
 
 void fallback_begin(struct pg_conf *conf)
 {
-    conf->fallback.failure_text_timer = loop_timer(conf->server->loop, handle_failure, conf);
+    conf->fallback.failure_text_timer = loop_timer(conf->server->loop, handle_start_failure, conf);
 }
 
 void fallback_end(struct pg_conf *conf)

@@ -12,7 +12,7 @@ struct fallback {
     json_t *saved;    /* see conf_saved.h; NULL until the data directory has been inspected */
     json_t *on_disk;  /* the version of `saved` that was last written */
     json_t *attempt;  /* the configured parameters of the start that has not succeeded yet */
-    bool substituted; /* that start used the fallback */
+    bool substituted; /* that start used fallback values for some parameters */
     bool reconciled;  /* `saved` has been checked against a running server */
     bool inherited;   /* `saved` was just loaded; whether the server still runs is not known */
     bool failed;      /* a start has failed, and the guard may still report why */
@@ -24,22 +24,21 @@ struct fallback {
 
 void fallback_begin(struct pg_conf *conf);
 void fallback_end(struct pg_conf *conf);
-/* The result of conf_saved_read(), borrowed; may be NULL. */
+/* Adopts the result of conf_saved_read(), which is borrowed and may be NULL, on the first call. */
 void fallback_loaded(struct pg_conf *conf, json_t *saved);
-/* Replaces `parameters` while the fallback is in use. */
+/* Replaces the values in `parameters` that made a start fail, while fallback values are in use. */
 void fallback_apply(const struct pg_conf *conf, const struct parameter_node *node,
                     struct parameters *parameters);
 
 void fallback_starting(struct pg_conf *conf);
 void fallback_start_failed(struct pg_conf *conf);
-/* True after a failed start, while the guard may still report its cause. */
+/* True after a failed start, while the guard may still report PostgreSQL's error message. */
 bool fallback_awaits_cause(const struct pg_conf *conf);
-/* After a requested shutdown the configured parameters are tried again: a missing file may exist
- * now. */
+/* Drops the fallback values after a requested shutdown, as a missing file may exist by now. */
 void fallback_stopped(struct pg_conf *conf);
 void fallback_guard_changed(struct pg_conf *conf);
 void fallback_probed(struct pg_conf *conf);
 void fallback_update_alarm(struct pg_conf *conf);
-/* A tool that runs the server in single-user mode has failed with `output`. True: write the files
- * again and retry. */
+/* Chooses fallback values after single-user crash recovery has failed with `output`. Returns true
+ * if the caller should write the files again and retry. */
 bool fallback_after_recovery(struct pg_conf *conf, const char *output);

@@ -6,8 +6,9 @@
 
 enum { CHECK_MS = 3000, RETRY_MS = 2000 };
 
-/* A rule that has both a type and an error is only a warning (hostssl while SSL is off). The
- * message is cut before the offending token, which may be part of an LDAP or RADIUS secret. */
+/* Finds the first error in pg_hba.conf or pg_ident.conf. A rule with both a type and an error is
+ * only a warning (hostssl while SSL is off). The message is cut before the offending token, which
+ * may be part of an LDAP or RADIUS secret. */
 static const char check_sql[] =
     "SELECT format('%s line %s: %s', file, line_number,"
     " coalesce(rtrim(substring(error FROM '^[^:\"]*')), 'invalid entry'))"
@@ -45,7 +46,7 @@ void hba_retry(struct pg_conf *conf)
     conf->hba = (struct hba_check){ .session = conf->hba.session, .untried = true };
 }
 
-static bool can_restore(const struct pg_conf *conf)
+static bool can_restore_saved_files(const struct pg_conf *conf)
 {
     struct conf_files files;
     conf_generate(conf, &files);
@@ -55,9 +56,9 @@ static bool can_restore(const struct pg_conf *conf)
     return differs;
 }
 
-static void reject(struct pg_conf *conf, const char *reason)
+static void reject_hba_files(struct pg_conf *conf, const char *reason)
 {
-    conf->hba.rejected = can_restore(conf);
+    conf->hba.rejected = can_restore_saved_files(conf);
     alarm_raise(conf->server->alarms, ALARM_HBA_REJECTED, "%s. %s", reason,
                 conf->hba.rejected
                     ? "Keeping the last valid pg_hba.conf and pg_ident.conf; correct or revert "
@@ -72,16 +73,16 @@ bool hba_start_failed(struct pg_conf *conf, const char *reason)
     /* With logging_collector, or an older guard, the FATAL line does not reach us. */
     bool unknown = strstr(reason, "FATAL") == NULL && strstr(reason, "PANIC") == NULL &&
                    strstr(reason, "by signal") == NULL;
-    if (conf->hba.untried || !(named || unknown) || !can_restore(conf))
+    if (conf->hba.untried || !(named || unknown) || !can_restore_saved_files(conf))
         return false;
     if (named)
-        reject(conf, reason);
+        reject_hba_files(conf, reason);
     else
         conf->hba.rejected = conf->hba.suspected = true;
     return true;
 }
 
-static void accept_files(struct pg_conf *conf)
+static void record_valid_files(struct pg_conf *conf)
 {
     struct conf_files files;
     json_t *saved = conf->fallback.saved;
@@ -94,17 +95,17 @@ static void accept_files(struct pg_conf *conf)
     json_object_del(saved, "hba_unverified");
     conf->hba.verified = true;
     alarm_clear(conf->server->alarms, ALARM_HBA_REJECTED);
-    probe_run_now(conf->server->probe); /* saves the accepted files */
+    probe_run_now(conf->server->probe); /* the next probe round saves the valid files */
 }
 
-static void on_checked(void *arg, const struct session_answer *answer)
+static void on_hba_validated(void *arg, const struct session_answer *answer)
 {
     struct pg_conf *conf = arg;
     conf->hba.not_before = mono_add(loop_now(conf->server->loop), RETRY_MS);
     if (answer->code == ERR_OK && PQntuples(answer->result) == 0)
-        accept_files(conf);
+        record_valid_files(conf);
     else if (answer->code == ERR_OK)
-        reject(conf, PQgetvalue(answer->result, 0, 0));
+        reject_hba_files(conf, PQgetvalue(answer->result, 0, 0));
     else if (strcmp(answer->sqlstate, "28000") == 0)
         alarm_raise(conf->server->alarms, ALARM_HBA_REJECTED,
                     "PostgreSQL refuses new connections from pgvigil: %s. Allow its roles in "
@@ -132,7 +133,7 @@ void hba_probed(struct pg_conf *conf)
     if (hba->verified || hba->rejected || !(probe->queryable || probe->stale) ||
         !files_are_loaded(conf) || session_busy(hba->session) || mono_before(now, hba->not_before))
         return;
-    session_run(hba->session, check_sql, CHECK_MS, on_checked, conf);
+    session_run(hba->session, check_sql, CHECK_MS, on_hba_validated, conf);
 }
 
 void hba_begin(struct pg_conf *conf)

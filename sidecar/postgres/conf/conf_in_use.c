@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "sidecar/postgres/conf/conf_internal.h"
 
-/* The parameters are built as for a primary, so that they do not depend on the role. */
+/* Returns the configured parameters as a new object, built as for a primary whatever the role. */
 json_t *fallback_wanted_parameters(const struct pg_conf *conf)
 {
     const struct parameter_node node = { .primary = true,
@@ -39,7 +39,7 @@ struct revert_input fallback_revert_input(const struct pg_conf *conf, json_t *wa
 
 /* Release 0.2.0 recorded only which parameters were reverted, not their replacement values. Of
  * those parameters, the ones that the recorded error implicates stay reverted. */
-static json_t *values_from_old_record(const struct pg_conf *conf, json_t *wanted)
+static json_t *values_from_old_format(const struct pg_conf *conf, json_t *wanted)
 {
     const struct revert_input input = fallback_revert_input(conf, wanted);
     json_t *values = json_object();
@@ -56,7 +56,8 @@ static json_t *values_from_old_record(const struct pg_conf *conf, json_t *wanted
     return values;
 }
 
-/* The fallback applies only while the settings still have exactly the values that were rejected. */
+/* Returns the fallback values, but only while the settings that made the start fail are
+ * unchanged. */
 json_t *fallback_values_in_use(const struct pg_conf *conf)
 {
     json_t *rejected = fallback_recorded(conf, "rejected");
@@ -67,7 +68,7 @@ json_t *fallback_values_in_use(const struct pg_conf *conf)
     if (!json_equal(now, rejected))
         return json_object();
     json_t *values = fallback_recorded(conf, "values");
-    return json_is_object(values) ? json_copy(values) : values_from_old_record(conf, wanted);
+    return json_is_object(values) ? json_copy(values) : values_from_old_format(conf, wanted);
 }
 
 void fallback_apply(const struct pg_conf *conf, const struct parameter_node *node,
@@ -91,8 +92,8 @@ const char *fallback_saved_file(const struct pg_conf *conf, const char *name)
     return json_string_at(conf->fallback.saved, name);
 }
 
-/* If the file's setting (pg_hba or pg_ident) is absent, the file is left alone, unless it holds a
- * change that never passed validation. Removing the setting then reverts that change. */
+/* Replaces *content with the last valid pg_hba.conf or pg_ident.conf if it was rejected. A file
+ * that is not configured (NULL) is restored only if it holds a change that was never validated. */
 static void use_saved_file(const struct pg_conf *conf, const char *name, char **content)
 {
     json_t *unverified = json_object_get(conf->fallback.saved, "hba_unverified");

@@ -14,7 +14,7 @@ struct pg_conf {
     struct listen_name *listen;
     struct upstream_address *upstream_address;
 
-    /* The inputs, besides the settings. */
+    /* What the files are generated from, besides the settings. */
     struct conf_role role, previous_role;
     bool role_known;
     struct conf_archive archive;
@@ -35,14 +35,14 @@ struct pg_conf {
     struct names sync_names_disk_list;
     int sync_names_disk_any;
 
-    /* What PostgreSQL has made of them. */
+    /* The results of PostgreSQL's validation of the files, and the fallbacks. */
     struct conf_rejects rejects;
     struct conf_watch watch;
     struct fallback fallback;
     struct hba_check hba;
 };
 
-/* postgres_conf.c */
+/* Defined in postgres_conf.c. */
 void conf_compare_user_files(struct pg_conf *conf); /* only postgresql.conf and the user's files */
 /* Updates the role after the probe has seen whether the server is a standby. */
 void conf_update_role(struct pg_conf *conf);
@@ -51,6 +51,6 @@ void conf_update_role(struct pg_conf *conf);
 json_t *fallback_wanted_parameters(const struct pg_conf *conf);
 json_t *fallback_recorded(const struct pg_conf *conf, const char *key);
 struct revert_input fallback_revert_input(const struct pg_conf *conf, json_t *wanted);
-/* New object, as `values` in conf_revert.h; empty while no fallback applies. */
+/* Returns a new object that maps each reverted parameter to its fallback value, or to null. */
 json_t *fallback_values_in_use(const struct pg_conf *conf);
 const char *fallback_saved_file(const struct pg_conf *conf, const char *name);

@@ -80,8 +80,9 @@ static bool reject_base_file(struct pg_conf *conf, const char *message, size_t l
     return true;
 }
 
-/* PostgreSQL checks only the last value of a parameter. */
-static bool reject_value(struct pg_conf *conf, const char *name)
+/* Rejects the value of `name` in the file that sets it last, the only one that PostgreSQL
+ * checks. */
+static bool reject_invalid_value(struct pg_conf *conf, const char *name)
 {
     const struct conf_survey *survey = conf->watch.survey;
     const json_t *last_base = json_object_get(conf->fallback.saved, "base");
@@ -92,7 +93,7 @@ static bool reject_value(struct pg_conf *conf, const char *name)
            (last != NULL && reject_user_setting(conf, name, last));
 }
 
-static bool reject_name(struct pg_conf *conf, const char *name)
+static bool reject_unknown_parameter(struct pg_conf *conf, const char *name)
 {
     const struct conf_survey *survey = conf->watch.survey;
     bool found = reject_user_setting(conf, name, NULL);
@@ -104,8 +105,6 @@ static bool reject_name(struct pg_conf *conf, const char *name)
     (void)snprintf(message, sizeof(message), "an included file: unrecognized parameter %s", name);
     return reject_base_file(conf, message, strlen(message));
 }
-
-/* ---- error messages and pg_file_settings rows ---- */
 
 static bool reject_file_error(struct pg_conf *conf, const char *line)
 {
@@ -125,9 +124,9 @@ static bool reject_file_error(struct pg_conf *conf, const char *line)
     return false;
 }
 
-/* 'unrecognized configuration parameter "x" in file …', 'invalid value for parameter "x": …',
- * '… is outside the valid range for parameter "x"' */
-static bool reject_line(struct pg_conf *conf, char *line, json_t *seen)
+/* Rejects the parameter or file that one error line names, such as 'invalid value for parameter
+ * "x": …' or 'unrecognized configuration parameter "x" in file …'. True if that is new. */
+static bool reject_from_error_line(struct pg_conf *conf, char *line, json_t *seen)
 {
     static const char key[] = "parameter \"";
     char *name = strstr(line, key);
@@ -141,7 +140,7 @@ static bool reject_line(struct pg_conf *conf, char *line, json_t *seen)
     if (name[0] == '\0' || json_object_get(seen, name) != NULL)
         return false;
     json_object_set_new_nocheck(seen, name, json_true());
-    return unknown ? reject_name(conf, name) : reject_value(conf, name);
+    return unknown ? reject_unknown_parameter(conf, name) : reject_invalid_value(conf, name);
 }
 
 bool reject_output(struct pg_conf *conf, const char *output)
@@ -151,14 +150,14 @@ bool reject_output(struct pg_conf *conf, const char *output)
     while (*output != '\0') {
         size_t len = strcspn(output, "\n");
         auto_free char *line = mem_strndup(output, len);
-        more |= reject_line(conf, line, seen);
+        more |= reject_from_error_line(conf, line, seen);
         output += len + (output[len] == '\n');
     }
     return more;
 }
 
-/* False: the other settings apply in spite of this error. */
-static bool reject_row(struct pg_conf *conf, const PGresult *rows, int row, json_t *seen)
+/* Records the error in one pg_file_settings row. False if the other settings apply despite it. */
+static bool reject_from_row(struct pg_conf *conf, const PGresult *rows, int row, json_t *seen)
 {
     const char *name = PQgetvalue(rows, row, ROW_NAME), *error = PQgetvalue(rows, row, ROW_ERROR);
     const char *owner = PQgetvalue(rows, row, ROW_OWNER);
@@ -167,10 +166,10 @@ static bool reject_row(struct pg_conf *conf, const PGresult *rows, int row, json
     if (json_object_get(seen, name) != NULL)
         return true;
     if (strcmp(error, "setting could not be applied") == 0)
-        return strcmp(name, "synchronous_standby_names") == 0 && reject_value(conf, name);
+        return strcmp(name, "synchronous_standby_names") == 0 && reject_invalid_value(conf, name);
     if (name[0] != '\0') {
         json_object_set_new_nocheck(seen, name, json_true());
-        (void)reject_name(conf, name);
+        (void)reject_unknown_parameter(conf, name);
     } else if (strcmp(owner, "base") == 0 ||
                (strcmp(owner, "ours") == 0 && strcmp(error, "syntax error") != 0)) {
         auto_text struct text message =
@@ -186,6 +185,6 @@ bool reject_rows(struct pg_conf *conf, const PGresult *rows)
     auto_json json_t *seen = json_object();
     bool blocked = false;
     for (int row = 0; PQnfields(rows) >= ROW_COLUMNS && row < PQntuples(rows); row++)
-        blocked |= reject_row(conf, rows, row, seen);
+        blocked |= reject_from_row(conf, rows, row, seen);
     return blocked;
 }

@@ -14,7 +14,7 @@ struct conf_rejects {
     struct conf_evidence users;
 };
 
-/* The columns that reject_rows() needs; a condition may follow. */
+/* Selects the pg_file_settings columns that reject_rows() needs; the caller adds FROM. */
 #define REJECT_ROWS_SQL                                                                            \
     "SELECT sourcefile, sourceline, lower(name), setting, error,"                                  \
     " CASE WHEN sourcefile = current_setting('config_file') THEN 'ours'"                           \
@@ -30,10 +30,10 @@ void reject_forget(struct pg_conf *conf, bool users_too);
 /* Parses the output of a postgres process that refused the configuration files. True if it found
  * something new to omit. */
 bool reject_output(struct pg_conf *conf, const char *output);
-/* Rows of pg_file_settings. True: an error keeps a reload from applying our settings. */
+/* Records the errors in rows of pg_file_settings. True if one keeps a reload from taking effect. */
 bool reject_rows(struct pg_conf *conf, const PGresult *rows);
 
-/* The values that the server has last accepted, by name; borrowed, may be NULL. */
+/* Returns the parameter values that PostgreSQL last found valid, by name; borrowed, may be NULL. */
 const json_t *reject_last_valid(const struct pg_conf *conf);
 void reject_apply(const struct pg_conf *conf, struct parameters *parameters);
 void reject_get_evidence(const struct pg_conf *conf, struct conf_evidence *ret_evidence);

@@ -18,7 +18,7 @@ static bool has_prefix(const char *name, const char *const *prefixes)
     return false;
 }
 
-static bool has_any(const char *text, const char *const *parts)
+static bool contains_any(const char *text, const char *const *parts)
 {
     for (; *parts != NULL; parts++)
         if (strstr(text, *parts) != NULL)
@@ -49,21 +49,22 @@ static bool may_revert(const struct revert_input *input, const char *name)
 
 /* ---- parameters that an error implicates ---- */
 
-/* A size beyond 2 PB is reported as an invalid value of shared_memory_size. */
+/* True for a memory or semaphore error. A size beyond 2 PB is an invalid shared_memory_size. */
 static bool is_out_of_memory(const char *reason)
 {
-    return has_any(reason, LIST("shared memory", "shared_memory_size", "semaphore", "out of memory",
-                                "memory alloc", "huge page")) &&
+    return contains_any(reason, LIST("shared memory", "shared_memory_size", "semaphore",
+                                     "out of memory", "memory alloc", "huge page")) &&
            strstr(reason, "Permission denied") == NULL;
 }
 
 /* True for errors that the configuration did not cause, even if they mention a parameter or a
  * configured path. "No space left" is not one if it comes from the limits of semget() or
  * shmget(). */
-static bool has_other_cause(const char *reason)
+static bool is_unrelated_to_config(const char *reason)
 {
-    return has_any(reason, LIST("by signal", "already in use", "still in use", "already exists",
-                                "Input/output error", "Disk quota exceeded")) ||
+    return contains_any(reason,
+                        LIST("by signal", "already in use", "still in use", "already exists",
+                             "Input/output error", "Disk quota exceeded")) ||
            (strstr(reason, "No space left") != NULL && !is_out_of_memory(reason));
 }
 
@@ -72,7 +73,7 @@ static bool is_name_part(char c)
     return isalnum((unsigned char)c) || c == '_' || c == '/';
 }
 
-/* A parameter name such as "ssl" is also an ordinary word, so it matches only in quotes. */
+/* True if the error names the parameter. A plain word such as "ssl" matches only in quotes. */
 static bool mentions_parameter(const char *reason, const char *name)
 {
     size_t len = strlen(name);
@@ -151,11 +152,12 @@ static bool can_cause_error(const char *reason, const char *name)
     };
     for (size_t i = 0; i < sizeof(causes) / sizeof(causes[0]); i++) {
         bool enables = strcmp(name, "ssl") == 0 && text_starts_with(causes[i].prefixes[0], "ssl_");
-        if (has_any(reason, causes[i].errors) && (enables || has_prefix(name, causes[i].prefixes)))
+        if (contains_any(reason, causes[i].errors) &&
+            (enables || has_prefix(name, causes[i].prefixes)))
             return true;
     }
     return is_out_of_memory(reason) && parameters_needs_restart(name) &&
-           has_any(name, LIST("buffer", "max_", "huge_", "memory", "_size"));
+           contains_any(name, LIST("buffer", "max_", "huge_", "memory", "_size"));
 }
 
 /* True if the error mentions a library in `libraries` that is not in `good`. Names of up to three
@@ -173,8 +175,8 @@ static bool mentions_new_library(const char *reason, const char *libraries, cons
     return false;
 }
 
-/* A preloaded library has its own errors, and allocates shared memory according to its own
- * parameters. */
+/* True if a preloaded library may have caused the error, by its own message or its shared memory,
+ * and `name` is shared_preload_libraries or one of that library's parameters. */
 static bool concerns_extension(const char *reason, const char *name, const char *libraries,
                                const char *good)
 {
@@ -186,8 +188,6 @@ static bool concerns_extension(const char *reason, const char *name, const char 
     return libraries != NULL && strstr(libraries, library) != NULL &&
            (is_out_of_memory(reason) || strstr(reason, library) != NULL);
 }
-
-/* ---- reverting ---- */
 
 static bool revert_implicated(const struct revert_input *input, json_t *values, bool extensions)
 {
@@ -212,7 +212,8 @@ static bool revert_implicated(const struct revert_input *input, json_t *values, 
     return more;
 }
 
-/* Used if no successful start is on record. SSL is deliberately not turned off on a guess. */
+/* Omits the libraries or memory settings that the error implicates. Used if there are no values of
+ * a successful start to revert to. SSL is deliberately not turned off on a guess. */
 static bool omit_implicated(const struct revert_input *input, json_t *values)
 {
     auto_json json_t *used = revert_apply(input->wanted, values);
@@ -230,7 +231,7 @@ static bool omit_implicated(const struct revert_input *input, json_t *values)
 
 bool revert_add_implicated(const struct revert_input *input, json_t *values)
 {
-    if (has_other_cause(input->reason))
+    if (is_unrelated_to_config(input->reason))
         return false;
     if (input->good != NULL &&
         (revert_implicated(input, values, false) || revert_implicated(input, values, true)))

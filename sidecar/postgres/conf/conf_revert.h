@@ -16,9 +16,9 @@ struct revert_input {
 /* In the functions below, `values` (may be NULL) maps a parameter name to the value that replaces
  * the configured one, or to null if the parameter is omitted. */
 
-/* New object: the parameters to use. */
+/* Returns a new object: the parameters `wanted`, with the replacements in `values` applied. */
 json_t *revert_apply(json_t *wanted, json_t *values);
-/* New object: the configured values that `values` replaces; null for one that was not set. */
+/* Returns a new object: the values in `wanted` that `values` replaces; null for any not set. */
 json_t *revert_rejected(json_t *wanted, json_t *values);
 /* After a failed start with `values`: adds the parameters that the error implicates to `values`.
  * False if there are no new ones. */

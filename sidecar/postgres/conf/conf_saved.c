@@ -5,7 +5,7 @@
 #include "base/clean.h"
 #include "base/file.h"
 
-static json_t *read_copy(const char *directory)
+static json_t *read_saved_conf(const char *directory)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(CONF_FILE_MAX);
@@ -15,7 +15,7 @@ static json_t *read_copy(const char *directory)
     return json_is_object(saved) ? json_incref(saved) : NULL;
 }
 
-/* The inverse of conf_add_setting(). */
+/* Adds a "name = 'value'" line, as written by conf_add_setting(), to `parameters`. */
 static void parse_setting(const char *line, json_t *parameters)
 {
     size_t len = strcspn(line, " #\n");
@@ -32,8 +32,7 @@ static void parse_setting(const char *line, json_t *parameters)
     json_object_setn_new(parameters, line, len, json_string(text_str(&value)));
 }
 
-/* conf_render() adds the default path itself, and would treat any value here as a file of the
- * user's. */
+/* Drops hba_file or ident_file if it is the default; conf_render() would take it for the user's. */
 static void drop_default_path(const struct pg_paths *paths, json_t *parameters, const char *name,
                               const char *file)
 {
@@ -58,7 +57,7 @@ static void add_parameters(const struct pg_paths *paths, json_t *saved)
     json_object_set_new(saved, "parameters", parameters);
 }
 
-static json_t *read_authentication(const struct pg_paths *paths, bool managed_too)
+static json_t *read_auth_files(const struct pg_paths *paths, bool managed_too)
 {
     static const char *const names[] = { "pg_hba.conf", "pg_ident.conf" };
     json_t *files = json_object();
@@ -74,19 +73,20 @@ static json_t *read_authentication(const struct pg_paths *paths, bool managed_to
 
 json_t *conf_saved_unmanaged(const struct pg_paths *paths)
 {
-    return read_authentication(paths, false);
+    return read_auth_files(paths, false);
 }
 
 json_t *conf_saved_read(const struct pg_paths *paths)
 {
-    json_t *saved = read_copy(paths->state_dir);
+    json_t *saved = read_saved_conf(paths->state_dir);
     if (saved == NULL) {
-        saved = read_copy(paths->data); /* possibly another member's */
+        saved =
+            read_saved_conf(paths->data); /* may have come from another member with a base backup */
         json_object_del(saved, "started");
         json_object_del(saved, "fallback");
     }
     if (saved == NULL) {
-        saved = read_authentication(paths, true);
+        saved = read_auth_files(paths, true);
         add_parameters(paths, saved);
     }
     json_object_update_new(saved, conf_saved_unmanaged(paths));

@@ -14,8 +14,10 @@
 #include "sidecar/postgres/datadir/paths.h"
 #include "json/json.h"
 
-/* New object. If no saved copy is readable, it is built from the current configuration files. */
+/* Returns the saved configuration as a new object; if unreadable, builds it from the current
+ * files. */
 json_t *conf_saved_read(const struct pg_paths *paths);
 enum err_code conf_saved_write(const struct pg_paths *paths, const char *json, struct err *err);
-/* New object with pg_hba.conf and pg_ident.conf, each only if pgvigil did not write it. */
+/* Returns a new object with pg_hba.conf and pg_ident.conf, each only if pgvigil did not write
+ * it. */
 json_t *conf_saved_unmanaged(const struct pg_paths *paths);

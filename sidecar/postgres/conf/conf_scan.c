@@ -33,7 +33,7 @@ static void add_entry(struct conf_scan *scan, const struct position *at, enum co
                              .value = mem_strdup(value) };
 }
 
-/* A relative path starts at the directory of the including file. */
+/* Returns the path of an include; a relative one starts at the directory of the including file. */
 static char *resolve_path(const struct position *at, const char *name)
 {
     struct text path = text_new(CONF_FILE_MAX);
@@ -91,7 +91,7 @@ static void include_directory(struct conf_scan *scan, const struct position *at,
     free(list);
 }
 
-/* Returns false if `name` is not an include directive. */
+/* Scans the files that an include directive names. Returns false if `name` is not one. */
 static bool follow_directive(struct conf_scan *scan, const struct position *at, const char *name,
                              const char *value)
 {

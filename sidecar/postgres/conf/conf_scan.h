@@ -41,5 +41,5 @@ void conf_scan_done(struct conf_scan *scan);
 const struct conf_entry *conf_scan_find(const struct conf_scan *scan, const char *name);
 /* A hash of the kind, name and value of all entries. */
 uint64_t conf_scan_digest(const struct conf_scan *scan);
-/* FNV-1a. */
+/* Returns the 64-bit FNV-1a hash of `bytes`. */
 uint64_t conf_digest(const char *bytes, size_t len);

@@ -23,7 +23,7 @@ struct conf_state {
     int sync_names_any;
 };
 
-/* Blocks (thread pool). A missing or unreadable file gives the empty state. */
+/* Reads postgresql.conf, which blocks. A missing or unreadable file gives the empty state. */
 void conf_state_read(const struct pg_paths *paths, struct conf_state *ret);
 /* Parses the content of postgresql.conf. */
 void conf_state_parse(const char *text, struct conf_state *ret);

@@ -42,9 +42,8 @@ static const char *entry_error(const struct conf_evidence *evidence, const struc
     return rejection_reason(evidence, entry->name, entry->value);
 }
 
-/* ---- the base file ---- */
-
-static char *render_copy(const struct conf_survey *survey, const struct conf_evidence *evidence)
+static char *render_base_file_copy(const struct conf_survey *survey,
+                                   const struct conf_evidence *evidence)
 {
     struct text copy = text_new(CONF_FILE_MAX);
     auto_json json_t *values = json_object();
@@ -75,8 +74,8 @@ static void report_base_error(struct conf_survey *survey, const struct conf_entr
               subject[0] != '\0' ? ": " : "", subject);
 }
 
-/* An include that we cannot read does not cause a switch to the copy, unless PostgreSQL has
- * reported an error too. */
+/* If the base file has errors, reports them and renders a valid copy to include instead. An include
+ * that the sidecar cannot read counts only if PostgreSQL has reported an error too. */
 static void check_base_file(struct conf_survey *survey, const struct conf_evidence *evidence)
 {
     bool broken = evidence->blocked[0] != '\0' && evidence->blocked_digest == survey->base_digest;
@@ -92,7 +91,7 @@ static void check_base_file(struct conf_survey *survey, const struct conf_eviden
     }
     if (survey->problems.len == 0)
         text_addf(&survey->problems, "%s (skipped)\n", evidence->blocked);
-    survey->copy = render_copy(survey, evidence);
+    survey->copy = render_base_file_copy(survey, evidence);
 }
 
 /* ---- postgresql.auto.conf ---- */
@@ -108,9 +107,10 @@ bool conf_is_recovery_setting(const char *name)
     return false;
 }
 
-/* postgresql.auto.conf is read last, so these settings in it would override ours. */
-static bool is_managed(const struct conf_survey *survey, const struct conf_evidence *evidence,
-                       const char *name)
+/* True if `name` must not be set in postgresql.auto.conf, where it would override pgvigil's
+ * value. */
+static bool is_managed_setting(const struct conf_survey *survey,
+                               const struct conf_evidence *evidence, const char *name)
 {
     bool upstream = strcmp(name, "primary_conninfo") == 0 || strcmp(name, "primary_slot_name") == 0;
     if (survey->moment != CONF_RUNNING)
@@ -122,17 +122,18 @@ static bool is_managed(const struct conf_survey *survey, const struct conf_evide
 
 enum verdict { LINE_KEEP, LINE_REMOVE, LINE_DISABLE };
 
-/* Decides what to do with `line`, from the entries that it produced. They start at index *next. */
-static enum verdict decide_line(const struct conf_survey *survey,
-                                const struct conf_evidence *evidence, unsigned line, size_t *next,
-                                struct text *why)
+/* Decides whether to keep, remove or comment out a line of postgresql.auto.conf. *next is the index
+ * of its first scanned entry. */
+static enum verdict decide_auto_conf_line(const struct conf_survey *survey,
+                                          const struct conf_evidence *evidence, unsigned line,
+                                          size_t *next, struct text *why)
 {
     enum verdict verdict = LINE_KEEP;
     const struct conf_scan *scan = &survey->auto_scan;
     for (; *next < scan->n && scan->entry[*next].top_line == line; ++*next) {
         const struct conf_entry *entry = &scan->entry[*next];
         const char *error = entry_error(evidence, entry);
-        bool managed = is_managed(survey, evidence, entry->name);
+        bool managed = is_managed_setting(survey, evidence, entry->name);
         bool direct = strcmp(strrchr(entry->file, '/'), "/postgresql.auto.conf") == 0;
         if (verdict != LINE_KEEP || (error == NULL && !managed))
             continue;
@@ -147,8 +148,8 @@ static enum verdict decide_line(const struct conf_survey *survey,
     return verdict;
 }
 
-/* A disabled line is reported until it is corrected or deleted, which any ALTER SYSTEM does. */
-static void report_disabled(struct conf_survey *survey, const char *path)
+/* Reports the lines that pgvigil has commented out. They stay until an edit or any ALTER SYSTEM. */
+static void report_disabled_lines(struct conf_survey *survey, const char *path)
 {
     unsigned number = 1;
     for (const char *line = text_str(&survey->auto_conf); *line != '\0'; number++) {
@@ -174,7 +175,7 @@ static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *p
         const char *newline = memchr(text.data + begin, '\n', text.len - begin);
         size_t end = newline != NULL ? (size_t)(newline - text.data) + 1 : text.len;
         auto_text struct text why = text_new(LIMIT_REASON);
-        enum verdict verdict = decide_line(survey, evidence, line, &next, &why);
+        enum verdict verdict = decide_auto_conf_line(survey, evidence, line, &next, &why);
         if (verdict == LINE_DISABLE)
             text_addf(&survey->auto_conf, DISABLED "%s): ", text_str(&why));
         if (verdict != LINE_REMOVE)
@@ -185,7 +186,7 @@ static void check_auto_conf(struct conf_survey *survey, const struct pg_paths *p
     conf_scan_done(&survey->auto_scan);
     conf_scan_text(&survey->auto_scan, path, text_str(&survey->auto_conf), survey->auto_conf.len,
                    true);
-    report_disabled(survey, path);
+    report_disabled_lines(survey, path);
 }
 
 /* ---- postgresql.conf ---- */
@@ -195,7 +196,7 @@ static void add_checksum(struct text *conf, size_t len)
     text_addf(conf, CHECKSUM "%016" PRIx64 "\n", conf_digest(text_str(conf), len));
 }
 
-/* Earlier releases wrote no checksum. */
+/* True if postgresql.conf was changed outside pgvigil. Earlier releases wrote no checksum. */
 static bool is_edited(const struct text *disk)
 {
     const char *checksum = strstr(text_str(disk), "\n" CHECKSUM);

@@ -16,7 +16,7 @@
 enum conf_moment {
     CONF_RUNNING,
     CONF_STARTING,   /* replication and recovery settings are removed from postgresql.auto.conf */
-    CONF_RECOVERING, /* the same, but a new cluster's recovery settings stay */
+    CONF_RECOVERING, /* like CONF_STARTING, but a new cluster's recovery settings stay */
 };
 
 struct conf_survey {
@@ -32,17 +32,17 @@ struct conf_survey {
     bool auto_differs;
     struct text edited;   /* postgresql.conf on disk, if it was edited outside pgvigil */
     bool differs;         /* `conf`, `copy` or `auto_conf` differs from the file on disk */
-    struct text problems; /* one line each, without values */
+    struct text problems; /* the errors found, one line each, without parameter values */
 };
 
-/* Reads the files on disk, which blocks. */
+/* Reads the configuration files, which blocks, and computes the corrected contents to write. */
 struct conf_survey *conf_survey_new(const struct pg_paths *paths, const struct conf_files *files,
                                     enum conf_moment moment);
 struct conf_survey *conf_survey_free(struct conf_survey *survey);
 
-/* The value that a setting which we generate has after a reload, allowing for postgresql.auto.conf.
- * NULL if we do not generate it. */
+/* Returns the value that a generated setting has after a reload, allowing for an override in
+ * postgresql.auto.conf. NULL if pgvigil does not generate the setting. */
 const char *conf_survey_value(const struct conf_survey *survey, const char *name);
-/* The key of one setting in conf_evidence.rejected. The caller frees it. */
+/* Returns "name=value", the key of a setting in conf_evidence.rejected. The caller frees it. */
 char *conf_setting_key(const char *name, const char *value);
 bool conf_is_recovery_setting(const char *name);

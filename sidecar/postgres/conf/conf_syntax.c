@@ -13,30 +13,30 @@ struct token {
     const char *begin, *end;
 };
 
-static bool is_in(const char *at, const char *end, const char *set)
+static bool is_char_in(const char *at, const char *end, const char *set)
 {
     return at < end && *at != '\0' && strchr(set, *at) != NULL;
 }
 
-static const char *skip(const char *at, const char *end, const char *set)
+static const char *skip_chars(const char *at, const char *end, const char *set)
 {
-    while (is_in(at, end, set))
+    while (is_char_in(at, end, set))
         at++;
     return at;
 }
 
 static bool is_letter(const char *at, const char *end)
 {
-    return is_in(at, end, LETTERS "_") || (at < end && (unsigned char)*at >= 0x80);
+    return is_char_in(at, end, LETTERS "_") || (at < end && (unsigned char)*at >= 0x80);
 }
 
-/* Each of these returns the end of its match, or `at`. */
+/* Each match_* function returns the end of its token, or `at` if there is none. */
 
 static const char *match_word(const char *at, const char *end, const char *others)
 {
     if (!is_letter(at, end))
         return at;
-    while (is_letter(at, end) || is_in(at, end, others))
+    while (is_letter(at, end) || is_char_in(at, end, others))
         at++;
     return at;
 }
@@ -44,7 +44,7 @@ static const char *match_word(const char *at, const char *end, const char *other
 static const char *match_qualified(const char *at, const char *end)
 {
     const char *dot = match_word(at, end, DIGITS);
-    if (dot == at || !is_in(dot, end, ".") || !is_letter(dot + 1, end))
+    if (dot == at || !is_char_in(dot, end, ".") || !is_letter(dot + 1, end))
         return at;
     return match_word(dot + 1, end, DIGITS);
 }
@@ -54,7 +54,7 @@ static const char *match_string(const char *at, const char *end)
     if (*at != '\'')
         return at;
     for (const char *c = at + 1; c < end; c++) {
-        if (*c == '\'' && !is_in(c + 1, end, "'"))
+        if (*c == '\'' && !is_char_in(c + 1, end, "'"))
             return c + 1;
         if ((*c == '\'' || *c == '\\') && c + 1 < end)
             c++;
@@ -64,32 +64,32 @@ static const char *match_string(const char *at, const char *end)
 
 static const char *match_integer(const char *at, const char *end)
 {
-    const char *digits = at + is_in(at, end, "+-");
-    if (!is_in(digits, end, DIGITS))
+    const char *digits = at + is_char_in(at, end, "+-");
+    if (!is_char_in(digits, end, DIGITS))
         return at;
-    bool hex = *digits == '0' && is_in(digits + 1, end, "x") &&
-               is_in(digits + 2, end, DIGITS "abcdefABCDEF");
+    bool hex = *digits == '0' && is_char_in(digits + 1, end, "x") &&
+               is_char_in(digits + 2, end, DIGITS "abcdefABCDEF");
     const char *unit =
-        hex ? skip(digits + 2, end, DIGITS "abcdefABCDEF") : skip(digits, end, DIGITS);
-    return skip(unit, end, LETTERS);
+        hex ? skip_chars(digits + 2, end, DIGITS "abcdefABCDEF") : skip_chars(digits, end, DIGITS);
+    return skip_chars(unit, end, LETTERS);
 }
 
 static const char *match_real(const char *at, const char *end)
 {
-    const char *dot = skip(at + is_in(at, end, "+-"), end, DIGITS);
-    if (!is_in(dot, end, "."))
+    const char *dot = skip_chars(at + is_char_in(at, end, "+-"), end, DIGITS);
+    if (!is_char_in(dot, end, "."))
         return at;
-    const char *last = skip(dot + 1, end, DIGITS);
-    if (!is_in(last, end, "eE"))
+    const char *last = skip_chars(dot + 1, end, DIGITS);
+    if (!is_char_in(last, end, "eE"))
         return last;
-    const char *exponent = last + 1 + is_in(last + 1, end, "+-");
-    return is_in(exponent, end, DIGITS) ? skip(exponent, end, DIGITS) : last;
+    const char *exponent = last + 1 + is_char_in(last + 1, end, "+-");
+    return is_char_in(exponent, end, DIGITS) ? skip_chars(exponent, end, DIGITS) : last;
 }
 
-/* As in flex, the longest match wins, and the first one wins a tie. */
+/* Returns the next token. As in flex, the longest match wins, and the first one wins a tie. */
 static struct token next_token(const char *at, const char *end)
 {
-    at = skip(at, end, " \t\r");
+    at = skip_chars(at, end, " \t\r");
     if (at == end || *at == '#')
         return (struct token){ TOKEN_END, end, end };
     const struct token matches[] = {
@@ -108,14 +108,14 @@ static struct token next_token(const char *at, const char *end)
     return best;
 }
 
-/* `at` follows a backslash. Returns the last character of the escape. */
+/* Decodes the escape at `at`, which follows a backslash, into `to`. Returns its last character. */
 static const char *add_escape(const char *at, const char *end, struct text *to)
 {
     static const char letters[] = "bfnrt", meanings[] = "\b\f\n\r\t";
-    char c = is_in(at, end, letters) ? meanings[strchr(letters, *at) - letters] : *at;
+    char c = is_char_in(at, end, letters) ? meanings[strchr(letters, *at) - letters] : *at;
     unsigned octal = 0;
     int digits = 0;
-    for (; digits < 3 && is_in(at + digits, end, "01234567"); digits++)
+    for (; digits < 3 && is_char_in(at + digits, end, "01234567"); digits++)
         octal = octal * 8 + (unsigned)(at[digits] - '0');
     if (digits > 0)
         c = (char)octal;

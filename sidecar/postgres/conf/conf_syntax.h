@@ -6,5 +6,5 @@
 
 enum conf_line { CONF_LINE_EMPTY, CONF_LINE_SETTING, CONF_LINE_INVALID };
 
-/* `line` has no newline. A setting's name is added in lower case, and its value without quotes. */
+/* Parses a line without its newline. Appends a setting's name in lower case, its value unquoted. */
 enum conf_line conf_line_parse(const char *line, size_t len, struct text *name, struct text *value);

@@ -16,10 +16,8 @@ static const char validate_sql[] =
     " FROM pg_file_settings ORDER BY seqno";
 enum { ROW_PENDING = ROW_COLUMNS };
 
-/* ---- the alarm ---- */
-
-/* Alarms are public, and a value may be secret. */
-static void add_without_values(struct text *to, const char *lines)
+/* Appends the warnings on postgresql.parameters without the values, since alarms are public. */
+static void add_warnings_without_values(struct text *to, const char *lines)
 {
     while (*lines != '\0') {
         size_t len = strcspn(lines, "\n");
@@ -30,8 +28,8 @@ static void add_without_values(struct text *to, const char *lines)
     }
 }
 
-static void add_overrides(struct text *to, const struct pg_conf *conf,
-                          const struct parameters *parameters)
+static void add_auto_conf_overrides(struct text *to, const struct pg_conf *conf,
+                                    const struct parameters *parameters)
 {
     const struct conf_survey *survey = conf->watch.survey;
     for (size_t i = 0; i < survey->auto_scan.n; i++) {
@@ -62,7 +60,7 @@ static void update_alarm(struct pg_conf *conf)
     conf_parameters(conf, !conf->role.standby, &parameters);
     text_add(&problems, text_str(&watch->survey->problems));
     text_add(&problems, text_str(&watch->errors));
-    add_overrides(&problems, conf, &parameters);
+    add_auto_conf_overrides(&problems, conf, &parameters);
     parameters_done(&parameters);
     json_object_foreach (conf->rejects.ours, name, replacement)
         text_addf(&problems, "postgresql.parameters: %s: rejected by PostgreSQL (%s)\n", name,
@@ -72,14 +70,12 @@ static void update_alarm(struct pg_conf *conf)
     text_clear(&watch->reported);
     text_add(&watch->reported, text_str(&problems));
     if (pg_server_version(conf->server) != 0)
-        add_without_values(&problems, text_str(conf->warned));
+        add_warnings_without_values(&problems, text_str(conf->warned));
     alarm_summarize(&message, text_str(&problems),
                     "Correct or delete the line in the file; change postgresql.parameters with "
                     "\"pgvigilctl edit-config\" or in the member's own file");
     alarm_raise(conf->server->alarms, ALARM_SETTING_IGNORED, "%s", text_str(&message));
 }
-
-/* ---- validation ---- */
 
 /* Records the row's value in `to`. If it has an `error`, records the last valid value from `former`
  * instead. */
@@ -117,7 +113,7 @@ static void record_valid_settings(struct pg_conf *conf, const PGresult *rows)
     json_object_set(saved, "accepted", accepted);
     if (conf->watch.survey->copy == NULL && !conf->files_differ)
         json_object_set(saved, "base", base);
-    probe_run_now(conf->server->probe); /* saves the accepted values */
+    probe_run_now(conf->server->probe); /* the next probe round saves the valid values */
 }
 
 static void on_validated(void *arg, const struct session_answer *answer)
@@ -162,8 +158,8 @@ void watch_reset_commits_wait(struct pg_conf *conf)
     conf->watch.commits_wait = conf->watch.confirming = false;
 }
 
-/* On a standby in strict mode, confirms in advance that the checkpointer has read the placeholder,
- * so that a promotion need not wait for it. */
+/* Checks the files for changes. On a standby in strict mode, also confirms that the checkpointer
+ * has read the placeholder in synchronous_standby_names, so that a promotion need not wait. */
 static void on_tick(void *arg)
 {
     struct pg_conf *conf = arg;
@@ -182,8 +178,6 @@ static void on_tick(void *arg)
         session_run(watch->session, WATCH_CHECKPOINT_SQL, QUERY_MS, on_checkpointed, conf);
     }
 }
-
-/* ---- events ---- */
 
 void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey)
 {

@@ -12,32 +12,33 @@ struct pg_conf;
 #define WATCH_CHECKPOINT_SQL "SET LOCAL statement_timeout = 2500; CHECKPOINT"
 
 struct conf_watch {
-    struct conf_survey *survey; /* from the last write or comparison; NULL: none yet */
+    struct conf_survey *survey; /* the files as last written or compared; NULL: not yet */
     /* Receives the result of conf_compare(), and takes ownership of the survey. */
     void (*compared)(struct pg_conf *conf, struct conf_survey *survey);
     struct source *timer;
     struct session *session;
     bool due;             /* the server has not validated the current files */
     bool may_query;       /* limits validation to one query per timer tick */
-    struct text errors;   /* from its last validation, one line each */
+    struct text errors;   /* errors from the server's last validation, one line each */
     struct text reported; /* all problems, as last logged */
-    /* S2: the checkpointer is known to have read the placeholder. Commits wait for a standby only
-     * after it has. */
+    /* The checkpointer is known to have read the placeholder in synchronous_standby_names. Commits
+     * wait for a standby only after it has (S2). */
     bool commits_wait;
     bool confirming; /* a CHECKPOINT that will confirm `commits_wait` is running */
 };
 
 void watch_begin(struct pg_conf *conf);
 void watch_end(struct pg_conf *conf);
-/* Records a new survey of the files, and takes ownership of it. */
+/* Takes ownership of `survey`, the latest contents of the files. If changed, they get validated. */
 void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey);
 /* Call after a reload was requested. `soon`: validate the files at once, because nothing urgent is
  * in progress. */
 void watch_reloaded(struct pg_conf *conf, bool soon);
 
-/* conf_survey_value for the last survey; NULL if there is none. */
+/* Returns the value that the files on disk give a generated setting; NULL if it is not known. */
 const char *watch_written_value(const struct pg_conf *conf, const char *name);
-/* S2: whether the checkpointer is known to have read the placeholder. */
+/* True if the checkpointer has read the placeholder standby name, so that commits will wait
+ * (S2). */
 bool watch_commits_wait(const struct pg_conf *conf);
 void watch_confirm_commits_wait(struct pg_conf *conf);
 void watch_reset_commits_wait(struct pg_conf *conf);

@@ -59,10 +59,11 @@ static enum err_code back_up_edited_conf(const struct pg_paths *paths, const str
                         PRIVATE_FILE, err);
 }
 
-/* postgresql.conf comes last, so that what it includes exists. */
-static enum err_code write_surveyed_files(const struct pg_paths *paths,
-                                          const struct conf_survey *survey, bool durable,
-                                          struct err *err)
+/* Writes the base file's copy, postgresql.auto.conf and then postgresql.conf, which includes the
+ * copy. */
+static enum err_code write_parameter_files(const struct pg_paths *paths,
+                                           const struct conf_survey *survey, bool durable,
+                                           struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = back_up_edited_conf(paths, &survey->edited, err);
@@ -84,7 +85,7 @@ static enum err_code write_settings(const struct conf_write *write, struct err *
                               : write->signal == CONF_SIGNAL_RECOVERY ? CONF_RECOVERING
                                                                       : CONF_STARTING;
     struct conf_survey *survey = conf_survey_new(write->paths, write->files, moment);
-    enum err_code code = write_surveyed_files(write->paths, survey, !write->unsynced, err);
+    enum err_code code = write_parameter_files(write->paths, survey, !write->unsynced, err);
     if (code == ERR_OK && write->ret_survey != NULL)
         *write->ret_survey = survey;
     else
@@ -151,7 +152,7 @@ static enum err_code remove_stale(const char *path, struct err *err)
     return ERR_OK;
 }
 
-/* The socket lock file was left by the same postmaster only if it names our PGDATA. */
+/* Removes the socket lock file of the postmaster in `pid_file`, but only if it names our PGDATA. */
 static enum err_code remove_stale_socket_lock(const struct pg_paths *paths, const char *pid_file,
                                               struct err *err)
 {

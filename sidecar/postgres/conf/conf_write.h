@@ -33,14 +33,14 @@ struct conf_write {
     struct conf_survey **ret_survey; /* what was written; may be NULL */
 };
 
-/* Writes the password file first, because primary_conninfo refers to it. */
+/* Writes the configuration files; the password file first, as primary_conninfo refers to it. */
 enum err_code conf_write(const struct conf_write *write, struct err *err);
 
 /* Creates only the state directory and the password file, which tools need before PGDATA exists. */
 enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,
                                 struct err *err);
 
-/* True if a file that conf_survey.h does not cover differs on disk or is unreadable. */
+/* True if the password file, pg_hba.conf, pg_ident.conf or patroni.dynamic.json differs on disk. */
 bool conf_others_differ(const struct pg_paths *paths, const struct conf_files *files);
 
 /* A lock that serializes writers of the configuration files. A step that times out leaves its write

@@ -13,8 +13,8 @@
 
 /* ---- the remote of a standby cluster ---- */
 
-/* Nothing changes once standby_cluster is removed: the files that a promotion writes must still
- * have restore_command, or the rest of the archive is lost. */
+/* Copies standby_cluster's recovery settings. They are kept when standby_cluster is removed: a
+ * promotion must still have restore_command, or the rest of the archive is lost. */
 static void update_remote_recovery(struct pg_conf *conf)
 {
     const struct standby_cluster *standby = &conf->server->settings->standby;
@@ -38,8 +38,6 @@ bool conf_follow_remote(struct pg_conf *conf)
     role->upstream_port = (int)standby->port;
     return true;
 }
-
-/* ---- setup and cleanup ---- */
 
 static void on_address_moved(void *arg)
 {
@@ -78,8 +76,6 @@ void pg_conf_free(struct pg_conf *conf)
     free(conf->warned);
     free(conf);
 }
-
-/* ---- inputs and state ---- */
 
 const struct conf_role *conf_role(const struct pg_conf *conf)
 {
@@ -123,9 +119,7 @@ void conf_set_reload_due(struct pg_conf *conf, bool due)
     conf->reload_due = due;
 }
 
-/* ---- events ---- */
-
-static void reconfigure(struct pg_conf *conf)
+static void recheck_configuration(struct pg_conf *conf)
 {
     hba_retry(conf);
     fallback_update_alarm(conf);
@@ -137,7 +131,7 @@ static void reconfigure(struct pg_conf *conf)
 void conf_settings_changed(struct pg_conf *conf)
 {
     update_remote_recovery(conf);
-    reconfigure(conf);
+    recheck_configuration(conf);
 }
 
 void conf_config_changed(struct pg_conf *conf)
@@ -146,7 +140,7 @@ void conf_config_changed(struct pg_conf *conf)
     /* The administrator may have edited a file so that the sidecar can connect again. */
     if (conf->server->state == PG_STARTING)
         conf->reload_due = true;
-    reconfigure(conf);
+    recheck_configuration(conf);
 }
 
 void conf_probed(struct pg_conf *conf)
@@ -158,8 +152,7 @@ void conf_probed(struct pg_conf *conf)
         conf_compare(conf);
 }
 
-/* A reload needs no session. Any reply shows that the postmaster has installed its SIGHUP
- * handler. */
+/* True if SIGHUP is safe: any reply, even an error, shows that the postmaster has its handler. */
 static bool can_reload(const struct pg_conf *conf)
 {
     bool replied = probe_state(conf->server->probe)->answered_at.ms != MONO_NEVER.ms;
@@ -179,8 +172,6 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
         text_copy(pg->standby.upstream, sizeof(pg->standby.upstream), conf->role.upstream);
     upstream_address_resolve_members(conf->upstream_address, view);
 }
-
-/* ---- a change by a step ---- */
 
 void conf_remember_role(struct pg_conf *conf)
 {

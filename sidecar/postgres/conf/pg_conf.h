@@ -7,28 +7,29 @@
 struct http;
 struct pg_conf;
 
-/* All arguments are borrowed. Keeps the address in server->paths (listen_name.h). */
+/* All arguments are borrowed. The new object keeps the local address in server->paths up to
+ * date. */
 struct pg_conf *pg_conf_new(struct pg_server *server, struct datadir_scan *scan, struct http *http);
 void pg_conf_free(struct pg_conf *conf);
 
 /* ---- the contents ---- */
 
-/* Updated in place. It is known once it was read from the disk, or written by this process. */
+/* Returns the role settings (primary or standby, upstream), which are updated in place. */
 const struct conf_role *conf_role(const struct pg_conf *conf);
 bool conf_role_known(const struct pg_conf *conf);
 /* Computes this member's parameters as a primary or a standby. The caller frees them. */
 void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters *ret_parameters);
-/* Returns the value of one of them, or NULL if it is not set. The caller frees it. */
+/* Returns the value of this member's parameter `name`, or NULL if unset. The caller frees it. */
 char *conf_parameter(const struct pg_conf *conf, bool primary, const char *name);
 /* Generates the files for the current role. The caller frees them. */
 void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files);
 /* Returns whether this standby has a restore_command for the times when it does not stream. */
 bool conf_reads_archive(const struct pg_conf *conf);
-/* Returns whether the files that would be written for a standby have one. */
+/* Returns whether the configuration that would be written for a standby has a restore_command. */
 bool conf_writes_restore_command(const struct pg_conf *conf);
-const char *conf_local_host(const struct pg_conf *conf); /* listen_name_host */
+const char *conf_local_host(const struct pg_conf *conf); /* for local connections */
 
-/* ---- what other modules contribute; it shows after the next conf_compare ---- */
+/* ---- inputs from other modules, which take effect at the next conf_compare ---- */
 
 struct conf_archive {
     bool bypassed;        /* restore_command is left out */
@@ -42,40 +43,41 @@ void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync); /
 typedef void conf_pgpass_fn(const void *arg, struct conf_files *files);
 void conf_set_pgpass(struct pg_conf *conf, conf_pgpass_fn *fill, const void *arg);
 
-/* Compares the files with the disk again, in the thread pool. */
+/* Starts comparing the generated configuration with the files on disk, in the thread pool. */
 void conf_compare(struct pg_conf *conf);
 /* True while the files are being compared or written. */
 bool conf_busy(const struct pg_conf *conf);
-/* `due`: a change may not have reached the server. */
+/* Records whether the server needs a reload because it may have missed a change of the files. */
 void conf_set_reload_due(struct pg_conf *conf, bool due);
 
 /* ---- events ---- */
 
 void conf_settings_changed(struct pg_conf *conf);
 void conf_config_changed(struct pg_conf *conf);
-/* Takes the role from the postgresql.conf that a scan has just read. */
+/* Loads the role settings from the postgresql.conf that a data directory scan has just read. */
 void conf_scanned(struct pg_conf *conf);
 void conf_probed(struct pg_conf *conf);
-/* Follows a change of the remote's address in standby_cluster. True if there was one. */
+/* Applies a changed standby_cluster host or port to the upstream. True if it had changed. */
 bool conf_follow_remote(struct pg_conf *conf);
 /* Once per cycle. Adds the state of the files to view->pg. */
 void conf_fill_view(struct pg_conf *conf, struct view *view);
 
-/* ---- a change by a step, in the order of the calls ---- */
+/* ---- calls by a step that writes the files, in the order in which they are made ---- */
 
-/* Remembers the role, which is restored if the files cannot be written. */
+/* Saves the current role settings, which are restored if the files cannot be written. */
 void conf_remember_role(struct pg_conf *conf);
 void conf_set_role(struct pg_conf *conf, const struct conf_role *role);
 /* Until conf_end_write, the files are not compared, and a scan does not replace the role. */
 void conf_begin_write(struct pg_conf *conf);
-void conf_choose_address(struct pg_conf *conf); /* listen_name_starting */
-/* conf_generate for files that are about to be written. `starting`: a start will follow. */
+void conf_choose_address(struct pg_conf *conf); /* from postgresql.listen */
+/* Generates the files that are about to be written. `starting`: a server start will follow. */
 void conf_prepare_write(struct pg_conf *conf, bool starting, struct conf_files *ret_files);
-/* Takes ownership of the survey that conf_write has made, which may be NULL. */
+/* Takes ownership of `survey` (may be NULL), which describes the files that were just written. */
 void conf_surveyed(struct pg_conf *conf, struct conf_survey *survey);
 /* Whether `postgres -C` has accepted the current settings. */
 bool conf_validated(const struct pg_conf *conf);
 void conf_set_validated(struct pg_conf *conf, bool validated);
 void conf_written(struct pg_conf *conf, bool succeeded);
-/* `unfinished`: the write still runs in the thread pool. `failed`: the step has failed. */
+/* Ends a step's write. `unfinished`: it still runs in the thread pool. `failed`: the step
+ * failed. */
 void conf_end_write(struct pg_conf *conf, bool unfinished, bool failed);

@@ -93,9 +93,9 @@ bool conf_writes_restore_command(const struct pg_conf *conf)
     return has_restore_command(conf) && !conf->archive.bypassed;
 }
 
-/* S2: in strict mode a standby always has the placeholder, so that the checkpointer has read it
- * long before a promotion. It has no effect during recovery. */
-static bool standby_holds_placeholder(const struct pg_conf *conf)
+/* True in strict synchronous mode, where a standby keeps the placeholder in
+ * synchronous_standby_names, so that the checkpointer has read it long before a promotion (S2). */
+static bool standby_needs_sync_placeholder(const struct pg_conf *conf)
 {
     const struct settings *settings = conf->server->settings;
     return settings->synchronous_mode != SYNC_OFF && settings->synchronous_mode_strict;
@@ -106,7 +106,7 @@ void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
     struct parameters parameters = { .n = 0 };
     conf_parameters(conf, !conf->role.standby, &parameters);
     struct conf_role role = conf->role;
-    if (role.standby && standby_holds_placeholder(conf))
+    if (role.standby && standby_needs_sync_placeholder(conf))
         role.sync_names = SYNC_NAMES_PLACEHOLDER;
     const struct conf_input input = {
         .config = conf->server->config,
@@ -127,8 +127,6 @@ void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
     conf->fill_pgpass(conf->pgpass_arg, ret_files);
     parameters_done(&parameters);
 }
-
-/* ---- compare ---- */
 
 static void free_job(void *arg)
 {
@@ -171,16 +169,17 @@ static void on_compared(void *arg)
     free_job(job);
 }
 
-/* Outside strict mode, removes a standby's placeholder that was read from the file or left by an
- * abandoned promotion. */
-static void drop_placeholder(struct pg_conf *conf)
+/* Outside strict mode, clears a standby's placeholder in synchronous_standby_names, which was read
+ * from the file or left by an abandoned promotion. */
+static void drop_sync_placeholder(struct pg_conf *conf)
 {
     if (conf->role.standby && conf->server->settings->config != NULL &&
-        !standby_holds_placeholder(conf))
+        !standby_needs_sync_placeholder(conf))
         conf->role.sync_names = SYNC_NAMES_EMPTY;
 }
 
-/* Compares only while PostgreSQL is running, because a start writes the files anyway. */
+/* Starts comparing the files with the disk, but only while PostgreSQL runs: a start rewrites
+ * them. */
 static void start_comparing(struct pg_conf *conf, bool users_only)
 {
     if (!conf->role_known || !conf->found->control_known || conf->writing || !conf->server->running)
@@ -189,7 +188,7 @@ static void start_comparing(struct pg_conf *conf, bool users_only)
         conf->compare_again |= !users_only;
         return;
     }
-    drop_placeholder(conf);
+    drop_sync_placeholder(conf);
     struct compare_job *job = mem_struct(struct compare_job);
     job->conf = conf;
     job->paths = conf->server->paths;
@@ -207,8 +206,6 @@ void conf_compare_user_files(struct pg_conf *conf)
 {
     start_comparing(conf, true);
 }
-
-/* ---- the role ---- */
 
 static void role_changed(struct pg_conf *conf)
 {
@@ -254,8 +251,8 @@ void conf_update_role(struct pg_conf *conf)
     struct conf_role *role = &conf->role;
     if (!probe->queryable || !conf->role_known || role->standby == probe->view.in_recovery)
         return;
-    /* Keep the value that is currently in the file. */
-    role->sync_names = role->standby && standby_holds_placeholder(conf)
+    /* Keep the synchronous_standby_names that is currently in postgresql.conf. */
+    role->sync_names = role->standby && standby_needs_sync_placeholder(conf)
                            ? SYNC_NAMES_PLACEHOLDER
                            : conf_sync_names_kind(role);
     role->standby = probe->view.in_recovery;

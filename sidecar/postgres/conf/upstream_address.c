@@ -89,15 +89,15 @@ void upstream_address_load(struct upstream_address *address, const struct conf_s
     memcpy(address->list, conf->upstream_hostaddr, sizeof(address->list));
 }
 
-/* The address of a deleted name may be given to another host, so it expires. The delay keeps it
- * through a failover, in which a partly failing DNS can report a name as deleted. */
+/* True once the address of a deleted DNS name must be dropped, as another host may get it. The
+ * delay keeps it through a failover, in which a partly failing DNS can report a name as deleted. */
 static bool has_expired(const struct upstream_address *address, struct mono now)
 {
     struct mono since = probe_state(address->server->probe)->not_streaming_since;
     return mono_diff(now, since) > 2 * address->server->settings->ttl_s * 1000;
 }
 
-/* True if the list has changed. */
+/* Looks up the upstream's addresses. Returns true if they have changed. */
 static bool update_addresses(struct upstream_address *address, bool unreachable)
 {
     const char *host = address->role->upstream_host;
@@ -122,8 +122,8 @@ void upstream_address_writing(struct upstream_address *address, bool starting)
         (void)update_addresses(address, false);
 }
 
-/* The list is kept while the standby streams: DNS caches can alternate between a replaced pod's old
- * and new address. */
+/* Looks the upstream up again, but not while the standby streams: DNS caches can alternate between
+ * a replaced pod's old and new address. */
 bool upstream_address_probed(struct upstream_address *address)
 {
     const struct probe_state *probe = probe_state(address->server->probe);

@@ -16,14 +16,14 @@ bool hostaddr_same(const char *a, const char *b);
 /* All arguments are borrowed. Release the result with free(). */
 struct upstream_address *upstream_address_new(const struct pg_server *server, struct http *http,
                                               const struct conf_role *role);
-/* For the upstream in `role`; "" if there is none or its addresses are unknown. */
+/* Returns the upstream's addresses for hostaddr; "" if there is no upstream or they are unknown. */
 const char *upstream_address_list(const struct upstream_address *address);
 /* Restores the addresses from postgresql.conf, so that they survive a sidecar restart during a DNS
  * outage. */
 void upstream_address_load(struct upstream_address *address, const struct conf_state *conf);
-/* Before the files are rendered for writing. */
+/* Call before the files are written. Resolves the upstream if it is new or a start will follow. */
 void upstream_address_writing(struct upstream_address *address, bool starting);
-/* After each probe, unless the files are being written. True if the list has changed. */
+/* Call after a probe round, outside a write. Refreshes the addresses; true if they have changed. */
 bool upstream_address_probed(struct upstream_address *address);
 /* Once per cycle: resolves every data member's name, because any of them can become the
  * upstream. */

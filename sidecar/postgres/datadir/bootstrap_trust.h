@@ -9,11 +9,12 @@
  * password, or would refuse a server that asks for none. */
 char *bootstrap_trust_line(const struct pg_paths *paths, const struct config_login *superuser);
 
-/* Records `line` for bootstrap_trust_apply. NULL means that no trust line is needed. */
+/* Saves the trust line in the state directory, for bootstrap_trust_apply. NULL removes it. */
 enum err_code bootstrap_trust_begin(const struct pg_paths *paths, const char *line,
                                     struct err *err);
 bool bootstrap_trust_is_on(const struct pg_paths *paths);
 /* Inserts the trust line, if one is recorded. Call after pg_hba.conf was written. */
 enum err_code bootstrap_trust_apply(const struct pg_paths *paths, struct err *err);
-/* Removes the trust line and its record. The caller reloads the server. */
+/* Removes the trust line from pg_hba.conf and the state directory. The caller reloads the
+ * server. */
 enum err_code bootstrap_trust_end(const struct pg_paths *paths, struct err *err);

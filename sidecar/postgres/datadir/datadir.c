@@ -30,8 +30,8 @@ static enum data_dir classify_without_data(const struct pg_paths *paths, struct 
     return waiting != NULL ? DATA_DIR_STAGED : DATA_DIR_EMPTY;
 }
 
-/* The directory may be a partial copy or the only complete one, so it is neither started nor
- * replaced. */
+/* Reports the directory as broken: it may be a partial copy or the only complete one, so it is
+ * neither started nor replaced. */
 static enum data_dir report_possibly_incomplete(const struct pg_paths *paths, struct datadir *dir,
                                                 const char *marker_file)
 {
@@ -42,8 +42,8 @@ static enum data_dir report_possibly_incomplete(const struct pg_paths *paths, st
     return DATA_DIR_BROKEN;
 }
 
-/* The contents are read before the marker, because the marker is written before them and removed
- * after them. */
+/* Classifies the data directory. Its contents are read before the "incomplete" marker file, because
+ * the marker is written before them and removed after them. */
 static enum data_dir classify_data_dir(const struct pg_paths *paths, struct datadir *dir)
 {
     char path[LIMIT_PATH];
@@ -125,7 +125,7 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
     *ret = dir;
 }
 
-/* The PID may have been reused, so the process counts only if its working directory is PGDATA. */
+/* The PID in postmaster.pid may have been reused, so the process's cwd must be PGDATA too. */
 enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -177,7 +177,7 @@ char *datadir_history_file(const struct pg_paths *paths, uint32_t tli)
     return read_history(paths, tli, &text, NULL) == ERR_OK ? text_take(&text) : NULL;
 }
 
-/* If two timelines share a segment, the later timeline's file has all of its WAL. */
+/* Returns the timeline of a segment's file. If two share the segment, the later has all its WAL. */
 static uint32_t segment_timeline(const struct timeline *timeline, lsn_t segment_end)
 {
     for (size_t i = 0; i < timeline->n; i++)

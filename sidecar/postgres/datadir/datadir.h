@@ -19,13 +19,13 @@ struct datadir {
     /* The copy was never started, so pg_control describes the server that it was taken from. */
     bool backup_label;
     bool rewinding; /* pg_rewind was interrupted, so only a clone can repair the data */
-    char newest_segment[WAL_NAME_MAX]; /* the newest that is marked .ready or .done */
+    char newest_segment[WAL_NAME_MAX]; /* the newest WAL segment marked .ready or .done */
     char error[512];                   /* with DATA_DIR_BROKEN: the problem and its remedy */
     const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_evidence() */
     struct conf_state conf;            /* the state that pgvigil has recorded in postgresql.conf */
 };
 
-/* Blocks: call it in the thread pool. */
+/* Classifies the data directory and reads its state. Blocks: call it in the thread pool. */
 void datadir_inspect(const struct pg_paths *paths, struct datadir *ret);
 
 /* Checks that no unmanaged postmaster is using the data directory. The lock (G3) does not exclude

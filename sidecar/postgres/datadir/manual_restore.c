@@ -41,7 +41,7 @@ static bool has_recovery_target(const char *directory, const char *name)
     return false;
 }
 
-/* pg_rewind leaves a backup_label, too, and copies the source's settings. */
+/* True if pg_rewind has run here. Like a restore, it leaves a backup_label and foreign settings. */
 static bool was_rewound(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];

@@ -7,8 +7,8 @@
 /* Returns a static description of the evidence of a manual restore, or NULL if there is none. */
 const char *manual_restore_evidence(const struct pg_paths *paths);
 
-/* Call before a step changes the directory, which may have been restored since the last scan.
- * Errors: ERR_REFUSED. */
+/* Fails with ERR_REFUSED if the data directory was restored by hand. Call before a step changes it,
+ * because that may have happened since the last scan. */
 enum err_code manual_restore_check(const struct pg_paths *paths, struct err *err);
 
 /* Writes standby.signal, and removes recovery.signal and recovery targets so that the directory is

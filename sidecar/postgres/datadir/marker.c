@@ -34,10 +34,10 @@ static int64_t file_time_ns(const char *path, unsigned kind)
     return nanoseconds(kind == STATX_BTIME ? info.stx_btime : info.stx_mtime);
 }
 
-/* Each postmaster start writes postmaster.opts. Backup tools omit it, and marker_write removes it.
- * If a command has copied it, it is a new file with an old modification time, which does not
- * count. */
-static bool has_been_used(const struct pg_paths *paths, int64_t marked_at)
+/* True if a postmaster has started here since the marker was written, or other data was moved in.
+ * Each start writes postmaster.opts; marker_write removes it. A copy (new file, old mtime) is
+ * ignored. */
+static bool is_marker_outdated(const struct pg_paths *paths, int64_t marked_at)
 {
     char path[LIMIT_PATH];
     int64_t created_at = file_time_ns(path_join(path, paths->data, "postmaster.opts"), STATX_BTIME);
@@ -55,40 +55,42 @@ enum marker marker_read(const struct pg_paths *paths)
     int64_t marked_at = file_time_ns(path, STATX_MTIME);
     if (code != ERR_OK || marked_at == 0)
         return MARKER_UNREADABLE;
-    if (has_been_used(paths, marked_at))
+    if (is_marker_outdated(paths, marked_at))
         return MARKER_OUTDATED;
     return text_starts_with(text_str(&text), bootstrapped) ? MARKER_BOOTSTRAPPED : MARKER_PARTIAL;
 }
 
-static void add_link(struct text *lines, const char *link, const char *prefix)
+static void add_link_target(struct text *lines, const char *link, const char *prefix)
 {
     auto_free char *target = path_is_link(link) ? realpath(link, NULL) : NULL;
     if (target != NULL && target[1] != '\0' && strchr(target, '\n') == NULL)
         text_addf(lines, "%s/%s\n", target, prefix);
 }
 
-/* Another major version may share a tablespace's directory. */
-static void add_links(struct text *lines, const char *data)
+/* Appends the targets of the pg_wal and tablespace links. Another major version may share a
+ * tablespace, so each gets this version's prefix. */
+static void add_linked_directories(struct text *lines, const char *data)
 {
     char path[LIMIT_PATH], link[LIMIT_PATH], prefix[32];
     auto_text struct text version = text_new(16);
-    add_link(lines, path_join(link, data, "pg_wal"), "");
+    add_link_target(lines, path_join(link, data, "pg_wal"), "");
     if (file_read(path_join(path, data, "PG_VERSION"), &version, NULL) != ERR_OK)
         return;
     (void)snprintf(prefix, sizeof(prefix), "PG_%ld_", strtol(text_str(&version), NULL, 10));
     auto_dir DIR *dir = opendir(path_join(path, data, "pg_tblspc"));
     for (const char *name; (name = dir_next(dir)) != NULL;)
-        add_link(lines, path_join(link, path, name), prefix);
+        add_link_target(lines, path_join(link, path, name), prefix);
 }
 
-/* This is an error because a truncated path would name another directory. */
+/* Reports that the list of directories overflowed. A truncated path would name another
+ * directory. */
 static enum err_code fail_too_many_links(struct err *err)
 {
     return err_set(err, ERR_LIMIT, "the locations of the tablespaces take more than %d kB",
                    LIMIT_FILE >> 10);
 }
 
-static void add_recorded_links(struct text *lines, const char *path)
+static void add_directories_from_marker(struct text *lines, const char *path)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
     (void)file_read(path, &text, NULL);
@@ -104,9 +106,9 @@ enum err_code marker_write(const struct pg_paths *paths, enum marker marker, con
     auto_text struct text text = text_new(LIMIT_FILE);
     auto_text struct text links = text_new(LIMIT_FILE);
     text_add(&text, marker == MARKER_BOOTSTRAPPED ? bootstrapped : partial);
-    add_recorded_links(&text, marker_path(path, paths));
+    add_directories_from_marker(&text, marker_path(path, paths));
     if (owner != NULL)
-        add_links(&links, owner);
+        add_linked_directories(&links, owner);
     if (strstr(text_str(&text), text_str(&links)) == NULL)
         text_add(&text, text_str(&links));
     if (text.overflow || links.overflow)
@@ -125,8 +127,8 @@ enum err_code marker_remove(const struct pg_paths *paths, struct err *err)
 
 /* Removes the entries that start with `prefix` and were created at or after `since` (0: any
  * time). */
-static enum err_code clear_folder(const char *directory, const char *prefix, int64_t since,
-                                  struct err *err)
+static enum err_code remove_matching_entries(const char *directory, const char *prefix,
+                                             int64_t since, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
@@ -147,7 +149,8 @@ static enum err_code clear_folder(const char *directory, const char *prefix, int
     return code;
 }
 
-static enum err_code clear_folders(const struct text *lines, int64_t since, struct err *err)
+static enum err_code clear_listed_directories(const struct text *lines, int64_t since,
+                                              struct err *err)
 {
     char directory[LIMIT_PATH];
     enum err_code code = ERR_OK;
@@ -157,7 +160,7 @@ static enum err_code clear_folders(const struct text *lines, int64_t since, stru
         char *slash = strrchr(directory, '/');
         if (slash != NULL && slash != directory && len < sizeof(directory)) {
             *slash = '\0';
-            code = clear_folder(directory, slash + 1, since, err);
+            code = remove_matching_entries(directory, slash + 1, since, err);
         }
         line += len + (line[len] == '\n');
     }
@@ -169,11 +172,12 @@ enum err_code marker_clear_linked_directories(const struct pg_paths *paths, stru
     char path[LIMIT_PATH];
     auto_text struct text recorded = text_new(LIMIT_FILE);
     auto_text struct text linked = text_new(LIMIT_FILE);
-    add_recorded_links(&recorded, marker_path(path, paths));
-    add_links(&linked, paths->data);
+    add_directories_from_marker(&recorded, marker_path(path, paths));
+    add_linked_directories(&linked, paths->data);
     if (linked.overflow)
         return fail_too_many_links(err);
     int64_t written = file_time_ns(path, STATX_MTIME);
-    enum err_code code = clear_folders(&recorded, 0, err);
-    return code == ERR_OK && written != 0 ? clear_folders(&linked, written + 1, err) : code;
+    enum err_code code = clear_listed_directories(&recorded, 0, err);
+    return code == ERR_OK && written != 0 ? clear_listed_directories(&linked, written + 1, err)
+                                          : code;
 }

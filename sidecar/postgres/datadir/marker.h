@@ -17,9 +17,8 @@ enum marker {
 enum marker marker_read(const struct pg_paths *paths);
 const char *marker_path(char buffer[LIMIT_PATH], const struct pg_paths *paths);
 
-/* `owner` is NULL, or a data directory whose separate WAL directory and tablespaces are recorded
- * for removal with the incomplete data. Those that an earlier marker recorded are kept in the
- * list. */
+/* Writes the marker file. `owner` is NULL, or a data directory whose separate WAL directory and
+ * tablespaces are listed in it for removal, in addition to those of an earlier marker. */
 enum err_code marker_write(const struct pg_paths *paths, enum marker marker, const char *owner,
                            struct err *err);
 enum err_code marker_remove(const struct pg_paths *paths, struct err *err);

@@ -31,7 +31,7 @@ struct pg_paths {
     char staging_marker[LIMIT_PATH]; /* <data>.new/pgvigil: pgvigil may delete the directory */
     char staging_done[LIMIT_PATH];   /* <data>.new/complete: "initdb" or "clone" */
     char rewinding[LIMIT_PATH];      /* <state_dir>/rewinding: pg_rewind has not finished */
-    char post_bootstrap[LIMIT_PATH]; /* <state_dir>/post_bootstrap: it has not finished */
+    char post_bootstrap[LIMIT_PATH]; /* <state_dir>/post_bootstrap: the script is due */
     char slots[LIMIT_PATH];          /* <state_dir>/slots: the slots that pgvigil created */
     char local_host[LIMIT_URL];      /* socket directory or IP address for local connections */
     int port;
@@ -39,7 +39,7 @@ struct pg_paths {
 
 enum { PG_PATHS_MAX_LEN = LIMIT_PATH - 64 };
 
-/* Accesses the disk, so call it before the loop runs. Errors: ERR_INVALID, naming the option. */
+/* Computes the paths. Accesses the disk, so call it before the loop runs. Errors: ERR_INVALID. */
 enum err_code pg_paths_init(const struct config *config, struct pg_paths *ret_paths,
                             struct err *err);
 /* Sets the local host and port of a server that is started with `config`. Returns false if

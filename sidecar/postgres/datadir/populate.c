@@ -73,8 +73,8 @@ static enum err_code remove_marker(const struct pg_paths *paths, struct err *err
     return marker_remove(paths, err);
 }
 
-/* The control file is removed first, so that the rest cannot be started even if the marker is
- * lost. */
+/* Empties a data directory flagged incomplete; pg_control first, so the rest can never be
+ * started. */
 static enum err_code remove_incomplete_data(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -99,8 +99,7 @@ enum err_code populate_remove_leftovers(const struct pg_paths *paths, struct err
     return code == ERR_OK ? remove_incomplete_data(paths, err) : code;
 }
 
-/* pgBackRest refuses a directory that has postmaster.pid. The caller has checked that no server
- * runs. */
+/* Writes the marker and removes postmaster.pid, which pgBackRest refuses. No server is running. */
 static enum err_code prepare_for_command(const struct pg_paths *paths, struct err *err)
 {
     char path[LIMIT_PATH];
@@ -129,8 +128,6 @@ enum err_code populate_begin(const struct pg_paths *paths, enum populate_mode by
                                   : prepare_for_command(paths, err);
 }
 
-/* ---- the result ---- */
-
 static bool is_staged(const struct pg_paths *paths)
 {
     return file_exists_in(paths->staging_data, "PG_VERSION");
@@ -145,8 +142,9 @@ const char *populate_result_path(const struct pg_paths *paths)
     return complete && has_marker(paths) ? paths->data : NULL;
 }
 
-/* A user's command may have left everything in the page cache, also on other volumes. */
-static enum err_code sync_result(const char *data, struct err *err)
+/* Syncs the file systems of the new data, its WAL and tablespaces; a user's command may not
+ * have. */
+static enum err_code sync_new_data(const char *data, struct err *err)
 {
     char path[LIMIT_PATH], link[LIMIT_PATH];
     enum err_code code = dir_sync_filesystem(data, err);
@@ -184,16 +182,16 @@ static enum err_code clear_for_staged_data(const struct pg_paths *paths, struct 
     return code == ERR_OK ? marker_remove(paths, err) : code;
 }
 
-/* Makes the result durable. Afterwards it is either in the staging directory, or in the data
+/* Makes the new data durable. Afterwards it is either in the staging directory, or in the data
  * directory with the marker file present. */
-static enum err_code persist_result(const struct pg_paths *paths, struct err *err)
+static enum err_code persist_new_data(const struct pg_paths *paths, struct err *err)
 {
     const char *result = populate_result_path(paths);
     bool by_command = has_marker(paths);
     if (result == NULL)
         return err_set(err, ERR_NOT_FOUND, "there is no complete data directory in %s",
                        paths->data);
-    enum err_code code = by_command ? sync_result(result, err) : ERR_OK;
+    enum err_code code = by_command ? sync_new_data(result, err) : ERR_OK;
     if (code != ERR_OK)
         return code;
     if (!is_staged(paths))
@@ -204,7 +202,7 @@ static enum err_code persist_result(const struct pg_paths *paths, struct err *er
 
 enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *err)
 {
-    enum err_code code = persist_result(paths, err);
+    enum err_code code = persist_new_data(paths, err);
     if (code != ERR_OK)
         return code;
     if (has_marker(paths))
@@ -215,7 +213,7 @@ enum err_code populate_finish_clone(const struct pg_paths *paths, struct err *er
 
 enum err_code populate_finish_bootstrap(const struct pg_paths *paths, struct err *err)
 {
-    enum err_code code = persist_result(paths, err);
+    enum err_code code = persist_new_data(paths, err);
     if (code != ERR_OK)
         return code;
     return has_marker(paths) ? marker_write(paths, MARKER_BOOTSTRAPPED, NULL, err)
@@ -242,8 +240,6 @@ enum err_code populate_install_bootstrap(const struct pg_paths *paths, struct er
     return staging_install(paths, err);
 }
 
-/* ---- discarding the data ---- */
-
 enum err_code populate_discard_data(const struct pg_paths *paths, bool keep, bool *ret_kept,
                                     struct err *err)
 {
@@ -251,7 +247,7 @@ enum err_code populate_discard_data(const struct pg_paths *paths, bool keep, boo
     *ret_kept = keep && file_exists_in(paths->data, "PG_VERSION");
     if (!*ret_kept && !paths->fixed && marker == MARKER_NONE)
         return staging_remove_data_dir(paths, err);
-    /* The links of a partial copy may lead into a backup. */
+    /* Do not record a partial copy's links for removal: they may lead into a backup. */
     const char *owner = marker == MARKER_NONE ? paths->data : NULL;
     enum err_code code = marker_write(paths, MARKER_PARTIAL, owner, err);
     if (code == ERR_OK)

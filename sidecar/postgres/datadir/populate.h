@@ -18,10 +18,10 @@ enum populate_mode {
 /* Checks whether the data directory is empty, apart from lost+found and the staging directory. */
 enum err_code populate_check_empty(const struct pg_paths *paths, bool *ret_empty, struct err *err);
 
-/* Call before each attempt. Errors: ERR_REFUSED if the data directory has contents that no marker
- * file declares incomplete. */
+/* Prepares for one attempt to fill the data directory. Errors: ERR_REFUSED if it has contents that
+ * no marker file declares incomplete. */
 enum err_code populate_begin(const struct pg_paths *paths, enum populate_mode by, struct err *err);
-/* Removes what failed attempts have left. */
+/* Removes the staging directory and the incomplete data that failed attempts have left. */
 enum err_code populate_remove_leftovers(const struct pg_paths *paths, struct err *err);
 /* After a successful attempt, returns the path of the new data directory; NULL if there is none. */
 const char *populate_result_path(const struct pg_paths *paths);

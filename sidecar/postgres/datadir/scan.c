@@ -63,8 +63,6 @@ static void free_job(void *arg)
     free(job);
 }
 
-/* ---- history ---- */
-
 static void read_history(void *arg)
 {
     struct scan_job *job = arg;
@@ -93,10 +91,7 @@ static void load_history(struct datadir_scan *scan)
     scan->work = loop_work(scan->spec.server->loop, read_history, on_history, free_job, job);
 }
 
-/* ---- pg_controldata ---- */
-
-/* pg_controldata ran but could not read the file, which is corrupt or of another PostgreSQL
- * version. */
+/* Marks the directory as broken: pg_control is corrupt or of another PostgreSQL version. */
 static void set_control_file_error(struct datadir_scan *scan, const char *why)
 {
     struct datadir *dir = &scan->partial.dir;
@@ -139,7 +134,7 @@ static void abort_scan(struct datadir_scan *scan)
     pg_server_changed(scan->spec.server);
 }
 
-/* The program failed or could not be executed; the guard itself is fine. */
+/* True if any error came from the program, or from executing it, and not from the guard. */
 static bool is_program_failure(const struct tool_result *result)
 {
     return result->code == ERR_OK || result->code == ERR_SYSTEM;
@@ -188,11 +183,9 @@ static void run_controldata(struct datadir_scan *scan)
         pg_server_run(scan->spec.server, "pg_controldata", args, CONTROL_MS, on_controldata, scan);
 }
 
-/* ---- the programs ---- */
-
-/* The version is checked first, because another major version's pg_controldata would report the
- * directory as corrupt. */
-static void check_programs(struct datadir_scan *scan)
+/* Checks the programs' major version, then runs pg_controldata. One of another version would report
+ * the directory as corrupt. */
+static void check_version_and_read_control(struct datadir_scan *scan)
 {
     struct scan_result *result = &scan->partial;
     struct err err = { .code = ERR_OK };
@@ -217,7 +210,7 @@ static void on_programs_located(void *arg, const struct tool_result *result)
         programs_store_lookup(scan->spec.server, result, scan->partial.dir.major, &err);
     scan->tool = tool_call_free(scan->tool);
     if (code == ERR_OK) {
-        check_programs(scan);
+        check_version_and_read_control(scan);
         return;
     }
     if (result->code != ERR_UNREACHABLE)
@@ -240,8 +233,6 @@ static void locate_programs(struct datadir_scan *scan)
     scan->tool = pg_server_run(scan->spec.server, spec.program, spec.args, CONTROL_MS,
                                on_programs_located, scan);
 }
-
-/* ---- the directory ---- */
 
 static void inspect_directory(void *arg)
 {
@@ -266,7 +257,7 @@ static void on_directory_inspected(void *arg)
     if (scan->partial.dir.dir != DATA_DIR_VALID && scan->partial.dir.dir != DATA_DIR_STAGED)
         finish_scan(scan);
     else if (programs_match_version(scan->spec.server, scan->partial.dir.major))
-        check_programs(scan);
+        check_version_and_read_control(scan);
     else
         locate_programs(scan);
 }
@@ -356,8 +347,6 @@ void datadir_changed(struct datadir_scan *scan)
     datadir_rescan(scan);
     pg_server_changed(scan->spec.server);
 }
-
-/* ---- results ---- */
 
 void datadir_note_wal(struct datadir_scan *scan, lsn_t verified_to)
 {

@@ -14,7 +14,7 @@ struct scan_result {
     bool wrong_version;    /* the programs are of another major version than the data */
     bool control_known;
     struct controldata control;
-    struct timeline timeline; /* history at the control file's position; tli 0: not known */
+    struct timeline timeline; /* the history up to pg_control's timeline; tli 0: not known */
 };
 
 struct scan_state {
@@ -42,14 +42,14 @@ struct datadir_scan_spec {
     const struct pg_server *server;
     /* Gets the result of conf_saved_read(), which is borrowed and may be NULL. */
     void (*inspected)(void *arg, json_t *saved);
-    loop_fn *finished; /* there is a new result */
+    loop_fn *finished; /* called when a scan has a new result */
     void *arg;
 };
 
 /* The first scan begins with datadir_rescan. */
 struct datadir_scan *datadir_scan_new(const struct datadir_scan_spec *spec);
 void datadir_scan_free(struct datadir_scan *scan);
-/* Updated in place. */
+/* Returns the result of the last scan. Later scans update the struct in place. */
 const struct scan_state *datadir_scan_state(const struct datadir_scan *scan);
 /* Fills the view of a stopped server. */
 void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg);
@@ -59,7 +59,7 @@ void datadir_rescan(struct datadir_scan *scan);
 /* Call after changing the data while the server is down. Rescans, and forgets the WAL checks. */
 void datadir_changed(struct datadir_scan *scan);
 
-/* These keep the results of the WAL checks on a stopped server; see pg_view. */
+/* These record, or forget, what pg_waldump has shown about a stopped server's WAL; see pg_view. */
 void datadir_note_wal(struct datadir_scan *scan, lsn_t verified_to);
 void datadir_note_fork(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at);
 void datadir_forget_wal(struct datadir_scan *scan);

@@ -45,7 +45,7 @@ static enum err_code remove_entries(const char *directory, const char *prefix, s
     return code;
 }
 
-/* Another major version may share a tablespace, so only this version's PG_<major>_* is removed. */
+/* Removes this version's PG_<major>_* from each tablespace, which another version may share. */
 static enum err_code remove_tablespaces(const char *data, struct err *err)
 {
     char path[LIMIT_PATH], links[LIMIT_PATH], prefix[32];
@@ -68,9 +68,9 @@ static enum err_code remove_linked_wal(const char *data, struct err *err)
     return path_is_link(path_join(wal, data, "pg_wal")) ? remove_entries(wal, "", err) : ERR_OK;
 }
 
-/* Also empties the linked WAL directory and tablespaces, because initdb and pg_basebackup require
- * them to be empty. */
-static enum err_code remove_with_links(const char *data, struct err *err)
+/* Removes a data directory and empties its linked WAL directory and tablespaces, because initdb and
+ * pg_basebackup require them to be empty. */
+static enum err_code remove_with_link_targets(const char *data, struct err *err)
 {
     enum err_code code = remove_tablespaces(data, err);
     if (code == ERR_OK)
@@ -90,9 +90,8 @@ static void warn_about_kept_link(const char *directory, const char *name)
                  link, (int)len, target);
 }
 
-/* Keeps the targets of links, because a plain copy of a backup links to the backup's own
- * tablespaces. */
-static enum err_code remove_without_links(const char *data, struct err *err)
+/* Removes a data directory but not its links' targets, which may be a backup's own tablespaces. */
+static enum err_code remove_keeping_link_targets(const char *data, struct err *err)
 {
     char links[LIMIT_PATH];
     auto_dir DIR *dir = opendir(path_join(links, data, "pg_tblspc"));
@@ -102,10 +101,8 @@ static enum err_code remove_without_links(const char *data, struct err *err)
     return dir_remove(data, err);
 }
 
-/* ---- <data>.new ---- */
-
-/* The file "own" exists while initdb or pg_basebackup is responsible for <data>.new/data. It lists
- * the tablespace directories, because pg_basebackup populates them before it links to them. */
+/* Returns the path of the file "own", which exists while initdb or pg_basebackup fills
+ * <data>.new/data. It lists the tablespaces, which pg_basebackup fills before it links to them. */
 static const char *tablespace_list_path(char *buffer, const struct pg_paths *paths)
 {
     return path_join(buffer, paths->staging, "own");
@@ -144,12 +141,12 @@ static enum err_code remove_staged_data(const struct pg_paths *paths, struct err
 {
     char own[LIMIT_PATH];
     if (!file_exists(tablespace_list_path(own, paths)))
-        return remove_without_links(paths->staging_data, err);
+        return remove_keeping_link_targets(paths->staging_data, err);
     enum err_code code = remove_listed_tablespaces(own, err);
     if (code == ERR_OK)
         code = remove_linked_wal(paths->staging_data, err);
     if (code == ERR_OK)
-        code = remove_without_links(paths->staging_data, err);
+        code = remove_keeping_link_targets(paths->staging_data, err);
     return code == ERR_OK ? file_remove(own, err) : code;
 }
 
@@ -188,7 +185,7 @@ enum err_code staging_remove(const struct pg_paths *paths, struct err *err)
     if (code == ERR_OK)
         code = remove_staged_data(paths, err);
     if (code == ERR_OK)
-        code = remove_with_links(path_join(removed, paths->staging, "removed"), err);
+        code = remove_with_link_targets(path_join(removed, paths->staging, "removed"), err);
     /* The marker file is removed last. */
     return code == ERR_OK ? dir_remove(paths->staging, err) : code;
 }

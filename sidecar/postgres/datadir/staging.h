@@ -28,7 +28,7 @@ enum err_code staging_mark_complete(const struct pg_paths *paths, const char *ki
 bool staging_is_complete(const struct pg_paths *paths, const char *kind);
 /* Renames the staged directory to <data>, which must be missing or empty. Idempotent. */
 enum err_code staging_install(const struct pg_paths *paths, struct err *err);
-/* A missing staging directory is not an error. Errors: ERR_REFUSED if pgvigil did not create it. */
+/* Removes the staging directory, if any. Errors: ERR_REFUSED if pgvigil did not create it. */
 enum err_code staging_remove(const struct pg_paths *paths, struct err *err);
 /* Deletes <data>. It is first renamed into the staging directory, so that a half-deleted directory
  * is never mistaken for a complete one. */

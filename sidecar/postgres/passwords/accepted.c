@@ -58,7 +58,7 @@ static void on_written(void *arg)
     free_job(job);
 }
 
-static void on_due(void *arg)
+static void on_save_timer(void *arg)
 {
     struct accepted *accepted = arg;
     if (accepted->work != NULL)
@@ -73,7 +73,7 @@ static void on_due(void *arg)
     accepted->work = loop_work(accepted->loop, write_file, on_written, free_job, job);
 }
 
-static void save(struct accepted *accepted)
+static void schedule_save(struct accepted *accepted)
 {
     accepted->dirty = true;
     source_arm_in(accepted->due, 0);
@@ -86,7 +86,7 @@ struct accepted *accepted_new(struct loop *loop, const char *state_dir)
     auto_json json_t *roles = NULL;
     struct err err;
     accepted->loop = loop;
-    accepted->due = loop_timer(loop, on_due, accepted);
+    accepted->due = loop_timer(loop, on_save_timer, accepted);
     if (file_read(path_join(accepted->path, state_dir, "passwords.json"), &content, &err) == ERR_OK)
         (void)json_parse(text_str(&content), content.len, "passwords.json", &roles, NULL);
     accepted->roles = json_is_object(roles) ? take(roles) : json_object();
@@ -121,7 +121,7 @@ void accepted_put(struct accepted *accepted, const char *role, const char *passw
     if (json_equal(entry, json_object_get(accepted->roles, role)))
         return;
     json_object_set(accepted->roles, role, entry);
-    save(accepted);
+    schedule_save(accepted);
 }
 
 void accepted_clear(struct accepted *accepted)
@@ -129,5 +129,5 @@ void accepted_clear(struct accepted *accepted)
     if (json_object_size(accepted->roles) == 0)
         return;
     json_object_clear(accepted->roles);
-    save(accepted);
+    schedule_save(accepted);
 }

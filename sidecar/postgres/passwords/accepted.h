@@ -10,12 +10,12 @@ struct accepted;
 struct accepted *accepted_new(struct loop *loop, const char *state_dir);
 struct accepted *accepted_free(struct accepted *accepted);
 
-/* NULL: none. Borrowed until the next change. */
+/* Returns the role's last known working password, or NULL. Borrowed until the next change. */
 const char *accepted_password(const struct accepted *accepted, const char *role);
 const char *accepted_verifier(const struct accepted *accepted, const char *role);
 
-/* Changes are written in the thread pool. `verifier` is NULL if the password was used but never
- * compared with the server's. */
+/* Records that `password` is in effect for `role`, and saves the file in the thread pool.
+ * `verifier` is NULL if the password was used but never compared with the server's. */
 void accepted_put(struct accepted *accepted, const char *role, const char *password,
                   const char *verifier);
 void accepted_clear(struct accepted *accepted);

@@ -13,9 +13,9 @@
 
 enum {
     QUERY_MS = 5000,
-    SOON_MS = 1000,     /* a rotation is in progress */
-    RETRY_MS = 5000,    /* after an error */
-    RECHECK_MS = 60000, /* for a password that was changed by hand */
+    SOON_MS = 1000,     /* check interval while a rotation is in progress */
+    RETRY_MS = 5000,    /* delay of the next check after an error */
+    RECHECK_MS = 60000, /* check interval to detect a password that was changed by hand */
     SWITCH_MS = 2000,   /* a standby that cannot stream tries each password for this long */
     SQL_MAX = 1 << 14,
 };
@@ -57,9 +57,9 @@ static const struct config_login *passwords_login(const struct passwords *passwo
     return logins[at];
 }
 
-/* Returns the last accepted password if the configured one differs from it, otherwise NULL. */
-static const char *passwords_previous(const struct passwords *passwords,
-                                      const struct config_login *login)
+/* Returns the last password known to work if the configured one differs from it, otherwise NULL. */
+static const char *previous_password_of(const struct passwords *passwords,
+                                        const struct config_login *login)
 {
     if (login == NULL || login->username == NULL || login->password == NULL)
         return NULL;
@@ -67,12 +67,12 @@ static const char *passwords_previous(const struct passwords *passwords,
     return text_equal(accepted, login->password) ? NULL : accepted;
 }
 
-static bool leads(const struct passwords *passwords)
+static bool is_leader(const struct passwords *passwords)
 {
     return passwords->upkeep.duty == DUTY_LEAD;
 }
 
-static struct mono now_of(const struct passwords *passwords)
+static struct mono current_time(const struct passwords *passwords)
 {
     return loop_now(passwords->upkeep.server->loop);
 }
@@ -87,7 +87,7 @@ static void fill_pgpass(const void *arg, struct conf_files *files)
     struct config_login *const logins[ROLES] = { &pg.superuser, &pg.replication, &pg.rewind };
     for (size_t at = 0; at < ROLES; at++) {
         const struct config_login *login = passwords_login(passwords, at);
-        const char *previous = passwords_previous(passwords, login);
+        const char *previous = previous_password_of(passwords, login);
         if (previous == NULL || passwords->roles[at].try_new)
             continue;
         for (size_t i = 0; i < ROLES; i++)
@@ -114,7 +114,7 @@ static void switch_passwords(struct passwords *passwords, const char *output)
         named |= mentions_role(output, passwords_login(passwords, at));
     for (size_t at = 0; at < ROLES; at++) {
         const struct config_login *login = passwords_login(passwords, at);
-        if (passwords_previous(passwords, login) == NULL ||
+        if (previous_password_of(passwords, login) == NULL ||
             (named && !mentions_role(output, login)))
             continue;
         passwords->roles[at].try_new = !passwords->roles[at].try_new;
@@ -133,7 +133,8 @@ void passwords_tool_exited(struct passwords *passwords, const char *output)
         switch_passwords(passwords, output);
 }
 
-/* A standby that is disconnected cannot learn from the WAL which password the primary has. */
+/* Alternates between the previous and the new password while a standby cannot stream, because it
+ * cannot learn from the WAL which one the primary has. */
 static void switch_if_not_streaming(struct passwords *passwords, const struct view *view)
 {
     bool stalled = view->pg.state != PG_DOWN && view->pg.in_recovery &&
@@ -145,17 +146,15 @@ static void switch_if_not_streaming(struct passwords *passwords, const struct vi
         switch_passwords(passwords, "");
 }
 
-/* ---- comparing and setting ---- */
-
 static void schedule_check(struct passwords *passwords, int64_t ms)
 {
-    struct mono at = mono_add(now_of(passwords), ms);
+    struct mono at = mono_add(current_time(passwords), ms);
     if (mono_before(at, passwords->upkeep.due))
         passwords->upkeep.due = at;
 }
 
-/* One row per role, in order: its verifier, and whether it exists and can do its job. */
-static void add_read_sql(const struct passwords *passwords, struct text *sql)
+/* Appends a query for each role's verifier, and whether the role exists with its privileges. */
+static void add_verifier_query(const struct passwords *passwords, struct text *sql)
 {
     const struct config_postgresql *pg = &passwords->upkeep.server->config->postgresql;
     text_add(
@@ -174,16 +173,16 @@ static void add_read_sql(const struct passwords *passwords, struct text *sql)
         ") r(n, name, rewinds) LEFT JOIN pg_authid a ON a.rolname = r.name::name ORDER BY r.n");
 }
 
-static bool is_in_effect(const struct passwords *passwords, const struct config_login *login,
-                         const char *stored)
+static bool is_password_in_effect(const struct passwords *passwords,
+                                  const struct config_login *login, const char *stored)
 {
-    const char *role = login->username, *previous = passwords_previous(passwords, login);
+    const char *role = login->username, *previous = previous_password_of(passwords, login);
     if (text_equal(stored, accepted_verifier(passwords->accepted, role)))
         return previous == NULL;
     enum password_match match = password_matches(role, login->password, stored);
     /* If a standby cannot check a new verifier, it assumes that it belongs to the newly configured
      * password. */
-    if (match == PASSWORD_UNKNOWN && !leads(passwords) && previous != NULL)
+    if (match == PASSWORD_UNKNOWN && !is_leader(passwords) && previous != NULL)
         return password_matches(role, previous, stored) != PASSWORD_SAME;
     return match == PASSWORD_SAME;
 }
@@ -200,29 +199,30 @@ static enum password_action decide_password_action(struct passwords *passwords, 
                    accepted_verifier(passwords->accepted, role) == NULL;
     if (foreign && accepted_password(passwords->accepted, role) == NULL)
         accepted_put(passwords->accepted, role, login->password, NULL);
-    const char *previous = passwords_previous(passwords, login);
-    bool in_force = state->set || is_in_effect(passwords, login, stored);
-    if (in_force || !leads(passwords))
+    const char *previous = previous_password_of(passwords, login);
+    bool in_force = state->set || is_password_in_effect(passwords, login, stored);
+    if (in_force || !is_leader(passwords))
         state->differs_since = (struct mono){ 0 };
     else if (state->differs_since.ms == 0)
-        state->differs_since = now_of(passwords);
+        state->differs_since = current_time(passwords);
     return password_action(&(struct password_facts){
-        .leads = leads(passwords),
+        .leads = is_leader(passwords),
         .from_file = login->password_file != NULL,
         .in_force = in_force,
         .foreign = foreign,
         .changed = !text_equal(accepted_password(passwords->accepted, role), login->password),
-        .has_previous = leads(passwords) && previous != NULL &&
+        .has_previous = is_leader(passwords) && previous != NULL &&
                         password_matches(role, previous, stored) == PASSWORD_SAME,
-        .differs_ms =
-            state->differs_since.ms == 0 ? 0 : mono_diff(now_of(passwords), state->differs_since),
+        .differs_ms = state->differs_since.ms == 0
+                          ? 0
+                          : mono_diff(current_time(passwords), state->differs_since),
     });
 }
 
-static void accept_password(struct passwords *passwords, size_t at, const char *stored)
+static void record_password_in_effect(struct passwords *passwords, size_t at, const char *stored)
 {
     const struct config_login *login = passwords_login(passwords, at);
-    bool rotated = passwords_previous(passwords, login) != NULL;
+    bool rotated = previous_password_of(passwords, login) != NULL;
     if (passwords->roles[at].set)
         log_info("passwords: set the password of role %s", login->username);
     else if (rotated)
@@ -244,7 +244,7 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
             "passwords: the password of role %s was changed elsewhere and differs from %s; it will be "
             "set from that file when the file changes, or in %d s",
             login->username, login->password_file, PASSWORD_PROPAGATION_MS / 1000);
-    else if (passwords_previous(passwords, login) != NULL)
+    else if (previous_password_of(passwords, login) != NULL)
         log_warn(
             "passwords: role %s has neither the previous nor the new configured password, so it is "
             "left unchanged; run ALTER ROLE, or use password_file to let pgvigil set it",
@@ -257,14 +257,15 @@ static void report_mismatch(struct passwords *passwords, size_t at, enum passwor
 }
 
 /* Appends to `sql` the statements that the role needs. */
-static void handle_role(struct passwords *passwords, size_t at, const PGresult *rows,
-                        struct text *sql)
+static void reconcile_role_password(struct passwords *passwords, size_t at, const PGresult *rows,
+                                    struct text *sql)
 {
     const struct config_login *login = passwords_login(passwords, at);
     const char *stored = PQgetvalue(rows, (int)at, 0);
     bool usable = PQgetvalue(rows, (int)at, 1)[0] == 't';
-    bool recent = mono_diff(now_of(passwords), passwords->pending_from) < PASSWORD_PROPAGATION_MS;
-    if (leads(passwords) && login->password_file != NULL) {
+    bool recent =
+        mono_diff(current_time(passwords), passwords->pending_from) < PASSWORD_PROPAGATION_MS;
+    if (is_leader(passwords) && login->password_file != NULL) {
         schedule_check(passwords, RECHECK_MS);
         if (!usable && !passwords->roles[at].set)
             own_role_add_sql(sql, &passwords->upkeep.server->config->postgresql, login->username);
@@ -272,14 +273,14 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
     enum password_action action = decide_password_action(passwords, at, stored);
     switch (action) {
     case PASSWORD_ACCEPT:
-        accept_password(passwords, at, stored);
+        record_password_in_effect(passwords, at, stored);
         break;
     case PASSWORD_SET:
         passwords->roles[at].set = role_password_add_sql(sql, passwords->upkeep.session,
                                                          login->username, login->password, stored);
         break;
     case PASSWORD_FOLLOW:
-        if (passwords_previous(passwords, login) != NULL || login->password_file != NULL)
+        if (previous_password_of(passwords, login) != NULL || login->password_file != NULL)
             schedule_check(passwords, recent ? SOON_MS : RECHECK_MS);
         break;
     case PASSWORD_WAIT:
@@ -289,7 +290,7 @@ static void handle_role(struct passwords *passwords, size_t at, const PGresult *
     }
 }
 
-/* The next comparison shows whether an interrupted statement took effect. */
+/* Cancels the running check, and schedules one that shows whether its ALTER ROLE took effect. */
 static void restart_check(struct passwords *passwords, int64_t in_ms)
 {
     upkeep_cancel(&passwords->upkeep);
@@ -300,7 +301,7 @@ static void restart_check(struct passwords *passwords, int64_t in_ms)
 
 static void report_failure(struct passwords *passwords, const struct session_answer *answer)
 {
-    if (leads(passwords) && strcmp(passwords->last_error, answer->err->text) != 0)
+    if (is_leader(passwords) && strcmp(passwords->last_error, answer->err->text) != 0)
         log_warn(
             "passwords: could not check or set the passwords of pgvigil's roles: %s; will retry",
             answer->err->text);
@@ -308,7 +309,7 @@ static void report_failure(struct passwords *passwords, const struct session_ans
     restart_check(passwords, RETRY_MS);
 }
 
-/* A single failure may be caused by a lock or a shutdown, so only the second raises the alarm. */
+/* Raises the alarm from the second failure on; a single one may be due to a lock or a shutdown. */
 static void count_failed_write(struct passwords *passwords, const char *cause)
 {
     if (++passwords->failed_writes >= 2)
@@ -326,9 +327,10 @@ static void forget_failures(struct passwords *passwords)
     alarm_clear(passwords->upkeep.server->alarms, ALARM_PASSWORD_FAILED);
 }
 
-/* `after_write` is NULL for the rows that follow a write, so that one round writes at most once. */
-static void handle_rows(struct passwords *passwords, const struct session_answer *answer,
-                        session_done_fn *after_write)
+/* Compares the passwords with pg_authid and sets those that need it, unless `after_write` is
+ * NULL. */
+static void reconcile_passwords(struct passwords *passwords, const struct session_answer *answer,
+                                session_done_fn *after_write)
 {
     auto_text struct text sql = text_new(SQL_MAX);
     if (answer->code != ERR_OK) {
@@ -338,16 +340,16 @@ static void handle_rows(struct passwords *passwords, const struct session_answer
     passwords->upkeep.due = MONO_NEVER;
     for (size_t at = 0; at < ROLES && (int)at < PQntuples(answer->result); at++)
         if (passwords_login(passwords, at) != NULL)
-            handle_role(passwords, at, answer->result, &sql);
+            reconcile_role_password(passwords, at, answer->result, &sql);
     if (sql.len > 0 && after_write == NULL) {
         restart_check(passwords, RETRY_MS);
     } else if (sql.len > 0) {
-        /* Same transaction, so it returns the verifiers that we set. */
-        add_read_sql(passwords, &sql);
+        /* Read the verifiers back in the same transaction, to get the ones just set. */
+        add_verifier_query(passwords, &sql);
         session_run(passwords->upkeep.session, text_str(&sql), QUERY_MS, after_write, passwords);
     } else {
         forget_failures(passwords);
-        if (mono_diff(passwords->upkeep.due, now_of(passwords)) > SOON_MS)
+        if (mono_diff(passwords->upkeep.due, current_time(passwords)) > SOON_MS)
             session_close(passwords->upkeep.session);
     }
 }
@@ -356,12 +358,12 @@ static void on_written(void *arg, const struct session_answer *answer)
 {
     if (answer->code != ERR_OK)
         count_failed_write(arg, answer->err->text);
-    handle_rows(arg, answer, NULL);
+    reconcile_passwords(arg, answer, NULL);
 }
 
-static void on_rows(void *arg, const struct session_answer *answer)
+static void on_verifiers_read(void *arg, const struct session_answer *answer)
 {
-    handle_rows(arg, answer, on_written);
+    reconcile_passwords(arg, answer, on_written);
 }
 
 void passwords_observe(struct passwords *passwords, const struct view *view)
@@ -374,11 +376,9 @@ void passwords_observe(struct passwords *passwords, const struct view *view)
     if (!upkeep_is_due(&passwords->upkeep, view->now))
         return;
     auto_text struct text sql = text_new(SQL_MAX);
-    add_read_sql(passwords, &sql);
-    session_run(passwords->upkeep.session, text_str(&sql), QUERY_MS, on_rows, passwords);
+    add_verifier_query(passwords, &sql);
+    session_run(passwords->upkeep.session, text_str(&sql), QUERY_MS, on_verifiers_read, passwords);
 }
-
-/* ---- setup and cleanup ---- */
 
 void passwords_update_config(struct passwords *passwords, struct config *config)
 {
@@ -394,9 +394,9 @@ void passwords_update_config(struct passwords *passwords, struct config *config)
     }
     for (size_t at = 0; at < ROLES; at++) {
         free(logins[at]->previous_password);
-        logins[at]->previous_password = mem_strdup(passwords_previous(passwords, logins[at]));
+        logins[at]->previous_password = mem_strdup(previous_password_of(passwords, logins[at]));
     }
-    passwords->pending_from = now_of(passwords);
+    passwords->pending_from = current_time(passwords);
     restart_check(passwords, 0);
 }
 
@@ -412,8 +412,8 @@ struct passwords *passwords_new(const struct pg_server *server, struct pg_conf *
     struct passwords *passwords = mem_struct(struct passwords);
     passwords->upkeep = (struct upkeep){ .server = server, .duty = DUTY_FOLLOW };
     passwords->conf = conf;
-    /* Its commits do not wait for a standby (session_settings.c), which may need the new password
-     * to connect. */
+    /* This session's commits do not wait for a synchronous standby (session_settings.c), because
+     * the standby may need the new password to connect. */
     passwords->upkeep.session = pg_server_session(server, "-c statement_timeout=4000");
     passwords->accepted = accepted_new(server->loop, server->paths.state_dir);
     conf_set_pgpass(conf, fill_pgpass, passwords);

@@ -21,7 +21,7 @@ static bool is_ascii(const char *text)
     return true;
 }
 
-/* Returns the number of bytes, or a negative number if the text is invalid. */
+/* Decodes a base64 salt. Returns its length in bytes, or a negative number if it is invalid. */
 static int decode_salt(const char *text, size_t len, unsigned char ret_salt[SALT_BASE64_MAX])
 {
     if (len == 0 || len % 4 != 0 || len > SALT_BASE64_MAX)
@@ -43,7 +43,7 @@ static bool server_key(const char *password, const unsigned char *salt, int salt
     return made && EVP_EncodeBlock(ret_base64, key, KEY_LEN) == KEY_BASE64_LEN;
 }
 
-/* "<iterations>:<salt>$<StoredKey>:<ServerKey>" */
+/* Checks `password` against SCRAM `fields`: "<iterations>:<salt>$<StoredKey>:<ServerKey>". */
 static enum password_match matches_scram(const char *password, const char *fields)
 {
     unsigned char salt[SALT_BASE64_MAX], key[KEY_BASE64_LEN + 1];
@@ -61,7 +61,7 @@ static enum password_match matches_scram(const char *password, const char *field
     return is_ascii(password) ? PASSWORD_OTHER : PASSWORD_UNKNOWN;
 }
 
-/* The MD5 sum of the password followed by the role name, in hexadecimal. */
+/* Checks whether `hex` is the MD5 sum of the password followed by the role name. */
 static enum password_match matches_md5(const char *role, const char *password, const char *hex)
 {
     unsigned char sum[EVP_MAX_MD_SIZE];

@@ -16,7 +16,7 @@ enum password_match {
     PASSWORD_UNKNOWN,
 };
 
-/* `stored` is a SCRAM or MD5 verifier; NULL or "": the role has no password. */
+/* Compares `password` with `stored`, a SCRAM or MD5 verifier (NULL or "": the role has none). */
 enum password_match password_matches(const char *role, const char *password, const char *stored);
 
 /* Appends "ALTER ROLE ... PASSWORD '<SCRAM verifier>';" unless the password is PASSWORD_SAME.
@@ -24,9 +24,7 @@ enum password_match password_matches(const char *role, const char *password, con
 bool role_password_add_sql(struct text *sql, const struct session *session, const char *role,
                            const char *password, const char *stored);
 
-/* The SQL that creates pgvigil's replication and rewind roles, with the privileges that Patroni
- * gives them.
- *
- * Creates the role if it is missing, and gives it its attributes and privileges, but no password.
- * Adds nothing for the superuser. Idempotent. */
+/* Appends SQL that creates pgvigil's replication or rewind role if it is missing, and gives it the
+ * attributes and privileges that Patroni does, but no password. Adds nothing for the superuser.
+ * Idempotent. */
 void own_role_add_sql(struct text *sql, const struct config_postgresql *pg, const char *role);

@@ -53,7 +53,7 @@ struct pg_slot_fact {
 
 enum archive_mode { ARCHIVE_OFF, ARCHIVE_ON, ARCHIVE_ALWAYS };
 
-/* What the steps, and a failed start, have to report. */
+/* The progress of the running step, and the last error of a step or a server start. */
 struct pg_activity {
     /* The member state to publish while a step works without a postmaster, else UNKNOWN. */
     enum member_state state;
@@ -95,7 +95,7 @@ struct pg_facts {
     char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */
     enum archive_mode archive_mode;
     bool archiver_failed; /* the archiver's last attempt failed */
-    bool unmonitored;     /* it cannot be queried, but nothing suggests that it refuses clients */
+    bool unmonitored;     /* the probe cannot query the server, but clients may still be served */
 
     enum member_state state; /* Patroni's state text */
     enum member_role role;   /* the role in PostgreSQL, regardless of the leader key */

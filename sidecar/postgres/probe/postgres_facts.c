@@ -64,9 +64,7 @@ static enum member_role member_role_of(const struct postgres *postgres,
     return scan_result_was_primary(&scan->result) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
 }
 
-/* ---- parameters that wait for a restart ---- */
-
-/* `a` is the server's value, which may be truncated. */
+/* Compares parameter values as text, numbers or booleans. `a`, the server's, may be truncated. */
 static bool same_value(const char *a, const char *b)
 {
     char beginning[PG_VALUE_MAX];
@@ -85,8 +83,8 @@ static bool same_value(const char *a, const char *b)
     return option_parse_bool(a, &truth_a) && option_parse_bool(b, &truth_b) && truth_a == truth_b;
 }
 
-static void add_pending(struct postgres *postgres, const struct probe_setting *setting,
-                        const char *wanted)
+static void add_pending_restart(struct postgres *postgres, const struct probe_setting *setting,
+                                const char *wanted)
 {
     struct pg_pending *pending =
         list_append(postgres->pending.item, postgres->pending.n, postgres->pending.capacity);
@@ -114,13 +112,13 @@ static void find_pending_restart(struct postgres *postgres, const struct probe_s
             continue; /* it is off after a restore, and has no effect on a primary */
         const char *wanted = parameters_get(&parameters, setting->name);
         if (setting->pending || (wanted != NULL && !same_value(setting->value, wanted)))
-            add_pending(postgres, setting, wanted);
+            add_pending_restart(postgres, setting, wanted);
     }
     parameters_done(&parameters);
 }
 
-/* A standby needs at least the primary's values of these parameters. With lower ones, PostgreSQL
- * pauses replay and does not promote. */
+/* True if the restart would raise a parameter that a standby needs at least as high as the
+ * primary's. With a lower value, PostgreSQL pauses replay and does not promote. */
 static bool is_raised_standby_minimum(const struct pg_pending *pending)
 {
     static const char *const names[] = { "max_connections", "max_worker_processes",
@@ -143,7 +141,7 @@ bool postgres_replay_held(const struct postgres *postgres)
     return false;
 }
 
-static void fill_pending(struct postgres *postgres, const struct probe_state *probe)
+static void fill_pending_restart(struct postgres *postgres, const struct probe_state *probe)
 {
     struct pg_facts *facts = &postgres->facts;
     facts->n_pending = 0;
@@ -166,8 +164,7 @@ static const char *current_error(const struct postgres *postgres)
     return postgres->server.state == PG_DOWN ? scan->last_error : "";
 }
 
-/* Refusing connections is part of a normal start. Any other error of the probe raises
- * probe-failing. */
+/* Reports a server that has been starting for minutes. Other probe errors raise probe-failing. */
 static void report_slow_start(const struct postgres *postgres, const struct probe_state *probe,
                               struct pg_facts *facts)
 {
@@ -225,7 +222,7 @@ void facts_fill(struct postgres *postgres)
     facts->role = member_role_of(postgres, probe);
     facts->clone_percent = postgres->activity.clone_percent;
     declared_fill_facts(postgres->declared, facts);
-    fill_pending(postgres, probe);
+    fill_pending_restart(postgres, probe);
     text_copy(facts->last_error, sizeof(facts->last_error), current_error(postgres));
     report_slow_start(postgres, probe, facts);
     report_replay_paused(postgres,

@@ -56,8 +56,8 @@ static void upstream_slot_name(const struct upstream *upstream, char ret_slot[LI
     }
 }
 
-/* `answer` is the slot's active_pid, 0 if it is inactive, or empty if it does not exist. Each
- * refused attempt of this standby has a new WAL sender, so the same PID twice is another client. */
+/* Reports a missing or occupied slot. `answer` is its active_pid, 0 if inactive, empty if missing.
+ * Each attempt of this standby has a new WAL sender, so the same PID twice is another client. */
 static void check_slot_result(struct upstream *upstream, const char *answer)
 {
     char slot[LIMIT_NAME], fault[LIMIT_REASON] = "", *end;
@@ -72,7 +72,7 @@ static void check_slot_result(struct upstream *upstream, const char *answer)
     set_check_result(upstream, fault[0] != '\0' ? UPSTREAM_REFUSES : UPSTREAM_SERVES, fault);
 }
 
-/* The output is that of wal_check_sql. */
+/* Handles psql's output for wal_check_sql: "<WAL was removed>|<the slot's active_pid>". */
 static void on_wal_checked(void *arg, const struct tool_result *result)
 {
     struct upstream *upstream = arg;
@@ -118,7 +118,8 @@ static void check_upstream_wal(struct upstream *upstream)
     query_upstream(upstream, target, text_str(&sql), on_wal_checked);
 }
 
-/* `identity`: "<system identifier>|<timeline>|<position>|" */
+/* True if `identity`, the upstream's IDENTIFY_SYSTEM row, is behind this standby on its
+ * timeline. */
 static bool is_upstream_behind(const struct upstream *upstream, const char *identity)
 {
     const struct pg_view *own = &probe_state(upstream->server->probe)->view;
@@ -181,8 +182,8 @@ static void find_local_wal_end(void *arg)
     job->code = datadir_wal_end(&job->paths, &job->control, &job->end, &job->err);
 }
 
-/* I2: a standby that has the WAL to become consistent, or is still fetching files, is merely slow.
- * The last segment may be incomplete. */
+/* True if the standby needs more WAL to become consistent (its last segment may be incomplete) and
+ * is not fetching any. Otherwise it is merely slow (I2). */
 static bool lacks_wal_for_consistency(const struct files_job *job, const struct upstream *upstream)
 {
     const struct controldata *control = &job->control;
@@ -230,8 +231,6 @@ static void run_controldata(struct upstream *upstream)
     upstream->tool = pg_server_run(upstream->server, "pg_controldata", args, CHECK_TIMEOUT_MS,
                                    on_controldata, upstream);
 }
-
-/* ---- scheduling ---- */
 
 void upstream_reset(struct upstream *upstream)
 {

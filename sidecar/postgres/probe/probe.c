@@ -18,15 +18,15 @@
 enum {
     ROUND_MS = 3000, /* timeout of a round; statement_timeout is shorter */
     BUSY_MS = 30,    /* interval between rounds while `busy` is set */
-    /* Interval while commits depend on a standby, for whose return S5 leaves 0.5 s, and while a
-     * standby does not stream. */
+    /* Interval on a primary with synchronous_standby_names set, which must notice within 0.5 s that
+     * a standby is back (S5), and on a standby that does not stream. */
     WATCH_MS = 333,
     IDLE_MS = 1000,
     RETRY_MS = 100,      /* interval while the server does not answer queries */
-    SLOW_RETRY_MS = 500, /* the same after FAST_RETRIES failures */
+    SLOW_RETRY_MS = 500, /* replaces RETRY_MS after FAST_RETRIES failures */
     FAST_RETRIES = 100,
     SETTINGS_AGAIN_MS = 1000,
-    STALE_MS = 5000, /* of consecutive failures, until the last result no longer counts */
+    STALE_MS = 5000, /* after rounds have failed for this long, the last result is dropped */
 };
 
 struct history_job {
@@ -131,8 +131,6 @@ void probe_set_members(struct probe *probe, const struct dcs_view *dcs)
         names_add(&probe->members, dcs->peers[i].member.name);
 }
 
-/* ---- scheduling ---- */
-
 static int64_t round_interval_ms(const struct probe *probe)
 {
     if (!probe->state.queryable)
@@ -218,8 +216,6 @@ static void on_session_lost(void *arg)
     probe_run_now(arg);
 }
 
-/* ---- the end of a round ---- */
-
 static void record_error(struct probe *probe, const char *text)
 {
     if (strcmp(probe->state.last_error, text) != 0)
@@ -235,7 +231,7 @@ static bool is_session_lost(const struct session_answer *answer)
            text_starts_with(answer->sqlstate, "28") || text_starts_with(answer->sqlstate, "3D");
 }
 
-/* A server that reports that it is starting up or shutting down (57P03) is working as intended. */
+/* True once rounds have failed for STALE_MS. Starting up or shutting down (57P03) is no failure. */
 static bool keeps_failing(struct probe *probe, const struct session_answer *answer)
 {
     struct mono now = loop_now(probe->loop);
@@ -244,7 +240,7 @@ static bool keeps_failing(struct probe *probe, const struct session_answer *answ
     return !mono_before(now, probe->stale_at);
 }
 
-/* Errors such as "too many connections" and "starting up" count as responses of a live server. */
+/* Ends a round with an error. One such as "too many connections" still shows a live server. */
 static void fail_round(struct probe *probe, const struct session_answer *answer)
 {
     struct probe_state *state = &probe->state;
@@ -297,8 +293,6 @@ static void publish_round(struct probe *probe)
     end_round(probe);
 }
 
-/* ---- history ---- */
-
 static void read_history(void *arg)
 {
     struct history_job *job = arg;
@@ -336,8 +330,8 @@ static void on_history(void *arg)
     free(job);
 }
 
-/* Timelines are compared by their histories, so a round is not published without the history:
- * positions on a new timeline would be misread with the old one. */
+/* Reads the history of a new timeline before the round is published, because positions on the new
+ * timeline would be misread with the old history. */
 static void load_history(struct probe *probe)
 {
     if (probe->round.next.view.timeline.tli == probe->round.timeline) {
@@ -350,8 +344,6 @@ static void load_history(struct probe *probe)
     job->tli = probe->round.timeline;
     probe->history = loop_work(probe->loop, read_history, on_history, free_history_job, job);
 }
-
-/* ---- queries ---- */
 
 static void send_query(struct probe *probe, struct session *session, const char *sql, int columns,
                        session_done_fn *done)
@@ -371,7 +363,7 @@ static void on_identify(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
     lsn_t position = LSN_NONE;
-    /* If this fails, for example without a free WAL sender, the main query's values are used. */
+    /* If IDENTIFY_SYSTEM fails, such as without a free WAL sender, keep the main query's values. */
     if (answer->code != ERR_OK) {
         log_debug("probe: IDENTIFY_SYSTEM: %s", answer->err->text);
     } else if (lsn_parse(PQgetvalue(answer->result, 0, 2), &position)) {

@@ -24,10 +24,11 @@ struct probe_setting {
 /* The results of the latest rounds, for the current postmaster. */
 struct probe_state {
     bool answered; /* this postmaster has answered a query at least once */
-    /* The results are usable. A slow or full server keeps this set until `stale`. */
+    /* The results are usable. Stays set while the server is slow or out of connections, until
+     * `stale`. */
     bool queryable;
     bool stale;              /* rounds have been failing for seconds; implies !queryable */
-    bool unobserved;         /* `stale`, now or earlier since the last result; see pg_view */
+    bool unobserved;         /* `stale` was set at some time since the last result; see pg_view */
     struct mono answered_at; /* time of the last response, even an error; MONO_NEVER: none */
     struct mono viewed_at;   /* when `view` was last updated; MONO_NEVER: not yet */
     uint64_t system_id;
@@ -42,19 +43,19 @@ struct probe_state {
     size_t n_settings;       /* command-line parameters, and those that are pending a restart */
     struct probe_setting *settings;
     struct mono not_streaming_since;   /* on a standby; MONO_NEVER once streaming works */
-    lsn_t stream_lost_at;              /* the replay position at that time */
+    lsn_t stream_lost_at;              /* the replay position at `not_streaming_since` */
     struct mono stream_seen_since;     /* 0: the last round saw no streaming */
     struct mono shown_streaming_until; /* MONO_NEVER while it streams; 0: it never did */
     char last_error[512];              /* why the server cannot be queried, or "" */
 };
 
-/* `config` is as in session_options, and `paths` is borrowed. `changed` is called after every
- * round, even a failed one. */
+/* Creates the probe. `config` and `paths` are borrowed, and read at each connection attempt.
+ * `changed` is called after every round, even a failed one. */
 struct probe *probe_new(struct loop *loop, const struct config *const *config,
                         const struct pg_paths *paths, probe_changed_fn *changed, void *arg);
 struct probe *probe_free(struct probe *probe);
 const struct probe_state *probe_state(const struct probe *probe);
-/* The server's history file, if it may have more entries than the view; else NULL. */
+/* Returns the timeline history file's text if it may be too long for the view; else NULL. */
 const char *probe_history_file(const struct probe *probe);
 
 /* Starts probing if a postmaster is or may be running. Otherwise closes the sessions and discards

@@ -187,8 +187,6 @@ void probe_read_server_info(const PGresult *result, struct probe_state *ret)
                                                         : ARCHIVE_OFF;
 }
 
-/* ---- lists ---- */
-
 void probe_lists_done(struct probe_lists *lists)
 {
     free(lists->slots);
@@ -197,7 +195,7 @@ void probe_lists_done(struct probe_lists *lists)
     *lists = (struct probe_lists){ .slots = NULL };
 }
 
-/* The name of a role or database may be in another encoding than UTF-8. NULL: unreadable. */
+/* Parses a JSON array of rows, even if a name in it is not UTF-8. Returns NULL if it is invalid. */
 static json_t *parse_rows(const char *json)
 {
     json_t *rows = json[0] == '\0' ? json_array() : json_loads(json, 0, NULL);
@@ -213,8 +211,6 @@ static const char *string_at(const json_t *row, size_t index)
     const char *text = json_string_value(json_array_get(row, index));
     return text != NULL ? text : "";
 }
-
-/* ---- slots ---- */
 
 static void read_slot(const json_t *row, struct pg_slot_fact *slot)
 {
@@ -249,8 +245,6 @@ enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json
     return ERR_OK;
 }
 
-/* ---- senders ---- */
-
 static void read_sender(const json_t *row, struct pg_walsender_fact *fact)
 {
     *fact = (struct pg_walsender_fact){
@@ -272,7 +266,7 @@ static bool holds_slot(const struct pg_facts *facts, const struct pg_walsender_f
     return slot != NULL && slot->physical && slot->active_pid == sender->pid;
 }
 
-/* Keeps one entry for each name. PostgreSQL compares standby names without regard to case. */
+/* Adds a WAL sender to the view, one per name. PostgreSQL compares standby names ignoring case. */
 static void add_sender(struct pg_view *view, const struct pg_facts *facts,
                        const struct pg_walsender_fact *fact, const json_t *row)
 {
@@ -299,7 +293,7 @@ static void add_sender(struct pg_view *view, const struct pg_facts *facts,
         view->walsenders[view->n_walsenders++] = sender;
 }
 
-static bool is_among(const struct names *names, const char *name)
+static bool contains_name_ignoring_case(const struct names *names, const char *name)
 {
     for (size_t i = 0; i < names->n; i++)
         if (strcasecmp(names->name[i], name) == 0)
@@ -312,9 +306,10 @@ enum rank { RANK_MEMBER, RANK_SYNCHRONOUS, RANK_OTHER, RANKS };
 static enum rank sender_rank(const char *name, const struct names *members,
                              const struct pg_view *view)
 {
-    if (is_among(members, name))
+    if (contains_name_ignoring_case(members, name))
         return RANK_MEMBER;
-    return is_among(&view->primary.sync_names_list, name) ? RANK_SYNCHRONOUS : RANK_OTHER;
+    return contains_name_ignoring_case(&view->primary.sync_names_list, name) ? RANK_SYNCHRONOUS
+                                                                             : RANK_OTHER;
 }
 
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
@@ -340,8 +335,6 @@ enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *js
     return ERR_OK;
 }
 
-/* ---- parameters ---- */
-
 void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state)
 {
     list_reserve(lists->settings, lists->settings_capacity, state->n_settings);
@@ -366,9 +359,7 @@ void probe_lists_read_settings(struct probe_lists *lists, const char *json,
     state->settings_round++;
 }
 
-/* ---- the WAL receiver ---- */
-
-/* Returns the receiver's timeline; 0: there is no receiver. */
+/* Parses the WAL receiver's status into `facts`. Returns its timeline, or 0 if there is none. */
 static uint32_t read_receiver(const char *text, struct pg_facts *facts)
 {
     auto_json json_t *row = json_loads(text, 0, NULL);
@@ -380,10 +371,8 @@ static uint32_t read_receiver(const char *text, struct pg_facts *facts)
     return (uint32_t)json_integer_value(json_array_get(row, 1));
 }
 
-/* ---- the round ---- */
-
-/* A commit is flushed locally before it waits, so the flush position at which the waiter is first
- * seen is an upper bound of its LSN. */
+/* Tracks the oldest commit that waits for a standby. It was flushed before it began to wait, so the
+ * flush position at which it is first seen is an upper bound of its LSN. */
 static void read_oldest_waiter(const PGresult *result, struct probe_round *round)
 {
     struct probe_state *next = &round->next;
@@ -409,9 +398,9 @@ static void read_primary(const PGresult *result, struct probe_round *round)
     round->next.not_streaming_since = MONO_NEVER;
 }
 
-/* The receiver reports "streaming" for a moment on each attempt that the upstream refuses, for
- * example because it has removed the WAL. Streaming counts as working once replay has advanced, or
- * after STEADY_STREAM_MS. */
+/* Updates not_streaming_since. The receiver reports "streaming" for a moment even on an attempt
+ * that the upstream refuses, for example because it has removed the WAL. So streaming counts as
+ * working only once replay has advanced, or after STEADY_STREAM_MS. */
 static void track_streaming(struct probe_state *next, bool has_upstream, struct mono now)
 {
     const struct pg_facts *facts = &next->facts;
@@ -447,9 +436,9 @@ static enum replay_wait replay_wait_of(const char *event)
     return REPLAY_UNKNOWN;
 }
 
-/* While it has no WAL, the startup process alternates between the stream, the archive and a
- * sleep. */
-static void read_replay(const PGresult *result, const struct pg_facts *facts, struct pg_view *view)
+/* Records what replay waits for. Without WAL, it alternates between stream, archive and sleep. */
+static void read_replay_wait(const PGresult *result, const struct pg_facts *facts,
+                             struct pg_view *view)
 {
     enum replay_wait wait =
         facts->paused ? REPLAY_PAUSED : replay_wait_of(column(result, COL_STARTUP_WAIT));
@@ -480,7 +469,7 @@ static void read_standby(const PGresult *result, struct mono now, struct probe_r
     if (checkpoint > round->timeline)
         round->timeline = checkpoint;
     view->standby.streaming = facts->streaming;
-    read_replay(result, facts, view);
+    read_replay_wait(result, facts, view);
     struct mono *shown_until = &round->next.shown_streaming_until;
     if (facts->streaming)
         *shown_until = MONO_NEVER;

@@ -26,18 +26,18 @@ struct probe_lists {
 
 void probe_lists_done(struct probe_lists *lists);
 
-/* `json` is a column of probe_main_sql. Errors: ERR_PROTOCOL. */
+/* Parses `json`, the slots column of probe_main_sql, into `facts`. Errors: ERR_PROTOCOL. */
 enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json,
                                      struct pg_facts *facts, struct err *err);
-/* Call after the slots and synchronous_standby_names have been read. The view has room for only a
- * few senders, so those of `members` come first, then those in synchronous_standby_names. Errors:
- * ERR_PROTOCOL. */
+/* Parses the WAL senders in `json`. Call after the slots and synchronous_standby_names have been
+ * read. The view has room for only a few, so those of `members` come first, then those in
+ * synchronous_standby_names. Errors: ERR_PROTOCOL. */
 enum err_code probe_lists_read_senders(struct probe_lists *lists, const char *json,
                                        const struct names *members, struct pg_facts *facts,
                                        struct pg_view *view, struct err *err);
 /* Copies the parameters of `state` into `lists`. Most rounds do not query them again. */
 void probe_lists_keep_settings(struct probe_lists *lists, struct probe_state *state);
-/* `json` is the result of probe_pending_sql. */
+/* Parses `json`, the result of probe_pending_sql, into state->settings. */
 void probe_lists_read_settings(struct probe_lists *lists, const char *json,
                                struct probe_state *state);
 
@@ -51,7 +51,7 @@ struct probe_round {
     const struct names *members;
 };
 
-/* The state to fill must start as a copy of the previous one. `now` is the time of the response. */
+/* These parse a query result into `ret`, a copy of the previous state. `now`: when it arrived. */
 void probe_read_server_info(const PGresult *result, struct probe_state *ret);
 enum err_code probe_read_main(const PGresult *result, struct mono now, struct probe_round *ret,
                               struct err *err);

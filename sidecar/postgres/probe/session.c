@@ -93,8 +93,6 @@ struct session *session_free(struct session *session)
     return NULL;
 }
 
-/* ---- connection ---- */
-
 static void disconnect(struct session *session)
 {
     session->socket = source_free(session->socket); /* before libpq closes the descriptor */
@@ -215,7 +213,7 @@ static enum want connect_start(struct session *session)
     session->state = SESSION_CONNECTING;
     if (PQstatus(session->conn) == CONNECTION_BAD)
         return FAILED;
-    /* The text of a refused connection carries no SQLSTATE otherwise. */
+    /* Only verbose messages include the SQLSTATE of a refused connection. */
     PQsetErrorVerbosity(session->conn, PQERRORS_VERBOSE);
     PQsetNoticeReceiver(session->conn, log_notice, NULL);
     return WANT_WRITE;
@@ -260,8 +258,6 @@ static enum want connect_step(struct session *session)
     return FAILED;
 }
 
-/* ---- query ---- */
-
 static enum want send_step(struct session *session)
 {
     int rc = PQflush(session->conn);
@@ -276,7 +272,7 @@ static enum want send_step(struct session *session)
     return WANT_READ;
 }
 
-/* Uses SQL PREPARE, because a WAL sender does not support the extended query protocol. */
+/* Runs the query through SQL PREPARE, because a WAL sender lacks the extended query protocol. */
 static int send_prepared(struct session *session)
 {
     if (session->prepared != NULL && strcmp(session->prepared, session->sql) == 0)
@@ -329,7 +325,7 @@ static enum want send_messages(struct session *session)
     return send_step(session);
 }
 
-/* WANT_NOTHING: the stream has ended, and results follow. */
+/* Discards COPY data. Returns WANT_NOTHING when the stream has ended and results follow. */
 static enum want skip_stream(struct session *session)
 {
     char *data;
@@ -365,8 +361,6 @@ static enum want read_step(struct session *session)
     return WANT_READ;
 }
 
-/* ---- answers ---- */
-
 /* Extracts the SQLSTATE from libpq's verbose message, such as "FATAL:  57P03: the database system
  * is starting up". It is not available in any other way for a refused connection. */
 static void find_sqlstate(const char *text, char ret_sqlstate[6])
@@ -384,8 +378,9 @@ static void find_sqlstate(const char *text, char ret_sqlstate[6])
     }
 }
 
-/* One line, without libpq's LOCATION. */
-static enum err_code set_first_line(struct err *err, enum err_code code, const char *text)
+/* Sets `err` to the first line of `text`, which leaves out libpq's LOCATION line. */
+static enum err_code set_error_from_first_line(struct err *err, enum err_code code,
+                                               const char *text)
 {
     return err_set(err, code, "%.*s", (int)strcspn(text, "\n"), text);
 }
@@ -397,7 +392,7 @@ static void complete_query(struct session *session, struct session_answer *answe
     answer->sent = session->sent;
     reset_query(session);
     answer->err = err;
-    /* This may free the session or begin the next query. */
+    /* The callback may free the session or begin the next query. */
     session->query.done(session->query.arg, answer);
     PQclear(result);
 }
@@ -416,7 +411,7 @@ static bool try_as_walsender(struct session *session)
     return session->as_walsender;
 }
 
-/* During a rotation the server may not have the configured password yet. */
+/* Retries a refused login with the previous password, which is still valid early in a rotation. */
 static bool try_previous_password(struct session *session)
 {
     char sqlstate[6] = "";
@@ -453,7 +448,7 @@ static void report_connection_failure(struct session *session)
         answer.code = ERR_REFUSED;
     if (session->timed_out)
         text = "timed out waiting for a response";
-    set_first_line(&err, answer.code, text);
+    set_error_from_first_line(&err, answer.code, text);
     disconnect(session);
     complete_query(session, &answer, &err);
 }
@@ -467,7 +462,8 @@ static void report_query_result(struct session *session)
     } else if (is_error(session->result)) {
         const char *state = PQresultErrorField(session->result, PG_DIAG_SQLSTATE);
         text_copy(answer.sqlstate, sizeof(answer.sqlstate), state != NULL ? state : "");
-        answer.code = set_first_line(&err, ERR_REFUSED, PQresultErrorMessage(session->result));
+        answer.code =
+            set_error_from_first_line(&err, ERR_REFUSED, PQresultErrorMessage(session->result));
     } else if (session->query.columns > 0 &&
                (PQntuples(session->result) != 1 ||
                 PQnfields(session->result) < session->query.columns)) {
@@ -482,8 +478,8 @@ static void report_query_result(struct session *session)
 
 /* ---- state machine ---- */
 
-/* While it connects, libpq may close the socket and open another one (TLS refused, next address),
- * so the socket is removed from the loop before each PQconnectPoll. */
+/* Runs the I/O of the current state. While it connects, libpq may replace the socket (TLS refused,
+ * next address), so the socket is removed from the loop before each PQconnectPoll. */
 static enum want run_state_step(struct session *session)
 {
     switch (session->state) {
@@ -583,8 +579,6 @@ void session_run(struct session *session, const char *sql, int64_t timeout_ms,
     session_query(session, &(struct session_query){
                                .sql = sql, .deadline = deadline, .done = done, .arg = arg });
 }
-
-/* ---- strings ---- */
 
 char *session_scram_verifier(const struct session *session, const char *user, const char *password)
 {

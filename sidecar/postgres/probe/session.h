@@ -25,7 +25,7 @@ struct session_options {
     /* Supplies the database and the superuser's credentials, which are never logged. */
     const struct config *const *config;
     const char *database;         /* borrowed; NULL: the configuration's */
-    const char *application_name; /* never a member's name (S7) */
+    const char *application_name; /* never a member's name, which only its standby may use (S7) */
     const char *settings;         /* "-c name=value …", overrides session_settings.h; may be NULL */
     bool replication;             /* replication=database: SQL and IDENTIFY_SYSTEM */
 };
@@ -48,7 +48,7 @@ struct session_message {
     size_t len;
 };
 
-enum { SESSION_ANY = 0 }; /* as `columns`: a result of any shape */
+enum { SESSION_ANY = 0 }; /* for session_query.columns: accept a result of any shape */
 
 struct session_query {
     const char *sql; /* copied */
@@ -73,9 +73,9 @@ struct session *session_new(struct loop *loop, const struct session_options *opt
                             session_lost_fn *lost, void *arg);
 struct session *session_free(struct session *session);
 
-/* The session must not be busy. */
+/* Starts a query, connecting first if necessary. The session must not be busy. */
 void session_query(struct session *session, const struct session_query *query);
-/* session_query for a result of any shape, with a deadline from now. */
+/* Like session_query, with a timeout instead of a deadline, and for a result of any shape. */
 void session_run(struct session *session, const char *sql, int64_t timeout_ms,
                  session_done_fn *done, void *arg);
 bool session_busy(const struct session *session);

@@ -3,7 +3,7 @@
  * connection, and whether it still has the WAL that the standby needs next. */
 #include "sidecar/postgres/conf/pg_conf.h"
 
-/* Initialize the first two fields, and zero the rest. */
+/* The state of the upstream check. Set `server` and `conf`, and zero the rest. */
 struct upstream {
     const struct pg_server *server;
     const struct pg_conf *conf;

@@ -22,8 +22,8 @@ static const char file[] =
     " THEN successor ELSE spans.tli END AS tli FROM spans, server, needed"
     " WHERE valid_to > lsn ORDER BY id LIMIT 1)";
 
-/* No other timeline's file will do, and a promotion with archive_mode renames the previous
- * timeline's last one to .partial. Only if the timeline is unknown does any file count. */
+/* The WAL counts as removed unless that exact timeline's file exists (any, if it is unknown). A
+ * promotion with archive_mode renames the previous timeline's last file to .partial. */
 void wal_check_sql(lsn_t position, const char *slot, struct text *sql)
 {
     char at[LSN_TEXT_MAX];

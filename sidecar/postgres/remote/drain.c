@@ -40,15 +40,13 @@ static void finish_check(struct drain *drain, bool advanced, int64_t pause_ms)
     pg_server_changed(drain->server);
 }
 
-/* ---- the remote ---- */
-
 /* Asks the servers in $@ at once, and prints a line for each: "<system
  * identifier>|<timeline>|<position>| <on or off>", or psql's error. */
 static const char identify_script[] =
     "set -f; for server; do echo $(psql -XwtA -d \"$server\" -c IDENTIFY_SYSTEM"
     " -c 'SHOW in_hot_standby' 2>&1) & done; wait";
 
-/* Any other error may come from a running server. */
+/* True if psql's error shows that no server answered. Any other may come from a running server. */
 static bool is_unreachable(const char *error)
 {
     static const char *const messages[] = {
@@ -63,7 +61,7 @@ static bool is_unreachable(const char *error)
     return false;
 }
 
-static enum remote_answer read_answer(struct drain *drain, char *line)
+static enum remote_answer parse_remote_reply(struct drain *drain, char *line)
 {
     char *field[4] = { line };
     lsn_t position = LSN_NONE;
@@ -96,7 +94,7 @@ static void on_remote_answers(void *arg, const struct tool_result *result)
         char line[LIMIT_LOG_LINE];
         size_t len = strcspn(at, "\n");
         (void)text_copy(line, len < sizeof(line) ? len + 1 : sizeof(line), at);
-        enum remote_answer answer = read_answer(drain, line);
+        enum remote_answer answer = parse_remote_reply(drain, line);
         best = answer > best ? answer : best;
         at += len + (at[len] == '\n');
     }
@@ -105,8 +103,8 @@ static void on_remote_answers(void *arg, const struct tool_result *result)
     finish_check(drain, changed, changed ? 0 : RETRY_MS);
 }
 
-/* Each host is queried separately: after a demotion none is a primary, and any may have the latest
- * WAL. */
+/* Asks each remote host for its WAL position: after a demotion, any of them may be furthest
+ * ahead. */
 static void query_remote_hosts(struct drain *drain)
 {
     const struct standby_cluster *standby = &drain->server->settings->standby;
@@ -131,13 +129,12 @@ static void query_remote_hosts(struct drain *drain)
                                 QUERY_TIMEOUT_MS, on_remote_answers, drain);
 }
 
-/* ---- the archive ---- */
-
-/* PostgreSQL empties that directory at each start, and backups leave it out. */
+/* Where a test fetch is stored. PostgreSQL empties pgsql_tmp at each start, and backups omit it. */
 #define FETCHED "base/pgsql_tmp/pgsql_tmp.pgvigil"
 
-/* $0 is PGDATA and $1 the file. The command and its output may contain secrets. As in recovery, an
- * exit status above 125 is a failure, and a short segment is one that is still being archived. */
+/* Runs restore_command ($PGVIGIL_FETCH) for file $1 in PGDATA $0, hiding its output, which may have
+ * secrets. As in recovery, a status above 125 is a failure; a short segment is still being
+ * archived. */
 static const char fetch_script[] =
     "cd \"$0\" && mkdir -p base/pgsql_tmp && rm -f " FETCHED " || exit 1;"
     " (eval \"$PGVIGIL_FETCH\") >/dev/null 2>&1 </dev/null; status=$?;"
@@ -147,7 +144,7 @@ static const char fetch_script[] =
     " echo new $(grep '^[0-9]' " FETCHED " | tail -n 1 | cut -f 1,2);"
     " elif cmp -s " FETCHED " \"pg_wal/$1\"; then echo same; else echo new; fi; rm -f " FETCHED;
 
-static struct fetch read_fetch(const struct tool_result *result)
+static struct fetch parse_fetch_result(const struct tool_result *result)
 {
     struct fetch fetch = { .outcome = FETCH_BROKEN };
     const char *output = result->code == ERR_OK && result->exit_code == 0 ? result->output : "";
@@ -168,12 +165,12 @@ static struct fetch read_fetch(const struct tool_result *result)
     return fetch;
 }
 
-/* The last verdict stays valid while the search is repeated. A repetition does not count as
- * progress. */
+/* Advances the search for the archive's end. A repeated search keeps the last result until it
+ * ends. */
 static void on_fetched(void *arg, const struct tool_result *result)
 {
     struct drain *drain = arg;
-    const struct fetch fetch = read_fetch(result);
+    const struct fetch fetch = parse_fetch_result(result);
     char name[WAL_NAME_MAX];
     log_debug("promotion: fetching %s: %s", archive_end_file(&drain->search, name), result->output);
     if (result->code == ERR_TIMEOUT && drain->timeouts < DOUBLINGS_MAX)
@@ -186,7 +183,7 @@ static void on_fetched(void *arg, const struct tool_result *result)
     finish_check(drain, first && fetch.outcome != FETCH_BROKEN, drain->searching ? 0 : RETRY_MS);
 }
 
-static void fetch_next(struct drain *drain, const struct view *view)
+static void fetch_next_archive_file(struct drain *drain, const struct view *view)
 {
     auto_text struct text command = text_new(LIMIT_FILE);
     char name[WAL_NAME_MAX];
@@ -216,16 +213,13 @@ static void fetch_next(struct drain *drain, const struct view *view)
     drain->tool = tools_run(drain->server->tools, &spec);
 }
 
-/* ---- the cycle ---- */
-
 static void cancel_check(struct drain *drain)
 {
     drain->tool = tool_call_free(drain->tool);
     drain->searching = false;
 }
 
-/* The result of the archive search is valid only while the standby's position stays in the same
- * segment. */
+/* Tracks the standby's position, and discards the archive search if it moves to another segment. */
 static void track_position(struct drain *drain, const struct view *view)
 {
     uint64_t size = drain->search.segment_size;
@@ -254,7 +248,7 @@ static void continue_checks(struct drain *drain, const struct view *view)
         if (!answered)
             query_remote_hosts(drain);
     } else if (view->policy.remote_archive && drain->found->control_known) {
-        fetch_next(drain, view);
+        fetch_next_archive_file(drain, view);
     }
 }
 

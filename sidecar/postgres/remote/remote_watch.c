@@ -27,7 +27,7 @@ struct remote_watch {
     struct remote_view partial, result;
 };
 
-/* Only a primary is queried, because the history of a standby may still change. */
+/* Runs a replication command on the remote's primary. A standby's history may still change. */
 static void query_remote(struct remote_watch *watch, const char *command, tool_done_fn *done)
 {
     const struct standby_cluster *standby = &watch->server->settings->standby;
@@ -56,8 +56,8 @@ static void finish_query(struct remote_watch *watch, enum err_code code, const s
     pg_server_changed(watch->server);
 }
 
-/* The reply is "<file name>|<content>". Of a long reply only the end is kept, which starts inside a
- * line. */
+/* Parses the reply to TIMELINE_HISTORY, "<file name>|<content>". Of a long reply only the end is
+ * kept, which starts inside a line. */
 static void on_history(void *arg, const struct tool_result *result)
 {
     struct remote_watch *watch = arg;
@@ -72,7 +72,7 @@ static void on_history(void *arg, const struct tool_result *result)
     finish_query(watch, code, &err);
 }
 
-/* "<system identifier>|<timeline>|<position>|" */
+/* Parses the reply to IDENTIFY_SYSTEM, "<system identifier>|<timeline>|<position>|". */
 static void on_identified(void *arg, const struct tool_result *result)
 {
     struct remote_watch *watch = arg;

@@ -15,8 +15,6 @@
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/steps/options.h"
 
-/* ---- completion ---- */
-
 void op_done(struct pg_op *op)
 {
     op->code = ERR_OK;
@@ -68,8 +66,6 @@ void op_rescan(struct pg_op *op)
     datadir_changed(op->scan);
 }
 
-/* ---- state and progress ---- */
-
 struct op_state {
     struct op_state *next;
     const char *name;
@@ -117,7 +113,7 @@ bool op_deadline_passed(const struct pg_op *op)
     return !mono_before(loop_now(op->server->loop), op->deadline);
 }
 
-/* G3: a guard holds the lock until it exits, and a disconnected guard may have exited. */
+/* True if the guard is connected and has locked PGDATA. A disconnected one may have exited (G3). */
 static bool lock_is_ours(const struct pg_op *op)
 {
     return op_guard(op)->connected && op_guard(op)->lock_held;
@@ -201,8 +197,6 @@ void op_work_on(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work, op_
 {
     start_task(op, &(struct op_task){ .work_on = work, .job = job, .drop = drop, .after = after });
 }
-
-/* ---- tools ---- */
 
 static void on_tool_line(void *arg, const char *line)
 {
@@ -319,8 +313,6 @@ void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *af
     guard_start(op->server->guard, start, on_guard, new_ticket(op, after));
 }
 
-/* ---- queries ---- */
-
 static void on_answer(void *arg, const struct session_answer *answer)
 {
     struct pg_op *op = arg;
@@ -367,8 +359,6 @@ void op_probe_commit(struct pg_op *op, op_answer_fn *after)
     session_query(op->commit, &query);
 }
 
-/* ---- delays ---- */
-
 static void on_tick(void *arg)
 {
     struct pg_op *op = arg;
@@ -386,10 +376,8 @@ void op_run_after(struct pg_op *op, int64_t ms, op_fn *fn)
     source_arm_at(op->timer, mono_min(mono_add(loop_now(op->server->loop), ms), op->deadline));
 }
 
-/* ---- beginning and end ---- */
-
-/* The guard's status decides, not `code`. The status arrives before the response, and an older
- * guard responds with the result of a program. */
+/* Begins the step if the guard's status, which arrives before the response, shows the lock. `code`
+ * cannot tell: an older guard responds with the result of a program. */
 static void after_lock(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (lock_is_ours(op))
@@ -427,7 +415,7 @@ void op_begin(struct pg_op *op, const struct step_call *call, op_fn *begin)
     op->arg = call->arg;
     op->begin = begin;
     op->finish = loop_defer(op->server->loop, on_finish, op);
-    op_run_after(op, 0, lock_and_begin); /* not at once, because the step may finish at once */
+    op_run_after(op, 0, lock_and_begin); /* deferred, so `done` is never called from op_begin */
 }
 
 void op_free(struct pg_op *op)

@@ -17,15 +17,15 @@ struct pg_op {
     struct step_op base; /* must be first: the owner frees the operation through it */
     struct steps_postgres *steps;
 
-    /* What every step may use. One that needs more gets it as an argument (step_list.h). */
+    /* The modules that every step may use. Others are passed as arguments (step_list.h). */
     const struct pg_server *server;
     struct pg_conf *conf;
     struct datadir_scan *scan;
-    const struct scan_result *found; /* by the last scan */
+    const struct scan_result *found; /* the result of the last data directory scan */
     struct passwords *passwords;
     struct pg_activity *activity;
-    struct session *admin;  /* superuser */
-    struct session *commit; /* for the probe commits of S2 */
+    struct session *admin;  /* a superuser session for the step's queries */
+    struct session *commit; /* the session for test commits (op_probe_commit) */
 
     struct step step;
     struct plan_memory *memory;
@@ -39,9 +39,9 @@ struct pg_op {
     bool remote;           /* step.name is a standby cluster's remote; without a host, an archive */
     bool source_recovers;  /* the source may be in recovery, and need not be a primary */
     lsn_t source_position; /* the WAL position that member step.name publishes */
-    bool nostream;         /* this member's tag */
+    bool nostream;         /* this member's nostream tag */
     uint64_t system_id;    /* the cluster's system identifier; 0: not known */
-    lsn_t confirmed;       /* the cluster's confirmed position (S7) */
+    lsn_t confirmed;       /* the LSN that a new leader's WAL must reach (S7) */
     bool reinit;           /* an administrator has requested a reinit */
     bool from_leader;      /* that reinit must use pg_basebackup from the leader */
     struct guard_cookie cookie;
@@ -79,15 +79,15 @@ void *op_state_named(struct pg_op *op, const char *name, size_t size);
 void op_done(struct pg_op *op);
 void op_fail(struct pg_op *op, enum err_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* keeps the text of `err` */
+/* Fails the operation with `code` and the text of `err`. */
 void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err);
-/* op_fail_with, unless `code` is ERR_OK. Returns whether the operation has failed. */
+/* Fails the operation unless `code` is ERR_OK. Returns whether it has failed. */
 bool op_failed(struct pg_op *op, enum err_code code, const struct err *err);
 op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
 op_answer_fn op_finish_query;
 op_after_fn op_finish_and_rescan; /* after a change of the data directory */
 
-op_fn op_rescan; /* datadir_changed, for `cleanup` */
+op_fn op_rescan; /* rescans the data directory; for use as op->cleanup */
 
 /* These publish what the step is doing, until it ends. */
 void op_set_activity(struct pg_op *op, enum member_state state);
@@ -110,16 +110,17 @@ void op_tool(struct pg_op *op, const char *program, const char *const *args, con
 void op_command(struct pg_op *op, const char *program, const char *const *args,
                 const char *const *env, op_line_fn *line, op_tool_fn *after);
 
-/* pg_server_conninfo for member step.name, whose address replaces that in `target`. */
+/* Builds the connection string for member step.name, whose address replaces that in `target`. */
 void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo);
-/* Runs `sql` on that member. */
+/* Runs `sql` with psql on the server of member step.name. */
 void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_tool_fn *after);
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
 
-/* Steps that are one request to the guard. The second suspends the fencing deadline (L8). */
+/* Steps that consist of one request to the guard: report that the leader key was handed over, and
+ * suspend the fencing deadline (L8). */
 op_fn op_report_handed_over, op_suspend_fencing;
 
 /* These run a query on the admin session; `columns` is as in session_query. op_query_prepared uses

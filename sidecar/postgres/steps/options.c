@@ -11,8 +11,8 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-/* Arguments that are truncated here still exceed the guard's limits, so tools_run fails and never
- * runs part of a command. */
+/* Appends an argument. One that is truncated or dropped here leaves the command above the guard's
+ * limits, so tools_run fails and never runs part of a command. */
 void arguments_add(struct arguments *arguments, const char *format, ...)
 {
     struct text text = text_new(LIMIT_FRAME);
@@ -71,7 +71,7 @@ static bool is_in_list(const char *name, const char *const *list)
     return false;
 }
 
-/* "--data-checksums" and "data-checksums" are the same. */
+/* Skips leading dashes, so that "--data-checksums" and "data-checksums" are the same option. */
 static const char *strip_dashes(const char *name)
 {
     return name + strspn(name, "-");
@@ -97,7 +97,7 @@ static bool is_refused(const char *name, const char *const *refused)
     return true;
 }
 
-/* `text` is "name" or "name=value". */
+/* Adds the option `text`, which is "name" or "name=value", unless it is in `refused`. */
 static void add_string_option(struct arguments *arguments, const char *text,
                               const char *const *refused)
 {

@@ -29,7 +29,7 @@ enum err_code command_check_result(const struct tool_result *result, const char 
 void arguments_add_psql_query(struct arguments *arguments, const char *conninfo, const char *sql);
 /* Adds --name=value if `value` is a string, a number or a boolean. */
 void arguments_add_value(struct arguments *arguments, const char *name, const json_t *value);
-/* Adds --name or --name=value for each; those in `refused` (NULL-terminated) are left out. */
+/* Adds --name or --name=value for each of `options` that is not in `refused` (NULL-terminated). */
 void arguments_add_options(struct arguments *arguments, const json_t *options,
                            const char *const *refused);
 /* Adds --name=value for each key in the section of a user's method, except those in `refused`. */

@@ -8,7 +8,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 
-/* Splits `output` in place. */
+/* Returns the last ERROR or FATAL line of `output`, or else its last line. Modifies `output`. */
 static const char *error_line(char *output)
 {
     const char *last = "no output", *error = NULL;

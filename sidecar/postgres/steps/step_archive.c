@@ -66,8 +66,8 @@ static void run_archive_command(struct pg_op *op, const char *command)
     op_command(op, "/bin/sh", args, NULL, NULL, after_archive_command);
 }
 
-/* Such a segment is not in the cluster's history, and in the archive it would make the old timeline
- * appear to continue. */
+/* True if the current segment starts past the timeline fork. It is not in the cluster's history,
+ * and in the archive it would make the old timeline appear to continue. */
 static bool is_past_fork(struct pg_op *op)
 {
     uint64_t size = op->found->control.segment_size;
@@ -82,7 +82,7 @@ static void after_next_file_found(struct pg_op *op, enum err_code code, const st
         return;
     *op_state(op, struct archiving) = *(struct archiving *)op->job;
     if (current_file(op)[0] == '\0') {
-        /* This fails if none was found because archive_status cannot be read. */
+        /* No file is left, or archive_status is unreadable, in which case spooling fails too. */
         spool_remaining_files(op);
         return;
     }
@@ -114,7 +114,7 @@ static void archive_next_file(struct pg_op *op)
     op_work_on(op, job, free, mark_done_and_find_next, after_next_file_found);
 }
 
-/* Another cluster's WAL, or a half-copied segment, must not reach the archive. */
+/* Archives the .ready files, unless they are another cluster's or pg_rewind was interrupted. */
 void pg_archive_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
@@ -134,7 +134,7 @@ void pg_archive_wal(struct pg_op *op)
  * archive. A site that reads only the archive would fork before that record, and this member could
  * not follow it. */
 
-/* With standby.signal the data can only continue on a new timeline, so the segment is final. */
+/* Writes standby.signal, so that the segment can never be appended to, and marks it .ready. */
 static enum err_code mark_last_segment_ready(const struct pg_paths *paths, void *arg,
                                              struct err *err)
 {

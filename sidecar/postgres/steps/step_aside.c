@@ -21,7 +21,7 @@ static void after_space_check(struct pg_op *op, enum err_code code, const struct
     op_finish(op, code, err);
 }
 
-/* If the source did not report its size, the size of the old data is used as the estimate. */
+/* Checks the disk space for a clone of the source's size; if unknown, that of the old data. */
 static void after_size_query(struct pg_op *op, const struct tool_result *result)
 {
     uint64_t *bytes = mem_struct(uint64_t);

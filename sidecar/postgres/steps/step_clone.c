@@ -32,10 +32,10 @@ struct clone {
     enum populate_mode by; /* the way of populating that the data directory was prepared for */
     bool slot_available;   /* this member's slot exists on the source, and is not in use */
     bool *clear_orphans;   /* see pg_base_backup */
-    struct err failure;    /* of the last method, while its leftovers are dealt with */
+    struct err failure;    /* the last method's error, kept during the cleanup */
 };
 
-static struct clone *clone_of(struct pg_op *op)
+static struct clone *clone_state(struct pg_op *op)
 {
     return op_state(op, struct clone);
 }
@@ -55,7 +55,7 @@ static const struct text_list *method_names(const struct pg_op *op)
 /* Returns the method that is being tried. Past the end of the list, its name is NULL. */
 static struct method current_method(struct pg_op *op)
 {
-    size_t index = clone_of(op)->method;
+    size_t index = clone_state(op)->method;
     const struct config *config = op->server->config;
     const struct text_list *names = method_names(op);
     if (op->from_leader || names->n == 0)
@@ -66,7 +66,7 @@ static struct method current_method(struct pg_op *op)
 /* Skips the methods that need a source, if there is none. False: no method is left. */
 static bool find_usable_method(struct pg_op *op)
 {
-    for (; current_method(op).name != NULL; clone_of(op)->method++)
+    for (; current_method(op).name != NULL; clone_state(op)->method++)
         if (op->host[0] != '\0' || current_method(op).no_leader)
             return true;
     return false;
@@ -79,30 +79,29 @@ static enum populate_mode populate_mode_of(struct method method)
     return method.keep_data ? POPULATE_BY_DELTA : POPULATE_BY_COMMAND;
 }
 
-/* ---- after a failure ---- */
-
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         log_warn("clone: %s", err->text);
-    op_finish_and_rescan(op, clone_of(op)->failure.code, &clone_of(op)->failure);
+    op_finish_and_rescan(op, clone_state(op)->failure.code, &clone_state(op)->failure);
 }
 
-/* The last method's leftovers are removed even with keep_data, or it could fail on them forever. */
+/* Tries the next replica method. If none is left, removes the leftovers even with keep_data, or
+ * every later attempt could fail on them. */
 static void try_next_method(struct pg_op *op, const struct err *failure)
 {
-    clone_of(op)->method++;
+    clone_state(op)->method++;
     if (find_usable_method(op)) {
         log_warn("%s; trying the next method", failure->text);
         begin_method(op);
         return;
     }
-    clone_of(op)->failure = *failure;
+    clone_state(op)->failure = *failure;
     op_work(op, populate_remove_leftovers, after_cleanup);
 }
 
-/* pg_basebackup found existing files in a tablespace directory. It has written to none of them, so
- * none may be cleaned up. */
+/* Excludes the tablespaces from cleanup, after pg_basebackup has found existing files in one. It
+ * has written to none of them. */
 static enum err_code keep_tablespaces(const struct pg_paths *paths, struct err *err)
 {
     return staging_record_tablespaces(paths, "", err);
@@ -110,15 +109,13 @@ static enum err_code keep_tablespaces(const struct pg_paths *paths, struct err *
 
 static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    const struct err failure = clone_of(op)->failure;
+    const struct err failure = clone_state(op)->failure;
     if (!op_failed(op, code, err))
         try_next_method(op, &failure);
 }
 
-/* ---- after a success ---- */
-
 struct install_job {
-    char *hba;    /* a clone of the remote: see inherited_clean_files; otherwise NULL */
+    char *hba;    /* pg_hba.conf for a clone of a standby cluster's remote; otherwise NULL */
     bool no_data; /* result: the method did not create a data directory */
 };
 
@@ -157,9 +154,7 @@ static void after_install(struct pg_op *op, enum err_code code, const struct err
         op_finish_and_rescan(op, code, err);
 }
 
-/* ---- running a method ---- */
-
-/* "  23456/34567 kB (67%), 0/1 tablespace" */
+/* Publishes the progress, from lines such as " 23456/34567 kB (67%), 0/1 tablespace". */
 static void on_output_line(struct pg_op *op, const char *line)
 {
     int percent = -1;
@@ -187,16 +182,16 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
             &err,
             "files of an earlier data directory are in the way; run \"pgvigilctl reinit %s --force\"",
             op->server->config->name);
-        clone_of(op)->failure = err;
+        clone_state(op)->failure = err;
         op_work(op, keep_tablespaces, after_tablespaces_kept);
     } else {
         try_next_method(op, &err);
     }
 }
 
-/* Tools never use a member's name as application_name (S7). */
-static struct conf_target source_target(const struct pg_op *op, const struct config_login *login,
-                                        const char *database)
+/* Returns the connection target for the clone source. It never uses a member's name (S7). */
+static struct conf_target source_connection(const struct pg_op *op,
+                                            const struct config_login *login, const char *database)
 {
     return (struct conf_target){
         .login = login,
@@ -208,8 +203,7 @@ static struct conf_target source_target(const struct pg_op *op, const struct con
     };
 }
 
-/* A slot of this member's name on the remote would belong to a member of the remote's own
- * cluster. */
+/* Returns the slot to use: primary_slot_name on the remote, whose own members may have our name. */
 static void source_slot(const struct pg_op *op, char ret_slot[LIMIT_NAME])
 {
     const char *slot = op->server->settings->standby.primary_slot_name;
@@ -226,7 +220,7 @@ static void run_base_backup(struct pg_op *op)
     char slot[LIMIT_NAME];
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     bool small = op->source_position != LSN_NONE && op->source_position < small_cluster;
-    op_conninfo(op, source_target(op, &pg->replication, NULL), &conninfo);
+    op_conninfo(op, source_connection(op, &pg->replication, NULL), &conninfo);
     source_slot(op, slot);
     arguments_add(&arguments, "--pgdata=%s", op->server->paths.staging_data);
     arguments_add(&arguments, "--dbname=%s", text_str(&conninfo));
@@ -234,7 +228,7 @@ static void run_base_backup(struct pg_op *op)
     arguments_add(&arguments, "--checkpoint=%s", small ? "fast" : "spread");
     arguments_add(&arguments, "--no-password");
     arguments_add(&arguments, "--progress");
-    if (op->server->settings->use_slots && clone_of(op)->slot_available)
+    if (op->server->settings->use_slots && clone_state(op)->slot_available)
         arguments_add(&arguments, "--slot=%s", slot);
     arguments_add_options(&arguments, pg->basebackup, refused);
     op_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
@@ -297,7 +291,7 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
     struct err err = { .code = ERR_OK };
     auto_arguments struct arguments options = { .n = 0 };
     struct text folders = text_new(LIMIT_FILE);
-    struct clone *clone = clone_of(op);
+    struct clone *clone = clone_state(op);
     clone->slot_available = false;
     if (result->cut)
         (void)err_set(&err, ERR_LIMIT, "their locations take more than %d kB",
@@ -336,7 +330,7 @@ static void query_tablespaces_and_slot(struct pg_op *op)
                   " SELECT '%s' FROM pg_replication_slots WHERE slot_name = '%s' AND NOT active"
                   " AND slot_type = 'physical' AND wal_status IS DISTINCT FROM 'lost'",
                   slot_is_free, slot);
-    op_psql(op, source_target(op, login, pg->database), text_str(&sql), after_source_query);
+    op_psql(op, source_connection(op, login, pg->database), text_str(&sql), after_source_query);
 }
 
 /* Runs a user's own replica method, with the arguments that Patroni passes. */
@@ -350,9 +344,9 @@ static void run_command(struct pg_op *op, const struct method *method)
     auto_arguments struct arguments arguments = { .n = 0 };
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     if (op->host[0] != '\0')
-        op_conninfo(op,
-                    source_target(op, &config->postgresql.replication, config->postgresql.database),
-                    &conninfo);
+        op_conninfo(
+            op, source_connection(op, &config->postgresql.replication, config->postgresql.database),
+            &conninfo);
     auto_text struct text passfile =
         text_newf(LIMIT_PATH + 16, "PGPASSFILE=%s", op->server->paths.pgpass);
     const char *const env[] = { text_str(&passfile), NULL };
@@ -373,7 +367,7 @@ static void run_command(struct pg_op *op, const struct method *method)
 static void run_method(struct pg_op *op)
 {
     const struct method method = current_method(op);
-    if (method.name == NULL || populate_mode_of(method) != clone_of(op)->by) {
+    if (method.name == NULL || populate_mode_of(method) != clone_state(op)->by) {
         op_fail(op, ERR_CANCELLED, "create_replica_methods has changed during the clone");
         return;
     }
@@ -397,8 +391,6 @@ static void run_method(struct pg_op *op)
         run_command(op, &method);
 }
 
-/* ---- preparation ---- */
-
 struct prepare_job {
     enum populate_mode by;
     struct conf_files files;
@@ -418,7 +410,8 @@ static enum err_code prepare_clone(const struct pg_paths *paths, void *arg, stru
     return code == ERR_OK ? conf_write_pgpass(paths, &job->files, err) : code;
 }
 
-/* A failed query is not an error here, because a user's own method may not need the source. */
+/* Selects programs of the source's version. A failed query is ignored: a method may need no
+ * source. */
 static void after_source_version(struct pg_op *op, const struct tool_result *result)
 {
     if (pg_retry_older_source(op, result))
@@ -451,7 +444,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
 static void begin_method(struct pg_op *op)
 {
     struct prepare_job *job = mem_struct(struct prepare_job);
-    job->by = clone_of(op)->by = populate_mode_of(current_method(op));
+    job->by = clone_state(op)->by = populate_mode_of(current_method(op));
     op_set_activity(op, MEMBER_CREATING_REPLICA);
     conf_generate(op->conf, &job->files);
     op_work_on(op, job, drop_prepare_job, prepare_clone, after_prepare);
@@ -459,7 +452,7 @@ static void begin_method(struct pg_op *op)
 
 void pg_base_backup(struct pg_op *op, bool *clear_orphans)
 {
-    clone_of(op)->clear_orphans = clear_orphans;
+    clone_state(op)->clear_orphans = clear_orphans;
     if (find_usable_method(op))
         pg_ensure_version(op, begin_method); /* the connection string depends on the version */
     else if (op->step.name[0] != '\0')

@@ -15,8 +15,6 @@
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/steps/step_program.h"
 
-/* ---- writing ---- */
-
 struct write_job {
     struct conf_files files;
     struct slot_files slot_files;
@@ -116,7 +114,7 @@ static void after_validation(struct pg_op *op, const struct tool_result *result)
     write->after(op, ERR_OK, NULL);
 }
 
-/* "-C" reads everything that a start would read, and prints one parameter. */
+/* Validates the files with "postgres -C", which reads everything that a start would read. */
 static void validate_files(struct pg_op *op, enum err_code code, const struct err *err)
 {
     auto_arguments struct arguments argv = { .n = 0 };
@@ -147,8 +145,6 @@ void pg_write_checked(struct pg_op *op, struct write_request request, op_after_f
     write_and_validate(op);
 }
 
-/* ---- verifying a reload ---- */
-
 /* Verifies after a reload that the written settings are in effect. The signal alone proves nothing,
  * because PostgreSQL ignores all of its files if one has an error. */
 
@@ -163,23 +159,22 @@ struct verification {
     char loaded_at[LIMIT_NAME]; /* PG_LOAD_TIME before the signal; "": not known */
 };
 
-static struct verification *verification_of(struct pg_op *op)
+static struct verification *reload_verification(struct pg_op *op)
 {
     return op_state(op, struct verification);
 }
 
 static void poll_settings(struct pg_op *op);
 
-/* In strict synchronous mode, a standby must not be promoted without proof that its commits will
- * wait. */
+/* True before a promotion in strict synchronous mode, which needs proof that commits will wait. */
 static bool must_confirm_commit_wait(const struct pg_op *op)
 {
     return op->step.kind == STEP_SET_SYNC_NAMES && op->step.sync_names == SYNC_NAMES_PLACEHOLDER &&
            conf_role(op->conf)->standby;
 }
 
-/* A failed query is usually not an error: later steps observe the effect, and a reload must also
- * work for a server that refuses the sidecar's sessions. */
+/* Continues after a failed query, unless a strict-mode promotion depends on it. Later steps observe
+ * the effect, and a reload must also work for a server that refuses the sidecar's sessions. */
 static void handle_query_failure(struct pg_op *op, const struct session_answer *answer)
 {
     if (must_confirm_commit_wait(op))
@@ -188,7 +183,7 @@ static void handle_query_failure(struct pg_op *op, const struct session_answer *
                 "%s. Check that PostgreSQL's checkpointer is running",
                 answer->err->text);
     else
-        verification_of(op)->then(op);
+        reload_verification(op)->then(op);
 }
 
 static void after_checkpoint(struct pg_op *op, const struct session_answer *answer)
@@ -198,12 +193,12 @@ static void after_checkpoint(struct pg_op *op, const struct session_answer *answ
         return;
     }
     watch_confirm_commits_wait(op->conf);
-    verification_of(op)->then(op);
+    reload_verification(op)->then(op);
 }
 
 static void after_errors_read(struct pg_op *op, const struct session_answer *answer)
 {
-    struct verification *verification = verification_of(op);
+    struct verification *verification = reload_verification(op);
     if (answer->code != ERR_OK)
         handle_query_failure(op, answer);
     else if (!reject_rows(op->conf, answer->result))
@@ -228,10 +223,10 @@ static bool shows_wanted_value(const struct pg_op *op, const PGresult *result, i
     return wanted == NULL || strcmp(PQgetvalue(result, 0, column), wanted) == 0;
 }
 
-static bool is_in_effect(struct pg_op *op, const PGresult *result)
+static bool is_reload_in_effect(struct pg_op *op, const PGresult *result)
 {
     if (op->step.kind == STEP_RELOAD)
-        return strcmp(PQgetvalue(result, 0, SHOWN_LOADED), verification_of(op)->loaded_at) != 0;
+        return strcmp(PQgetvalue(result, 0, SHOWN_LOADED), reload_verification(op)->loaded_at) != 0;
     return shows_wanted_value(op, result, SHOWN_SYNC_NAMES, "synchronous_standby_names") &&
            shows_wanted_value(op, result, SHOWN_CONNINFO, "primary_conninfo") &&
            shows_wanted_value(op, result, SHOWN_DELAY, "max_standby_streaming_delay");
@@ -245,14 +240,14 @@ static void after_settings_polled(struct pg_op *op, const struct session_answer 
     }
     if (!shows_wanted_value(op, answer->result, SHOWN_SYNC_NAMES, "synchronous_standby_names"))
         watch_reset_commits_wait(op->conf);
-    bool in_effect = is_in_effect(op, answer->result);
+    bool in_effect = is_reload_in_effect(op, answer->result);
     if (in_effect && must_confirm_commit_wait(op) && !watch_commits_wait(op->conf))
         op_query(op, WATCH_CHECKPOINT_SQL, SESSION_ANY, after_checkpoint);
     else if (in_effect)
-        verification_of(op)->then(op);
+        reload_verification(op)->then(op);
     else if (mono_diff(op->deadline, loop_now(op->server->loop)) < LAST_POLL_MS)
         op_fail(op, ERR_TIMEOUT, "PostgreSQL has not applied the reload; see the server log");
-    else if (++verification_of(op)->polls % POLLS_PER_ERROR_CHECK == 0)
+    else if (++reload_verification(op)->polls % POLLS_PER_ERROR_CHECK == 0)
         op_query(op, REJECT_ROWS_SQL " FROM pg_file_settings WHERE error IS NOT NULL", SESSION_ANY,
                  after_errors_read);
     else
@@ -271,7 +266,7 @@ static void poll_settings(struct pg_op *op)
  * (may be NULL) writes them without the cause and reloads again. */
 static void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then)
 {
-    struct verification *verification = verification_of(op);
+    struct verification *verification = reload_verification(op);
     bool comparable = op->step.kind != STEP_RELOAD || verification->loaded_at[0] != '\0';
     verification->rewrite = rewrite;
     verification->then = then;
@@ -283,16 +278,16 @@ static void pg_verify_reload(struct pg_op *op, op_fn *rewrite, op_fn *then)
 
 static void after_load_time_read(struct pg_op *op, const struct session_answer *answer)
 {
-    struct verification *verification = verification_of(op);
+    struct verification *verification = reload_verification(op);
     if (answer->code == ERR_OK)
         session_copy_column(answer->result, 0, verification->loaded_at, LIMIT_NAME);
     verification->then(op);
 }
 
-/* STEP_RELOAD: call before the signal, so that the reload can be recognized. */
-static void pg_note_load_time(struct pg_op *op, op_fn *then)
+/* Reads pg_conf_load_time() before SIGHUP is sent, so that the reload can be recognized. */
+static void read_conf_load_time(struct pg_op *op, op_fn *then)
 {
-    verification_of(op)->then = then;
+    reload_verification(op)->then = then;
     if (op->server->state == PG_UP)
         op_query(op, "SELECT " PG_LOAD_TIME, 1, after_load_time_read);
     else
@@ -303,8 +298,8 @@ static void pg_note_load_time(struct pg_op *op, op_fn *then)
 
 static const struct write_request for_reload = { .signal = CONF_SIGNAL_KEEP };
 
-/* A startup process that is already waiting for a session does not read the new delay until that
- * session ends. If it is waiting, terminate every client that is in a transaction. */
+/* Terminates every client in a transaction if the startup process is waiting for a session, because
+ * it does not read the new max_standby_*_delay until that session ends. */
 static void terminate_blocking_sessions(struct pg_op *op)
 {
     op_query(
@@ -359,9 +354,9 @@ static void after_write(struct pg_op *op, enum err_code code, const struct err *
         op_signal(op, SIGHUP, after_signal);
 }
 
-/* The files must be read before they are written, or an existing synchronous_standby_names would be
- * lost. */
-static bool may_write(struct pg_op *op)
+/* Saves the role settings. Fails the operation if postgresql.conf has not been read yet, since
+ * writing it would lose an existing synchronous_standby_names. */
+static bool prepare_write_or_fail(struct pg_op *op)
 {
     conf_remember_role(op->conf);
     if (conf_role_known(op->conf))
@@ -370,11 +365,11 @@ static bool may_write(struct pg_op *op)
     return false;
 }
 
-/* S2: synchronous_standby_names is on disk before the reload. */
+/* Writes the step's synchronous_standby_names to disk, and only then reloads (S2). */
 void pg_set_sync_names(struct pg_op *op)
 {
     struct conf_role role = *conf_role(op->conf);
-    if (!may_write(op))
+    if (!prepare_write_or_fail(op))
         return;
     if (role.sync_names != SYNC_NAMES_PLACEHOLDER)
         role.sync_names_former = role.sync_names_list;
@@ -390,7 +385,7 @@ void pg_set_sync_names(struct pg_op *op)
 void pg_follow(struct pg_op *op, struct upstream *upstream)
 {
     struct conf_role role = *conf_role(op->conf);
-    if (!may_write(op))
+    if (!prepare_write_or_fail(op))
         return;
     if (op->host[0] == '\0' && op->step.name[0] != '\0' && !op->remote) {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
@@ -410,8 +405,8 @@ void pg_follow(struct pg_op *op, struct upstream *upstream)
         pg_write_checked(op, for_reload, after_write);
 }
 
-/* If all received WAL is replayed, no session blocks replay, and the failover need not wait for a
- * file write. */
+/* Sets max_standby_*_delay = 0, unless all received WAL is replayed and so nothing blocks
+ * replay. */
 static void after_replay_checked(struct pg_op *op, const struct session_answer *answer)
 {
     struct conf_role role = *conf_role(op->conf);
@@ -435,14 +430,14 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
  * the next reload undoes the setting. */
 void pg_end_replay_blockers(struct pg_op *op)
 {
-    if (may_write(op))
+    if (prepare_write_or_fail(op))
         op_query(op, "SELECT pg_last_wal_replay_lsn() >= pg_last_wal_receive_lsn()", 1,
                  after_replay_checked);
 }
 
 static void write_conf(struct pg_op *op)
 {
-    if (may_write(op))
+    if (prepare_write_or_fail(op))
         pg_write_checked(op, for_reload, after_write);
 }
 
@@ -461,5 +456,5 @@ static void signal_reload(struct pg_op *op)
 
 void pg_reload(struct pg_op *op)
 {
-    pg_note_load_time(op, signal_reload);
+    read_conf_load_time(op, signal_reload);
 }

@@ -8,10 +8,10 @@
 struct write_request {
     enum conf_signal signal;
     bool starting;
-    struct slot_upkeep *slots; /* its staged slot files are installed too; may be NULL */
+    struct slot_upkeep *slots; /* its staged slot files are written too; may be NULL */
 };
 
-/* conf_begin_write, until the operation is freed. */
+/* Suspends the comparison of the files with the disk (conf_begin_write) until `op` is freed. */
 void pg_begin_write(struct pg_op *op);
 /* Writes the files and validates them with `postgres -C`. Rejected parameters are left out, and the
  * files are written again. */

@@ -27,9 +27,7 @@ static const char *pwfile_path(char *buffer, const struct pg_paths *paths)
     return path_join(buffer, paths->state_dir, "pwfile");
 }
 
-/* ---- completion ---- */
-
-/* The strings may be NULL. */
+/* The input of complete_data_dir. Each string may be NULL. */
 struct complete_job {
     char *hba;      /* lines for pg_hba.conf */
     char *recovery; /* recovery settings */
@@ -71,8 +69,7 @@ static enum err_code write_recovery_settings(const char *settings, const char *d
                           : code;
 }
 
-/* The recovery of a new cluster must end in a promotion, even if the command has prepared a
- * standby. */
+/* Renames standby.signal to recovery.signal: a new cluster's recovery must end in a promotion. */
 static enum err_code convert_standby_signal(const char *data, struct err *err)
 {
     char standby[LIMIT_PATH], recovery[LIMIT_PATH];
@@ -196,7 +193,7 @@ static void after_initdb(struct pg_op *op, const struct tool_result *result)
         op_fail_with(op, code, &err);
 }
 
-/* The builtin provider is new in 17. The C library's C.UTF-8 also sorts by code point. */
+/* Adds initdb's default options. Before 17, libc's C.UTF-8 stands in for the builtin provider. */
 static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 {
     arguments_add(arguments, "--data-checksums");
@@ -228,7 +225,7 @@ static void run_initdb(struct pg_op *op)
 
 /* ---- a user's bootstrap command, as in Patroni ---- */
 
-/* The command's error is kept in the operation while its leftovers are removed. */
+/* Fails the operation with the bootstrap command's error, after its leftovers were removed. */
 static void after_cleanup(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct err *failure = op_state(op, struct err);
@@ -269,8 +266,6 @@ static void run_command(struct pg_op *op, const struct method *method)
     op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
                after_command);
 }
-
-/* ---- preparation ---- */
 
 struct prepare_job {
     enum populate_mode by;
@@ -341,8 +336,6 @@ void pg_initdb(struct pg_op *op)
 {
     pg_ensure_version(op, begin_bootstrap);
 }
-
-/* ---- INSTALL_NEW_CLUSTER ---- */
 
 void pg_install_new_cluster(struct pg_op *op)
 {

@@ -23,9 +23,9 @@ void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged);
 void pg_post_bootstrap(struct pg_op *op, const struct declared *declared);
 void pg_follow(struct pg_op *op, struct upstream *upstream);
 void pg_promote(struct pg_op *op, const struct archiver *archiver);
-/* *clear_orphans: the next clone may clear the directories of a lost PGDATA. The removal sets it,
- * and the clone resets it. */
+/* *clear_orphans: the next clone may move away the tablespace files that a lost PGDATA has left.
+ * pg_remove_data sets it, and pg_base_backup resets it. */
 void pg_remove_data(struct pg_op *op, bool *clear_orphans);
 void pg_base_backup(struct pg_op *op, bool *clear_orphans);
-/* Call before pg_slots, with the time of the view. */
+/* Computes which member slots pg_slots will create and drop. `now` is the time of the view. */
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);

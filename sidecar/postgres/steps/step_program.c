@@ -13,7 +13,7 @@ struct version_check {
     bool old_source; /* see pg_retry_older_source */
 };
 
-static struct version_check *check_of(struct pg_op *op)
+static struct version_check *version_check_state(struct pg_op *op)
 {
     return op_state(op, struct version_check);
 }
@@ -41,7 +41,7 @@ static void locate_programs(struct pg_op *op, op_tool_fn *after)
     op_tool(op, spec.program, spec.args, NULL, NULL, after);
 }
 
-/* Returns false after failing the operation. */
+/* Stores the result of the program lookup. On an error, fails the operation and returns false. */
 static bool store_programs(struct pg_op *op, const struct tool_result *result, int major)
 {
     struct err err = { .code = ERR_OK };
@@ -52,12 +52,12 @@ static bool store_programs(struct pg_op *op, const struct tool_result *result, i
 static void after_programs_located(struct pg_op *op, const struct tool_result *result)
 {
     if (store_programs(op, result, op->found->dir.major))
-        check_of(op)->then(op);
+        version_check_state(op)->then(op);
 }
 
 void pg_ensure_version(struct pg_op *op, op_fn *then)
 {
-    check_of(op)->then = then;
+    version_check_state(op)->then = then;
     if (programs_match_version(op->server, 0))
         then(op);
     else
@@ -69,19 +69,19 @@ static void check_source_version(struct pg_op *op)
     char owner[LIMIT_NAME + 8];
     struct err err = { .code = ERR_OK };
     (void)snprintf(owner, sizeof(owner), "member %s", op->step.name);
-    if (programs_check(op->server, check_of(op)->source_major, owner, &err) == ERR_OK)
-        check_of(op)->then(op);
+    if (programs_check(op->server, version_check_state(op)->source_major, owner, &err) == ERR_OK)
+        version_check_state(op)->then(op);
     else
         op_fail_with(op, err.code, &err);
 }
 
 static void after_source_programs_located(struct pg_op *op, const struct tool_result *result)
 {
-    if (store_programs(op, result, check_of(op)->source_major))
+    if (store_programs(op, result, version_check_state(op)->source_major))
         check_source_version(op);
 }
 
-/* The output may also contain warnings from the server. */
+/* Finds server_version_num among psql's output lines, and returns its major version, or 0. */
 static int parse_major_version(const char *output)
 {
     for (const char *line = output; *line != '\0';) {
@@ -95,11 +95,11 @@ static int parse_major_version(const char *output)
 
 void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then)
 {
-    check_of(op)->then = then;
-    check_of(op)->source_major = parse_major_version(output);
-    if (check_of(op)->source_major == 0)
+    version_check_state(op)->then = then;
+    version_check_state(op)->source_major = parse_major_version(output);
+    if (version_check_state(op)->source_major == 0)
         then(op);
-    else if (programs_match_version(op->server, check_of(op)->source_major))
+    else if (programs_match_version(op->server, version_check_state(op)->source_major))
         check_source_version(op);
     else
         locate_programs(op, after_source_programs_located);
@@ -107,13 +107,14 @@ void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then)
 
 bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result)
 {
-    if (check_of(op)->old_source || strstr(result->output, "transaction_timeout") == NULL)
+    if (version_check_state(op)->old_source ||
+        strstr(result->output, "transaction_timeout") == NULL)
         return false;
-    check_of(op)->old_source = true;
+    version_check_state(op)->old_source = true;
     return true;
 }
 
 int pg_source_version(struct pg_op *op)
 {
-    return check_of(op)->old_source ? 160000 : pg_server_version(op->server);
+    return version_check_state(op)->old_source ? 160000 : pg_server_version(op->server);
 }

@@ -29,14 +29,12 @@ bool restore_is_method(const struct config_bootstrap *bootstrap)
            json_object_get(restore_section(bootstrap), "command") == NULL;
 }
 
-/* ---- failure ---- */
-
 static void fail_with_last_error(struct pg_op *op)
 {
     op_fail(op, ERR_SYSTEM, "%s", op->activity->last_error);
 }
 
-/* The cause is reported at once, as the alarm operation-failed. */
+/* Reports the error at once (alarm operation-failed), but fails the step only after a pause. */
 static void fail_after_backoff(struct pg_op *op, const char *cause, size_t len)
 {
     struct err err;
@@ -49,8 +47,6 @@ static void fail_after_backoff(struct pg_op *op, const char *cause, size_t len)
     op_set_activity(op, MEMBER_STATE_UNKNOWN);
     op_run_after(op, pause_ms, fail_with_last_error);
 }
-
-/* ---- the program ---- */
 
 static void on_output_line(struct pg_op *op, const char *line)
 {
@@ -90,11 +86,10 @@ static void after_program(struct pg_op *op, const struct tool_result *result)
     fail_after_backoff(op, line, strcspn(line, "\n"));
 }
 
-/* ---- arguments ---- */
-
-/* Unknown keys are errors, because ignoring one could restore to the wrong point in time. */
-static enum err_code add_key(struct arguments *arguments, const char *key, const json_t *value,
-                             struct err *err)
+/* Adds one key of bootstrap.restore as an option. Ignoring an unknown key could restore to the
+ * wrong point in time, so it is an error. */
+static enum err_code add_restore_option(struct arguments *arguments, const char *key,
+                                        const json_t *value, struct err *err)
 {
     static const char *const known[] = { "latest",    "time",     "lsn",    "name",        "backup",
                                          "exclusive", "timeline", "stanza", "repo",        "bin",
@@ -113,7 +108,7 @@ static enum err_code add_key(struct arguments *arguments, const char *key, const
     return ERR_OK;
 }
 
-/* Later options replace earlier ones. */
+/* Adds the default options of pgvigil-restore, which options added later override. */
 static void add_defaults(const struct pg_op *op, struct arguments *arguments)
 {
     const struct config *config = op->server->config;
@@ -150,7 +145,7 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     if (config->postgresql.superuser.password != NULL)
         arguments_add(&arguments, "--password-file=%s", password_file);
     json_object_foreach ((json_t *)(uintptr_t)section, key, value) {
-        if (add_key(&arguments, key, value, &err) != ERR_OK)
+        if (add_restore_option(&arguments, key, value, &err) != ERR_OK)
             break;
     }
     op_set_activity(op, MEMBER_CUSTOM_BOOTSTRAP);

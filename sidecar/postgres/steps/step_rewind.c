@@ -54,7 +54,7 @@ static lsn_t parse_fork_lsn(const char *output)
 struct cleanup_job {
     uint64_t segment_size;
     lsn_t fork;
-    char *hba; /* after a rewind from the remote: see inherited_clean_files; otherwise NULL */
+    char *hba; /* pg_hba.conf after a rewind from a standby cluster's remote; otherwise NULL */
 };
 
 static void drop_cleanup_job(void *arg)
@@ -64,8 +64,8 @@ static void drop_cleanup_job(void *arg)
     free(job);
 }
 
-/* pg_rewind keeps the WAL from the last common checkpoint record on, but replay starts at its redo
- * point. */
+/* Puts back the WAL from the last common checkpoint's redo point, where replay starts. pg_rewind
+ * keeps it only from the checkpoint record on. */
 static enum err_code restore_wal(const struct pg_paths *paths, const struct cleanup_job *job,
                                  struct err *err)
 {
@@ -75,9 +75,9 @@ static enum err_code restore_wal(const struct pg_paths *paths, const struct clea
     return wal_pin_restore(paths, job->segment_size, start, fork, err);
 }
 
-/* If pg_rewind only ran crash recovery, it did so without fsync. The control file then shows a
- * clean shutdown, so writes lost in a power failure would never be replayed. The file system is
- * therefore synced here. */
+/* Restores the files that were set aside for pg_rewind, and syncs the file system. pg_rewind runs
+ * crash recovery without fsync, and the control file then shows a clean shutdown, so writes lost in
+ * a power failure would never be replayed. */
 static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *arg, struct err *err)
 {
     const struct cleanup_job *job = arg;
@@ -109,7 +109,8 @@ static void retry_rewind(struct pg_op *op, enum err_code code, const struct err 
         write_files(op);
 }
 
-/* The rewind role is only created at bootstrap, so an adopted cluster may lack it or its grants. */
+/* True if pg_rewind is to be retried as the superuser: an adopted cluster may lack the rewind
+ * role. */
 static bool switch_to_superuser(struct pg_op *op, const char *output)
 {
     bool denied =
@@ -156,8 +157,8 @@ static void on_output_line(struct pg_op *op, const char *line)
     op_set_progress(op, line, -1);
 }
 
-/* The superuser's options are often meant for the local server alone. The source must be verified
- * as it was for the rewind role. The result borrows its strings. */
+/* Returns the superuser's login for the source, with the rewind role's TLS verification if it has
+ * none: its options are often meant for the local server alone. The result borrows its strings. */
 static struct config_login remote_superuser(const struct config_postgresql *pg)
 {
     struct config_login login = pg->superuser;
@@ -261,7 +262,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         run_rewind(op);
 }
 
-static struct recovery_job *job_with_files(struct pg_op *op)
+static struct recovery_job *new_recovery_job(struct pg_op *op)
 {
     struct recovery_job *job = mem_struct(struct recovery_job);
     job->no_server = op_no_server(op);
@@ -278,7 +279,7 @@ static struct recovery_job *job_with_files(struct pg_op *op)
 
 static void write_files(struct pg_op *op)
 {
-    op_work_on(op, job_with_files(op), drop_recovery_job, prepare_rewind, after_prepare);
+    op_work_on(op, new_recovery_job(op), drop_recovery_job, prepare_rewind, after_prepare);
 }
 
 void pg_rewind(struct pg_op *op)
@@ -302,8 +303,7 @@ static void after_recovery(struct pg_op *op, const struct tool_result *result)
     op_finish(op, tool_check_result(result, "postgres --single", &err), &err);
 }
 
-/* Unlike pg_rewind's own crash recovery, this one uses fsync, so it may be interrupted at any
- * time. */
+/* Runs crash recovery in single-user mode. Unlike pg_rewind's, it uses fsync and may be killed. */
 static void run_recovery(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct recovery_job *job = op->job;
@@ -322,7 +322,7 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
 static void prepare_recovery(struct pg_op *op)
 {
     op->cleanup = op_rescan;
-    op_work_on(op, job_with_files(op), drop_recovery_job, write_for_recovery, run_recovery);
+    op_work_on(op, new_recovery_job(op), drop_recovery_job, write_for_recovery, run_recovery);
 }
 
 void pg_recover(struct pg_op *op)

@@ -17,7 +17,7 @@ struct role_creation {
     bool trusted; /* pg_hba.conf has the temporary line of bootstrap_trust.h */
 };
 
-/* Only the SCRAM verifier is sent, so the password appears in no statement and no log. */
+/* Appends the SQL that creates a role. It has only the SCRAM verifier, never the password. */
 static void add_role(const struct pg_op *op, struct text *sql, const struct config_login *login)
 {
     const struct config_postgresql *pg = &op->server->config->postgresql;
@@ -40,7 +40,7 @@ static void after_password_set(struct pg_op *op, const struct session_answer *an
         op_work(op, bootstrap_trust_end, reload_hba);
 }
 
-/* Runs once connected, so that the verifiers use the server's SCRAM iteration count. */
+/* Creates the roles. Runs once connected, so that verifiers use the server's SCRAM iterations. */
 static void create_roles(struct pg_op *op, const struct session_answer *answer)
 {
     if (op_failed(op, answer->code, answer->err))
@@ -124,7 +124,7 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
 
 static void run_command(struct pg_op *op)
 {
-    /* The script may use the declared roles. */
+    /* Wait for the roles in roles_file to be created, because the script may use them. */
     if (declared_pending(op_state(op, struct post_bootstrap)->declared)) {
         op_run_after(op, 50, run_command);
         return;

@@ -14,8 +14,6 @@
 
 enum { PROBE_POLL_MS = 10, PROMOTE_POLL_MS = 4, PROMOTE_POLLS = 40 };
 
-/* ---- promotion ---- */
-
 struct promotion {
     unsigned polls;
     bool woken; /* the startup process was sent a reload */
@@ -32,9 +30,9 @@ static void after_reload(struct pg_op *op, enum err_code code, const struct err 
     poll_recovery_state(op);
 }
 
-/* If the promotion request arrives during a connection attempt to the lost upstream, the startup
- * process notes it and then sleeps for the rest of wal_retrieve_retry_interval (PostgreSQL 15 to
- * 17; up to 190 ms was measured). A reload wakes it. */
+/* Polls until recovery ends, and wakes a sleeping startup process with a reload. If the promotion
+ * request arrives during a connection attempt to the lost upstream, that process sleeps for the
+ * rest of wal_retrieve_retry_interval (PostgreSQL 15 to 17; up to 190 ms was measured). */
 static void after_recovery_polled(struct pg_op *op, const struct session_answer *answer)
 {
     struct promotion *promotion = op_state(op, struct promotion);
@@ -83,9 +81,9 @@ static enum err_code reserve_timelines(const struct pg_paths *paths, void *arg, 
     return timelines_reserve(paths->data, job->own, job->foreign, err);
 }
 
-/* Promote even after a failure: a primary that cannot archive is better than none, and raises an
- * alarm. */
-static void after_reserving(struct pg_op *op, enum err_code code, const struct err *err)
+/* Promotes even if the timelines could not be reserved: a primary that cannot archive is better
+ * than none, and raises an alarm. */
+static void after_timelines_reserved(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         log_warn("could not skip the foreign timelines in the archive: %s", err->text);
@@ -103,7 +101,7 @@ void pg_promote(struct pg_op *op, const struct archiver *archiver)
     }
     struct reserve_job *job = mem_struct(struct reserve_job);
     *job = (struct reserve_job){ own, foreign };
-    op_work_on(op, job, free, reserve_timelines, after_reserving);
+    op_work_on(op, job, free, reserve_timelines, after_timelines_reserved);
 }
 
 struct checkpoints {
@@ -129,16 +127,16 @@ void pg_checkpoint(struct pg_op *op)
     op_query(op, "CHECKPOINT", SESSION_ANY, after_checkpoint);
 }
 
-/* S2: verifies that a probe commit completes without waiting. */
+/* Verifies that a test commit completes, and is not left waiting for a standby (S2). */
 void pg_verify_commit_completes(struct pg_op *op)
 {
     op_probe_commit(op, op_finish_query);
 }
 
-/* ---- S2: verifying that a commit waits ---- */
+/* ---- verifying that a commit waits for a synchronous standby (S2) ---- */
 
 struct commit_wait {
-    bool terminated; /* the backend of the probe commit */
+    bool terminated; /* the test commit's backend was told to terminate */
 };
 
 static void after_probe_commit_returned(struct pg_op *op, const struct session_answer *answer);
@@ -199,8 +197,6 @@ static void after_probe_commit_returned(struct pg_op *op, const struct session_a
         op_fail_with(op, answer->code, answer->err);
 }
 
-/* ---- positions ---- */
-
 static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *answer)
 {
     lsn_t flush = LSN_NONE;
@@ -233,8 +229,7 @@ static void after_sync_standbys_polled(struct pg_op *op, const struct session_an
         op_run_after(op, PROBE_POLL_MS, pg_wake_waiters);
 }
 
-/* A WAL sender releases waiting commits only after it has itself reloaded
- * synchronous_standby_names. */
+/* Wakes waiting commits with a new one, once the WAL senders have reloaded the standby names. */
 void pg_wake_waiters(struct pg_op *op)
 {
     op_query(op, "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",
@@ -276,7 +271,7 @@ static void add_drop_slot_sql(struct text *sql, const char *slot)
               name);
 }
 
-static void after_slots_recorded(void *arg, enum err_code code, const struct err *err)
+static void after_slot_list_saved(void *arg, enum err_code code, const struct err *err)
 {
     struct pg_op *op = arg;
     const struct slot_change *change = op_state(op, struct slot_change);
@@ -292,7 +287,7 @@ static void after_slots_recorded(void *arg, enum err_code code, const struct err
     op_query(op, text_str(&sql), SESSION_ANY, after_slots_changed);
 }
 
-static void cancel_slot_recording(struct pg_op *op)
+static void cancel_slot_list_save(struct pg_op *op)
 {
     const struct slot_change *change = op_state(op, struct slot_change);
     slots_cancel(change->slots);
@@ -306,11 +301,11 @@ void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now)
                op->server->settings->member_slots_ttl_s, &change->plan);
 }
 
-/* A slot is recorded as pgvigil's before it is created. An unrecorded slot would retain WAL
+/* Creates and drops member slots. Each is first saved as pgvigil's, or it could retain WAL
  * forever. */
 void pg_slots(struct pg_op *op)
 {
     const struct slot_change *change = op_state(op, struct slot_change);
-    op->cleanup = cancel_slot_recording;
-    slots_save_plan(change->slots, &change->plan, after_slots_recorded, op);
+    op->cleanup = cancel_slot_list_save;
+    slots_save_plan(change->slots, &change->plan, after_slot_list_saved, op);
 }

@@ -69,8 +69,8 @@ static void write_files(struct pg_op *op)
     pg_write_checked(op, *request, after_files_written);
 }
 
-/* Synchronous mode refuses minor releases that may ignore synchronous_standby_names just after a
- * start. */
+/* Writes the configuration, unless synchronous mode is on and this minor release may ignore
+ * synchronous_standby_names just after a start. */
 static void check_version_and_write(struct pg_op *op)
 {
     int version = tools_version(op->server->tools);
@@ -112,7 +112,7 @@ static void wait_for_scan(struct pg_op *op)
     pg_ensure_version(op, check_version_and_write);
 }
 
-static bool may_start(struct pg_op *op)
+static bool prepare_start_or_fail(struct pg_op *op)
 {
     conf_remember_role(op->conf);
     if (op_guard(op)->child == GUARD_CHILD_NONE) {
@@ -124,13 +124,12 @@ static bool may_start(struct pg_op *op)
     return false;
 }
 
-/* S2: a standby runs with an empty synchronous_standby_names. If there is no member to follow, the
- * previous upstream's address is kept, so that the standby can get its WAL if that member
- * returns. */
+/* Starts a standby, with an empty synchronous_standby_names (S2). If there is no member to follow,
+ * the previous upstream is kept, so that the standby can get its WAL if that member returns. */
 void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
 {
     struct conf_role role = *conf_role(op->conf);
-    if (!may_start(op))
+    if (!prepare_start_or_fail(op))
         return;
     role.standby = true;
     role.sync_names = SYNC_NAMES_EMPTY;
@@ -151,10 +150,10 @@ void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots)
     wait_for_scan(op);
 }
 
-/* S2: a restart as a primary needs a synchronous_standby_names on disk that covers /sync. */
+/* Starts a primary, with synchronous_standby_names on disk that covers the /sync key (S2). */
 void pg_start_primary(struct pg_op *op)
 {
-    if (!may_start(op))
+    if (!prepare_start_or_fail(op))
         return;
     struct conf_role role = { .sync_names = op->step.sync_names,
                               .sync_names_list = op->step.names,

@@ -17,7 +17,7 @@ enum { POLL_MS = 10, INERT_POLL_MS = 4 };
 struct stop {
     struct postmaster *postmaster;
     int64_t round_after_ms; /* expedite_stop's next round is due this long after SENDERS_MS */
-    unsigned rounds;        /* those that have seen the shutdown checkpoint */
+    unsigned rounds;        /* rounds of expedite_stop that have seen the shutdown checkpoint */
 };
 
 /* Keeps WAL senders and the archiver from delaying the fast shutdown of a primary while clients
@@ -30,8 +30,8 @@ struct stop {
  * files. */
 
 enum {
-    SENDERS_MS = 400,  /* a healthy consumer has confirmed everything by then */
-    ARCHIVER_MS = 800, /* a healthy archiver has finished by then */
+    SENDERS_MS = 400,  /* delay before WAL senders are terminated; healthy ones finish sooner */
+    ARCHIVER_MS = 800, /* delay before the archiver is killed; a healthy one finishes sooner */
     ROUND_MS = 100,
     ARCHIVER_ROUNDS = 3, /* rounds that the archiver still gets after a long checkpoint */
 };
@@ -64,7 +64,8 @@ static void after_senders_terminated(struct pg_op *op, const struct tool_result 
         op_tool(op, "pg_controldata", args, NULL, NULL, stop_archiver_if_due);
 }
 
-/* Called repeatedly while the fast shutdown of a primary is awaited. */
+/* Terminates the WAL senders, and later the archiver, that delay a fast shutdown. Called
+ * repeatedly. */
 static void expedite_stop(struct pg_op *op)
 {
     const struct pg_facts *facts = &probe_state(op->server->probe)->facts;
@@ -94,8 +95,8 @@ static void expedite_stop(struct pg_op *op)
 /* ControlFileData.state and DB_SHUTDOWNED. Only a hint for when to run pg_controldata. */
 enum { STATE_OFFSET = 16, STATE_SHUT_DOWN = 1 };
 
-/* The archiver must also have finished, or the next primary would archive the same files
- * concurrently. */
+/* Sets *arg if pg_control shows "shut down" and no WAL is left to archive, which the next primary
+ * would otherwise archive concurrently. */
 static enum err_code peek_control_state(const struct pg_paths *paths, void *arg, struct err *err)
 {
     bool *finished = arg;
@@ -126,7 +127,7 @@ static void after_controldata(struct pg_op *op, const struct tool_result *result
     op_done(op);
 }
 
-static void after_peek(struct pg_op *op, enum err_code code, const struct err *err)
+static void after_control_state_read(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const char *const args[] = { op->server->paths.data, NULL };
     const bool *finished = op->job;
@@ -140,10 +141,8 @@ static void after_peek(struct pg_op *op, enum err_code code, const struct err *e
 static void watch_shutdown(struct pg_op *op)
 {
     if (op->work == NULL && op->tool == NULL)
-        op_work_on(op, mem_struct(bool), free, peek_control_state, after_peek);
+        op_work_on(op, mem_struct(bool), free, peek_control_state, after_control_state_read);
 }
-
-/* ---- the steps ---- */
 
 static bool is_shut_down(struct pg_op *op)
 {
@@ -151,8 +150,8 @@ static bool is_shut_down(struct pg_op *op)
     return op->step.until_no_commits && postmaster_starts(postmaster)->shutdown_at != LSN_NONE;
 }
 
-/* G1: the server counts as stopped only when the guard reports it, or the shutdown checkpoint is
- * complete. */
+/* Polls until the guard reports that the server is gone or, if the step only needs commits to have
+ * ended, until the shutdown checkpoint is complete (G1). */
 static void wait_until_stopped(struct pg_op *op)
 {
     const struct guard_status *guard = op_guard(op);
@@ -203,8 +202,8 @@ static void after_kill(struct pg_op *op, enum err_code code, const struct err *e
         wait_until_stopped(op);
 }
 
-/* The request is sent even if nothing seems to be running. The guard handles requests in order, so
- * its response also covers an earlier start request that is still unanswered (I1, G1). */
+/* Has the guard kill all server processes, even if none seems to run. It handles requests in order,
+ * so its response also covers an earlier start request that is still unanswered (I1, G1). */
 void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster)
 {
     op_state(op, struct stop)->postmaster = postmaster;
@@ -212,7 +211,7 @@ void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster)
         op_fail(op, ERR_UNREACHABLE, "the guard is not connected");
         return;
     }
-    if (is_shut_down(op)) { /* it exits by itself */
+    if (is_shut_down(op)) { /* the shutdown checkpoint is done; the server exits by itself */
         op_done(op);
         return;
     }

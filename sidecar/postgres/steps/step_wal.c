@@ -13,14 +13,12 @@
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-/* ---- WAL up to the confirmed position ---- */
-
 /* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
  * checkpoint, so the WAL that a crash left after it must be read. pg_waldump follows the records as
  * recovery does, and fails if they end before the given position. */
 
-/* A read that timed out proves nothing, and is not repeated. */
-static void record_timeout(struct pg_op *op)
+/* If pg_waldump timed out, records the WAL as unverified, so that it is not read again. */
+static void record_verify_timeout(struct pg_op *op)
 {
     if (op_deadline_passed(op))
         datadir_note_wal(op->scan, LSN_NONE);
@@ -57,7 +55,8 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
     return ERR_OK;
 }
 
-static void read_to_confirmed(struct pg_op *op, enum err_code code, const struct err *err)
+static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
+                                         const struct err *err)
 {
     const struct controldata *control = &op->found->control;
     auto_arguments struct arguments arguments = { .n = 0 };
@@ -75,7 +74,7 @@ void pg_read_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
     const struct controldata *control = &scan->result.control;
-    op->cleanup = record_timeout;
+    op->cleanup = record_verify_timeout;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->result.control_known) {
         op_fail(op, ERR_CONFLICT,
                 "cannot verify WAL: PostgreSQL is running or pg_control has not been "
@@ -91,10 +90,8 @@ void pg_read_wal(struct pg_op *op)
     }
     struct controldata *copy = mem_struct(struct controldata);
     *copy = *control;
-    op_work_on(op, copy, free, remove_blank_segments, read_to_confirmed);
+    op_work_on(op, copy, free, remove_blank_segments, run_waldump_to_confirmed_lsn);
 }
-
-/* ---- WAL past the fork ---- */
 
 /* STEP_CHECK_WAL_PAST_FORK checks whether a stopped server has WAL past the point where the
  * leader's timeline forked. If a crashed primary has none, no page on its disk is newer than that
@@ -106,8 +103,8 @@ struct fork_job {
     lsn_t fork;
 };
 
-/* If the latest checkpoint is on an earlier timeline, crash recovery would not start on the
- * timeline that was read, so the absence of a record proves nothing. */
+/* Records whether there is WAL past the fork. Finding none proves nothing if the latest checkpoint
+ * is on an earlier timeline, since crash recovery would not start on the one that was read. */
 static void record_search_result(struct pg_op *op, enum fact has_record)
 {
     const struct controldata *control = &op->found->control;
@@ -127,7 +124,7 @@ static void record_search_timeout(struct pg_op *op)
         record_search_result(op, FACT_UNKNOWN);
 }
 
-/* An unreadable file gives other messages, and proves nothing. */
+/* Records whether pg_waldump found a record past the fork. Other errors leave that unknown. */
 static void after_search(struct pg_op *op, const struct tool_result *result)
 {
     enum fact has_record = FACT_UNKNOWN;
@@ -140,9 +137,9 @@ static void after_search(struct pg_op *op, const struct tool_result *result)
     op_done(op);
 }
 
-/* No end position or file name is given, because pg_waldump would ignore a record that extends
- * beyond them. */
-static void read_from_fork(struct pg_op *op, enum err_code code, const struct err *err)
+/* Runs pg_waldump for one record at the fork. No end position or file name is given, because it
+ * would ignore a record that extends beyond them. */
+static void run_waldump_at_fork(struct pg_op *op, enum err_code code, const struct err *err)
 {
     auto_arguments struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
@@ -160,8 +157,8 @@ static void read_from_fork(struct pg_op *op, enum err_code code, const struct er
     op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_search);
 }
 
-/* ERR_NOT_FOUND: the WAL ends in an earlier segment. No checkpoint has removed the fork's segment,
- * because the latest one lies before it. pg_waldump would wait 5 s for the file. */
+/* Checks that the fork's segment exists; pg_waldump would wait 5 s for it. ERR_NOT_FOUND means that
+ * the WAL ends earlier: the latest checkpoint precedes the fork, so none has removed the file. */
 static enum err_code find_fork_segment(const struct pg_paths *paths, void *arg, struct err *err)
 {
     const struct fork_job *job = arg;
@@ -179,7 +176,7 @@ static enum err_code find_fork_segment(const struct pg_paths *paths, void *arg, 
     return err_set(err, absent ? ERR_NOT_FOUND : ERR_SYSTEM, "could not open %s", path);
 }
 
-static struct fork_job *job_at_fork(const struct pg_op *op)
+static struct fork_job *new_fork_job(const struct pg_op *op)
 {
     struct fork_job *job = mem_struct(struct fork_job);
     job->control = op->found->control;
@@ -195,7 +192,7 @@ void pg_check_wal_past_fork(struct pg_op *op)
         op_done(op);
         return;
     }
-    op_work_on(op, job_at_fork(op), free, find_fork_segment, read_from_fork);
+    op_work_on(op, new_fork_job(op), free, find_fork_segment, run_waldump_at_fork);
 }
 
 static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, struct err *err)
@@ -208,8 +205,8 @@ static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, s
                     job->fork, err);
 }
 
-/* Recovery advances the minimum recovery point before it writes a page, so none is newer than the
- * fork. */
+/* Removes a standby's WAL past the fork. No data page is newer than the fork, because recovery
+ * advances the minimum recovery point before it writes a page. */
 void pg_trim_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
@@ -224,5 +221,5 @@ void pg_trim_wal(struct pg_op *op)
     log_info("WAL: discarding what this standby has received past the leader's fork at %s",
              lsn_format(op->step.lsn, position));
     op->cleanup = op_rescan;
-    op_work_on(op, job_at_fork(op), free, trim_wal_at_fork, op_finish);
+    op_work_on(op, new_fork_job(op), free, trim_wal_at_fork, op_finish);
 }

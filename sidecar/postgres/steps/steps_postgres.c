@@ -10,7 +10,7 @@
 
 struct steps_postgres {
     struct postgres *postgres;
-    struct session *admin, *commit; /* see pg_op */
+    struct session *admin, *commit; /* lent to each operation; see struct pg_op */
     struct source *keepalive;       /* timer that keeps the admin session connected */
     struct pg_op *op;               /* the running operation; a plan runs one step at a time */
     bool clear_orphans;             /* see pg_remove_data */
@@ -94,7 +94,7 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
         const struct standby_cluster *standby = &op->server->settings->standby;
         memcpy(op->host, standby->host, sizeof(op->host));
         op->port = (int)standby->port;
-        op->source_recovers = true; /* remote_watch has seen a primary before a rewind */
+        op->source_recovers = true; /* a rewind follows only once remote_watch saw a primary */
     }
     op->system_id = view->dcs.initialize;
     op->confirmed = view->dcs.confirmed_lsn;
@@ -174,8 +174,8 @@ static const struct {
     [STEP_INITDB] = { .begin = pg_initdb, .writes = true },
     [STEP_INSTALL_NEW_CLUSTER] = { .begin = pg_install_new_cluster, .writes = true },
     [STEP_CREATE_ROLES] = { .begin = pg_create_roles, .writes = true },
-    [STEP_POST_BOOTSTRAP] = { .begin = post_bootstrap, .writes = true }, /* its marker file */
-    [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },  /* the password file */
+    [STEP_POST_BOOTSTRAP] = { .begin = post_bootstrap, .writes = true }, /* removes a marker */
+    [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },  /* writes pgpass */
     [STEP_BASE_BACKUP] = { .begin = base_backup, .writes = true },
     [STEP_REMOVE_DATA] = { .begin = remove_data, .writes = true },
     [STEP_CHECK_DISK_SPACE] = { .begin = pg_check_disk_space },
