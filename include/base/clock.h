@@ -1,7 +1,6 @@
 #pragma once
-/* Reads the system clocks. The cycle and its rules receive the time as an argument instead; the
- * clock is read directly where the exact time matters, such as for the send time of a renewal
- * (L1). */
+/* Reads the system clocks. Decision logic receives the time as an argument instead. The clock is
+ * read directly where the exact time matters, such as when a lease renewal is sent (L1). */
 #include <stddef.h>
 
 #include "base/instant.h"

@@ -23,13 +23,15 @@ static inline bool env_same_name(const char *one, const char *other)
     return strncmp(one, other, strcspn(one, "=") + 1) == 0;
 }
 
-/* `tool` is true for a program whose connection pgvigil chooses and whose output it parses. */
+/* Returns true if a child process inherits the variable. `tool` is true for a client program, such
+ * as pg_rewind, whose connection pgvigil chooses and whose output it parses. */
 static inline bool env_is_inherited(const char *variable, bool tool)
 {
-    /* PATH is merged instead. An image's PGDATA is usually not the data directory in use. */
+    /* Never inherited. PATH is merged separately, and an image's PGDATA is usually wrong. */
     static const char *const own[] = { "PATRONI_",       "PGVIGIL_", "_PGVIGIL_", "KUBERNETES_",
                                        "NOTIFY_SOCKET=", "PATH=",    "PGDATA=",   NULL };
-    /* These would also change the WAL receiver's connection or the server's defaults. */
+    /* libpq's variables would also change the WAL receiver's connection or the server's
+     * defaults. */
     static const char *const libpq[] = { "PGHOSTADDR=",
                                          "PGPORT=",
                                          "PGPASS",

@@ -1,6 +1,6 @@
 #pragma once
-/* File and directory operations. They may block on the disk, so call them only at startup, during a reload,
- * or in the thread pool (loop_work). */
+/* File and directory operations. They may block on the disk, so call them only at startup, during a
+ * reload, or in the thread pool (loop_work). */
 #include <stdbool.h>
 #include <sys/types.h>
 
@@ -27,16 +27,17 @@ enum err_code file_replace(const char *path, const char *content, size_t len, mo
 enum err_code file_replace_unsynced(const char *path, const char *content, size_t len, mode_t mode,
                                     struct err *err);
 
-/* A missing file is not an error. */
+/* Removes the file and fsyncs its directory. A missing file is not an error. */
 enum err_code file_remove(const char *path, struct err *err);
 bool file_exists(const char *path);
-/* Not the negation of file_exists: after an error such as EACCES or EIO, both return false. */
+/* True if the path certainly does not exist. After EACCES or EIO, this and file_exists are
+ * false. */
 bool file_is_absent(const char *path);
 
 enum err_code dir_fsync(const char *path, struct err *err);
 /* Flushes the whole file system that contains `path` (syncfs). */
 enum err_code dir_sync_filesystem(const char *path, struct err *err);
-/* Does not create missing parents. An existing directory is not an error. */
+/* Creates the directory, but not its parents. An existing directory is not an error. */
 enum err_code dir_make(const char *path, mode_t mode, struct err *err);
 /* Like dir_make, but also creates missing parents. */
 enum err_code dir_make_all(const char *path, mode_t mode, struct err *err);

@@ -23,7 +23,7 @@ enum {
     LIMIT_HTTP_BODY = 1 << 22,    /* bytes of a response or request body */
     LIMIT_HTTP_HEADER = 1 << 14,
     LIMIT_HTTP_CALLS = 64,       /* requests in flight */
-    LIMIT_VIEW_TEXT = 1 << 16,   /* bytes of one recorded view */
+    LIMIT_VIEW_TEXT = 1 << 16,   /* bytes of the recorded input of one decision */
     LIMIT_API_BODY = 1 << 20,    /* bytes of a request body to our REST API */
     LIMIT_API_CONNECTIONS = 256, /* REST connections; a new one evicts the longest idle */
     LIMIT_WATCH_LINE = 1 << 22,  /* bytes of one event line of a watch */
@@ -33,7 +33,7 @@ enum {
     LIMIT_CTL_OUTPUT = 1 << 30,     /* bytes of a table that pgvigilctl prints, and of its SQL */
     LIMIT_ARGV = 64,                /* arguments of a child */
     LIMIT_PROCESS_OUTPUT = 1 << 16, /* bytes kept of what a child printed */
-    LIMIT_FRAME = 1 << 16,          /* bytes of a guard frame */
-    LIMIT_EVENTS = 64,              /* entries in the rings of events and recorded views */
+    LIMIT_FRAME = 1 << 16,          /* bytes of a message between guard and sidecar */
+    LIMIT_EVENTS = 64,              /* recent events and recorded decisions that are kept */
     LIMIT_KEYS = 4096,              /* the cluster's etcd keys, including tombstones */
 };

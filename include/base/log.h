@@ -11,7 +11,7 @@
 
 enum log_level { LOG_LEVEL_DEBUG, LOG_LEVEL_INFO, LOG_LEVEL_WARN, LOG_LEVEL_ERROR };
 
-/* Call once in main, before logging. `member_name` is shown in every line and is borrowed. */
+/* Sets up logging. Call once in main. `member_name` is shown in every line and is borrowed. */
 void log_open(const char *member_name, enum log_level lowest, bool json);
 void log_set_level(enum log_level lowest);
 bool log_level_from_name(const char *name, enum log_level *ret_level);

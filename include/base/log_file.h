@@ -14,7 +14,7 @@ struct log_file_spec {
     int mode;           /* permissions; negative: use the umask */
 };
 
-/* Call from the main thread, at startup and at each reload. The spec is copied. */
+/* Starts, changes or stops file logging. Call from the main thread. The spec is copied. */
 void log_file_set(const struct log_file_spec *spec);
 /* Call before exit. Waits up to a second for the queued lines to be written. */
 void log_file_flush(void);

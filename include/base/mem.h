@@ -1,6 +1,6 @@
 #pragma once
-/* Allocation functions that abort when out of memory, so callers need not check for NULL. The
- * design tolerates a crash at any point (L3). */
+/* Allocation functions that abort when out of memory, so callers need not check for NULL. A crash
+ * is safe, because the guard process still fences PostgreSQL when the lease ends (L3). */
 #include <stddef.h>
 
 void *mem_new(size_t size);                 /* zeroed */

@@ -7,6 +7,6 @@ struct volume {
     uint64_t free;
 };
 
-/* Blocks reserved for root count toward neither size nor free space, as in df's "Use%". May block
- * on the disk. */
+/* Measures the file system of `path`, and may block on the disk. Blocks reserved for root count
+ * toward neither size nor free space, as in df's "Use%". */
 struct volume volume_measure(const char *path);

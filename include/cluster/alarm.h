@@ -49,7 +49,7 @@ struct alarms {
     char message[ALARM_MAX][ALARM_TEXT_MAX]; /* "": not active */
 };
 
-/* Replaces the message of an active alarm. The result is one line of valid UTF-8. */
+/* Raises the alarm, or replaces its message, which is made one line of valid UTF-8. */
 void alarm_raise(struct alarms *alarms, enum alarm_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 void alarm_clear(struct alarms *alarms, enum alarm_code code);

@@ -27,7 +27,7 @@ struct wal_range {
     uint64_t from, to; /* `to` is excluded */
 };
 
-/* The value of ARCHIVE_LEDGER_KEY, written by the leader. */
+/* The archive ledger: which WAL files still need archiving. The leader writes it to etcd. */
 struct archive_ledger {
     uint32_t tli;         /* timeline of the leader that wrote it; 0: archiving is off */
     uint64_t since;       /* first segment that the ledger covers */
@@ -40,15 +40,15 @@ struct archive_ledger {
     uint32_t foreign; /* highest timeline that another server has archived above `tli`; 0: none */
 };
 
-/* The value of ARCHIVE_REPORT_PREFIX + name, written by a former primary under its lease. */
+/* A former primary's archiving progress, which it writes to etcd under its lease. */
 struct archive_report {
     uint32_t tli;
     uint64_t next; /* every earlier file of that timeline is archived */
     bool busy;     /* the member is archiving the rest itself */
 };
 
-/* Call after a promotion to `timeline`. Files that the previous leader had not archived become
- * pending. */
+/* Moves the ledger to `timeline` after a promotion. Files that the previous leader had not archived
+ * become pending. */
 void ledger_take_over(struct archive_ledger *ledger, const struct timeline *timeline,
                       uint64_t segment_size);
 /* Removes files from the pending ranges. They stay pending if that would need too many ranges. */

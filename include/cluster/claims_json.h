@@ -1,6 +1,6 @@
 #pragma once
-/* JSON formats of the etcd keys pgvigil/confirmed (S7), pgvigil/release and pgvigil/renewed
- * (L7). */
+/* JSON formats of three etcd keys that decide who may be promoted: pgvigil/confirmed (S7),
+ * pgvigil/release and pgvigil/renewed (L7). */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -17,15 +17,15 @@ enum err_code confirmed_from_json(const char *bytes, size_t len, struct timeline
                                   lsn_t *ret_lsn, struct err *err);
 void confirmed_write(struct text *to, const struct timeline *timeline, lsn_t lsn);
 
-/* pgvigil/release holds the holder record:
- * {"lease":7587880000000000000,"released":false,"name":"a"}, with "lifted":true while the fencing
- * deadline is suspended (L8). Sets every field of `ret_holder`; lease_gone is false. Errors:
+/* Parses pgvigil/release, which names the current or last holder of the leader key:
+ * {"lease":7587880000000000000,"released":false,"name":"a"}, with "lifted":true while fencing is
+ * suspended for a pause (L8). Sets all of `ret_holder`; lease_gone is false. Errors:
  * ERR_PROTOCOL. */
 enum err_code lease_holder_from_json(const char *bytes, size_t len, int64_t mod_revision,
                                      struct lease_holder *ret_holder, struct err *err);
-/* Writes the holder record in the format above. */
+/* Writes the JSON value of pgvigil/release. */
 void lease_holder_write(struct text *to, const struct lease_holder *holder);
 
-/* Writes the renewal record, pgvigil/renewed: {"lease":7587880000000000000,"ttl":10}. See
- * lease_renewal_record_ttl_s() for the meaning of "ttl". */
+/* Writes pgvigil/renewed, which the leader updates when it renews its lease:
+ * {"lease":7587880000000000000,"ttl":10}. "ttl" bounds how much longer it holds the lease. */
 void lease_renewal_record_write(struct text *to, const struct lease *lease, struct mono now);

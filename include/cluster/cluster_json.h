@@ -14,7 +14,8 @@ struct cluster_facts {
     bool quorum_mode;              /* synchronous_mode is quorum */
 };
 
-/* New reference. `member` is the parsed value of members/<name>, or any object. */
+/* Builds a member's entry (new reference). `member` is the value of members/<name>, or any
+ * object. */
 json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
                             const json_t *member);
 /* Returns a new reference to an object with the name and the fields of pgvigil/witness/<name>. */

@@ -24,7 +24,7 @@ struct failover {
  * ERR_PROTOCOL, ERR_LIMIT. */
 enum err_code failover_from_json(const char *bytes, size_t len, int64_t mod_revision,
                                  struct failover *ret_failover, struct err *err);
-/* Writes `{}` if there is no request, because the key is emptied and never deleted. */
+/* Writes the key's value, which is `{}` without a request: the key is never deleted. */
 void failover_write(struct text *to, const struct failover *failover);
 
 /* Parses an ISO 8601 date, time and zone, such as "2026-01-31T23:59:59.123456+00:00". A space may

@@ -38,7 +38,7 @@ enum err_code history_from_file(uint32_t tli, const char *text, struct history *
  * it gets `at` and `leader`. */
 void history_merge(struct history *history, const struct history *old, const char *at,
                    const char *leader);
-/* Errors: ERR_PROTOCOL. */
+/* Parses the value of /history. Errors: ERR_PROTOCOL. */
 enum err_code history_from_json(const char *bytes, size_t len, struct history *ret_history,
                                 struct err *err);
 /* Returns a new reference to an array of the newest `max` entries, or of all if `max` is 0. */

@@ -1,7 +1,7 @@
 #pragma once
-/* The state of the leader lease: when a renewal is confirmed (L1), and how long the lease is held
- * without one (L6 to L8). These functions do no I/O, so the sidecar and the simulation run the same
- * code. */
+/* The state of the leader lease: when a renewal extends it (L1), and how long it is held without
+ * renewals in failsafe mode or a pause (L6 to L8). These functions do no I/O, so the sidecar and
+ * the simulation run the same code. */
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -24,29 +24,29 @@ struct lease_proof {
 struct lease {
     int64_t id; /* etcd lease ID; 0: none granted */
     int64_t ttl_ms;
-    bool owns_key;           /* the key was created or adopted by this process and not released */
+    bool owns_key;           /* this process created or adopted the leader key and has kept it */
     int64_t create_revision; /* create_revision of the owned leader key */
     int64_t mod_revision;    /* revision of this process's last write to the key */
-    /* held_until was set: by a renewal, at acquisition, or from an adopted guard deadline */
+    /* True once held_until is set: by a renewal, at acquisition, or from the guard's deadline. */
     bool held_once;
     struct mono held_until; /* at most send time + ttl; valid if held_once */
     int64_t held_ms;        /* the ttl used to compute held_until; 0: ttl_ms */
 
-    /* L6: every member in /failsafe has acknowledged that it will not enter the leader race before
-     * this time. 0 if there is no such acknowledgement. */
+    /* Every member in /failsafe has promised not to acquire the leader key before this time (L6). 0
+     * if there is no such promise. */
     struct mono failsafe_until;
-    /* The key was adopted and no renewal has been confirmed since, so held_until may depend on
-     * failsafe acknowledgements that the previous sidecar process received. */
+    /* This process took over the leader key from the previous sidecar process and has not renewed
+     * the lease yet, so held_until may depend on that process's failsafe acknowledgements. */
     bool inherited;
-    /* The key has disappeared, but no other member may acquire it (L6, L8). The lease is still
-     * treated as held, and the key must be reacquired. */
+    /* The leader key is gone, but failsafe mode or a pause keeps other members from acquiring it
+     * (L6, L8). The lease is still treated as held, and the key must be reacquired. */
     bool keyless;
-    /* L8: the guard has confirmed that the fencing deadline is suspended, so the lease is treated
-     * as held indefinitely. */
+    /* The guard has confirmed that it will not fence PostgreSQL during the pause, so the lease is
+     * treated as held indefinitely (L8). */
     bool fencing_suspended;
-    /* ID of the last lease under which this process tried to acquire the key; 0: none. */
+    /* ID of the last lease under which this process tried to acquire the leader key; 0: none. */
     int64_t acquire_attempt_id;
-    struct lease_proof proof; /* from the last renewal made without the key */
+    struct lease_proof proof; /* from the last renewal made without the leader key */
 };
 
 /* The result of one renewal on one endpoint: a read, a keepalive, and then a read of the leader key
@@ -59,7 +59,7 @@ struct lease_renewal {
     uint64_t term_read;
     uint64_t member_id;      /* the etcd member that answered */
     int64_t keepalive_ttl_s; /* <= 0: the lease is gone */
-    /* L7: the ttl published in its renewal record; 0: no record was written */
+    /* The ttl that this renewal wrote to pgvigil/renewed (L7); 0: it wrote none. */
     int64_t renewal_record_ms;
     bool key_exists;
     int64_t key_lease;
@@ -69,22 +69,22 @@ struct lease_renewal {
 
 enum lease_verdict {
     LEASE_CONFIRMED,    /* the renewal is confirmed */
-    LEASE_NO_ANSWER,    /* the sequence is incomplete; retry */
-    LEASE_TERM_CHANGED, /* the raft term changed during the sequence; retry */
+    LEASE_NO_ANSWER,    /* a request of the renewal got no reply; retry */
+    LEASE_TERM_CHANGED, /* the raft term changed during the renewal; retry */
     LEASE_LATE,         /* the previous renewal had expired when this one was sent */
     LEASE_GONE,         /* the lease has expired in etcd */
-    LEASE_KEY_LOST,     /* the key is gone, or this process does not own it */
+    LEASE_KEY_LOST,     /* the leader key is gone, or this process does not own it */
     LEASE_VERDICT_MAX
 };
 
 /* Applies a renewal to the lease (L1). On LEASE_CONFIRMED, held_until moves forward, never back. On
- * LEASE_KEY_LOST, owns_key is cleared, and no renewal is confirmed until the key is acquired or
- * adopted again; meanwhile the lease is held only as L6 and L8 allow. Other verdicts change
- * nothing. The caller must discard renewals that were in progress when it released, acquired or
- * adopted the key. */
+ * LEASE_KEY_LOST, owns_key is cleared, and no renewal is confirmed until the leader key is acquired
+ * or adopted again; meanwhile only failsafe mode or a pause keeps the lease held (L6, L8). Other
+ * verdicts change nothing. The caller must discard renewals that were in progress when it released,
+ * acquired or adopted the key. */
 enum lease_verdict lease_apply_renewal(struct lease *lease, const struct lease_renewal *renewal);
-/* Like lease_apply_renewal, for a member that does not own the key: a confirmed renewal is only
- * recorded in `proof`. The renewal is rejected if the raft terms of its replies differ. */
+/* Applies a renewal by a member that does not own the leader key. A confirmed one is only saved in
+ * lease->proof, for a later acquisition. It is rejected if the raft terms of its replies differ. */
 enum lease_verdict lease_apply_renewal_without_key(struct lease *lease,
                                                    const struct lease_renewal *renewal);
 const char *lease_verdict_name(enum lease_verdict verdict);
@@ -102,14 +102,13 @@ struct lease_acquisition {
 };
 void lease_record_acquisition(struct lease *lease, const struct lease_acquisition *taken);
 
-/* Returns true if the lease is held at `now`. */
 bool lease_is_held(const struct lease *lease, struct mono now);
-/* L6: records a failsafe round that every member in /failsafe has acknowledged. The lease is then
- * held until `sent` + `ttl_ms`, where `sent` was taken before the first request and `ttl_ms` is the
- * value sent to the members. Returns false and changes nothing if the lease was no longer held at
- * `sent`, or if the fencing deadline is suspended. */
+/* Extends the lease to `sent` + `ttl_ms` after every member in /failsafe has acknowledged a POST
+ * /failsafe (L6). `sent` was taken before the first request, and `ttl_ms` is the value sent to the
+ * members. Returns false and changes nothing if the lease was no longer held at `sent`, or if
+ * fencing is suspended. */
 bool lease_extend_by_failsafe(struct lease *lease, struct mono sent, int64_t ttl_ms);
-/* Returns true if held_until comes from a failsafe round rather than from a renewal. */
+/* Returns true if the lease was last extended by failsafe acknowledgements, not by a renewal. */
 bool lease_held_by_failsafe(const struct lease *lease);
 /* Resets the lease when its ID has expired or must not be used again. Failsafe acknowledgements and
  * a suspension of the fencing deadline do not depend on the ID, and are kept. */
@@ -123,27 +122,28 @@ int64_t lease_left_ms(const struct lease *lease, struct mono now);
  * once. */
 int64_t lease_length_ms(const struct lease *lease);
 
-/* L7: returns the ttl to publish in the renewal record, in seconds. It is an upper bound on how
- * long the lease can be held from `now`: the lease's ttl, or the remainder of a longer one from
- * before ttl was lowered. */
+/* Returns the ttl to publish in pgvigil/renewed, in seconds (L7). It is an upper bound on how long
+ * the lease can be held from `now`: the lease's ttl, or the remainder of a longer one from before
+ * ttl was lowered. */
 int64_t lease_renewal_record_ttl_s(const struct lease *lease, struct mono now);
 
-/* L3: returns how long before the end of the lease the guard kills PostgreSQL. The margin is 2% of
+/* Returns how long before the end of the lease the guard kills PostgreSQL (L3). The margin is 2% of
  * the ttl, but at least 250 ms, or 1 s if the container has a CPU limit. */
 int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited);
-/* L2: a graceful demotion begins when less than this remains: the margin + max(1 s, ttl/10). */
+/* Returns the remaining lease time at which the primary begins a graceful demotion: the guard's
+ * kill margin plus max(1 s, ttl/10) (L2). */
 int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited);
 
-/* The holder record (L7). lease_may_acquire() allows an absent leader key to be acquired if the
- * record is absent, is flagged as released, names this member's own lease, or names a lease that is
- * known to be gone. The caller checks for suspended fencing (L8) separately. */
+/* The current or last holder of the leader key, from pgvigil/release. An absent leader key may be
+ * acquired only if this record is absent, is flagged as released, or names this member's own lease
+ * or a lease known to be gone (L7). The caller checks for suspended fencing separately (L8). */
 struct lease_holder {
     bool exists;
     int64_t lease_id;
     bool released;
     bool lease_gone; /* LeaseTimeToLive answered -1 */
-    /* L8: the holder may be running without a fencing deadline, and has not yet recorded the end of
-     * the pause. */
+    /* The holder's primary may be running without a fencing deadline, because it has not yet
+     * recorded the end of the pause (L8). */
     bool fencing_suspended;
     char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
     int64_t mod_revision;  /* compared by the transaction that acquires the key */

@@ -1,6 +1,6 @@
 #pragma once
-/* The state machine of one lease renewal. L1 requires that the last reply before the keepalive, the
- * keepalive's reply and the read's reply come from one endpoint and have the same raft_term. One
+/* The state machine of one lease renewal. The last reply before the keepalive, the keepalive's
+ * reply and the read's reply must come from one endpoint and have the same raft_term (L1). One
  * address may lead to several etcd members, so the member IDs in the replies are compared. */
 #include <stdint.h>
 
@@ -16,7 +16,7 @@ enum lease_stage {
 
 struct lease_sequence {
     enum lease_stage stage;
-    struct lease_renewal renewal; /* the caller fills in the key and the published ttl */
+    struct lease_renewal renewal; /* the caller fills in the key_ fields and renewal_record_ms */
 };
 
 struct lease_reply {
@@ -26,8 +26,8 @@ struct lease_reply {
     int64_t ttl_s;    /* keepalive only */
 };
 
-/* `member_id` and `term` come from the endpoint's last reply, or are 0 if unknown. If both are
- * known, the first read is skipped. */
+/* Starts a renewal. `member_id` and `term` come from the endpoint's last reply, or are 0 if
+ * unknown. If both are known, the first read is skipped. */
 struct lease_sequence lease_sequence_begin(uint64_t member_id, uint64_t term);
 /* Records the reply to the current stage's request, and advances to the next stage. */
 void lease_sequence_reply(struct lease_sequence *sequence, const struct lease_reply *reply);

@@ -49,9 +49,9 @@ struct member {
     bool checkpoint_pending; /* checkpoint_after_promote: false */
     bool pending_restart;
     bool pause;
-    bool votes;    /* pgvigil_votes: it is in quorum mode, and votes in a leader race (S9) */
-    bool stalled;  /* pgvigil_stalled: it leads, and its PostgreSQL makes no progress (H1) */
-    bool verified; /* pgvigil_verified: its leader is stalled, and it has just passed a self-test */
+    bool votes;     /* pgvigil_votes: it votes on failover candidates in quorum mode (S9) */
+    bool stalled;   /* pgvigil_stalled: it is the leader, and PostgreSQL makes no progress (H1) */
+    bool verified;  /* pgvigil_verified: this standby passed a self-test during a leader stall */
     bool streaming; /* replication_state is "streaming" */
     bool has_receive_lsn;
     lsn_t xlog_location; /* primary: LSN_NONE when not known */
@@ -62,10 +62,10 @@ struct member {
 };
 
 const char *member_state_name(enum member_state state); /* "unknown" for UNKNOWN */
-/* MEMBER_STATE_UNKNOWN if not recognized. */
+/* Parses a state name. Returns MEMBER_STATE_UNKNOWN if it is not recognized. */
 enum member_state member_state_from_name(const char *name);
 const char *member_role_name(enum member_role role);
-/* MEMBER_ROLE_UNINITIALIZED if not recognized. */
+/* Parses a role name. Returns MEMBER_ROLE_UNINITIALIZED if it is not recognized. */
 enum member_role member_role_from_name(const char *name);
 /* Returns true for a role that the other members can follow: primary or standby leader. */
 bool member_role_leads(enum member_role role);

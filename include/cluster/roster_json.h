@@ -20,16 +20,17 @@
  * member unless both are registered, because an etcd member may be named differently from its
  * sidecar. Ignores an entry without a name, and new members beyond twice LIMIT_MEMBERS. */
 void roster_merge(json_t *roster, const json_t *entry);
-/* Like roster_merge, for a key under members/ or pgvigil/witness/. `value` may be any JSON
- * value. */
+/* Adds to the roster the member that a key under members/ or pgvigil/witness/ describes. `value`
+ * may be any JSON value. */
 void roster_merge_key(json_t *roster, const char *name, const json_t *value, bool witness);
 /* Returns the entry (borrowed), or NULL. */
 json_t *roster_find(const json_t *roster, const char *name);
 /* Returns a new reference to the URL of the member's status. If its address is unknown, sets
  * `error` and returns NULL. */
 json_t *roster_url(json_t *entry);
-/* Sets `status`, or `error` if the reply is not from that member of cluster `scope` (NULL: any). */
+/* Stores a reply in the entry's `status`. Sets `error` instead if the request failed or the reply
+ * is not from that member of cluster `scope` (NULL: any). */
 void roster_record_reply(json_t *entry, const char *scope, int http_status, const char *body);
 void roster_set_error(json_t *entry, const char *error);
-/* Call after all replies. Merges entries whose reply shows that they are another listed member. */
+/* Merges entries whose reply shows that they are another listed member. Call after all replies. */
 void roster_merge_aliases(json_t *roster);

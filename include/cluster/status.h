@@ -27,9 +27,9 @@ void status_done(struct status *status);
 #define auto_status __attribute__((cleanup(status_done)))
 void status_copy(struct status *to, const struct status *from);
 
-/* LSN_NONE if the slot is not listed. */
+/* Returns the slot's position, or LSN_NONE if the slot is not listed. */
 lsn_t status_slot_position(const struct status *status, const char *name);
-/* Does nothing for LSN_NONE. */
+/* Sets the slot's position, unless `lsn` is LSN_NONE. */
 void status_add_slot(struct status *status, const char *name, lsn_t lsn);
 void status_add_retained(struct status *status, const char *name);
 
@@ -39,9 +39,9 @@ struct json_t;
 void status_slots_from_json(const struct json_t *slots, struct status *status);
 struct json_t *status_slots_to_json(const struct status *status);
 
-/* Replaces the content of `status`, but only on success. Also accepts a bare number, the format of
- * Patroni's old optime/leader key. Errors: ERR_PROTOCOL. */
+/* Parses /status into `status`, which is unchanged on error. Also accepts a bare number, the format
+ * of Patroni's old optime/leader key. Errors: ERR_PROTOCOL. */
 enum err_code status_from_json(const char *bytes, size_t len, struct status *status,
                                struct err *err);
-/* Empty "slots" and "retain_slots" are omitted. */
+/* Writes the value of /status, omitting "slots" and "retain_slots" if they are empty. */
 void status_write(struct text *to, const struct status *status);

@@ -41,10 +41,11 @@ struct commit_rule {
     int needed;
 };
 
-/* Returns the rule that /sync guarantees. */
+/* Returns which standbys, and how many of them, have every commit according to /sync. */
 struct commit_rule sync_rule(const struct sync_state *sync);
-/* Returns the rule that synchronous_standby_names enforces. Here and below, `any` is the k of "ANY
- * k (names)", or 0 for a plain list, which waits for all names. */
+/* Returns which standbys, and how many, a commit waits for under synchronous_standby_names. Here
+ * and below, `any` is the k of "ANY k (names)", or 0 for a plain list, which waits for all
+ * names. */
 struct commit_rule sync_names_rule(const struct names *names, int any);
 bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b);
 /* Returns true if every commit that satisfies `rule` also satisfies `other`. */
@@ -55,15 +56,15 @@ void sync_names_format(const struct names *names, int any, char ret_value[LIMIT_
 
 enum sync_names_kind {
     SYNC_NAMES_EMPTY,       /* commits do not wait */
-    SYNC_NAMES_PLACEHOLDER, /* the placeholder, which no standby matches: commits block (S2) */
+    SYNC_NAMES_PLACEHOLDER, /* a name that no standby matches, so commits block (S2) */
     SYNC_NAMES_LIST,        /* a list in pgvigil's format; the names are in ret_names */
     SYNC_NAMES_FOREIGN,     /* any value that pgvigil would not write */
 };
 #define SYNC_PLACEHOLDER_NAME "pgvigil_nobody"
-/* The placeholder in quorum mode, spelled as tools for Patroni expect. */
+/* The standby name that blocks commits in quorum mode, spelled as tools for Patroni expect. */
 #define SYNC_QUORUM_PLACEHOLDER_NAME "__patroni_strict_sync_replica_placeholder__"
 #define SYNC_QUORUM_PLACEHOLDER "ANY 1 (" SYNC_QUORUM_PLACEHOLDER_NAME ")"
 /* Returns true if the name has a special meaning in synchronous_standby_names. */
 bool sync_names_is_reserved(const char *name);
-/* `ret_any` is always set, to 0 unless the kind is SYNC_NAMES_LIST. */
+/* Parses synchronous_standby_names. `ret_any` is 0 unless the result is SYNC_NAMES_LIST. */
 enum sync_names_kind sync_names_parse(const char *value, struct names *ret_names, int *ret_any);

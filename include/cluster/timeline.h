@@ -24,7 +24,7 @@ struct timeline {
     uint32_t tli;
     uint32_t n;
     struct timeline_entry entries[LIMIT_TIMELINES];
-    /* Its history file shows that it began at a recovery target, not at a failover. */
+    /* The history file shows that this timeline began at a recovery target, not at a failover. */
     bool targeted;
 };
 
@@ -32,13 +32,13 @@ struct timeline {
  * if the file is malformed. */
 enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *ret, struct err *err);
 
-/* Parses one line of that file, without adjusting it. Returns false if the line is not an entry. */
+/* Parses one line of a timeline history file. Returns false if the line is not an entry. */
 bool timeline_parse_line(const char *line, struct timeline_entry *ret);
 
-/* A recovery that follows timeline 2 but reaches its target on timeline 1 writes decreasing switch
- * points: "1 0/60000A0", "2 0/5000330". Its WAL left timeline 1 at 0/5000330 and has nothing of
- * timeline 2. This function lowers each switch point to where the WAL really left that timeline.
- * timeline_parse() already calls it. */
+/* Lowers each switch point to where the WAL really left that timeline; timeline_parse() already
+ * does this. A recovery that follows timeline 2 but reaches its target on timeline 1 writes
+ * decreasing switch points: "1 0/60000A0", "2 0/5000330". Its WAL left timeline 1 at 0/5000330 and
+ * has nothing of timeline 2. */
 void timeline_normalize(struct timeline_entry *entries, size_t n);
 
 /* Returns false if the entries do not reach back to a common ancestor. A negative result from the
@@ -57,6 +57,6 @@ bool timeline_equal(const struct timeline *a, const struct timeline *b);
  * UINT64_MAX if they are equal. */
 lsn_t timeline_divergence(const struct timeline *a, const struct timeline *b);
 
-/* A total order for the leader race. The higher timeline number wins, which a descendant always
- * has, then the later last switch. Returns <0, 0 or >0, like strcmp. */
+/* Orders the timelines of failover candidates. The higher timeline number wins, which a descendant
+ * always has, then the later last switch. Returns <0, 0 or >0, like strcmp. */
 int timeline_cmp(const struct timeline *a, const struct timeline *b);

@@ -5,7 +5,7 @@
 /* The stages, in order. A member never goes back from VERIFIED or ON. */
 enum tls_stage {
     TLS_STAGE_NONE,     /* no pgvigil.tls section, or an older version */
-    TLS_STAGE_PLAIN,    /* it has certificates but is not asked, or not able, to turn TLS on */
+    TLS_STAGE_PLAIN,    /* the member has certificates, but TLS is not requested or possible */
     TLS_STAGE_OFFERED,  /* PostgreSQL and etcd accept TLS as well as plaintext */
     TLS_STAGE_VERIFIED, /* replication verifies the server; etcd may switch to TLS */
     TLS_STAGE_ON,       /* etcd and replication refuse plaintext */
@@ -15,7 +15,7 @@ enum { TLS_DIGEST_MAX = 17 };
 
 struct tls_report {
     enum tls_stage stage;
-    char ca[TLS_DIGEST_MAX]; /* digest of its CA file; "": unknown */
-    bool rest;               /* its REST API accepts HTTPS */
-    bool https;              /* its api_url is https */
+    char ca[TLS_DIGEST_MAX]; /* digest of the member's CA file; "": unknown */
+    bool rest;               /* the member's REST API accepts HTTPS */
+    bool https;              /* the member's api_url is https */
 };

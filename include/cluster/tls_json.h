@@ -5,7 +5,7 @@
 
 #include "cluster/tls.h"
 
-/* Adds the object to `key`, unless the stage is NONE. */
+/* Adds the "tls" object to a member or witness key's value, unless the stage is NONE. */
 void tls_report_to_json(const struct tls_report *report, json_t *key);
 /* Parses the value of a whole member or witness key. Missing or unknown fields read as NONE, "" and
  * false. */

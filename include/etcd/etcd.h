@@ -74,7 +74,7 @@ enum { ETCD_ANY = -1 };
 /* Options of one request. */
 struct etcd_options {
     int64_t timeout_ms; /* covers the login, all attempts and pauses; must be > 0 */
-    int endpoint; /* ETCD_ANY, or the index of the only endpoint to try, without retries (L1) */
+    int endpoint;       /* ETCD_ANY, or the index of the only endpoint to try, without retries */
 };
 
 struct etcd_config {
@@ -89,7 +89,7 @@ struct etcd_config {
     bool srv_https; /* use https even if the SRV service name lacks -ssl */
 };
 
-/* `http` is borrowed and must outlive the client. */
+/* Creates a client. `http` is borrowed and must outlive it. */
 struct etcd *etcd_new(struct loop *loop, struct http *http, const struct etcd_config *config);
 /* Cancels all pending requests without callbacks, and frees their handles. Accepts NULL. */
 struct etcd *etcd_free(struct etcd *etcd);

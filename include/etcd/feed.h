@@ -16,9 +16,9 @@ struct etcd_feed_spec {
     struct loop *loop;
     struct etcd *etcd;
     const char *prefix; /* copied */
-    int64_t check_ms;   /* interval between checks */
-    /* Skip the check if the watch has received a message within check_ms. For callers that get
-     * linearizable responses elsewhere and report them with etcd_feed_record_response(). */
+    int64_t check_ms;   /* interval between checks that the watch keeps up */
+    /* Skip the periodic revision check if the watch got a message within check_ms. For callers that
+     * get linearizable responses elsewhere and report them with etcd_feed_record_response(). */
     bool check_only_if_silent;
     int64_t timeout_ms; /* timeout of a check, a read or the creation of a watch */
     /* Called synchronously when the table has changed, while tombstones still hold the revisions of
@@ -30,7 +30,7 @@ struct etcd_feed_spec {
     void *arg;
 };
 
-/* Starts the first read at once. */
+/* Creates the feed and starts reading the prefix from etcd. */
 struct etcd_feed *etcd_feed_new(const struct etcd_feed_spec *spec);
 struct etcd_feed *etcd_feed_free(struct etcd_feed *feed);
 void etcd_feed_set_timing(struct etcd_feed *feed, int64_t check_ms, int64_t answer_ms);
@@ -39,12 +39,12 @@ void etcd_feed_set_timing(struct etcd_feed *feed, int64_t check_ms, int64_t answ
 struct etcd_feed_state {
     struct etcd_table table;
     bool loaded;               /* the table is complete, except for pending watch events */
-    bool behind;               /* the last check found a change that the watch had not delivered */
+    bool behind;               /* a read showed a change that the watch had not delivered */
     uint64_t id;               /* etcd cluster ID; 0: not known yet */
     int64_t revision;          /* highest revision seen */
     int64_t complete_revision; /* the table has all changes up to this revision */
     uint64_t term;
-    /* send time of the last request that got a linearizable response */
+    /* Send time of the last request that got a linearizable response. */
     struct mono linearizable_at;
     bool has_linearizable;
     struct mono last_message_at; /* time of the last response or watch message */
@@ -62,8 +62,8 @@ void etcd_feed_avoid_endpoint_of(struct etcd_feed *feed, const struct etcd_feed 
 
 /* --- for callers that send their own requests --- */
 
-/* Records a key that a response returned or that the caller wrote. If create_revision is 0, the
- * known one is kept, or mod_revision is used for a new key. */
+/* Stores in the table a key that the caller has read or written. If create_revision is 0, the known
+ * one is kept, or mod_revision is used for a new key. */
 void etcd_feed_record_key(struct etcd_feed *feed, const struct etcd_kv *kv);
 /* Records that the key does not exist at `revision`. */
 void etcd_feed_record_absent(struct etcd_feed *feed, const char *name, int64_t revision);

@@ -67,13 +67,13 @@ struct etcd_txn; /* a transaction under construction */
 struct etcd_txn *etcd_txn_new(void);
 struct etcd_txn *etcd_txn_free(struct etcd_txn *txn);
 
-/* All targets of an absent key are 0, so "create revision equals 0" tests that it does not
- * exist. */
+/* Adds a comparison to the transaction. All targets of an absent key are 0, so "create revision
+ * equals 0" tests that the key does not exist. */
 void etcd_txn_compare(struct etcd_txn *txn, const char *key, enum etcd_target target,
                       enum etcd_relation relation, int64_t number);
 /* Requires that no key under `prefix` was created or modified after `revision`. */
 void etcd_txn_compare_unchanged(struct etcd_txn *txn, const char *prefix, int64_t revision);
-/* etcd refuses two writes of one key in one branch. */
+/* These add an operation to a branch. etcd refuses two writes of one key in one branch. */
 void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_put *put);
 void etcd_txn_delete(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_delete *del);
 void etcd_txn_range(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_range *range);
@@ -93,6 +93,6 @@ struct etcd_txn_result {
 };
 typedef void etcd_txn_fn(void *arg, const struct etcd_txn_result *result);
 
-/* The caller still owns `txn` and may send it again. */
+/* Sends the transaction. The caller still owns `txn` and may send it again. */
 struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn,
                                 struct etcd_options options, etcd_txn_fn *done, void *arg);

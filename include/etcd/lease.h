@@ -14,7 +14,7 @@ struct etcd_lease_result {
 };
 typedef void etcd_lease_fn(void *arg, const struct etcd_lease_result *result);
 
-/* etcd may grant a longer TTL than requested, because its minimum is 1.5 election timeouts. */
+/* Requests a lease. etcd may grant a longer TTL, because its minimum is 1.5 election timeouts. */
 struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_options options,
                                    etcd_lease_fn *done, void *arg);
 /* Sends one keepalive. The request completes with the first line of the gateway's stream. */

@@ -19,7 +19,7 @@ struct etcd_members_result {
 };
 typedef void etcd_members_fn(void *arg, const struct etcd_members_result *result);
 
-/* Without `linearizable`, the member returns its local view, even if it has no quorum. */
+/* Lists the members. Without `linearizable`, the endpoint answers even if it has no quorum. */
 struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable,
                                    struct etcd_options options, etcd_members_fn *done, void *arg);
 /* Adds the member as a learner, which is how every member joins (E1). */
@@ -27,20 +27,20 @@ struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url,
                                   struct etcd_options options, etcd_members_fn *done, void *arg);
 struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                      etcd_members_fn *done, void *arg);
-/* Fails with ETCD_FAIL_LEARNER_NOT_READY until the learner has caught up. */
+/* Promotes a learner to a voter. Fails with ETCD_FAIL_LEARNER_NOT_READY until it has caught up. */
 struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                       etcd_members_fn *done, void *arg);
 struct etcd_member_change {
     uint64_t id;
     const char *peer_url;
 };
-/* Use only for voters: after an update, etcd 3.5.16 no longer lists a learner as a learner. */
+/* Changes a voter's peer URL. Not for learners: etcd 3.5.16 would no longer list them as such. */
 struct etcd_call *etcd_member_update(struct etcd *etcd, struct etcd_member_change change,
                                      struct etcd_options options, etcd_members_fn *done, void *arg);
 
 struct etcd_status_result {
     struct etcd_outcome outcome;
-    char version[32]; /* such as "3.5.16"; L1 requires 3.5.13 or later */
+    char version[32]; /* such as "3.5.16"; safe lease renewal needs 3.5.13 or later (L1) */
     /* Member ID of the raft leader; 0: none. The responder is outcome.header.member_id. */
     uint64_t leader;
     uint64_t raft_term;
@@ -79,11 +79,11 @@ struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
 /* Callback for requests that return only success or failure. */
 typedef void etcd_plain_fn(void *arg, const struct etcd_outcome *outcome);
 
-/* Blocks the member until it finishes, so defragment one member at a time and never the raft leader
- * (E5). The options must name the endpoint. */
+/* Defragments the member whose endpoint the options name. It is blocked meanwhile, so defragment
+ * one member at a time and never the raft leader (E5). */
 struct etcd_call *etcd_defragment(struct etcd *etcd, struct etcd_options options,
                                   etcd_plain_fn *done, void *arg);
-/* Must be sent to the raft leader's endpoint. etcd responds when the transfer is complete. */
+/* Transfers raft leadership. Send it to the raft leader, which responds when that is done. */
 struct etcd_call *etcd_move_leader(struct etcd *etcd, uint64_t target_id,
                                    struct etcd_options options, etcd_plain_fn *done, void *arg);
 struct etcd_call *etcd_compact(struct etcd *etcd, int64_t revision, struct etcd_options options,

@@ -13,7 +13,7 @@ struct etcd_renewal_spec {
     const char *leader_key;
     int64_t lease;
     int endpoint;       /* endpoint index, not ETCD_ANY */
-    int64_t timeout_ms; /* for the whole sequence */
+    int64_t timeout_ms; /* covers all requests of the renewal */
     /* Member ID and raft term of the last reply from this endpoint, or 0 if unknown. If both are
      * known, the first read is skipped, because it serves only to learn them. */
     uint64_t known_member_id;
@@ -24,7 +24,7 @@ struct etcd_renewal_spec {
 };
 
 struct etcd_renewal_result {
-    struct etcd_outcome outcome; /* of the last request; an error ends the sequence */
+    struct etcd_outcome outcome; /* outcome of the last request; an error ends the renewal */
     bool complete;               /* the same member answered every request */
     struct mono sent;            /* CLOCK_BOOTTIME, taken before the keepalive was sent */
     uint64_t member_id;          /* responding member; pass it as the next known_member_id */
@@ -43,7 +43,7 @@ struct etcd_renewal_result {
 };
 typedef void etcd_renewal_fn(void *arg, const struct etcd_renewal_result *result);
 
-/* Calls `done` exactly once, from the loop. `done` may free the renewal. */
+/* Starts a lease renewal. Calls `done` exactly once, from the loop; it may free the renewal. */
 struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_renewal_spec *spec,
                                         etcd_renewal_fn *done, void *arg);
 /* Cancels the renewal. Accepts NULL and returns NULL. Call it before freeing the client. */

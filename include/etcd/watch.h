@@ -44,9 +44,9 @@ struct etcd_watch_spec {
     void *arg;
 };
 
-/* Always returns a handle. Errors are reported as ETCD_WATCH_LOST. */
+/* Starts a watch. Always returns a handle; errors are reported as ETCD_WATCH_LOST. */
 struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spec *spec);
-/* No callback runs afterwards. Accepts NULL and returns NULL. Call it before freeing the client. */
+/* Cancels the watch without a callback. Accepts NULL. Call it before freeing the client. */
 struct etcd_watch *etcd_watch_free(struct etcd_watch *watch);
 
 /* Returns when the last message arrived, or when the watch was started if none has. */

@@ -1,7 +1,7 @@
 #pragma once
-/* Identifies the ownership of the leader key under which a primary may run. Neither the member name
- * nor the lease alone is sufficient (L7). The guard, the sidecar and the simulation share this
- * type. All zero means no cookie. */
+/* Identifies one tenure of the leader key, under which the guard lets a primary run. A member name
+ * or lease ID alone could also match an earlier tenure (L7). The guard, the sidecar and the
+ * simulation share this type. All zero means no cookie. */
 #include <stdbool.h>
 #include <stdint.h>
 

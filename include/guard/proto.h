@@ -28,17 +28,17 @@ enum {
  * marks a frame from the guard. The body, if any, is listed first. */
 enum proto_type {
     PROTO_NONE,
-    PROTO_HELLO,    /* sidecar: the first frame, answered by WELCOME. Fences any previous sidecar */
-    PROTO_OBSERVE,  /* sidecar: like HELLO, but answered by one STATUS and without fencing */
+    PROTO_HELLO,    /* sidecar: first frame, answered by WELCOME; locks out any previous sidecar */
+    PROTO_OBSERVE,  /* sidecar: first frame of a read-only client, answered by one STATUS */
     PROTO_WELCOME,  /* guard: proto_welcome */
     PROTO_STATUS,   /* guard: proto_status; sent on every change, ahead of the related reply */
     PROTO_REPLY,    /* guard: proto_reply, text */
     PROTO_DEADLINE, /* sidecar: proto_deadline */
-    PROTO_SUSPEND,  /* sidecar: optional proto_suspend; suspends the deadline (L8) */
+    PROTO_SUSPEND,  /* sidecar: optional proto_suspend; suspends fencing in a pause (L8) */
     PROTO_START,    /* sidecar: proto_start, argv, env, cwd */
     PROTO_SIGNAL,   /* sidecar: proto_signal */
     PROTO_KILL,     /* sidecar: kill the child and all its descendants */
-    PROTO_HANDED_OVER, /* sidecar: the handover is complete, so a stop may proceed (G2) */
+    PROTO_HANDED_OVER, /* sidecar: its role is handed over, so the guard may stop the child (G2) */
     PROTO_STOP,        /* sidecar: has the effect of a stop signal */
     PROTO_RUN,         /* sidecar: proto_run, argv, env, cwd; OUTPUT and EXIT then carry its id */
     PROTO_RUN_CANCEL,  /* sidecar: kill the running tool */
@@ -70,8 +70,8 @@ enum proto_flag {
     PROTO_KILLED_BY_DEADLINE = 4,
     PROTO_STOP_REQUESTED = 8,
     PROTO_LOCK_HELD = 16,
-    PROTO_NO_DEADLINE = 32, /* this guard runs etcd */
-    PROTO_EXITING = 64,     /* DYING, and no remaining process can run code any more (G1) */
+    PROTO_NO_DEADLINE = 32, /* the child is etcd, which is never fenced */
+    PROTO_EXITING = 64,     /* the child was killed, and none of its processes can still run (G1) */
     PROTO_WATCHDOG_ARMED = 128,
 };
 

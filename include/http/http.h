@@ -17,8 +17,9 @@ struct http_tls;  /* certificates held in memory, so connecting needs no disk I/
  * threads. */
 void http_setup(void);
 
-/* A connection fails after about `dead_peer_ms` (rounded to seconds) without any TCP response, as
- * when a node is lost. This is the only time limit on a watch that has no timeout. */
+/* Creates a client. Its connections fail after about `dead_peer_ms` (rounded to seconds) without
+ * any TCP response, as when a node is lost. This is the only time limit on a request with no
+ * timeout. */
 struct http *http_new(struct loop *loop, int64_t dead_peer_ms);
 /* Cancels all pending calls without calling `done`, and frees their handles. Accepts NULL. */
 struct http *http_free(struct http *http);
@@ -27,8 +28,8 @@ struct http *http_free(struct http *http);
  * verified against the name. A client has one such URL. A URL with an IP address is not
  * affected. */
 void http_set_local(struct http *http, const char *url);
-/* Consulted before DNS. Returns the host's IP address (IPv6 in brackets), "" if the host is known
- * to have none, or NULL to use DNS. The text is borrowed until the next call. */
+/* A host name look-up that is tried before DNS. Returns the IP address (IPv6 in brackets), "" if
+ * the host is known to have none, or NULL to use DNS. The text is borrowed until the next call. */
 typedef const char *http_hosts_fn(void *arg, const char *host);
 void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg);
 /* Resolves the URL's host now, so that its address is known if DNS fails before the first
@@ -54,8 +55,8 @@ struct http_tls_files {
     /* Files that are unreadable at first are not an error; a reload may find them. */
     bool may_be_missing;
 };
-/* Reads the files, so call it only at startup or reload. Errors: those of file_read, or ERR_INVALID
- * for an empty file. */
+/* Reads the certificate files, and blocks, so call it only at startup or reload. Errors: those of
+ * file_read, or ERR_INVALID for an empty file. */
 enum err_code http_tls_load(const struct http_tls_files *files, struct http_tls **ret_tls,
                             struct err *err);
 /* Rereads the files for future requests. On error, the old certificates stay in use. Does nothing
@@ -70,7 +71,7 @@ struct http_tls_pem {
     bool insecure;
 };
 struct http_tls *http_tls_new(const struct http_tls_pem *pem);
-/* Pending calls have their own copies, so neither this nor a reload affects them. Accepts NULL. */
+/* Frees the certificates. Pending calls are unaffected, as they have copies. Accepts NULL. */
 struct http_tls *http_tls_free(struct http_tls *tls);
 
 /* Allows an https request to fall back to http if the handshake fails, for servers that may not

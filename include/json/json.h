@@ -27,13 +27,13 @@ enum err_code json_parse(const char *bytes, size_t len, const char *name, json_t
 /* Like json_parse, but returns NULL for invalid JSON. */
 json_t *json_parse_or_null(const char *bytes, size_t len);
 
-/* Lookups that cannot fail. They return NULL, "", 0 or false if `object` is not an object, lacks the
- * key, or has a value of another type there. Strings are borrowed from the object. */
+/* Lookups that cannot fail. They return NULL, "", 0 or false if `object` is not an object, lacks
+ * the key, or has a value of another type there. Strings are borrowed from the object. */
 const char *json_string_at(const json_t *object, const char *key);
 const char *json_string_or_empty(const json_t *object, const char *key);
 json_int_t json_int_at(const json_t *object, const char *key);
 bool json_true_at(const json_t *object, const char *key);
-/* The same for a dotted path through nested objects, such as "restapi.listen". Borrowed. */
+/* Infallible lookups by a dotted path, such as "restapi.listen". Results are borrowed. */
 json_t *json_at_path(const json_t *object, const char *path);
 int64_t json_int_at_path(const json_t *object, const char *path);
 const char *json_text_at_path(const json_t *object, const char *path); /* never NULL */
@@ -47,7 +47,7 @@ struct json_reader {
     const char *name;     /* borrowed; for error messages, such as "members/a" */
 };
 
-/* Required values. Errors: ERR_PROTOCOL. Strings are borrowed from the object. */
+/* Getters for required keys. Errors: ERR_PROTOCOL. Strings are borrowed from the object. */
 enum err_code json_get_string(struct json_reader reader, const char *key, const char **ret_string,
                               struct err *err);
 enum err_code json_get_int(struct json_reader reader, const char *key, int64_t *ret_value,
@@ -59,7 +59,7 @@ enum err_code json_get_object(struct json_reader reader, const char *key, const 
 enum err_code json_get_array(struct json_reader reader, const char *key, const json_t **ret_array,
                              struct err *err);
 
-/* Optional values: absent and null give `fallback`; a wrong type is an error as above. */
+/* Getters for optional keys: absent and null give `fallback`; a wrong type is ERR_PROTOCOL. */
 enum err_code json_opt_string(struct json_reader reader, const char *key, const char *fallback,
                               const char **ret_string, struct err *err);
 enum err_code json_opt_int(struct json_reader reader, const char *key, int64_t fallback,
@@ -83,7 +83,7 @@ enum err_code json_copy_string(struct json_reader reader, const char *key, char 
 void json_write(struct text *to, const json_t *json);
 /* Like json_write, but returns a new text of at most `max` bytes. It is empty for NULL. */
 struct text json_to_text(const json_t *json, size_t max);
-/* Uses Python's default separators, as Patroni's REST bodies do: {"a": 1, "b": "\u00e4"}. */
+/* Writes JSON with Python's default separators, as Patroni's REST API does: {"a": 1, "b": 2}. */
 void json_write_python(struct text *to, const json_t *json);
 /* Writes one quoted and escaped string. */
 void json_write_string(struct text *to, const char *string);

@@ -13,11 +13,12 @@ typedef void detached_work_fn(void *value);
  * `value`. */
 typedef void detached_done_fn(void *arg, const void *value);
 
-/* `value` must contain no pointers and be at most a few kB. If the result is lost, `done` receives
- * the value unchanged. Returns NULL if no thread or descriptor is available. */
+/* Runs `work` on a copy of `value`, which must be small (a few kB) and contain no pointers. If the
+ * result is lost, `done` gets the original value. Returns NULL if no thread or descriptor is
+ * free. */
 struct detached *detached_start(struct loop *loop, detached_work_fn *work, const void *value,
                                 size_t size, detached_done_fn *done, void *arg);
 /* Blocks for up to `ms`, and calls `done` if the work finishes. Use only before the loop runs. */
 void detached_wait(struct detached *detached, int ms);
-/* Does not wait for the thread. Accepts NULL and returns NULL. */
+/* Frees the handle without waiting for the thread. Accepts NULL and returns NULL. */
 struct detached *detached_free(struct detached *detached);

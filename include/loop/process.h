@@ -31,7 +31,7 @@ struct process_spec {
     void *arg;
 };
 
-/* Strings are copied. Errors: ERR_SYSTEM (not started; done is not called). */
+/* Starts the child, copying the spec's strings. On ERR_SYSTEM, `done` is not called. */
 enum err_code process_start(struct loop *loop, const struct process_spec *spec,
                             struct process **ret_process, struct err *err);
 /* Returns the PID, which is also the process group ID, or 0 once the process has exited. */

@@ -38,7 +38,7 @@ struct controldata {
     int version; /* pg_control version number, such as 1300; informational */
 };
 
-/* Errors: ERR_PROTOCOL, which names the missing or invalid line. */
+/* Parses pg_controldata's output. Fails with ERR_PROTOCOL, naming the missing or invalid line. */
 enum err_code controldata_parse(const char *output, struct controldata *ret, struct err *err);
 
 /* These return the position that the directory's WAL is known to reach, and its timeline: the

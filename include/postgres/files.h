@@ -1,9 +1,9 @@
 #pragma once
-/* The files in a data directory that both the sidecar and pgvigil-restore know. */
+/* Names of the data directory files that both the sidecar and pgvigil-restore use. */
 
 /* The last /config seen in etcd. Patroni also reads and writes it. */
 #define DATADIR_DYNAMIC "patroni.dynamic.json"
-/* The last configuration that worked. */
+/* The last settings with which PostgreSQL worked. */
 #define CONF_SAVED_FILE "pgvigil.last-good.json"
 /* The beginning of a configuration file that the sidecar has generated. */
 #define CONF_FILE_HEADER "# Written by pgvigil"

@@ -12,7 +12,7 @@ void inherited_filter(const char *conf, struct text *kept, struct text *dropped)
 /* Returns a pg_hba.conf with `lines` (bootstrap.pg_hba), or with password authentication if there
  * are none. The caller frees it. */
 char *inherited_hba(const struct text_list *lines);
-/* After a clone or rewind from a standby cluster's remote: filters the configuration files in
- * `data`, removes the files of the remote's own cluster manager, and writes `hba` if `data` has no
+/* Adapts a data directory that was cloned or rewound from another cluster's server: removes the
+ * source-specific settings and the files of its cluster manager, and writes `hba` if there is no
  * pg_hba.conf. Blocks. */
 enum err_code inherited_clean_files(const char *data, const char *hba, struct err *err);

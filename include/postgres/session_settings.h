@@ -5,7 +5,7 @@
 
 enum { SESSION_SETTINGS_MAX = 2048 };
 
-/* Each level includes the ones before it. */
+/* The kind of connection. Each level also gets the settings of the levels before it. */
 enum session_level {
     SESSION_STREAMING, /* primary_conninfo, which PostgreSQL limits to 1023 bytes */
     SESSION_SCRIPT,    /* a user's script, which keeps the user's search_path and formats */
@@ -15,5 +15,5 @@ enum session_level {
 
 /* Appends "-c name=value ...". With `version` 0, only what every supported server accepts. */
 void session_settings(enum session_level level, int version, struct text *options);
-/* Whether a server of `version` gets other settings than one of `assumed`. */
+/* Returns true if the session settings differ between the two PostgreSQL versions. */
 bool session_settings_differ(int assumed, int version);

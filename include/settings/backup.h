@@ -6,10 +6,10 @@
 /* Sets the defaults of the stanza and the state directory. Errors: ERR_INVALID. */
 enum err_code config_complete_backup(struct config *config, struct err *err);
 
-/* These return new strings. */
+/* Returns the archive_command for pgBackRest as a new string. */
 char *backup_archive_command(const struct config *config);
-/* Recovery waits for restore_command before it streams or promotes, so an unreachable repository
- * would delay both. Unless `for_recovery` is set, the command therefore serves only pg_rewind and
- * the archive ledger. Otherwise it hides the history files of timelines above `newest` (0 if
- * unknown), which belong to another server. */
+/* Returns the restore_command as a new string. Unless `for_recovery` is set, it fails at once for
+ * recovery and serves only pg_rewind and pgvigil, because an unreachable repository would delay
+ * streaming and promotion. For recovery, it hides the history files of timelines above `newest` (0
+ * if unknown), which belong to another server. */
 char *backup_restore_command(const struct config *config, bool for_recovery, uint32_t newest);

@@ -6,6 +6,6 @@
 
 enum { COMMAND_WORDS_MAX = 48 };
 
-/* Appends to `words`, which the caller frees also after an error. The message does not quote the
- * command. Errors: ERR_INVALID. */
+/* Splits `command` and appends to `words`, which the caller frees even after an error. Errors:
+ * ERR_INVALID; the message does not quote the command. */
 enum err_code command_split(const char *command, struct text_list *words, struct err *err);

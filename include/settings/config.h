@@ -21,7 +21,7 @@ struct config_login {
     char *username;
     char *password; /* the content of password_file, if that is set */
     char *password_file;
-    char *previous_password; /* during a rotation; the sidecar sets it after loading */
+    char *previous_password; /* the old password during a rotation; set by the sidecar */
     char *sslmode, *sslkey, *sslcert, *sslpassword, *sslrootcert, *sslcrl, *sslcrldir;
     char *gssencmode, *channel_binding, *sslnegotiation;
     char *krbsrvname; /* postgresql.krbsrvname, the same in every login */
@@ -81,7 +81,7 @@ struct config_managed_etcd {
     size_t n; /* 0 if external; the first member bootstraps etcd (E1) */
     struct config_member members[LIMIT_MEMBERS];
     char *data_dir;
-    char *marker_dir;       /* directory of mark.json; NULL until state_dir_claim has run */
+    char *marker_dir;       /* directory of etcd's marker file; NULL until state_dir_claim runs */
     char *bin;              /* default "etcd" */
     int64_t stop_timeout_s; /* longest shutdown delay while the quorum needs this member */
     char *cert, *key, *ca;
@@ -91,11 +91,11 @@ struct config_managed_etcd {
 /* pgvigil.tls.mode */
 enum config_tls_mode { CONFIG_TLS_OFF, CONFIG_TLS_AUTO, CONFIG_TLS_REQUIRE };
 
-/* The TLS features that the cluster's current TLS stage allows (E6). */
+/* The TLS features in use. They are enabled in stages, as all members become ready (E6). */
 struct config_tls_use {
     bool offer;  /* PostgreSQL has ssl on, with these files */
     bool verify; /* replication and rewind connect with verify-full */
-    /* pg_hba.conf requires TLS for replication, if sets_replication */
+    /* pg_hba.conf requires TLS for replication, unless the user set that login's sslmode. */
     bool enforce;
     bool http; /* api_url is published as http although the REST API has a certificate */
     struct tls_report report;
@@ -104,7 +104,7 @@ struct config_tls_use {
 struct config_tls {
     int mode; /* enum config_tls_mode; unless it is OFF, the managed members' etcd URLs are https */
     char *cert, *key, *ca;
-    bool sets_replication, sets_rewind; /* the login has no sslmode of its own */
+    bool sets_replication, sets_rewind; /* pgvigil sets sslmode, as the user did not */
     struct config_tls_use use;          /* the only mutable part; set by config_use_tls */
 };
 
@@ -130,7 +130,7 @@ struct config_postgresql {
     json_t *tree;       /* the whole section: <method> sections are read from here */
 };
 
-/* postgresql.callbacks and the two scripts that a plan waits for. */
+/* The user's scripts: postgresql.callbacks, pre_promote and before_stop. */
 struct config_scripts {
     char *on_start, *on_stop, *on_restart, *on_reload, *on_role_change;
     char *pre_promote, *before_stop;
@@ -196,8 +196,8 @@ struct config {
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */
     char *state_dir;       /* a default is provisional until state_dir_claim has run */
     char *roles_file;      /* pgvigil.roles_file; NULL: none */
-    bool check_addresses;  /* pgvigil.check_addresses (E7) */
-    bool cpu_limited;      /* pgvigil.cpu_limited: the margin of L3 is 1 s */
+    bool check_addresses;  /* pgvigil.check_addresses: wait if this member's address changed (E7) */
+    bool cpu_limited;      /* pgvigil.cpu_limited: fence 1 s before the lease ends (L3) */
     json_t *tree;          /* everything as read, secrets included: never print it */
 };
 
@@ -213,11 +213,12 @@ enum err_code config_load(const char *path, bool witness, bool unset, struct con
  * etcd settings (required), `scope` (may be NULL), `namespace`, and `ctl` with its defaults from
  * `restapi`. */
 enum err_code config_load_ctl(const char *path, struct config **ret_config, struct err *err);
-/* For pgvigil-backup, which requires nothing but the section `backup`. */
+/* Loads the configuration for pgvigil-backup, which requires only the section `backup`. */
 enum err_code config_load_backup(const char *path, struct config **ret_config, struct err *err);
 struct config *config_free(struct config *config);
 
-/* Sets tls.use and the logins that follow it. True if PostgreSQL's files must be written again. */
+/* Sets tls.use, and the sslmode of the replication and rewind logins to match. Returns true if
+ * PostgreSQL's configuration files must be written again. */
 bool config_use_tls(struct config *config, const struct config_tls_use *use);
 /* Returns the scheme that this member publishes for its REST API, "https" or "http". */
 const char *config_rest_scheme(const struct config *config);

@@ -2,7 +2,7 @@
 /* File system checks for postgresql.data_dir. All of these functions block. */
 #include <stdbool.h>
 
-/* Follows symbolic links. */
+/* Returns true if `path`, after following symbolic links, is a mount point. */
 bool path_is_mount_point(const char *path);
 /* True if entries can be created beside `path`. If its parent is missing, the nearest existing
  * ancestor is checked. */

@@ -2,7 +2,7 @@
 /* The sections postgresql.<method> and bootstrap.<method>: commands that make a data directory. */
 #include "settings/config.h"
 
-/* Borrows from the configuration. */
+/* One method of creating a data directory. Its pointers are borrowed from the configuration. */
 struct method {
     const char *name;
     const json_t *section; /* NULL if the section is missing */
@@ -16,7 +16,7 @@ struct method {
 struct method method_for_replica(const struct config *config, const char *name);
 struct method method_for_bootstrap(const struct config *config);
 
-/* Does one of these replica methods need no running source? */
+/* Returns true if any of the named replica methods works without a running source server. */
 bool methods_work_without_leader(const struct config *config, const struct text_list *names);
 
 /* Reads a boolean key that may be written as true, 1, "1" or "on". */

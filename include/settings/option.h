@@ -63,7 +63,7 @@ struct text_list {
     size_t n;
     char **item;
 };
-/* Takes ownership of the string. */
+/* Appends `item` to the list, which takes ownership of it. */
 void text_list_add(struct text_list *list, char *item);
 void text_list_done(struct text_list *list);
 
@@ -79,7 +79,7 @@ struct option_table option_table(void);
 struct option_table config_options(void);
 struct option_table settings_options(void);
 
-/* NULL when the table has no such path. */
+/* Returns the option with this path, or NULL. */
 const struct option *option_find(struct option_table table, const char *path);
 
 /* Parses one value into its field and frees the former content. JSON null selects the default. On
@@ -87,7 +87,7 @@ const struct option *option_find(struct option_table table, const char *path);
  * not the key. */
 enum err_code option_set(const struct option *option, void *base, const json_t *value,
                          struct err *err);
-/* Frees what the fields own. */
+/* Frees the values of the table's options in the struct at `base`. */
 void option_done(struct option_table table, void *base);
 
 /* Adds the warning "<name>: <path>: unknown, ignored" for each key of `tree` that is not in the

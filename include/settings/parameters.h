@@ -33,8 +33,8 @@ struct parameter_floors {
 };
 
 struct parameter_node {
-    bool primary; /* the floors apply only to a standby */
-    /* Such as 170004, or 0 for 17; parameters that this version lacks are omitted. */
+    bool primary; /* false: a standby, whose values are raised to `floors` */
+    /* PostgreSQL's version, such as 170004; 0 means 17. Parameters that it lacks are omitted. */
     int server_version;
     struct parameter_floors floors;
     bool needs_archive;       /* a standby that must fetch WAL from the backup repository */
@@ -46,15 +46,16 @@ struct parameter_node {
     const json_t *last_valid;
 };
 
-/* Never fails: an invalid value is replaced with the last valid one or the default, and adds a line
- * to `warnings` (may be NULL). listen_addresses, port and cluster_name come from `config`. */
+/* Builds the member's parameter list. An invalid value is replaced with the last valid one or the
+ * default, with a line in `warnings` (may be NULL). listen_addresses, port and cluster_name come
+ * from `config`. */
 void parameters_build(const struct settings *settings, const struct config *config,
                       const struct parameter_node *node, struct parameters *ret_parameters,
                       struct text *warnings);
 void parameters_done(struct parameters *parameters);
-/* Why postgresql.conf cannot set a parameter of this name; NULL if it can. */
+/* Returns why postgresql.conf cannot set a parameter of this name, or NULL if it can. */
 const char *parameters_name_error(const char *name);
-/* NULL when it is not in the list; borrowed. */
+/* Returns the parameter's value (borrowed), or NULL if it is not in the list. */
 const char *parameters_get(const struct parameters *parameters, const char *name);
 /* Looks up a name case-insensitively in a JSON object of parameters. Returns NULL if it is not
  * set. */

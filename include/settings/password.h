@@ -4,10 +4,10 @@
 
 enum { PASSWORD_MAX = 512 }; /* bytes; it must fit into an Authorization header */
 
-/* Removes trailing line breaks, as `echo` leaves them. The result is on the heap.
- * ERR_INVALID: empty, too long, not UTF-8, or several lines (which a .pgpass file cannot hold). */
+/* Validates a password and returns a heap copy without trailing line breaks. ERR_INVALID: empty,
+ * too long, not UTF-8, or several lines (which a .pgpass file cannot hold). */
 enum err_code password_clean(const char *text, char **ret_password, struct err *err);
-/* Reads a file and applies password_clean() to its content. Blocks. Errors name the file. */
+/* Reads, trims and validates the password in a file. Blocks. Errors name the file. */
 enum err_code password_read_file(const char *path, char **ret_password, struct err *err);
 /* Overwrites and frees the password. Accepts NULL, and returns NULL. */
 char *password_free(char *password);

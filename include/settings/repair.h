@@ -16,7 +16,7 @@ struct settings_repair {
         *known;
     json_t *problems;  /* Maps each path to {error, outcome, value}. `error` may quote the value. */
     bool guessed;      /* an invalid entry had no last valid value */
-    bool forced_pause; /* `usable` has a pause only because the cluster's state is unknown */
+    bool forced_pause; /* `usable` sets pause only because the real settings are unknown */
     bool may_be_standby; /* standby_cluster is invalid and has no last valid value */
 };
 
@@ -24,11 +24,11 @@ struct settings_repair {
  * string, so that only that entry becomes invalid. Errors: ERR_PROTOCOL. */
 enum err_code settings_parse(const char *text, size_t len, json_t **ret_config, struct err *err);
 
-/* `stored` is NULL if /config is not JSON. `last` is an earlier `known`, or NULL. Both are
- * borrowed. */
+/* Replaces the invalid entries of `stored`, which is /config, or NULL if that is not JSON. `last`
+ * is the `known` field of an earlier result, or NULL. Both are borrowed. */
 void settings_repair(const json_t *stored, const json_t *last, struct settings_repair *ret_repair);
 void settings_repair_done(struct settings_repair *repair);
-/* An invalid standby_cluster must not be mistaken for one that was removed. */
+/* Returns false if standby_cluster is invalid, which must not be mistaken for its removal. */
 bool settings_standby_is_valid(const json_t *config);
 enum settings_pause { SETTINGS_PAUSE_UNKNOWN, SETTINGS_PAUSE_OFF, SETTINGS_PAUSE_ON };
 /* Reads `pause` for programs other than the sidecar. `stored` is NULL if /config is not JSON. If

@@ -35,7 +35,8 @@ struct settings {
     int64_t synchronous_node_count;
     bool failsafe_mode;
     bool pause;
-    bool isolated; /* a copy, which must not use the original's archive or remote servers (E7) */
+    /* This cluster is a copy, and must not use the original's archive or remote servers (E7). */
+    bool isolated;
     int64_t member_slots_ttl_s;
     json_t *slots; /* both as stored, or NULL; settings/slots.h reads them */
     json_t *ignore_slots;
@@ -61,8 +62,8 @@ struct settings {
     json_t *config; /* the /config value that these came from, set by the caller; or NULL */
 };
 
-/* `dcs_config` is the parsed /config key (borrowed), or NULL to use all defaults. `warnings` gets
- * one line for each unknown key, unsupported setting, or value that was raised to its minimum.
+/* Builds the settings from the local file and `dcs_config`, the parsed /config key (borrowed; NULL:
+ * all defaults). `warnings` gets a line for each unknown, unsupported or too small setting.
  *
  * Errors: ERR_INVALID, as "config: <path>: expected …, not …". The caller should then keep its
  * previous settings. */

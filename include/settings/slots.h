@@ -31,8 +31,8 @@ struct slot_specs {
     bool incomplete;        /* an entry was left out, so a missing name may still be declared */
 };
 
-/* Replaces the content of `specs`. `slots` may be NULL. `warnings` (may be NULL) gets a line for
- * each invalid entry, and one for the excess. */
+/* Parses the setting `slots` (may be NULL) into `specs`, replacing its content. `warnings` (may be
+ * NULL) gets a line for each invalid entry, and one if there are too many. */
 void slot_specs_read(const json_t *slots, struct slot_specs *specs, struct text *warnings);
 void slot_specs_done(struct slot_specs *specs);
 
@@ -40,6 +40,6 @@ void slot_specs_done(struct slot_specs *specs);
  * names. */
 bool slot_is_ignored(const json_t *ignore_slots, const struct slot_spec *slot);
 
-/* Checks the entries of `config` that `written` (a patch, or the same tree) names. Errors:
- * ERR_INVALID. */
+/* Validates the slot settings in `config`, but only those that the request `written` changes.
+ * Errors: ERR_INVALID. */
 enum err_code slot_settings_check(const json_t *config, const json_t *written, struct err *err);

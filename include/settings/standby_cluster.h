@@ -22,5 +22,5 @@ struct standby_cluster {
 
 /* True if standby_cluster in the parsed /config has a host, a port or a restore_command. */
 bool standby_cluster_is_set(const json_t *config);
-/* Checks the fields that the option table has filled, and derives the rest. Errors: ERR_INVALID. */
+/* Validates the section, and derives `host`, `active` and the default port. Errors: ERR_INVALID. */
 enum err_code standby_cluster_complete(struct standby_cluster *standby, struct err *err);

@@ -9,8 +9,8 @@
 #include "base/err.h"
 #include "base/text.h"
 
-/* New reference; an empty document is an empty object. `name` is for the message.
- * Errors: ERR_INVALID with line and column, ERR_LIMIT (nesting, size). */
+/* Parses YAML into a new reference; an empty document is an empty object. Errors: ERR_INVALID with
+ * `name`, line and column, or ERR_LIMIT (nesting, size). */
 enum err_code yaml_parse(const char *bytes, size_t len, const char *name, json_t **ret_tree,
                          struct err *err);
 /* Like yaml_parse(), for a file that is edited by hand. A non-breaking space, typographic quote or

@@ -84,7 +84,8 @@ const char *path_join(char *buffer, const char *directory, const char *name)
     return buffer;
 }
 
-static bool has_content(const char *path, const char *content, size_t len, mode_t mode)
+static bool file_has_content_and_mode(const char *path, const char *content, size_t len,
+                                      mode_t mode)
 {
     struct stat st;
     if (stat(path, &st) != 0 || (st.st_mode & 07777) != mode || (size_t)st.st_size != len)
@@ -109,7 +110,7 @@ static enum err_code write_all(int fd, const char *path, const char *content, si
     return ERR_OK;
 }
 
-static const char *parent_of(const char *path, char *buffer)
+static const char *parent_directory(const char *path, char *buffer)
 {
     const char *slash = strrchr(path, '/');
     size_t len = slash == NULL ? 0 : (size_t)(slash - path);
@@ -137,7 +138,6 @@ enum err_code dir_sync_filesystem(const char *path, struct err *err)
     return ERR_OK;
 }
 
-/* The new contents of a file, and whether to fsync them. */
 struct content {
     const char *bytes;
     size_t len;
@@ -172,10 +172,11 @@ static enum err_code replace_if_changed(const char *path, const struct content *
                                         struct err *err)
 {
     char parent[LIMIT_PATH];
-    if (has_content(path, content->bytes, content->len, content->mode))
+    if (file_has_content_and_mode(path, content->bytes, content->len, content->mode))
         return ERR_OK;
     enum err_code code = write_and_rename(path, content, err);
-    return code == ERR_OK && content->durable ? dir_fsync(parent_of(path, parent), err) : code;
+    return code == ERR_OK && content->durable ? dir_fsync(parent_directory(path, parent), err)
+                                              : code;
 }
 
 enum err_code file_replace(const char *path, const char *content, size_t len, mode_t mode,
@@ -197,7 +198,7 @@ enum err_code file_remove(const char *path, struct err *err)
     char parent[LIMIT_PATH];
     if (unlink(path) != 0)
         return errno == ENOENT ? ERR_OK : err_errno(err, errno, "cannot remove %s", path);
-    return dir_fsync(parent_of(path, parent), err);
+    return dir_fsync(parent_directory(path, parent), err);
 }
 
 bool file_exists(const char *path)
@@ -217,7 +218,7 @@ enum err_code dir_make(const char *path, mode_t mode, struct err *err)
     char parent[LIMIT_PATH];
     if (mkdir(path, mode) != 0)
         return errno == EEXIST ? ERR_OK : err_errno(err, errno, "cannot create %s", path);
-    return dir_fsync(parent_of(path, parent), err);
+    return dir_fsync(parent_directory(path, parent), err);
 }
 
 enum err_code dir_make_all(const char *path, mode_t mode, struct err *err)
@@ -261,7 +262,7 @@ enum err_code dir_remove(const char *path, struct err *err)
     if (!file_exists(path))
         return ERR_OK;
     enum err_code code = file_remove_tree(path, err);
-    return code == ERR_OK ? dir_fsync(parent_of(path, parent), err) : code;
+    return code == ERR_OK ? dir_fsync(parent_directory(path, parent), err) : code;
 }
 
 enum err_code dir_rename(const char *from, const char *to, struct err *err)
@@ -269,6 +270,6 @@ enum err_code dir_rename(const char *from, const char *to, struct err *err)
     char parent[LIMIT_PATH];
     if (rename(from, to) != 0)
         return err_errno(err, errno, "cannot rename %s to %s", from, to);
-    enum err_code code = dir_fsync(parent_of(to, parent), err);
-    return code == ERR_OK ? dir_fsync(parent_of(from, parent), err) : code;
+    enum err_code code = dir_fsync(parent_directory(to, parent), err);
+    return code == ERR_OK ? dir_fsync(parent_directory(from, parent), err) : code;
 }

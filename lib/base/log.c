@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 
-/* The logger is the only permitted mutable global. Jobs in the thread pool also log. */
+/* The process-wide logger state. Jobs in the thread pool also log, so some fields are atomic. */
 static struct {
     const char *member_name;
     _Atomic enum log_level lowest;
@@ -56,8 +56,9 @@ uint64_t log_dropped(void)
     return logger.dropped;
 }
 
-/* Standard error may be shared with other programs, so it is not made non-blocking. Instead, a line
- * is written only if poll reports it writable; a pipe then accepts at least PIPE_BUF bytes. */
+/* Writes a line to standard error, or drops it if the write could block. Other programs may share
+ * the descriptor, so it is polled instead of made non-blocking. A writable pipe accepts PIPE_BUF
+ * bytes. */
 void log_to_stderr(const char *line, size_t len)
 {
     struct pollfd ready = { .fd = STDERR_FILENO, .events = POLLOUT };
@@ -72,8 +73,8 @@ void log_set_sink(log_sink_fn *sink)
     logger.sink = sink;
 }
 
-/* Errors also go to standard error, so that the service manager's log shows why a program
- * exited. */
+/* Sends a line to the sink, or to standard error if there is none. Errors go to both, so that the
+ * service manager's log shows why a program exited. */
 static void log_write(enum log_level level, const char *line, size_t len)
 {
     log_sink_fn *sink = logger.sink;

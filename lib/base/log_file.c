@@ -21,7 +21,7 @@ struct target {
     struct log_file_spec spec; /* without `dir` */
 };
 
-/* The lock is never held during a system call on the file. */
+/* Lines waiting for the writer thread. The lock is never held during file I/O. */
 static struct {
     pthread_mutex_t lock;
     pthread_cond_t queued, written;
@@ -47,8 +47,8 @@ static void make_directories(const char *dir)
     (void)mkdir(path, 0777);
 }
 
-/* The file is opened for each batch, so it may be moved or deleted at any time. */
-static int open_file(const struct target *target, const char *path)
+/* Opens the log file. This is done for each batch, so it may be moved or deleted at any time. */
+static int open_log_file(const struct target *target, const char *path)
 {
     const int flags = O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC | O_NOCTTY;
     mode_t mode = target->spec.mode >= 0 ? (mode_t)target->spec.mode : 0666;
@@ -60,7 +60,7 @@ static int open_file(const struct target *target, const char *path)
     return fd;
 }
 
-static bool rotate(const char *path, int64_t kept)
+static bool rotate_log_files(const char *path, int64_t kept)
 {
     char from[LIMIT_PATH + 64], to[LIMIT_PATH + 64];
     for (int64_t i = kept - 1; i > 0; i--) {
@@ -89,11 +89,11 @@ static size_t bytes_before_rotation(const struct log_file_spec *spec, int64_t si
 }
 
 /* Writes some lines, or rotates the file. Returns the number of bytes written, or -errno. */
-static ssize_t write_some(const struct target *target, const char *path, const char *lines,
-                          size_t len)
+static ssize_t write_or_rotate(const struct target *target, const char *path, const char *lines,
+                               size_t len)
 {
     struct stat status;
-    auto_close int fd = open_file(target, path);
+    auto_close int fd = open_log_file(target, path);
     if (fd < 0 || fstat(fd, &status) != 0)
         return -errno;
     if (S_ISREG(status.st_mode)) {
@@ -102,13 +102,13 @@ static ssize_t write_some(const struct target *target, const char *path, const c
         len = bytes_before_rotation(&target->spec, status.st_size, lines, len);
     }
     if (len == 0)
-        return rotate(path, target->spec.kept) ? 0 : -errno;
+        return rotate_log_files(path, target->spec.kept) ? 0 : -errno;
     ssize_t written = write(fd, lines, len);
     return written > 0 ? written : written == 0 ? -EIO : -errno;
 }
 
-/* Returns true if the batch could not be written. `failing` is the result for the previous
- * batch. */
+/* Writes the lines to the log file, or to standard error if that fails, and then returns true.
+ * `failing` is the result for the previous batch. */
 static bool write_batch(const struct target *target, const struct text *batch, bool failing)
 {
     char path[LIMIT_PATH + 32];
@@ -116,7 +116,7 @@ static bool write_batch(const struct target *target, const struct text *batch, b
     ssize_t result = 0;
     (void)snprintf(path, sizeof(path), "%s/" LOG_FILE_NAME, target->dir);
     while (done < batch->len &&
-           (result = write_some(target, path, batch->data + done, batch->len - done)) >= 0)
+           (result = write_or_rotate(target, path, batch->data + done, batch->len - done)) >= 0)
         done += (size_t)result;
     if (result >= 0)
         return false;
@@ -159,7 +159,7 @@ static void *run_writer(void *arg)
 
 /* ---- other threads --------------------------------------------------------------------------- */
 
-static bool enqueue(const char *line, size_t len)
+static bool enqueue_line(const char *line, size_t len)
 {
     pthread_mutex_lock(&queue.lock);
     bool fits = len <= queue.lines.max - queue.lines.len;
@@ -185,7 +185,7 @@ void log_file_set(const struct log_file_spec *spec)
     queue.target.spec = *spec;
     queue.target.spec.dir = NULL;
     pthread_mutex_unlock(&queue.lock);
-    log_set_sink(enqueue);
+    log_set_sink(enqueue_line);
 }
 
 void log_file_flush(void)

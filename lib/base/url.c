@@ -25,8 +25,8 @@ static CURLU *parse_with_curl(const char *text)
     return NULL;
 }
 
-/* A missing part yields "". Returns false if the part does not fit or libcurl fails. */
-static bool get_part(CURLU *parsed, CURLUPart part, char *to, size_t size)
+/* Copies one part of a URL, or "" if it is absent. False if it does not fit or libcurl fails. */
+static bool copy_url_part(CURLU *parsed, CURLUPart part, char *to, size_t size)
 {
     char *value = NULL;
     CURLUcode code = curl_url_get(parsed, part, &value, 0);
@@ -35,11 +35,11 @@ static bool get_part(CURLU *parsed, CURLUPart part, char *to, size_t size)
     return ok;
 }
 
-static bool get_host(CURLU *parsed, char ret_host[LIMIT_URL])
+static bool copy_url_host(CURLU *parsed, char ret_host[LIMIT_URL])
 {
     char host[LIMIT_URL], zone[LIMIT_NAME];
-    if (!get_part(parsed, CURLUPART_HOST, host, sizeof(host)) || host[0] == '\0' ||
-        !get_part(parsed, CURLUPART_ZONEID, zone, sizeof(zone)))
+    if (!copy_url_part(parsed, CURLUPART_HOST, host, sizeof(host)) || host[0] == '\0' ||
+        !copy_url_part(parsed, CURLUPART_ZONEID, zone, sizeof(zone)))
         return false;
     const char *bare = host + (host[0] == '[' ? 1 : 0);
     int len = snprintf(ret_host, LIMIT_URL, "%.*s%s%s", (int)strcspn(bare, "]"), bare,
@@ -53,8 +53,9 @@ bool url_parse(const char *text, struct url *ret_url)
     char port[sizeof("65535")] = "";
     CURLU *parsed = url_has_scheme(text) ? parse_with_curl(text) : NULL;
     bool ok = parsed != NULL &&
-              get_part(parsed, CURLUPART_SCHEME, url.scheme, sizeof(url.scheme)) &&
-              get_host(parsed, url.host) && get_part(parsed, CURLUPART_PORT, port, sizeof(port));
+              copy_url_part(parsed, CURLUPART_SCHEME, url.scheme, sizeof(url.scheme)) &&
+              copy_url_host(parsed, url.host) &&
+              copy_url_part(parsed, CURLUPART_PORT, port, sizeof(port));
     curl_url_cleanup(parsed);
     url.port = (int)strtol(port, NULL, 10);
     if (!ok || (port[0] != '\0' && url.port == 0))
@@ -73,7 +74,7 @@ bool url_with_path(struct text *to, const char *base, const char *path)
     bool ok = parsed != NULL && curl_url_set(parsed, CURLUPART_PATH, "/", 0) == CURLUE_OK &&
               curl_url_set(parsed, CURLUPART_QUERY, NULL, 0) == CURLUE_OK &&
               curl_url_set(parsed, CURLUPART_FRAGMENT, NULL, 0) == CURLUE_OK &&
-              get_part(parsed, CURLUPART_URL, root, sizeof(root)) && root[0] != '\0';
+              copy_url_part(parsed, CURLUPART_URL, root, sizeof(root)) && root[0] != '\0';
     curl_url_cleanup(parsed);
     if (ok)
         text_addf(to, "%.*s%s", (int)strlen(root) - 1, root, path);

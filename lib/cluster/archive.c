@@ -51,7 +51,8 @@ static void add_pending(struct archive_ledger *ledger, struct wal_range range)
         ledger->untracked = range.tli;
 }
 
-/* Recovery reads the segment that contains a switch point from the newer timeline. */
+/* An old timeline's pending range ends before the segment that contains its switch point, because
+ * recovery reads that segment from the newer timeline. */
 void ledger_take_over(struct archive_ledger *ledger, const struct timeline *timeline,
                       uint64_t segment_size)
 {

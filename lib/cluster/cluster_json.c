@@ -9,7 +9,7 @@
 
 /* Adds the host and port of a URL such as "postgres://host:port/db" or
  * "postgres://[::1]:port/db". */
-static void add_address(json_t *entry, const char *conn_url)
+static void add_host_and_port(json_t *entry, const char *conn_url)
 {
     struct url url;
     if (!url_parse(conn_url, &url))
@@ -34,8 +34,8 @@ static const char *published_role(const struct cluster_facts *facts, const char 
 }
 
 /* Adds the LSN as text and its lag behind the leader in bytes, or "unknown" for both. */
-static void add_position(json_t *entry, const char *lsn_key, const char *lag_key,
-                         const json_t *position, lsn_t optime)
+static void add_lsn_and_lag(json_t *entry, const char *lsn_key, const char *lag_key,
+                            const json_t *position, lsn_t optime)
 {
     if (!json_is_integer(position)) {
         json_object_set_new(entry, lsn_key, json_string("unknown"));
@@ -65,17 +65,17 @@ json_t *cluster_member_json(const struct cluster_facts *facts, const char *name,
         json_string(state[0] != '\0' ? state : json_string_or_empty(member, "state")));
     if (json_object_get(member, "api_url") != NULL)
         json_object_set(entry, "api_url", json_object_get(member, "api_url"));
-    add_address(entry, json_string_or_empty(member, "conn_url"));
+    add_host_and_port(entry, json_string_or_empty(member, "conn_url"));
     for (size_t i = 0; i < sizeof(copied) / sizeof(copied[0]); i++)
         if (json_object_get(member, copied[i]) != NULL)
             json_object_set(entry, copied[i], json_object_get(member, copied[i]));
     if (strcmp(facts->leader, name) == 0)
         return entry;
-    add_position(entry, "receive_lsn", "receive_lag", json_object_get(member, "receive_lsn"),
-                 facts->optime);
-    add_position(entry, "replay_lsn", "replay_lag", json_object_get(member, "replay_lsn"),
-                 facts->optime);
-    add_position(entry, "lsn", "lag", json_object_get(member, "xlog_location"), facts->optime);
+    add_lsn_and_lag(entry, "receive_lsn", "receive_lag", json_object_get(member, "receive_lsn"),
+                    facts->optime);
+    add_lsn_and_lag(entry, "replay_lsn", "replay_lag", json_object_get(member, "replay_lsn"),
+                    facts->optime);
+    add_lsn_and_lag(entry, "lsn", "lag", json_object_get(member, "xlog_location"), facts->optime);
     return entry;
 }
 

@@ -6,15 +6,15 @@
 #include "cluster/keys.h"
 #include "json/json.h"
 
-static enum err_code read_name(const char *key, const char *name, char ret_name[LIMIT_NAME],
-                               struct err *err)
+static enum err_code copy_member_name(const char *key, const char *name, char ret_name[LIMIT_NAME],
+                                      struct err *err)
 {
     if (!text_copy(ret_name, LIMIT_NAME, name))
         return err_set(err, ERR_LIMIT, "failover: %s: longer than %d bytes", key, LIMIT_NAME - 1);
     return ERR_OK;
 }
 
-/* An invalid schedule is an error, so that it is not mistaken for an immediate request. */
+/* Parses scheduled_at. An invalid time fails, so that it is not taken as an immediate request. */
 static enum err_code read_schedule(struct failover *failover, const char *text, struct err *err)
 {
     if (text[0] == '\0')
@@ -27,7 +27,8 @@ static enum err_code read_schedule(struct failover *failover, const char *text, 
     return ERR_OK;
 }
 
-static enum err_code read_object(const json_t *object, struct failover *failover, struct err *err)
+static enum err_code read_failover_object(const json_t *object, struct failover *failover,
+                                          struct err *err)
 {
     struct json_reader reader = { .object = object, .name = KEY_FAILOVER };
     const char *leader, *member, *scheduled;
@@ -37,9 +38,9 @@ static enum err_code read_object(const json_t *object, struct failover *failover
     if (code == ERR_OK)
         code = json_opt_string(reader, "scheduled_at", "", &scheduled, err);
     if (code == ERR_OK)
-        code = read_name("leader", leader, failover->leader, err);
+        code = copy_member_name("leader", leader, failover->leader, err);
     if (code == ERR_OK)
-        code = read_name("member", member, failover->candidate, err);
+        code = copy_member_name("member", member, failover->candidate, err);
     if (code == ERR_OK)
         code = read_schedule(failover, scheduled, err);
     return code;
@@ -52,9 +53,9 @@ static enum err_code read_legacy_format(char *text, struct failover *failover, s
     enum err_code code = ERR_OK;
     if (colon != NULL) {
         *colon = '\0';
-        code = read_name("member", colon + 1, failover->candidate, err);
+        code = copy_member_name("member", colon + 1, failover->candidate, err);
     }
-    return code == ERR_OK ? read_name("leader", text, failover->leader, err) : code;
+    return code == ERR_OK ? copy_member_name("leader", text, failover->leader, err) : code;
 }
 
 enum err_code failover_from_json(const char *bytes, size_t len, int64_t mod_revision,
@@ -69,7 +70,7 @@ enum err_code failover_from_json(const char *bytes, size_t len, int64_t mod_revi
     if (*start == '{') {
         code = json_parse(bytes, len, KEY_FAILOVER, &object, err);
         if (code == ERR_OK)
-            code = read_object(object, &failover, err);
+            code = read_failover_object(object, &failover, err);
     } else {
         code = read_legacy_format(text, &failover, err);
     }

@@ -93,14 +93,14 @@ void history_merge(struct history *history, const struct history *old, const cha
     }
 }
 
-/* These columns are informational, so a long value is truncated and a non-string becomes "". */
-static void copy_text(const json_t *row, size_t column, char *ret_text, size_t size)
+/* Copies an informational column. A long value is truncated, and a non-string becomes "". */
+static void copy_text_column(const json_t *row, size_t column, char *ret_text, size_t size)
 {
     const char *text = json_string_value(json_array_get(row, column));
     text_copy(ret_text, size, text == NULL ? "" : text);
 }
 
-static enum err_code read_row(struct history *history, const json_t *row, struct err *err)
+static enum err_code read_history_row(struct history *history, const json_t *row, struct err *err)
 {
     const json_t *tli = json_array_get(row, 0);
     const json_t *lsn = json_array_get(row, 1);
@@ -110,9 +110,9 @@ static enum err_code read_row(struct history *history, const json_t *row, struct
     struct history_entry *entry = append_entry(history);
     entry->tli = (uint32_t)json_integer_value(tli);
     entry->lsn = (lsn_t)json_integer_value(lsn);
-    copy_text(row, 2, entry->reason, sizeof(entry->reason));
-    copy_text(row, 3, entry->at, sizeof(entry->at));
-    copy_text(row, 4, entry->leader, sizeof(entry->leader));
+    copy_text_column(row, 2, entry->reason, sizeof(entry->reason));
+    copy_text_column(row, 3, entry->at, sizeof(entry->at));
+    copy_text_column(row, 4, entry->leader, sizeof(entry->leader));
     return ERR_OK;
 }
 
@@ -136,7 +136,7 @@ static size_t newest_rows_offset(const char *bytes, size_t len)
     return rows > LIMIT_TIMELINES ? begins[rows % LIMIT_TIMELINES] : 0;
 }
 
-/* Patroni copies the history file verbatim, so its switch points may decrease. */
+/* Lowers switch points that exceed a later one. Patroni copies them verbatim from the file. */
 static void normalize_switch_points(struct history *history)
 {
     struct timeline_entry entries[LIMIT_TIMELINES];
@@ -162,7 +162,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
     if (code != ERR_OK)
         return code;
     for (size_t i = 0; i < json_array_size(rows); i++) {
-        code = read_row(history, json_array_get(rows, i), err);
+        code = read_history_row(history, json_array_get(rows, i), err);
         if (code != ERR_OK)
             return code;
     }
@@ -171,7 +171,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
     return ERR_OK;
 }
 
-/* Text that was truncated inside a character is not valid UTF-8, and becomes "". */
+/* Returns a JSON string, which is "" if the text is not UTF-8, as after a truncation. */
 static json_t *string_or_empty(const char *text)
 {
     json_t *string = json_string(text);

@@ -28,7 +28,7 @@ static bool parse_digits(const char **text, size_t digits, int *ret_number)
     return true;
 }
 
-static bool accept_char(const char **text, const char *accepted)
+static bool skip_one_of(const char **text, const char *accepted)
 {
     if (**text == '\0' || strchr(accepted, **text) == NULL)
         return false;
@@ -48,7 +48,7 @@ static int64_t days_since_epoch(int year, int month, int day)
     return era * 146097 + day_of_era - 719468;
 }
 
-/* Returns false if the date is invalid. */
+/* Sets the timestamp's date. Returns false if it is invalid. */
 static bool set_date(struct timestamp *timestamp, int year, int month, int day)
 {
     if (year < 1970 || month < 1 || month > 12 || day < 1)
@@ -80,12 +80,12 @@ static bool parse_mail_date(const char **text, struct timestamp *ret_timestamp)
 {
     int year, day;
     if (parse_abbreviation(text, "MonTueWedThuFriSatSun") != 0 &&
-        (!accept_char(text, ",") || !accept_char(text, " ")))
+        (!skip_one_of(text, ",") || !skip_one_of(text, " ")))
         return false;
-    if ((!parse_digits(text, 2, &day) && !parse_digits(text, 1, &day)) || !accept_char(text, " "))
+    if ((!parse_digits(text, 2, &day) && !parse_digits(text, 1, &day)) || !skip_one_of(text, " "))
         return false;
     int month = parse_abbreviation(text, "JanFebMarAprMayJunJulAugSepOctNovDec");
-    return accept_char(text, " ") && parse_digits(text, 4, &year) &&
+    return skip_one_of(text, " ") && parse_digits(text, 4, &year) &&
            set_date(ret_timestamp, year, month, day);
 }
 
@@ -95,8 +95,8 @@ static bool parse_date(const char **text, struct timestamp *ret_timestamp)
     int year, month, day;
     if (!parse_digits(text, 4, &year))
         return parse_mail_date(text, ret_timestamp);
-    bool extended = accept_char(text, "-");
-    if (!parse_digits(text, 2, &month) || (extended && !accept_char(text, "-")) ||
+    bool extended = skip_one_of(text, "-");
+    if (!parse_digits(text, 2, &month) || (extended && !skip_one_of(text, "-")) ||
         !parse_digits(text, 2, &day))
         return false;
     return set_date(ret_timestamp, year, month, day);
@@ -122,13 +122,13 @@ static bool parse_time(const char **text, int64_t *ret_us)
     int64_t fraction = 0;
     if (!parse_digits(text, 2, &hour))
         return false;
-    bool extended = accept_char(text, ":");
+    bool extended = skip_one_of(text, ":");
     if (!parse_digits(text, 2, &minute))
         return false;
-    if (extended ? accept_char(text, ":") : **text >= '0' && **text <= '9') {
+    if (extended ? skip_one_of(text, ":") : **text >= '0' && **text <= '9') {
         if (!parse_digits(text, 2, &second))
             return false;
-        if (accept_char(text, ".,") && !parse_fraction(text, &fraction))
+        if (skip_one_of(text, ".,") && !parse_fraction(text, &fraction))
             return false;
     }
     *ret_us = ((int64_t)hour * 3600 + minute * 60 + second) * 1000000 + fraction;
@@ -141,14 +141,14 @@ static bool parse_zone(const char **text, int64_t *ret_min)
     int hours, minutes = 0;
     if (strcmp(*text, "UTC") == 0 || strcmp(*text, "GMT") == 0)
         *text = "Z";
-    if (accept_char(text, "Zz")) {
+    if (skip_one_of(text, "Zz")) {
         *ret_min = 0;
         return true;
     }
     int64_t sign = **text == '-' ? -1 : 1;
-    if (!accept_char(text, "+-") || !parse_digits(text, 2, &hours))
+    if (!skip_one_of(text, "+-") || !parse_digits(text, 2, &hours))
         return false;
-    if ((accept_char(text, ":") || **text != '\0') && !parse_digits(text, 2, &minutes))
+    if ((skip_one_of(text, ":") || **text != '\0') && !parse_digits(text, 2, &minutes))
         return false;
     *ret_min = sign * ((int64_t)hours * 60 + minutes);
     return hours < 24 && minutes < 60;
@@ -156,12 +156,12 @@ static bool parse_zone(const char **text, int64_t *ret_min)
 
 static enum iso_verdict parse_timestamp(const char *text, struct timestamp *ret_timestamp)
 {
-    if (!parse_date(&text, ret_timestamp) || !accept_char(&text, "Tt ") ||
+    if (!parse_date(&text, ret_timestamp) || !skip_one_of(&text, "Tt ") ||
         !parse_time(&text, &ret_timestamp->us))
         return ISO_BAD;
     if (*text == '\0')
         return ISO_NO_ZONE;
-    accept_char(&text, " ");
+    skip_one_of(&text, " ");
     return parse_zone(&text, &ret_timestamp->zone_min) && *text == '\0' ? ISO_OK : ISO_BAD;
 }
 

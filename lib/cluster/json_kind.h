@@ -20,7 +20,7 @@ static inline bool is_count(const json_t *value)
     return is_kind(value, JSON_INTEGER) && json_integer_value(value) >= 0;
 }
 
-/* jansson's iterators require a non-const pointer. */
+/* These iterate over a const object; jansson's iterators require a non-const pointer. */
 static inline void *first_pair(const json_t *object)
 {
     return json_object_iter((json_t *)(uintptr_t)object);

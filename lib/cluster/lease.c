@@ -1,7 +1,7 @@
 #include "cluster/lease.h"
 
-/* A key that is older than this process's last write to it means that etcd was restored to an
- * earlier revision (S6). Such a key is stale and does not prove ownership. */
+/* Returns true if the renewal shows that this process still owns the leader key. A key older than
+ * this process's last write does not count: etcd was then restored to an earlier revision (S6). */
 static bool key_is_ours(const struct lease *lease, const struct lease_renewal *renewal)
 {
     return lease->owns_key && lease->id != 0 && renewal->key_exists &&
@@ -10,16 +10,16 @@ static bool key_is_ours(const struct lease *lease, const struct lease_renewal *r
            renewal->key_mod_revision >= lease->mod_revision;
 }
 
-/* A term of 0 means that the reply carried none. */
+/* True if all replies of the renewal have the same raft term. 0 means that a reply had none. */
 static bool is_within_one_term(const struct lease_renewal *renewal)
 {
     return renewal->term_before != 0 && renewal->term_before == renewal->term_keepalive &&
            renewal->term_before == renewal->term_read;
 }
 
-/* Returns how long this renewal extends the lease: no longer than the lease's ttl, the ttl in the
- * keepalive's reply, or the ttl in the renewal record (L7). A raised ttl therefore applies only
- * from the next renewal. */
+/* Returns how long this renewal extends the lease: the least of the lease's ttl, the ttl in the
+ * keepalive's reply, and the ttl written to pgvigil/renewed (L7). A raised ttl therefore applies
+ * only from the next renewal. */
 static int64_t confirmed_ttl_ms(const struct lease *lease, const struct lease_renewal *renewal)
 {
     int64_t ttl_ms = lease->ttl_ms;
@@ -30,10 +30,10 @@ static int64_t confirmed_ttl_ms(const struct lease *lease, const struct lease_re
                : ttl_ms;
 }
 
-/* etcd may expire a lease during an outage, or too early. While failsafe acknowledgements are valid
- * (L6) or the fencing deadline is suspended (L8), no other member can acquire the key, so this
- * process may reacquire it. */
-static void handle_key_loss(struct lease *lease, const struct lease_renewal *renewal)
+/* Records that this process has lost the leader key. etcd may expire a lease during an outage, or
+ * too early. While failsafe acknowledgements are valid (L6) or fencing is suspended (L8), no other
+ * member can acquire the key, so this process may reacquire it. */
+static void handle_leader_key_loss(struct lease *lease, const struct lease_renewal *renewal)
 {
     bool failsafe_acked = lease->held_once && mono_before(renewal->sent, lease->failsafe_until);
     lease->owns_key = false;
@@ -43,7 +43,7 @@ static void handle_key_loss(struct lease *lease, const struct lease_renewal *ren
 }
 
 /* Extends held_until, but never moves it back. */
-static void hold_until(struct lease *lease, struct mono until, int64_t ttl_ms)
+static void extend_held_until(struct lease *lease, struct mono until, int64_t ttl_ms)
 {
     if (lease->held_once && !mono_before(lease->held_until, until))
         return;
@@ -52,11 +52,11 @@ static void hold_until(struct lease *lease, struct mono until, int64_t ttl_ms)
     lease->held_ms = ttl_ms;
 }
 
-/* L1: a renewal is a keepalive sent at time t, followed by a linearizable read of the leader key or
- * a transaction on it. It is confirmed only if the previous renewal was still valid at t, the key
- * has this process's lease and create_revision, and the last reply before the keepalive, the
+/* A renewal is a keepalive sent at time t, followed by a linearizable read of the leader key or a
+ * transaction on it. It is confirmed only if the previous renewal was still valid at t, the key has
+ * this process's lease and create_revision, and the last reply before the keepalive, the
  * keepalive's reply and the read's reply have the same raft_term and endpoint. The lease is then
- * held until t + ttl, and never longer.
+ * held until t + ttl, and never longer (L1).
  *
  * The read is linearizable, so the loss of the key is certain even if the terms differ. An expired
  * lease is reported only by the member that answered the keepalive, so the terms are checked
@@ -66,7 +66,7 @@ enum lease_verdict lease_apply_renewal(struct lease *lease, const struct lease_r
     if (!renewal->complete)
         return LEASE_NO_ANSWER;
     if (!key_is_ours(lease, renewal)) {
-        handle_key_loss(lease, renewal);
+        handle_leader_key_loss(lease, renewal);
         return LEASE_KEY_LOST;
     }
     if (!is_within_one_term(renewal))
@@ -78,7 +78,7 @@ enum lease_verdict lease_apply_renewal(struct lease *lease, const struct lease_r
         return LEASE_LATE;
 
     int64_t ttl_ms = confirmed_ttl_ms(lease, renewal);
-    hold_until(lease, mono_add(renewal->sent, ttl_ms), ttl_ms);
+    extend_held_until(lease, mono_add(renewal->sent, ttl_ms), ttl_ms);
     lease->inherited = false; /* this renewal is later than any request of the previous process */
     return LEASE_CONFIRMED;
 }
@@ -113,7 +113,7 @@ void lease_record_acquisition(struct lease *lease, const struct lease_acquisitio
     lease->mod_revision = taken->revision;
     lease->held_once = held;
     if (proved)
-        hold_until(lease, until, proof->ttl_ms);
+        extend_held_until(lease, until, proof->ttl_ms);
     lease->proof = (struct lease_proof){ 0 }; /* the next acquisition may publish a different ttl */
 }
 
@@ -141,15 +141,15 @@ bool lease_is_held(const struct lease *lease, struct mono now)
            mono_before(now, lease->held_until);
 }
 
-/* L6: the primary measures the ttl from sending the request, and the other members from receiving
- * it. An acknowledged round moves the guard's deadline to send time + ttl, as a renewal does. */
+/* Extends the lease to `sent` + ttl, as a renewal does. The other members count the ttl from
+ * receiving the failsafe request, so their promise not to take over ends later (L6). */
 bool lease_extend_by_failsafe(struct lease *lease, struct mono sent, int64_t ttl_ms)
 {
     if (lease->fencing_suspended || !lease_is_held(lease, sent))
         return false;
     struct mono until = mono_add(sent, ttl_ms);
     lease->failsafe_until = mono_max(lease->failsafe_until, until);
-    hold_until(lease, until, ttl_ms);
+    extend_held_until(lease, until, ttl_ms);
     return true;
 }
 
@@ -197,21 +197,19 @@ int64_t lease_renewal_record_ttl_s(const struct lease *lease, struct mono now)
     return (left_ms > lease->ttl_ms ? left_ms + 999 : lease->ttl_ms) / 1000;
 }
 
-/* L3: 2% of the ttl, but at least 250 ms, or 1 s if the container has a CPU limit. */
 int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited)
 {
     return max_ms(cpu_limited ? 1000 : 250, ttl_ms / 50);
 }
 
-/* L2: a graceful demotion starts when less than the margin + max(1 s, ttl/10) remains. */
 int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited)
 {
     int64_t ttl_ms = lease_length_ms(lease);
     return lease_margin_ms(ttl_ms, cpu_limited) + max_ms(1000, ttl_ms / 10);
 }
 
-/* L7: a member that finds no leader key may acquire it only if the holder record is flagged as
- * released or the recorded lease is gone. The member's own lease need not be gone. */
+/* Returns true if an absent leader key may be acquired: it had no holder, the last holder released
+ * it, or that holder's lease is gone or is this member's own (L7). */
 bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id)
 {
     return !holder->exists || holder->released || holder->lease_gone ||

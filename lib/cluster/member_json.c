@@ -10,9 +10,8 @@
 
 static const char streaming[] = "streaming";
 
-/* Copies an optional string into a fixed-size buffer. */
-static enum err_code read_text(struct json_reader reader, const char *key, char *ret_text,
-                               size_t size, struct err *err)
+static enum err_code copy_optional_string(struct json_reader reader, const char *key,
+                                          char *ret_text, size_t size, struct err *err)
 {
     const char *text;
     enum err_code code = json_opt_string(reader, key, "", &text, err);
@@ -35,14 +34,15 @@ static enum err_code read_lsn(struct json_reader reader, const char *key, lsn_t 
     return code;
 }
 
-static enum err_code read_texts(struct json_reader reader, struct member *member, struct err *err)
+static enum err_code read_string_fields(struct json_reader reader, struct member *member,
+                                        struct err *err)
 {
     const char *state, *role, *replication;
-    enum err_code code = read_text(reader, "conn_url", member->conn_url, LIMIT_URL, err);
+    enum err_code code = copy_optional_string(reader, "conn_url", member->conn_url, LIMIT_URL, err);
     if (code == ERR_OK)
-        code = read_text(reader, "api_url", member->api_url, LIMIT_URL, err);
+        code = copy_optional_string(reader, "api_url", member->api_url, LIMIT_URL, err);
     if (code == ERR_OK)
-        code = read_text(reader, "version", member->version, LIMIT_NAME, err);
+        code = copy_optional_string(reader, "version", member->version, LIMIT_NAME, err);
     if (code == ERR_OK)
         code = json_opt_string(reader, "state", "", &state, err);
     if (code == ERR_OK)
@@ -57,8 +57,8 @@ static enum err_code read_texts(struct json_reader reader, struct member *member
     return ERR_OK;
 }
 
-static enum err_code read_positions(struct json_reader reader, struct member *member,
-                                    struct err *err)
+static enum err_code read_wal_positions(struct json_reader reader, struct member *member,
+                                        struct err *err)
 {
     int64_t timeline;
     enum err_code code = read_lsn(reader, "xlog_location", &member->xlog_location, err);
@@ -114,17 +114,17 @@ static enum err_code read_legacy_url(const char *name, const char *url, struct m
     return ERR_OK;
 }
 
-static enum err_code read_object(const char *name, const char *bytes, size_t len,
-                                 struct member *member, struct err *err)
+static enum err_code read_member_object(const char *name, const char *bytes, size_t len,
+                                        struct member *member, struct err *err)
 {
     auto_json json_t *object = NULL;
     enum err_code code = json_parse(bytes, len, name, &object, err);
     if (code != ERR_OK)
         return code;
     struct json_reader reader = { .object = object, .name = name };
-    code = read_texts(reader, member, err);
+    code = read_string_fields(reader, member, err);
     if (code == ERR_OK)
-        code = read_positions(reader, member, err);
+        code = read_wal_positions(reader, member, err);
     if (code == ERR_OK)
         code = read_flags(reader, member, err);
     return code;
@@ -145,7 +145,7 @@ enum err_code member_from_json(const char *name, const char *bytes, size_t len,
     if (text_starts_with(text, "postgres"))
         code = read_legacy_url(text_str(&path), text, &member, err);
     else
-        code = read_object(text_str(&path), bytes, len, &member, err);
+        code = read_member_object(text_str(&path), bytes, len, &member, err);
     if (code == ERR_OK)
         *ret_member = member;
     return code;
@@ -157,8 +157,7 @@ static void put_lsn(json_t *object, const char *key, lsn_t lsn)
         json_object_set_new(object, key, json_integer((json_int_t)lsn));
 }
 
-/* As in Patroni, a flag is written only when it is true. */
-static void put_flag(json_t *object, const char *key, bool flag)
+static void put_flag_if_true(json_t *object, const char *key, bool flag)
 {
     if (flag)
         json_object_set_new(object, key, json_true());
@@ -178,17 +177,17 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
         json_object_set_new(object, "checkpoint_after_promote", json_false());
     if (tags != NULL)
         json_object_set_new(object, "tags", tags);
-    put_flag(object, "pending_restart", member->pending_restart);
+    put_flag_if_true(object, "pending_restart", member->pending_restart);
     put_lsn(object, "xlog_location", member->xlog_location);
     put_lsn(object, "replay_lsn", member->replay_lsn);
     put_lsn(object, "receive_lsn", member->receive_lsn);
     json_set_nonempty(object, "replication_state", member->streaming ? streaming : "");
     if (member->timeline != 0)
         json_object_set_new(object, "timeline", json_integer(member->timeline));
-    put_flag(object, "pause", member->pause);
-    put_flag(object, "pgvigil_votes", member->votes);
-    put_flag(object, "pgvigil_stalled", member->stalled);
-    put_flag(object, "pgvigil_verified", member->verified);
+    put_flag_if_true(object, "pause", member->pause);
+    put_flag_if_true(object, "pgvigil_votes", member->votes);
+    put_flag_if_true(object, "pgvigil_stalled", member->stalled);
+    put_flag_if_true(object, "pgvigil_verified", member->verified);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);
     return object;

@@ -36,9 +36,9 @@ struct text_field {
 
 #define TEXT_FIELD(parent, field) { #field, (parent)->field, sizeof((parent)->field) }
 
-/* `fields` ends with a NULL key. */
-static enum err_code read_texts(struct json_reader reader, const struct text_field *fields,
-                                struct err *err)
+/* Copies each listed string field into its buffer. `fields` ends with a NULL key. */
+static enum err_code read_string_fields(struct json_reader reader, const struct text_field *fields,
+                                        struct err *err)
 {
     enum err_code code = ERR_OK;
     for (; code == ERR_OK && fields->key != NULL; fields++)
@@ -46,8 +46,8 @@ static enum err_code read_texts(struct json_reader reader, const struct text_fie
     return code;
 }
 
-/* A state that a later version adds reads as unknown. */
-static enum pooler_server server_from_name(const char *name)
+/* Parses a server state. One that a later pgvigil version adds reads as unknown. */
+static enum pooler_server server_state_from_name(const char *name)
 {
     for (enum pooler_server server = 0; server < POOLER_SERVER_MAX; server++)
         if (text_equal(name, server_names[server]))
@@ -68,7 +68,7 @@ static enum err_code read_members(const json_t *list, struct pooler_answer *answ
                                              TEXT_FIELD(member, api_url),
                                              TEXT_FIELD(member, address),
                                              { NULL } };
-        code = read_texts(reader, fields, err);
+        code = read_string_fields(reader, fields, err);
     }
     return code;
 }
@@ -80,7 +80,7 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
         .login_ready = json_true_at(json, "login_ready"),
         .verified_tls = json_true_at(json, "verified_tls"),
         .report = {
-            .server = server_from_name(json_string_at(json, "server")),
+            .server = server_state_from_name(json_string_at(json, "server")),
             .pause = json_int_at(json, "pause"),
             .leader_revision = json_int_at(json, "leader_revision"),
         },
@@ -94,7 +94,8 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
         TEXT_FIELD(&answer, database),
         { NULL },
     };
-    enum err_code code = read_texts((struct json_reader){ json, "pooler report" }, fields, err);
+    enum err_code code =
+        read_string_fields((struct json_reader){ json, "pooler report" }, fields, err);
     if (code == ERR_OK)
         code = read_members(json_object_get(json, "members"), &answer, err);
     if (code == ERR_OK)

@@ -29,7 +29,7 @@ json_t *roster_find(const json_t *roster, const char *name)
     return NULL;
 }
 
-static json_t *find_alias(const json_t *roster, const json_t *entry)
+static json_t *find_entry_with_same_address(const json_t *roster, const json_t *entry)
 {
     const char *url = json_string_or_empty(entry, "api_url");
     size_t len = origin_length(url);
@@ -51,7 +51,7 @@ void roster_merge(json_t *roster, const json_t *entry)
         return;
     json_t *known = roster_find(roster, json_string_or_empty(entry, "name"));
     if (known == NULL)
-        known = find_alias(roster, entry);
+        known = find_entry_with_same_address(roster, entry);
     if (known == NULL && json_array_size(roster) >= ROSTER_MAX)
         return;
     if (known == NULL) {
@@ -92,7 +92,7 @@ json_t *roster_url(json_t *entry)
     return NULL;
 }
 
-/* After a restart, an address may belong to another member or cluster. */
+/* Checks that the expected member replied. After a restart, its address may belong to another. */
 static enum err_code check_identity(const json_t *entry, const char *scope, const json_t *status,
                                     struct err *err)
 {

@@ -29,7 +29,8 @@ static void read_retain_slots(const json_t *retain, struct status *status)
     }
 }
 
-static enum err_code read_object(const json_t *object, struct status *status, struct err *err)
+static enum err_code read_status_object(const json_t *object, struct status *status,
+                                        struct err *err)
 {
     struct json_reader reader = { .object = object, .name = KEY_STATUS };
     const json_t *slots, *retain;
@@ -61,7 +62,7 @@ enum err_code status_from_json(const char *bytes, size_t len, struct status *sta
     if (is_count(json))
         read.optime = (lsn_t)json_integer_value(json);
     else
-        code = read_object(json, &read, err);
+        code = read_status_object(json, &read, err);
     if (code != ERR_OK)
         return code;
     status_done(status);

@@ -119,7 +119,8 @@ bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b)
     return a->needed == b->needed && names_equal(&a->names, &b->names);
 }
 
-/* In the worst case, the standbys that confirmed a commit include all those that `other` omits. */
+/* Counts the confirming standbys that must be in `other`, assuming the worst case: all standbys
+ * that `other` omits are among those that confirmed the commit. */
 bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rule *other)
 {
     int certain = rule->needed;
@@ -151,24 +152,24 @@ static bool needs_quotes(const char *name)
     return false;
 }
 
-static size_t add_char(char *value, size_t used, char c)
+static size_t append_char(char *value, size_t used, char c)
 {
     assert(used + 1 < LIMIT_SYNC_NAMES);
     value[used] = c;
     return used + 1;
 }
 
-static size_t add_name(char *value, size_t used, const char *name)
+static size_t append_standby_name(char *value, size_t used, const char *name)
 {
     bool quoted = needs_quotes(name);
     if (quoted)
-        used = add_char(value, used, '"');
+        used = append_char(value, used, '"');
     for (; *name != '\0'; name++) {
         if (*name == '"')
-            used = add_char(value, used, '"');
-        used = add_char(value, used, *name);
+            used = append_char(value, used, '"');
+        used = append_char(value, used, *name);
     }
-    return quoted ? add_char(value, used, '"') : used;
+    return quoted ? append_char(value, used, '"') : used;
 }
 
 void sync_names_format(const struct names *names, int any, char ret_value[LIMIT_SYNC_NAMES])
@@ -182,11 +183,11 @@ void sync_names_format(const struct names *names, int any, char ret_value[LIMIT_
         used = (size_t)snprintf(ret_value, LIMIT_SYNC_NAMES, "%zu (", names->n);
     for (size_t i = 0; i < names->n; i++) {
         if (i > 0)
-            used = add_char(ret_value, used, ',');
-        used = add_name(ret_value, used, names->name[i]);
+            used = append_char(ret_value, used, ',');
+        used = append_standby_name(ret_value, used, names->name[i]);
     }
     if (several)
-        used = add_char(ret_value, used, ')');
+        used = append_char(ret_value, used, ')');
     ret_value[used] = '\0';
 }
 

@@ -6,8 +6,9 @@
 #include "cluster/keys.h"
 #include "json/json.h"
 
-/* A name that does not fit is an error, because omitting it would be unsafe (S1). */
-static enum err_code add_voter(struct names *names, const char *name, size_t len, struct err *err)
+/* Adds a standby's name. If it does not fit, fails, because omitting it could lose commits (S1). */
+static enum err_code add_sync_standby(struct names *names, const char *name, size_t len,
+                                      struct err *err)
 {
     char voter[LIMIT_NAME] = "";
     if (len >= sizeof(voter))
@@ -19,7 +20,7 @@ static enum err_code add_voter(struct names *names, const char *name, size_t len
     return ERR_OK;
 }
 
-static enum err_code read_voters(struct names *names, const char *list, struct err *err)
+static enum err_code read_sync_standbys(struct names *names, const char *list, struct err *err)
 {
     while (*list != '\0') {
         size_t len = strcspn(list, ",");
@@ -28,7 +29,7 @@ static enum err_code read_voters(struct names *names, const char *list, struct e
         while (end > blanks && list[end - 1] == ' ')
             end--;
         if (end > blanks) {
-            enum err_code code = add_voter(names, list + blanks, end - blanks, err);
+            enum err_code code = add_sync_standby(names, list + blanks, end - blanks, err);
             if (code != ERR_OK)
                 return code;
         }
@@ -38,8 +39,8 @@ static enum err_code read_voters(struct names *names, const char *list, struct e
     return ERR_OK;
 }
 
-static enum err_code read_object(struct json_reader reader, struct sync_state *sync,
-                                 struct err *err)
+static enum err_code read_sync_object(struct json_reader reader, struct sync_state *sync,
+                                      struct err *err)
 {
     const char *leader, *voters;
     int64_t quorum;
@@ -55,7 +56,7 @@ static enum err_code read_object(struct json_reader reader, struct sync_state *s
     if (!text_copy(sync->leader, sizeof(sync->leader), leader))
         return err_set(err, ERR_LIMIT, "sync: leader: longer than %d bytes", LIMIT_NAME - 1);
     sync->quorum = (int)quorum;
-    return read_voters(&sync->standbys, voters, err);
+    return read_sync_standbys(&sync->standbys, voters, err);
 }
 
 enum err_code sync_state_from_json(const char *bytes, size_t len, int64_t mod_revision,
@@ -65,7 +66,7 @@ enum err_code sync_state_from_json(const char *bytes, size_t len, int64_t mod_re
     auto_json json_t *object = NULL;
     enum err_code code = json_parse(bytes, len, KEY_SYNC, &object, err);
     if (code == ERR_OK)
-        code = read_object((struct json_reader){ object, KEY_SYNC }, &sync, err);
+        code = read_sync_object((struct json_reader){ object, KEY_SYNC }, &sync, err);
     if (code == ERR_OK)
         *ret_sync = sync;
     return code;

@@ -54,9 +54,9 @@ static int parse_priority(const json_t *value)
     return number < 0 ? 0 : number > 1000000 ? 1000000 : (int)number;
 }
 
-/* As in Patroni, the boolean tag overrides the priority. */
-static void read_priority(const json_t *object, const char *flag_name, const char *priority_name,
-                          bool *ret_flag, int *ret_priority)
+/* Reads nofailover or nosync and its priority tag. As in Patroni, the boolean takes precedence. */
+static void read_flag_and_priority(const json_t *object, const char *flag_name,
+                                   const char *priority_name, bool *ret_flag, int *ret_priority)
 {
     const json_t *flag = json_object_get(object, flag_name);
     int configured = parse_priority(json_object_get(object, priority_name));
@@ -69,7 +69,7 @@ static void read_priority(const json_t *object, const char *flag_name, const cha
 }
 
 /* A built-in tag that is false is published only if it overrides a priority tag. */
-static bool is_published(const json_t *object, const char *name, const json_t *value)
+static bool tag_is_published(const json_t *object, const char *name, const json_t *value)
 {
     static const struct {
         const char *name, *priority;
@@ -102,8 +102,8 @@ static enum err_code add_tag(struct tags *tags, const char *name, const json_t *
     return ERR_OK;
 }
 
-/* YAML reads a name that consists of digits as a number. */
-static void read_name(const json_t *value, char ret_name[LIMIT_NAME])
+/* Copies a member name. It may be an integer, because YAML reads an all-digit name as one. */
+static void read_member_name(const json_t *value, char ret_name[LIMIT_NAME])
 {
     if (is_text(value))
         text_copy(ret_name, LIMIT_NAME, json_string_value(value));
@@ -121,7 +121,7 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
     for (void *pair = first_pair(object); pair != NULL; pair = next_pair(object, pair)) {
         const char *name = json_object_iter_key(pair);
         const json_t *value = json_object_iter_value(pair);
-        if (!is_published(object, name, value))
+        if (!tag_is_published(object, name, value))
             continue;
         if (strcmp(name, "nofailover") != 0 && ++counted > LIMIT_TAGS)
             return err_set(err, ERR_LIMIT, "more than %d tags", LIMIT_TAGS);
@@ -129,13 +129,13 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
         if (code != ERR_OK)
             return code;
     }
-    read_priority(object, "nofailover", "failover_priority", &tags.nofailover,
-                  &tags.failover_priority);
-    read_priority(object, "nosync", "sync_priority", &tags.nosync, &tags.sync_priority);
+    read_flag_and_priority(object, "nofailover", "failover_priority", &tags.nofailover,
+                           &tags.failover_priority);
+    read_flag_and_priority(object, "nosync", "sync_priority", &tags.nosync, &tags.sync_priority);
     tags.clonefrom = is_true_value(json_object_get(object, "clonefrom"));
     tags.noloadbalance = is_true_value(json_object_get(object, "noloadbalance"));
     tags.nostream = is_true_value(json_object_get(object, "nostream"));
-    read_name(json_object_get(object, "replicatefrom"), tags.replicatefrom);
+    read_member_name(json_object_get(object, "replicatefrom"), tags.replicatefrom);
     *ret_tags = tags;
     return ERR_OK;
 }

@@ -25,7 +25,7 @@ static bool parse_switch_point(const char *at, lsn_t *ret_lsn)
     return lsn_parse(text, ret_lsn) && *ret_lsn <= INT64_MAX;
 }
 
-/* The format is `<tli> <lsn> <reason>`, where the reason is free text. */
+/* Parses `<tli> <lsn> <reason>`, where the reason is free text. */
 bool timeline_parse_line(const char *line, struct timeline_entry *ret)
 {
     char *end;
@@ -59,7 +59,8 @@ void timeline_normalize(struct timeline_entry *entries, size_t n)
             entries[i - 1].switch_at = entries[i].switch_at;
 }
 
-/* The reasons are those of getRecoveryStopReason(), which are not translated. */
+/* True if a history line's reason names a recovery target. The texts come from PostgreSQL's
+ * getRecoveryStopReason() and are never translated. */
 static bool reason_is_recovery_target(const char *line)
 {
     static const char *const reasons[] = { "before ", "after ", "at restore point ",
@@ -72,7 +73,7 @@ static bool reason_is_recovery_target(const char *line)
     return false;
 }
 
-static enum err_code add_line(struct timeline *timeline, const char *line, struct err *err)
+static enum err_code add_history_line(struct timeline *timeline, const char *line, struct err *err)
 {
     struct timeline_entry entry;
     line = skip_blanks(line);
@@ -98,7 +99,7 @@ enum err_code timeline_parse(uint32_t tli, const char *text, struct timeline *re
     if (tli == 0)
         return err_set(err, ERR_PROTOCOL, "invalid timeline 0");
     for (const char *line = text; line != NULL;) {
-        enum err_code code = add_line(&timeline, line, err);
+        enum err_code code = add_history_line(&timeline, line, err);
         if (code != ERR_OK)
             return code;
         line = strchr(line, '\n');
@@ -124,7 +125,7 @@ struct common {
     uint32_t a, b, n;
 };
 
-static uint32_t find_first_entry_of(const struct timeline *in, const struct timeline *first_of)
+static uint32_t index_of_oldest_entry_of(const struct timeline *in, const struct timeline *first_of)
 {
     for (uint32_t i = 0; first_of->n > 0 && i < in->n; i++)
         if (entry_equal(&in->entries[i], &first_of->entries[0]))
@@ -134,7 +135,8 @@ static uint32_t find_first_entry_of(const struct timeline *in, const struct time
 
 static struct common common_entries(const struct timeline *a, const struct timeline *b)
 {
-    struct common common = { .a = find_first_entry_of(a, b), .b = find_first_entry_of(b, a) };
+    struct common common = { .a = index_of_oldest_entry_of(a, b),
+                             .b = index_of_oldest_entry_of(b, a) };
     while (common.a < a->n && common.b < b->n &&
            entry_equal(&a->entries[common.a], &b->entries[common.b])) {
         common.a++;
@@ -193,9 +195,8 @@ static int compare_uint64(uint64_t a, uint64_t b)
     return a == b ? 0 : a > b ? 1 : -1;
 }
 
-/* A descendant always has the higher number, as timeline_parse enforces. Comparing numbers first
- * therefore also prefers a history that contains the other's fork. Mixing both criteria would not
- * be transitive. */
+/* Compares by timeline number first. A descendant always has the higher number, so it wins over its
+ * ancestors. A separate test for ancestry would make the order intransitive. */
 int timeline_cmp(const struct timeline *a, const struct timeline *b)
 {
     int order = compare_uint64(a->tli, b->tli); /* 1. the larger number */

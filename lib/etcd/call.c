@@ -12,13 +12,13 @@ enum {
     WARNING_MS = 60000,
     PAUSE_MS = 100,      /* pause between rounds over all endpoints */
     MIN_ATTEMPT_MS = 50, /* no attempt starts with less time left */
-    LOGINS_MAX = 2,      /* per call; more would not help if new tokens are rejected */
+    LOGINS_MAX = 2,      /* logins per call, in case etcd also rejects new tokens */
 };
 
-static void on_timer(void *arg);
+static void on_call_timer(void *arg);
 static void send_to_endpoint(struct etcd_call *call, int endpoint);
 /* Sends the request, or makes it wait for a token or an endpoint. */
-static void call_advance(struct etcd_call *call);
+static void call_send_or_wait(struct etcd_call *call);
 /* Fails the call. The owner's callback runs later, from the loop. */
 static void call_fail(struct etcd_call *call, enum etcd_failure failure, enum err_code code,
                       const char *error);
@@ -53,7 +53,8 @@ static struct etcd_call *next_call_awaiting_login(const struct etcd *etcd)
 
 static void start_login(struct etcd *etcd);
 
-/* No owner's callback runs here, because call_advance and call_fail only schedule work. */
+/* Stores the new auth token, and resumes or fails the calls that waited for it. Their callbacks run
+ * later, from the loop. */
 static void on_login(struct etcd_call *login, const struct etcd_outcome *outcome,
                      const json_t *reply)
 {
@@ -70,7 +71,7 @@ static void on_login(struct etcd_call *login, const struct etcd_outcome *outcome
         if (login_needed(etcd))
             call_fail(call, ETCD_FAIL_LOGIN, ERR_REFUSED, outcome->error);
         else
-            call_advance(call);
+            call_send_or_wait(call);
     }
     if (next_call_awaiting_login(etcd) != NULL)
         start_login(etcd);
@@ -92,8 +93,6 @@ static void start_login(struct etcd *etcd)
     etcd->login =
         call_start(etcd, spec, (struct etcd_options){ LOGIN_MS, ETCD_ANY }, "%s", text_str(&body));
 }
-
-/* --- completion --- */
 
 static void finish_call(struct etcd_call *call, const struct etcd_outcome *outcome,
                         const json_t *json)
@@ -127,7 +126,7 @@ static void set_state_and_timer(struct etcd_call *call, enum call_state state, s
 {
     call->state = state;
     if (call->timer == NULL)
-        call->timer = loop_timer(call->etcd->loop, on_timer, call);
+        call->timer = loop_timer(call->etcd->loop, on_call_timer, call);
     source_arm_at(call->timer, at);
 }
 
@@ -146,7 +145,7 @@ static int64_t remaining_ms(const struct etcd_call *call)
 
 /* --- retries --- */
 
-static int count_untried(const struct etcd_call *call)
+static int count_untried_endpoints(const struct etcd_call *call)
 {
     int count = 0;
     for (int i = 0; i < LIMIT_ENDPOINTS; i++)
@@ -177,7 +176,7 @@ static void pause_before_next_round(struct etcd_call *call)
     set_state_and_timer(call, CALL_RETRY_WAIT, mono_min(end, call->deadline));
 }
 
-/* Endpoints may be added at any time, so an unpinned call waits and retries if there are none. */
+/* Handles a call that has no usable endpoint. It retries later, unless it is pinned to one. */
 static void wait_for_endpoint(struct etcd_call *call)
 {
     if (call->pinned != ETCD_ANY) {
@@ -189,7 +188,7 @@ static void wait_for_endpoint(struct etcd_call *call)
     pause_before_next_round(call);
 }
 
-static void call_advance(struct etcd_call *call)
+static void call_send_or_wait(struct etcd_call *call)
 {
     if (!call->login && login_needed(call->etcd)) {
         set_state_and_timer(call, CALL_AWAITING_LOGIN, call->deadline);
@@ -217,8 +216,8 @@ static void retry_call(struct etcd_call *call)
 {
     if (remaining_ms(call) < MIN_ATTEMPT_MS) {
         finish_with_error(call);
-    } else if (count_untried(call) > 0) {
-        call_advance(call);
+    } else if (count_untried_endpoints(call) > 0) {
+        call_send_or_wait(call);
     } else {
         pause_before_next_round(call);
     }
@@ -236,8 +235,8 @@ static bool prepare_new_login(struct etcd_call *call, const struct etcd_outcome 
     return remaining_ms(call) >= MIN_ATTEMPT_MS;
 }
 
-/* Most callers retry without logging the reason. */
-static void warn_unexpected(const struct etcd_call *call)
+/* Logs a malformed response, rate-limited, because most callers retry without logging it. */
+static void warn_unexpected_response(const struct etcd_call *call)
 {
     struct etcd *etcd = call->etcd;
     const char *url = etcd_endpoint_url(etcd, call->endpoint);
@@ -260,7 +259,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
     call->failure = outcome->failure;
     call->error = *error;
     if (outcome->code == ERR_PROTOCOL)
-        warn_unexpected(call);
+        warn_unexpected_response(call);
     if (outcome->code == ERR_UNREACHABLE || outcome->code == ERR_TIMEOUT ||
         outcome->code == ERR_PROTOCOL)
         endpoint_failed(call->etcd, call->endpoint);
@@ -268,7 +267,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
         etcd_health_hint(call->etcd);
     if (prepare_new_login(call, outcome)) {
         call->tried = 0;
-        call_advance(call);
+        call_send_or_wait(call);
     } else if (may_retry(call, outcome)) {
         retry_call(call);
     } else {
@@ -276,9 +275,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
     }
 }
 
-/* --- HTTP --- */
-
-/* The error page of a proxy may quote the request. */
+/* True if the body may hold the password or token, as when a proxy's error page quotes them. */
 static bool body_contains_secret(const struct etcd_call *call, const struct http_result *result)
 {
     if (call->login)
@@ -286,7 +283,7 @@ static bool body_contains_secret(const struct etcd_call *call, const struct http
     return call->etcd->token != NULL && strstr(result->body, call->etcd->token) != NULL;
 }
 
-static void on_done(void *arg, const struct http_result *result)
+static void on_http_done(void *arg, const struct http_result *result)
 {
     struct etcd_call *call = arg;
     struct etcd_outcome outcome = { 0 };
@@ -306,7 +303,7 @@ static void on_done(void *arg, const struct http_result *result)
 
 /* The first line is the response. The rest of the stream is drained in the background, so that the
  * caller does not wait and the connection can be reused. */
-static void on_line(void *arg, const char *line, size_t len)
+static void on_stream_line(void *arg, const char *line, size_t len)
 {
     struct etcd_call *call = arg;
     struct etcd_outcome outcome = { 0 };
@@ -317,8 +314,9 @@ static void on_line(void *arg, const char *line, size_t len)
     handle_outcome(call, &outcome, json, &error);
 }
 
-/* With --client-cert-auth, etcd logs "ignoring common name" for each request that has this header.
- * Only an etcd with users needs it, to tell that the gateway's certificate is not the caller's. */
+/* Only an etcd with users needs the Accept header, to tell that the gateway's certificate is not
+ * the caller's. With --client-cert-auth it makes etcd log a warning, so it is removed for managed
+ * etcd. */
 const char *accept_header(const struct etcd *etcd)
 {
     return etcd->managed ? "Accept:" : "Accept: */*";
@@ -328,7 +326,7 @@ static void send_to_endpoint(struct etcd_call *call, int endpoint)
 {
     struct etcd *etcd = call->etcd;
     int64_t left = remaining_ms(call);
-    int untried = count_untried(call);
+    int untried = count_untried_endpoints(call);
     /* A write may use all the remaining time, because it cannot be retried once sent. Only its
      * connect timeout is shortened. */
     int64_t share = call->pinned != ETCD_ANY || untried < 2 ? left : left / untried;
@@ -353,13 +351,11 @@ static void send_to_endpoint(struct etcd_call *call, int endpoint)
                                                     .timeout_ms = call->read ? share : left,
                                                     .connect_timeout_ms = share,
                                                     .tls = etcd->tls,
-                                                    .line = call->stream ? on_line : NULL },
-                            on_done, call);
+                                                    .line = call->stream ? on_stream_line : NULL },
+                            on_http_done, call);
 }
 
-/* --- call lifecycle --- */
-
-static void on_timer(void *arg)
+static void on_call_timer(void *arg)
 {
     struct etcd_call *call = arg;
     switch (call->state) {
@@ -372,7 +368,7 @@ static void on_timer(void *arg)
         if (remaining_ms(call) < MIN_ATTEMPT_MS)
             finish_with_error(call);
         else
-            call_advance(call);
+            call_send_or_wait(call);
         break;
     case CALL_FAILING:
         finish_with_error(call);
@@ -410,7 +406,7 @@ struct etcd_call *call_start(struct etcd *etcd, struct call_spec spec, struct et
     call->pinned = options.endpoint;
     call->endpoint = ETCD_ANY;
     call->deadline = mono_add(clock_mono(), options.timeout_ms);
-    call_advance(call);
+    call_send_or_wait(call);
     return call;
 }
 

@@ -17,8 +17,6 @@ const char *etcd_failure_name(enum etcd_failure failure)
     return failure_names[failure];
 }
 
-/* --- base64 --- */
-
 void codec_add_base64(struct text *to, const void *bytes, size_t len)
 {
     auto_free unsigned char *encoded = mem_new((len + 2) / 3 * 4 + 1);
@@ -98,9 +96,8 @@ void codec_add_key(struct text *to, const char *key, bool prefix)
         add_range_end(to, key);
 }
 
-/* --- integers and headers --- */
-
-static enum err_code bad_integer(struct json_reader reader, const char *key, struct err *err)
+static enum err_code set_not_integer_error(struct json_reader reader, const char *key,
+                                           struct err *err)
 {
     return err_set(err, ERR_PROTOCOL, "%s: %s: not an integer", reader.name, key);
 }
@@ -119,12 +116,12 @@ enum err_code codec_int(struct json_reader reader, const char *key, int64_t *ret
     }
     const char *string = json_string_value(value);
     if (string == NULL || *string == '\0')
-        return bad_integer(reader, key, err);
+        return set_not_integer_error(reader, key, err);
     char *end = NULL;
     errno = 0;
     long long parsed = strtoll(string, &end, 10);
     if (*end != '\0' || errno != 0)
-        return bad_integer(reader, key, err);
+        return set_not_integer_error(reader, key, err);
     *ret_value = parsed;
     return ERR_OK;
 }
@@ -137,7 +134,7 @@ enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *r
         int64_t number = 0;
         enum err_code code = codec_int(reader, key, &number, err);
         if (code != ERR_OK || number < 0)
-            return bad_integer(reader, key, err);
+            return set_not_integer_error(reader, key, err);
         *ret_value = (uint64_t)number;
         return ERR_OK;
     }
@@ -145,7 +142,7 @@ enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *r
     errno = 0;
     unsigned long long parsed = strtoull(string, &end, 10);
     if (*string < '0' || *string > '9' || *end != '\0' || errno != 0)
-        return bad_integer(reader, key, err);
+        return set_not_integer_error(reader, key, err);
     *ret_value = parsed;
     return ERR_OK;
 }

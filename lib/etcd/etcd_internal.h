@@ -82,7 +82,7 @@ struct etcd {
     loop_fn *health_listener; /* listener set by etcd_on_health_hint(); NULL: none */
     void *health_listener_arg;
     struct etcd_srv *srv;  /* NULL: the endpoints are fixed */
-    loop_fn *srv_listener; /* second listener, which makes `srv` repeat its look-up */
+    loop_fn *srv_listener; /* health listener that repeats the SRV look-up */
 };
 
 /* --- call.c --- */
@@ -107,9 +107,9 @@ void login_discard_token(struct etcd *etcd);
 
 /* --- endpoints.c --- */
 
-/* Notifies the listeners of a failure and, if `endpoint` is the current one, moves to the next. */
+/* Calls the health listeners and, if `endpoint` is the current one, moves on to the next. */
 void endpoint_failed(struct etcd *etcd, int endpoint);
-/* Records the raft term of a response, and notifies the listeners if it has increased. */
+/* Records the raft term of a response, and calls the health listeners if it has increased. */
 void note_response_term(struct etcd *etcd, uint64_t term);
 
 /* --- srv.c --- */

@@ -13,8 +13,8 @@
 
 enum {
     PAUSE_MS = 100,        /* delay before a retry */
-    BEHIND_MS = 500,       /* how long the watch may lag behind a check */
-    FULL_PAUSE_MS = 10000, /* retry delay with too many keys, which needs an administrator */
+    BEHIND_MS = 500,       /* how long the watch may take to deliver a change that a read saw */
+    FULL_PAUSE_MS = 10000, /* retry delay when the prefix has more than LIMIT_KEYS keys */
 };
 
 struct etcd_feed {
@@ -34,7 +34,7 @@ struct etcd_feed {
     int64_t purge_revision;     /* delivered_revision at the previous tombstone purge */
 };
 
-static void start_read(struct etcd_feed *feed);
+static void start_prefix_read(struct etcd_feed *feed);
 
 static const char *strip_prefix(const struct etcd_feed *feed, const char *key)
 {
@@ -42,14 +42,14 @@ static const char *strip_prefix(const struct etcd_feed *feed, const char *key)
     return strncmp(key, feed->prefix, len) == 0 && key[len] != '\0' ? key + len : NULL;
 }
 
-static bool put_kv(struct etcd_feed *feed, const struct etcd_kv *kv)
+static bool store_kv_in_table(struct etcd_feed *feed, const struct etcd_kv *kv)
 {
     struct etcd_kv named = *kv;
     named.key = strip_prefix(feed, kv->key);
     return named.key != NULL && etcd_table_put(&feed->state.table, &named);
 }
 
-static void record_response(struct etcd_feed *feed, const struct etcd_header *header)
+static void record_response_header(struct etcd_feed *feed, const struct etcd_header *header)
 {
     struct etcd_feed_state *state = &feed->state;
     state->last_message_at = clock_mono();
@@ -60,7 +60,6 @@ static void record_response(struct etcd_feed *feed, const struct etcd_header *he
         state->revision = header->revision;
 }
 
-/* Cancels the read, the check and the watch. */
 static void cancel_requests(struct etcd_feed *feed)
 {
     feed->read = etcd_call_free(feed->read);
@@ -69,7 +68,7 @@ static void cancel_requests(struct etcd_feed *feed)
     feed->state.behind = false;
 }
 
-static void next_endpoint(struct etcd_feed *feed)
+static void switch_to_next_endpoint(struct etcd_feed *feed)
 {
     struct etcd *etcd = feed->spec.etcd;
     int next = etcd_endpoint_after(etcd, feed->state.endpoint);
@@ -83,11 +82,9 @@ static void retry_on_next_endpoint(struct etcd_feed *feed, const char *why)
     const char *url = etcd_endpoint_url(feed->spec.etcd, feed->state.endpoint);
     log_debug("etcd: %s at %s; reading again from the next endpoint", why, url ? url : "?");
     cancel_requests(feed);
-    next_endpoint(feed);
+    switch_to_next_endpoint(feed);
     source_arm_in(feed->timer, PAUSE_MS);
 }
-
-/* --- watching --- */
 
 static void apply_event(struct etcd_feed *feed, const struct etcd_event *event, bool *changed)
 {
@@ -98,7 +95,7 @@ static void apply_event(struct etcd_feed *feed, const struct etcd_event *event, 
     if (event->deleted)
         *changed |= etcd_table_delete(&feed->state.table, name, event->kv.mod_revision);
     else
-        *changed |= put_kv(feed, &event->kv);
+        *changed |= store_kv_in_table(feed, &event->kv);
 }
 
 static void apply_events(struct etcd_feed *feed, const struct etcd_notification *notification)
@@ -114,7 +111,7 @@ static void apply_events(struct etcd_feed *feed, const struct etcd_notification 
         feed->state.loaded = false;
         changed = true;
         cancel_requests(feed);
-        start_read(feed);
+        start_prefix_read(feed);
     }
     if (changed)
         feed->spec.changed(feed->spec.arg);
@@ -126,16 +123,16 @@ static void on_watch_notification(void *arg, const struct etcd_notification *not
     switch (notification->kind) {
     case ETCD_WATCH_CREATED:
     case ETCD_WATCH_PROGRESS:
-        record_response(feed, &notification->header);
+        record_response_header(feed, &notification->header);
         break;
     case ETCD_WATCH_EVENTS:
-        record_response(feed, &notification->header);
+        record_response_header(feed, &notification->header);
         apply_events(feed, notification);
         break;
     case ETCD_WATCH_COMPACTED:
         log_debug("etcd: the watch revision was compacted; reading again");
         cancel_requests(feed);
-        start_read(feed);
+        start_prefix_read(feed);
         break;
     case ETCD_WATCH_LOST:
         retry_on_next_endpoint(feed, notification->reason);
@@ -165,8 +162,8 @@ static int compare_key(const void *key, const void *kv)
     return strcmp(key, ((const struct etcd_kv *)kv)->key);
 }
 
-static bool has_key(const struct etcd_feed *feed, const struct etcd_range_result *result,
-                    const char *name)
+static bool range_result_has_key(const struct etcd_feed *feed,
+                                 const struct etcd_range_result *result, const char *name)
 {
     auto_text struct text key = text_new(LIMIT_PATH);
     text_add(&key, feed->prefix);
@@ -187,13 +184,13 @@ static bool watch_is_behind(const struct etcd_feed *feed, const struct etcd_rang
     const struct etcd_entry *entry = NULL;
     while ((entry = etcd_table_next(table, "", entry ? entry->name : "")) != NULL) {
         if (entry->mod_revision <= result->outcome.header.revision &&
-            !has_key(feed, result, entry->name))
+            !range_result_has_key(feed, result, entry->name))
             return true; /* the key was deleted */
     }
     return false;
 }
 
-static void on_check(void *arg, const struct etcd_range_result *result)
+static void on_revision_check(void *arg, const struct etcd_range_result *result)
 {
     struct etcd_feed *feed = arg;
     const struct etcd_header *header = &result->outcome.header;
@@ -206,7 +203,7 @@ static void on_check(void *arg, const struct etcd_range_result *result)
         retry_on_next_endpoint(feed, "the response came from a different etcd cluster");
         return;
     }
-    record_response(feed, header);
+    record_response_header(feed, header);
     etcd_feed_record_response(feed, feed->check_sent, header->revision, header->raft_term);
     feed->state.behind = watch_is_behind(feed, result);
     if (!feed->state.behind)
@@ -220,16 +217,15 @@ static struct etcd_options request_options(const struct etcd_feed *feed)
                                   .endpoint = feed->state.endpoint };
 }
 
-static void start_check(struct etcd_feed *feed)
+static void start_revision_check(struct etcd_feed *feed)
 {
     struct etcd_range range = { .key = feed->prefix, .prefix = true, .keys_only = true };
     feed->check_sent = clock_mono();
-    feed->check = etcd_range(feed->spec.etcd, &range, request_options(feed), on_check, feed);
+    feed->check =
+        etcd_range(feed->spec.etcd, &range, request_options(feed), on_revision_check, feed);
 }
 
-/* --- reading --- */
-
-/* S6: discards the table if etcd was replaced or restored to an earlier revision. */
+/* Discards the table if etcd was replaced or restored to an earlier revision (S6). */
 static void reset_if_etcd_replaced(struct etcd_feed *feed, const struct etcd_header *header)
 {
     struct etcd_feed_state *state = &feed->state;
@@ -244,7 +240,7 @@ static void reset_if_etcd_replaced(struct etcd_feed *feed, const struct etcd_hea
         feed->spec.reset(feed->spec.arg);
 }
 
-/* Returns false if the table is full, so that keys may be missing. */
+/* Loads a read of the whole prefix into the table. Returns false if not all keys may have fit. */
 static bool load_snapshot(struct etcd_feed *feed, const struct etcd_range_result *result)
 {
     struct etcd_table *table = &feed->state.table;
@@ -252,9 +248,9 @@ static bool load_snapshot(struct etcd_feed *feed, const struct etcd_range_result
     reset_if_etcd_replaced(feed, &result->outcome.header);
     etcd_table_begin_snapshot(table);
     for (size_t kv = 0; kv < result->n_kvs; kv++)
-        (void)put_kv(feed, &result->kvs[kv]);
+        (void)store_kv_in_table(feed, &result->kvs[kv]);
     (void)etcd_table_end_snapshot(table, revision);
-    record_response(feed, &result->outcome.header);
+    record_response_header(feed, &result->outcome.header);
     feed->state.complete_revision = revision;
     bool complete = !etcd_table_full(table);
     feed->state.loaded = complete;
@@ -264,7 +260,7 @@ static bool load_snapshot(struct etcd_feed *feed, const struct etcd_range_result
     return complete;
 }
 
-static void on_read(void *arg, const struct etcd_range_result *result)
+static void on_prefix_read(void *arg, const struct etcd_range_result *result)
 {
     struct etcd_feed *feed = arg;
     const struct etcd_header *header = &result->outcome.header;
@@ -286,13 +282,13 @@ static void on_read(void *arg, const struct etcd_range_result *result)
     start_watch(feed, header->revision);
 }
 
-static void start_read(struct etcd_feed *feed)
+static void start_prefix_read(struct etcd_feed *feed)
 {
     struct etcd *etcd = feed->spec.etcd;
     if (etcd_endpoint_url(etcd, feed->state.endpoint) == NULL) {
         feed->state.endpoint = etcd_endpoint_current(etcd);
         if (feed->avoid != NULL && feed->state.endpoint == feed->avoid->state.endpoint)
-            next_endpoint(feed);
+            switch_to_next_endpoint(feed);
     }
     if (feed->state.endpoint == ETCD_ANY) {
         source_arm_in(feed->timer, PAUSE_MS); /* no endpoint is known yet */
@@ -302,11 +298,11 @@ static void start_read(struct etcd_feed *feed)
     struct etcd_range range = { .key = feed->prefix, .prefix = true };
     feed->read_sent = clock_mono();
     feed->read_min_revision = feed->state.revision;
-    feed->read = etcd_range(etcd, &range, request_options(feed), on_read, feed);
+    feed->read = etcd_range(etcd, &range, request_options(feed), on_prefix_read, feed);
 }
 
-/* Tombstones are kept for one more check interval, because a response that is still in flight may
- * contain the deleted key. */
+/* Removes the tombstones of keys deleted before the previous call. Newer ones are kept, because a
+ * response that is still in flight may contain the deleted key. */
 static void purge_tombstones(struct etcd_feed *feed)
 {
     etcd_table_purge_tombstones(&feed->state.table, feed->purge_revision);
@@ -320,14 +316,14 @@ static void check_watch_if_due(struct etcd_feed *feed)
     if (feed->spec.check_only_if_silent && mono_before(loop_now(feed->spec.loop), due))
         source_arm_at(feed->timer, due);
     else if (feed->check == NULL)
-        start_check(feed);
+        start_revision_check(feed);
 }
 
-static void on_timer(void *arg)
+static void on_feed_timer(void *arg)
 {
     struct etcd_feed *feed = arg;
     if (feed->watch == NULL)
-        start_read(feed);
+        start_prefix_read(feed);
     else if (feed->state.behind)
         retry_on_next_endpoint(feed, "the watch missed a change that a read returned");
     else
@@ -340,7 +336,7 @@ void etcd_feed_resync(struct etcd_feed *feed)
 {
     feed->state.loaded = false;
     cancel_requests(feed);
-    start_read(feed);
+    start_prefix_read(feed);
 }
 
 void etcd_feed_record_response(struct etcd_feed *feed, struct mono sent, int64_t revision,
@@ -374,16 +370,14 @@ void etcd_feed_record_absent(struct etcd_feed *feed, const char *name, int64_t r
         feed->spec.changed(feed->spec.arg);
 }
 
-/* --- creation and settings --- */
-
 struct etcd_feed *etcd_feed_new(const struct etcd_feed_spec *spec)
 {
     struct etcd_feed *feed = mem_struct(struct etcd_feed);
     feed->spec = *spec;
     feed->prefix = mem_strdup(spec->prefix);
-    feed->timer = loop_timer(spec->loop, on_timer, feed);
+    feed->timer = loop_timer(spec->loop, on_feed_timer, feed);
     feed->state.endpoint = ETCD_ANY;
-    start_read(feed);
+    start_prefix_read(feed);
     return feed;
 }
 
@@ -412,8 +406,8 @@ void etcd_feed_avoid_endpoint_of(struct etcd_feed *feed, const struct etcd_feed 
     if (other_endpoint == ETCD_ANY || feed->state.endpoint != other_endpoint)
         return;
     cancel_requests(feed);
-    next_endpoint(feed);
-    start_read(feed);
+    switch_to_next_endpoint(feed);
+    start_prefix_read(feed);
 }
 
 const struct etcd_feed_state *etcd_feed_state(const struct etcd_feed *feed)

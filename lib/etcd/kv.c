@@ -7,8 +7,6 @@
 #include "base/mem.h"
 #include "etcd_internal.h"
 
-/* --- decoding --- */
-
 void kv_list_done(struct kv_list *list)
 {
     free(list->kvs);
@@ -27,9 +25,9 @@ size_t kv_decoded_size(const json_t *object)
            decoded_size(json_object_get(object, "value"));
 }
 
-/* An absent field is decoded as an empty string. */
-static enum err_code decode_bytes(struct json_reader reader, const char *key, char **at,
-                                  const char **ret_bytes, size_t *ret_len, struct err *err)
+/* Decodes a base64 field into the buffer at `*at`, and advances it. An absent field is empty. */
+static enum err_code decode_base64_field(struct json_reader reader, const char *key, char **at,
+                                         const char **ret_bytes, size_t *ret_len, struct err *err)
 {
     const char *string = NULL;
     enum err_code code = json_opt_string(reader, key, "", &string, err);
@@ -47,9 +45,9 @@ enum err_code kv_decode(const json_t *object, char **at, struct etcd_kv *ret_kv,
     struct json_reader reader = { object, "key-value" };
     struct etcd_kv kv = { 0 };
     size_t key_len = 0;
-    enum err_code code = decode_bytes(reader, "key", at, &kv.key, &key_len, err);
+    enum err_code code = decode_base64_field(reader, "key", at, &kv.key, &key_len, err);
     if (code == ERR_OK)
-        code = decode_bytes(reader, "value", at, &kv.value, &kv.value_len, err);
+        code = decode_base64_field(reader, "value", at, &kv.value, &kv.value_len, err);
     if (code == ERR_OK)
         code = codec_int(reader, "create_revision", &kv.create_revision, err);
     if (code == ERR_OK)
@@ -83,8 +81,6 @@ enum err_code kv_list_decode(const json_t *array, struct kv_list *ret_list, stru
     list = (struct kv_list){ 0 };
     return ERR_OK;
 }
-
-/* --- encoding --- */
 
 void add_range(struct text *to, const struct etcd_range *range)
 {
@@ -120,10 +116,8 @@ void add_delete(struct text *to, const struct etcd_delete *del)
     text_add(to, "}");
 }
 
-/* --- requests --- */
-
-static void on_range(struct etcd_call *call, const struct etcd_outcome *outcome,
-                     const json_t *reply)
+static void on_range_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                           const json_t *reply)
 {
     struct etcd_range_result result = { .outcome = *outcome };
     auto_kv_list struct kv_list list = { 0 };
@@ -143,13 +137,13 @@ struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range,
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_range(&body, range);
-    const struct call_spec spec = { "/v3/kv/range", .read = true, .reply = on_range,
+    const struct call_spec spec = { "/v3/kv/range", .read = true, .reply = on_range_reply,
                                     .done.range = done, .arg = arg };
     return call_start(etcd, spec, options, "%s", text_str(&body));
 }
 
-static void on_write(struct etcd_call *call, const struct etcd_outcome *outcome,
-                     const json_t *reply)
+static void on_write_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                           const json_t *reply)
 {
     struct etcd_write_result result = { .outcome = *outcome };
     struct err err;
@@ -164,7 +158,7 @@ struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put,
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_put(&body, put);
-    const struct call_spec spec = { "/v3/kv/put", .reply = on_write, .done.write = done,
+    const struct call_spec spec = { "/v3/kv/put", .reply = on_write_reply, .done.write = done,
                                     .arg = arg };
     return call_start(etcd, spec, options, "%s", text_str(&body));
 }
@@ -174,7 +168,7 @@ struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     add_delete(&body, del);
-    const struct call_spec spec = { "/v3/kv/deleterange", .reply = on_write, .done.write = done,
-                                    .arg = arg };
+    const struct call_spec spec = { "/v3/kv/deleterange", .reply = on_write_reply,
+                                    .done.write = done, .arg = arg };
     return call_start(etcd, spec, options, "%s", text_str(&body));
 }

@@ -3,8 +3,8 @@
 #include "base/clean.h"
 #include "etcd_internal.h"
 
-static void on_lease(struct etcd_call *call, const struct etcd_outcome *outcome,
-                     const json_t *reply)
+static void on_lease_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                           const json_t *reply)
 {
     struct etcd_lease_result result = { .outcome = *outcome, .sent = call->sent };
     struct json_reader reader = { reply, "lease" };
@@ -20,7 +20,7 @@ static void on_lease(struct etcd_call *call, const struct etcd_outcome *outcome,
 struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd_options options,
                                    etcd_lease_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/lease/grant", .reply = on_lease, .done.lease = done,
+    const struct call_spec spec = { "/v3/lease/grant", .reply = on_lease_reply, .done.lease = done,
                                     .arg = arg };
     return call_start(etcd, spec, options, "{\"TTL\":\"%lld\"}", (long long)ttl_s);
 }
@@ -29,8 +29,8 @@ struct etcd_call *etcd_lease_grant(struct etcd *etcd, int64_t ttl_s, struct etcd
 struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etcd_options options,
                                        etcd_lease_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/lease/keepalive", .read = true,       .stream = true,
-                                    .reply = on_lease,     .done.lease = done, .arg = arg };
+    const struct call_spec spec = { "/v3/lease/keepalive",   .read = true,       .stream = true,
+                                    .reply = on_lease_reply, .done.lease = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"ID\":\"%lld\"}", (long long)id);
 }
 
@@ -38,7 +38,7 @@ struct etcd_call *etcd_lease_keepalive(struct etcd *etcd, int64_t id, struct etc
 struct etcd_call *etcd_lease_revoke(struct etcd *etcd, int64_t id, struct etcd_options options,
                                     etcd_lease_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/lease/revoke", .read = true, .reply = on_lease,
+    const struct call_spec spec = { "/v3/lease/revoke", .read = true, .reply = on_lease_reply,
                                     .done.lease = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"ID\":\"%lld\"}", (long long)id);
 }
@@ -47,7 +47,7 @@ struct etcd_call *etcd_lease_time_to_live(struct etcd *etcd, int64_t id,
                                           struct etcd_options options, etcd_lease_fn *done,
                                           void *arg)
 {
-    const struct call_spec spec = { "/v3/lease/timetolive", .read = true, .reply = on_lease,
+    const struct call_spec spec = { "/v3/lease/timetolive", .read = true, .reply = on_lease_reply,
                                     .done.lease = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"ID\":\"%lld\"}", (long long)id);
 }

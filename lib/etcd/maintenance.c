@@ -4,8 +4,6 @@
 #include "etcd/members.h"
 #include "etcd_internal.h"
 
-/* --- status --- */
-
 static void join_errors(const json_t *array, char *to, size_t size)
 {
     auto_text struct text joined = text_new(size - 1);
@@ -41,8 +39,8 @@ static enum err_code decode_status(struct json_reader reader, struct etcd_status
     return code;
 }
 
-static void on_status(struct etcd_call *call, const struct etcd_outcome *outcome,
-                      const json_t *reply)
+static void on_status_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                            const json_t *reply)
 {
     struct etcd_status_result result = { .outcome = *outcome };
     struct err err;
@@ -55,12 +53,10 @@ static void on_status(struct etcd_call *call, const struct etcd_outcome *outcome
 struct etcd_call *etcd_status(struct etcd *etcd, struct etcd_options options, etcd_status_fn *done,
                               void *arg)
 {
-    const struct call_spec spec = { "/v3/maintenance/status", .read = true, .reply = on_status,
-                                    .done.status = done, .arg = arg };
+    const struct call_spec spec = { "/v3/maintenance/status", .read = true,
+                                    .reply = on_status_reply, .done.status = done, .arg = arg };
     return call_start(etcd, spec, options, "{}");
 }
-
-/* --- alarms --- */
 
 static const char *const alarm_names[] = {
     [ETCD_ALARM_NOSPACE] = "NOSPACE",
@@ -87,8 +83,8 @@ static enum err_code decode_alarms(const json_t *array, struct etcd_alarms_resul
     return ERR_OK;
 }
 
-static void on_alarms(struct etcd_call *call, const struct etcd_outcome *outcome,
-                      const json_t *reply)
+static void on_alarms_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                            const json_t *reply)
 {
     struct etcd_alarms_result result = { .outcome = *outcome };
     struct err err;
@@ -101,7 +97,7 @@ static void on_alarms(struct etcd_call *call, const struct etcd_outcome *outcome
 struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_options options,
                                   etcd_alarms_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/maintenance/alarm", .read = true, .reply = on_alarms,
+    const struct call_spec spec = { "/v3/maintenance/alarm", .read = true, .reply = on_alarms_reply,
                                     .done.alarms = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"action\":\"GET\"}");
 }
@@ -109,7 +105,7 @@ struct etcd_call *etcd_alarm_list(struct etcd *etcd, struct etcd_options options
 struct etcd_call *etcd_alarm_disarm(struct etcd *etcd, struct etcd_alarm alarm,
                                     struct etcd_options options, etcd_alarms_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/maintenance/alarm", .read = true, .reply = on_alarms,
+    const struct call_spec spec = { "/v3/maintenance/alarm", .read = true, .reply = on_alarms_reply,
                                     .done.alarms = done, .arg = arg };
     return call_start(etcd, spec, options,
                       "{\"action\":\"DEACTIVATE\",\"memberID\":\"%llu\",\"alarm\":\"%s\"}",

@@ -3,8 +3,6 @@
 #include "base/clean.h"
 #include "etcd_internal.h"
 
-/* --- decoding --- */
-
 /* Copies the first URL of the array, or "" if it is empty. */
 static void copy_first_url(const json_t *array, char *to, size_t size)
 {
@@ -49,8 +47,8 @@ static enum err_code decode_members(const json_t *reply, struct etcd_members_res
     return codec_uint((struct json_reader){ added, "member" }, "ID", &result->id, err);
 }
 
-static void on_members(struct etcd_call *call, const struct etcd_outcome *outcome,
-                       const json_t *reply)
+static void on_members_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                             const json_t *reply)
 {
     struct etcd_members_result result = { .outcome = *outcome };
     struct err err;
@@ -59,13 +57,11 @@ static void on_members(struct etcd_call *call, const struct etcd_outcome *outcom
     call->done.members(call->arg, &result);
 }
 
-/* --- requests --- */
-
 struct etcd_call *etcd_member_list(struct etcd *etcd, bool linearizable,
                                    struct etcd_options options, etcd_members_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/cluster/member/list", .read = true, .reply = on_members,
-                                    .done.members = done, .arg = arg };
+    const struct call_spec spec = { "/v3/cluster/member/list", .read = true,
+                                    .reply = on_members_reply, .done.members = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"linearizable\":%s}",
                       linearizable ? "true" : "false");
 }
@@ -75,7 +71,7 @@ struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url,
 {
     auto_text struct text url = text_new(LIMIT_HTTP_BODY);
     json_write_string(&url, peer_url);
-    const struct call_spec spec = { "/v3/cluster/member/add", .reply = on_members,
+    const struct call_spec spec = { "/v3/cluster/member/add", .reply = on_members_reply,
                                     .done.members = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"isLearner\":true,\"peerURLs\":[%s]}",
                       text_str(&url));
@@ -84,7 +80,7 @@ struct etcd_call *etcd_member_add(struct etcd *etcd, const char *peer_url,
 struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                      etcd_members_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/cluster/member/remove", .reply = on_members,
+    const struct call_spec spec = { "/v3/cluster/member/remove", .reply = on_members_reply,
                                     .done.members = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"ID\":\"%llu\"}", (unsigned long long)id);
 }
@@ -92,7 +88,7 @@ struct etcd_call *etcd_member_remove(struct etcd *etcd, uint64_t id, struct etcd
 struct etcd_call *etcd_member_promote(struct etcd *etcd, uint64_t id, struct etcd_options options,
                                       etcd_members_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/cluster/member/promote", .reply = on_members,
+    const struct call_spec spec = { "/v3/cluster/member/promote", .reply = on_members_reply,
                                     .done.members = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"ID\":\"%llu\"}", (unsigned long long)id);
 }
@@ -102,7 +98,7 @@ struct etcd_call *etcd_member_update(struct etcd *etcd, struct etcd_member_chang
 {
     auto_text struct text url = text_new(LIMIT_HTTP_BODY);
     json_write_string(&url, change.peer_url);
-    const struct call_spec spec = { "/v3/cluster/member/update", .reply = on_members,
+    const struct call_spec spec = { "/v3/cluster/member/update", .reply = on_members_reply,
                                     .done.members = done, .arg = arg };
     return call_start(etcd, spec, options, "{\"ID\":\"%llu\",\"peerURLs\":[%s]}",
                       (unsigned long long)change.id, text_str(&url));

@@ -1,4 +1,4 @@
-/* Sends the requests that cluster/lease_sequence.h asks for. */
+/* Sends the requests of one lease renewal, in the order that cluster/lease_sequence.h gives. */
 #include "etcd/renewal.h"
 
 #include <stdlib.h>
@@ -47,8 +47,8 @@ static void finish_renewal(struct etcd_renewal *renewal, const struct etcd_outco
     renewal->done(renewal->arg, &result);
 }
 
-/* A different etcd member responded during the sequence, so the renewal cannot be confirmed
- * (L1). */
+/* Fails a renewal whose requests were answered by different etcd members, because their replies do
+ * not prove that the lease was extended (L1). */
 static void fail_member_changed(struct etcd_renewal *renewal, const struct etcd_outcome *outcome)
 {
     struct etcd_outcome broken = *outcome;
@@ -69,9 +69,10 @@ static void record_leader_key(struct etcd_renewal_result *result, const struct e
 
 static void send_next_request(struct etcd_renewal *renewal);
 
-/* `key` is the leader key, or NULL if the reply does not contain it. */
-static void on_reply(struct etcd_renewal *renewal, const struct etcd_outcome *outcome,
-                     struct lease_reply reply, const struct etcd_kv *key)
+/* Records a reply, then sends the next request or finishes the renewal. `key` is the leader key, or
+ * NULL if the reply does not contain it. */
+static void advance_renewal(struct etcd_renewal *renewal, const struct etcd_outcome *outcome,
+                            struct lease_reply reply, const struct etcd_kv *key)
 {
     if (outcome->code != ERR_OK) {
         finish_renewal(renewal, outcome);
@@ -92,19 +93,19 @@ static void on_reply(struct etcd_renewal *renewal, const struct etcd_outcome *ou
     }
 }
 
-static void on_read(void *arg, const struct etcd_range_result *result)
+static void on_range_reply(void *arg, const struct etcd_range_result *result)
 {
-    on_reply(arg, &result->outcome, (struct lease_reply){ 0 },
-             result->n_kvs > 0 ? &result->kvs[0] : NULL);
+    advance_renewal(arg, &result->outcome, (struct lease_reply){ 0 },
+                    result->n_kvs > 0 ? &result->kvs[0] : NULL);
 }
 
-static void on_keepalive(void *arg, const struct etcd_lease_result *result)
+static void on_keepalive_reply(void *arg, const struct etcd_lease_result *result)
 {
-    on_reply(arg, &result->outcome,
-             (struct lease_reply){ .sent = result->sent, .ttl_s = result->ttl_s }, NULL);
+    advance_renewal(arg, &result->outcome,
+                    (struct lease_reply){ .sent = result->sent, .ttl_s = result->ttl_s }, NULL);
 }
 
-static void on_txn(void *arg, const struct etcd_txn_result *result)
+static void on_txn_reply(void *arg, const struct etcd_txn_result *result)
 {
     struct etcd_renewal *renewal = arg;
     static const struct etcd_txn_response none;
@@ -116,8 +117,8 @@ static void on_txn(void *arg, const struct etcd_txn_result *result)
     renewal->result.txn_succeeded = result->succeeded;
     const struct etcd_txn_response *last =
         result->n_responses > 0 ? &result->responses[result->n_responses - 1] : &none;
-    on_reply(renewal, &result->outcome, (struct lease_reply){ 0 },
-             last->n_kvs > 0 ? &last->kvs[0] : NULL);
+    advance_renewal(renewal, &result->outcome, (struct lease_reply){ 0 },
+                    last->n_kvs > 0 ? &last->kvs[0] : NULL);
 }
 
 static void send_next_request(struct etcd_renewal *renewal)
@@ -128,12 +129,12 @@ static void send_next_request(struct etcd_renewal *renewal)
     renewal->call = etcd_call_free(renewal->call);
     if (stage == LEASE_KEEP_ALIVE)
         renewal->call = etcd_lease_keepalive(etcd, renewal->lease, request_options(renewal),
-                                             on_keepalive, renewal);
+                                             on_keepalive_reply, renewal);
     else if (stage == LEASE_READ_KEY && renewal->txn_body != NULL && !renewal->result.no_space)
         renewal->call =
-            txn_send_body(etcd, renewal->txn_body, request_options(renewal), on_txn, renewal);
+            txn_send_body(etcd, renewal->txn_body, request_options(renewal), on_txn_reply, renewal);
     else
-        renewal->call = etcd_range(etcd, &range, request_options(renewal), on_read, renewal);
+        renewal->call = etcd_range(etcd, &range, request_options(renewal), on_range_reply, renewal);
 }
 
 struct etcd_renewal *etcd_renewal_start(struct etcd *etcd, const struct etcd_renewal_spec *spec,

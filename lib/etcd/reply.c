@@ -13,7 +13,7 @@ static void set_outcome(struct etcd_outcome *ret_outcome, enum etcd_failure fail
 }
 
 /* Copies the start of the body as one line of printable ASCII. */
-static void copy_excerpt(const struct http_result *result, char to[EXCERPT_MAX + 1])
+static void copy_body_excerpt(const struct http_result *result, char to[EXCERPT_MAX + 1])
 {
     size_t len = result->body_len < EXCERPT_MAX ? result->body_len : EXCERPT_MAX;
     memcpy(to, result->body, len);
@@ -25,10 +25,10 @@ static void copy_excerpt(const struct http_result *result, char to[EXCERPT_MAX +
     to[len] = '\0';
 }
 
-/* An error body is {"code": 5, "message": "etcdserver: …"}. Streaming calls (keepalive, watch) nest
+/* Decodes an error body: {"code": 5, "message": "etcdserver: …"}. Streams (keepalive, watch) nest
  * it in "error", whatever the HTTP status, and etcd 3.5 then names the code "grpc_code". */
-static void read_error(const json_t *json, const struct http_result *result,
-                       struct etcd_outcome *ret_outcome, struct err *error)
+static void decode_error_reply(const json_t *json, const struct http_result *result,
+                               struct etcd_outcome *ret_outcome, struct err *error)
 {
     while (json_is_object(json_object_get(json, "error")))
         json = json_object_get(json, "error");
@@ -40,7 +40,7 @@ static void read_error(const json_t *json, const struct http_result *result,
         message = json_string_at(json, "error");
     if (message == NULL) {
         char body[EXCERPT_MAX + 1];
-        copy_excerpt(result, body);
+        copy_body_excerpt(result, body);
         err_set(error, ERR_PROTOCOL, "HTTP status %d: %s", result->status,
                 body[0] != '\0' ? body : "(empty body)");
         set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
@@ -51,8 +51,8 @@ static void read_error(const json_t *json, const struct http_result *result,
     set_outcome(ret_outcome, failure, codec_failure_code(failure));
 }
 
-static void read_success(json_t *json, struct etcd_outcome *ret_outcome, json_t **ret_json,
-                         struct err *error)
+static void decode_success_reply(json_t *json, struct etcd_outcome *ret_outcome, json_t **ret_json,
+                                 struct err *error)
 {
     struct json_reader reader = { json, "reply" };
     if (!json_is_object(json))
@@ -79,9 +79,9 @@ void reply_read(const struct http_result *result, struct etcd_outcome *ret_outco
     struct err not_json;
     bool parsed = json_parse(result->body, result->body_len, "reply", &json, &not_json) == ERR_OK;
     if (result->status != 200 || json_object_get(json, "error") != NULL) {
-        read_error(json, result, ret_outcome, error);
+        decode_error_reply(json, result, ret_outcome, error);
     } else if (parsed) {
-        read_success(json, ret_outcome, ret_json, error);
+        decode_success_reply(json, ret_outcome, ret_json, error);
     } else {
         err_set(error, ERR_PROTOCOL, "%s", not_json.text);
         set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
@@ -98,9 +98,9 @@ void reply_read_line(const char *line, size_t len, struct etcd_outcome *ret_outc
     }
     const struct http_result result = { .status = 200, .body = line, .body_len = len };
     if (json_object_get(json, "error") != NULL)
-        read_error(json, &result, ret_outcome, error);
+        decode_error_reply(json, &result, ret_outcome, error);
     else
-        read_success(json_object_get(json, "result"), ret_outcome, ret_json, error);
+        decode_success_reply(json_object_get(json, "result"), ret_outcome, ret_json, error);
 }
 
 void reply_mark_malformed(struct etcd_outcome *outcome, const struct err *err)

@@ -63,9 +63,9 @@ static void use_endpoints(struct etcd_srv *srv, const char *const *urls)
 
 /* ---- _etcd-server records: ask a peer for the client URLs ------------------------------------ */
 
-static void ask_next_peer(struct etcd_srv *srv);
+static void ask_next_peer_for_client_urls(struct etcd_srv *srv);
 
-static void on_members(void *arg, const struct http_result *result)
+static void on_peer_member_list(void *arg, const struct http_result *result)
 {
     struct etcd_srv *srv = arg;
     const char *urls[LIMIT_ENDPOINTS + 1] = { NULL };
@@ -88,10 +88,10 @@ static void on_members(void *arg, const struct http_result *result)
     if (n > 0)
         use_endpoints(srv, urls);
     else
-        ask_next_peer(srv);
+        ask_next_peer_for_client_urls(srv);
 }
 
-static void ask_next_peer(struct etcd_srv *srv)
+static void ask_next_peer_for_client_urls(struct etcd_srv *srv)
 {
     if (srv->next_peer == srv->query.n) {
         fail_discovery(srv, "no peer of the _etcd-server records lists client URLs; add "
@@ -104,12 +104,12 @@ static void ask_next_peer(struct etcd_srv *srv)
                                           .timeout_ms = PEER_TIMEOUT_MS,
                                           .tls = srv->etcd->tls,
                                           .new_connection = true };
-    srv->members = http_start(srv->etcd->http, &request, on_members, srv);
+    srv->members = http_start(srv->etcd->http, &request, on_peer_member_list, srv);
 }
 
 /* ---- SRV look-ups ---------------------------------------------------------------------------- */
 
-static void on_records(void *arg, const void *value)
+static void on_srv_records(void *arg, const void *value)
 {
     struct etcd_srv *srv = arg;
     const char *urls[LIMIT_ENDPOINTS + 1] = { NULL };
@@ -122,7 +122,7 @@ static void on_records(void *arg, const void *value)
         fail_discovery(srv, srv->query.failed ? "DNS did not answer the SRV query"
                                               : "DNS has no SRV records for etcd");
     else if (srv->query.peers)
-        ask_next_peer(srv);
+        ask_next_peer_for_client_urls(srv);
     else
         use_endpoints(srv, urls);
 }
@@ -132,7 +132,7 @@ static void start_lookup(void *arg)
     struct etcd_srv *srv = arg;
     srv->query.n = 0;
     srv->lookup = detached_start(srv->etcd->loop, srv_records_resolve, &srv->query,
-                                 sizeof(srv->query), on_records, srv);
+                                 sizeof(srv->query), on_srv_records, srv);
     if (srv->lookup == NULL)
         fail_discovery(srv, "no thread is available for the look-up");
 }

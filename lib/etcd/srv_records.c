@@ -33,8 +33,8 @@ static int compare_records(const void *a, const void *b)
     return strcmp(one->url, other->url);
 }
 
-/* Returns false for the target ".", which means "no such service", and for an invalid host name. */
-static bool read_record(const ns_msg *message, const ns_rr *rr, bool https, struct record *ret)
+/* Parses one SRV record. Returns false for an invalid host or "." (no such service). */
+static bool parse_srv_record(const ns_msg *message, const ns_rr *rr, bool https, struct record *ret)
 {
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
@@ -63,7 +63,7 @@ bool srv_records_parse(const unsigned char *response, int len, bool https, struc
     for (int i = 0; i < ns_msg_count(message, ns_s_an) && n < RECORDS_MAX; i++) {
         if (ns_parserr(&message, ns_s_an, i, &rr) != 0)
             return false;
-        if (!read_record(&message, &rr, https, &records[n]))
+        if (!parse_srv_record(&message, &rr, https, &records[n]))
             continue;
         if (n++ == 0 || ns_rr_ttl(rr) < query->ttl_s)
             query->ttl_s = ns_rr_ttl(rr);
@@ -74,8 +74,8 @@ bool srv_records_parse(const unsigned char *response, int len, bool https, struc
     return true;
 }
 
-/* Returns false if DNS gave no usable response. "No such name" counts as a usable response. */
-static bool query_service(struct __res_state *resolver, size_t service, struct srv_query *query)
+/* Queries one SRV name. Returns false if DNS failed; "no such name" is not a failure. */
+static bool query_srv_records(struct __res_state *resolver, size_t service, struct srv_query *query)
 {
     auto_free unsigned char *response = mem_new(NS_MAXMSG);
     char name[2 * LIMIT_URL];
@@ -98,7 +98,7 @@ void srv_records_resolve(void *value)
     /* Some forwarders refuse the names that they do not know, so one failure does not end the
      * search. */
     for (size_t i = 0; i < sizeof(services) / sizeof(services[0]); i++) {
-        bool answered = query_service(&resolver, i, query);
+        bool answered = query_srv_records(&resolver, i, query);
         query->failed |= !answered;
         if (query->n > 0) {
             query->service = (int)i + 1;

@@ -6,11 +6,11 @@
 
 #include "base/limits.h"
 
-/* A plain value, which a detached thread fills in. */
+/* The input and result of an SRV look-up. It has no pointers, as it is copied between threads. */
 struct srv_query {
     char domain[LIMIT_URL];
     char suffix[LIMIT_NAME];
-    bool https; /* for every record, not only those with -ssl */
+    bool https; /* use https even if the service name lacks -ssl */
     /* On input, the 1-based index of the service name that had records last time; on output, of the
      * one that has them now. If DNS fails for that name, later names are not tried, because they
      * may lack TLS. */

@@ -37,7 +37,6 @@ static size_t lower_bound(const struct etcd_table *table, const char *name)
     return low;
 }
 
-/* Finds the entry, even if it is a tombstone. */
 static struct etcd_entry *find_entry_or_tombstone(const struct etcd_table *table, const char *name)
 {
     size_t at = lower_bound(table, name);

@@ -30,8 +30,6 @@ struct etcd_txn *etcd_txn_free(struct etcd_txn *txn)
     return NULL;
 }
 
-/* --- building --- */
-
 static const struct {
     const char *target;
     const char *field;
@@ -107,8 +105,6 @@ char *txn_body(const struct etcd_txn *txn)
     return text_take(&body);
 }
 
-/* --- sending --- */
-
 struct responses {
     struct etcd_txn_response *list;
     struct kv_list *kvs;
@@ -155,7 +151,8 @@ static enum err_code decode_responses(const json_t *array, struct responses *ret
     return ERR_OK;
 }
 
-static void on_txn(struct etcd_call *call, const struct etcd_outcome *outcome, const json_t *reply)
+static void on_txn_reply(struct etcd_call *call, const struct etcd_outcome *outcome,
+                         const json_t *reply)
 {
     struct etcd_txn_result result = { .outcome = *outcome };
     __attribute__((cleanup(responses_done))) struct responses responses = { 0 };
@@ -180,6 +177,7 @@ struct etcd_call *etcd_txn_send(struct etcd *etcd, const struct etcd_txn *txn,
 struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_options options,
                                 etcd_txn_fn *done, void *arg)
 {
-    const struct call_spec spec = { "/v3/kv/txn", .reply = on_txn, .done.txn = done, .arg = arg };
+    const struct call_spec spec = { "/v3/kv/txn", .reply = on_txn_reply, .done.txn = done,
+                                    .arg = arg };
     return call_start(etcd, spec, options, "%s", json);
 }

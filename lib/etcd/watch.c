@@ -24,8 +24,8 @@ struct etcd_watch {
     const char *start_error; /* error for the timer to report; NULL: none */
 };
 
-static void notify_lost(struct etcd_watch *watch, const struct etcd_outcome *outcome,
-                        const struct err *error)
+static void notify_watch_lost(struct etcd_watch *watch, const struct etcd_outcome *outcome,
+                              const struct err *error)
 {
     if (watch->ended)
         return;
@@ -47,10 +47,8 @@ static void fail_watch(struct etcd_watch *watch, enum etcd_failure failure, cons
     struct err error;
     struct etcd_outcome outcome = { .failure = failure, .code = codec_failure_code(failure) };
     err_set(&error, outcome.code, "%s", reason);
-    notify_lost(watch, &outcome, &error);
+    notify_watch_lost(watch, &outcome, &error);
 }
-
-/* --- events --- */
 
 struct event_list {
     struct etcd_event *events;
@@ -112,11 +110,9 @@ static void notify_events(struct etcd_watch *watch, const json_t *array,
                                                        .reason = "" });
 }
 
-/* --- lines --- */
-
 /* Handles {"canceled": true}, which carries either the compacted revision or a reason. */
-static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
-                         const struct etcd_header *header)
+static void handle_watch_cancelled(struct etcd_watch *watch, const json_t *reply,
+                                   const struct etcd_header *header)
 {
     int64_t compacted = 0;
     (void)codec_int((struct json_reader){ reply, "watch" }, "compact_revision", &compacted, NULL);
@@ -131,12 +127,12 @@ static void on_cancelled(struct etcd_watch *watch, const json_t *reply,
                               .kind = ETCD_WATCH_COMPACTED, .header = *header, .reason = "" });
 }
 
-/* One line may report both "created" and "canceled", so cancellation is checked first. */
-static void on_reply(struct etcd_watch *watch, const json_t *reply,
-                     const struct etcd_header *header)
+/* Handles one watch message. It may be both "created" and "canceled"; the latter wins. */
+static void handle_watch_message(struct etcd_watch *watch, const json_t *reply,
+                                 const struct etcd_header *header)
 {
     if (json_true_at(reply, "canceled")) {
-        on_cancelled(watch, reply, header);
+        handle_watch_cancelled(watch, reply, header);
         return;
     }
     if (json_true_at(reply, "created")) {
@@ -149,7 +145,7 @@ static void on_reply(struct etcd_watch *watch, const json_t *reply,
     notify_events(watch, json_object_get(reply, "events"), header);
 }
 
-static void on_line(void *arg, const char *line, size_t len)
+static void on_stream_line(void *arg, const char *line, size_t len)
 {
     struct etcd_watch *watch = arg;
     if (watch->ended)
@@ -161,12 +157,12 @@ static void on_line(void *arg, const char *line, size_t len)
     reply_read_line(line, len, &outcome, &reply, &error);
     note_response_term(watch->etcd, outcome.header.raft_term);
     if (outcome.code == ERR_OK)
-        on_reply(watch, reply, &outcome.header);
+        handle_watch_message(watch, reply, &outcome.header);
     else
-        notify_lost(watch, &outcome, &error);
+        notify_watch_lost(watch, &outcome, &error);
 }
 
-static void on_done(void *arg, const struct http_result *result)
+static void on_stream_end(void *arg, const struct http_result *result)
 {
     struct etcd_watch *watch = arg;
     struct etcd_outcome outcome = { 0 };
@@ -177,10 +173,10 @@ static void on_done(void *arg, const struct http_result *result)
     }
     auto_json json_t *json = NULL;
     reply_read(result, &outcome, &json, &error);
-    notify_lost(watch, &outcome, &error);
+    notify_watch_lost(watch, &outcome, &error);
 }
 
-static void on_timer(void *arg)
+static void on_start_timeout(void *arg)
 {
     struct etcd_watch *watch = arg;
     bool started = watch->start_error == NULL;
@@ -192,7 +188,7 @@ static void on_timer(void *arg)
 
 /* --- starting and freeing --- */
 
-static void send_request(struct etcd_watch *watch)
+static void send_watch_request(struct etcd_watch *watch)
 {
     const struct etcd *etcd = watch->etcd;
     auto_text struct text url =
@@ -211,8 +207,8 @@ static void send_request(struct etcd_watch *watch)
                                                      .body_len = strlen(watch->body),
                                                      .connect_timeout_ms = watch->timeout_ms,
                                                      .tls = etcd->tls,
-                                                     .line = on_line },
-                             on_done, watch);
+                                                     .line = on_stream_line },
+                             on_stream_end, watch);
 }
 
 static void on_login(void *arg, const struct etcd_range_result *result)
@@ -221,11 +217,11 @@ static void on_login(void *arg, const struct etcd_range_result *result)
     watch->login = etcd_call_free(watch->login);
     struct err error;
     if (result->outcome.code == ERR_OK && etcd_endpoint_url(watch->etcd, watch->endpoint) != NULL) {
-        send_request(watch);
+        send_watch_request(watch);
         return;
     }
     err_set(&error, result->outcome.code, "%s", result->outcome.error);
-    notify_lost(watch, &result->outcome, &error);
+    notify_watch_lost(watch, &result->outcome, &error);
 }
 
 static void start_watch(struct etcd_watch *watch, const char *key)
@@ -242,7 +238,7 @@ static void start_watch(struct etcd_watch *watch, const char *key)
                                         .endpoint = watch->endpoint };
         watch->login = etcd_range(watch->etcd, &range, options, on_login, watch);
     } else {
-        send_request(watch);
+        send_watch_request(watch);
     }
 }
 
@@ -255,7 +251,7 @@ struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spe
     watch->timeout_ms = spec->timeout_ms;
     watch->last_message_at = clock_mono();
     watch->endpoint = spec->endpoint == ETCD_ANY ? etcd_endpoint_current(etcd) : spec->endpoint;
-    watch->timer = loop_timer(etcd->loop, on_timer, watch);
+    watch->timer = loop_timer(etcd->loop, on_start_timeout, watch);
     source_arm_in(watch->timer, spec->timeout_ms);
     struct text body = text_new(LIMIT_HTTP_BODY);
     text_add(&body, "{\"create_request\":{");

@@ -6,7 +6,7 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
-/* Never returns NULL. Free the result with sk_X509_pop_free. */
+/* Parses all certificates in `pem`. Never returns NULL. Free with sk_X509_pop_free. */
 static STACK_OF(X509) * read_certificates(const char *pem)
 {
     STACK_OF(X509) *all = sk_X509_new_null();

@@ -4,8 +4,8 @@
 #include "http_internal.h"
 
 enum {
-    REFRESH_WAIT_MS = 100,  /* wait for a newer address when an older one is known */
-    REFRESH_SHARE = 4,      /* that wait takes at most a quarter of the connect timeout */
+    REFRESH_WAIT_MS = 100,  /* wait for DNS when an older address is known */
+    REFRESH_SHARE = 4,      /* REFRESH_WAIT_MS is capped at 1/4 of the connect timeout */
     LOOKUP_WAIT_MS = 60000, /* DNS wait of a request that has no timeout */
 };
 
@@ -22,7 +22,7 @@ void http_call_reject(struct http_call *call, enum err_code code, const char *te
     source_trigger(call->http->defer);
 }
 
-/* The wait for DNS counts towards the timeouts. 0 means no timeout. */
+/* Returns what is left of `timeout_ms` after the wait for DNS. 0 means no timeout. */
 static long remaining_ms(const struct http_call *call, int64_t timeout_ms)
 {
     if (timeout_ms <= 0)

@@ -33,8 +33,6 @@ struct watched_socket {
     struct source *source;
 };
 
-/* --- memory --- */
-
 static void *curl_malloc(size_t size)
 {
     return mem_grow(NULL, size);
@@ -85,7 +83,7 @@ const char *http_call_header(const struct http_call *call, const char *name)
     return header->value;
 }
 
-/* Delivers one line at a time, because each callback may free the call. */
+/* Passes the buffered lines to the line callback, and stops if a callback frees the call. */
 static void deliver_lines(struct http *http, struct http_call *call)
 {
     size_t at = 0;
@@ -107,7 +105,7 @@ static void deliver_lines(struct http *http, struct http_call *call)
         text_add_bytes(&call->response, lines.data + at, lines.len - at);
 }
 
-/* The result is copied out of the call, because the callback may free the call. */
+/* Calls `done`. The result is copied out of the call first, because `done` may free the call. */
 static void deliver_result(struct http_call *call)
 {
     struct err failure = call->failure;
@@ -131,7 +129,7 @@ static void deliver_result(struct http_call *call)
     text_done(&response);
 }
 
-static void deliver_call(struct http *http, struct http_call *call)
+static void run_call_callbacks(struct http *http, struct http_call *call)
 {
     if (call->released) {
         if (call->finished)
@@ -157,7 +155,7 @@ static struct http_call *next_ready_call(const struct http *http)
 
 static void finish_transfer(struct http_call *call, CURLcode code);
 
-/* There are at most about LIMIT_HTTP_CALLS calls, so rescanning the list is cheap. */
+/* Collects finished transfers, and runs the callbacks of every call with data or a result. */
 static void deliver_pending(void *arg)
 {
     struct http *http = arg;
@@ -172,13 +170,13 @@ static void deliver_pending(void *arg)
     }
     struct http_call *call;
     while ((call = next_ready_call(http)) != NULL)
-        deliver_call(http, call);
+        run_call_callbacks(http, call);
 }
 
 /* --- transfer completion --- */
 
 /* Returns true if any byte of the request was sent. If not, the request had no effect. */
-static bool was_sent(CURL *easy)
+static bool request_was_sent(CURL *easy)
 {
     long bytes = 0;
     curl_easy_getinfo(easy, CURLINFO_REQUEST_SIZE, &bytes);
@@ -189,7 +187,7 @@ static enum err_code classify_failure(const struct http_call *call, CURLcode cod
 {
     if (call->response.overflow)
         return ERR_LIMIT;
-    bool sent = was_sent(call->easy);
+    bool sent = request_was_sent(call->easy);
     if (code == CURLE_URL_MALFORMAT || (!sent && code == CURLE_UNSUPPORTED_PROTOCOL))
         return ERR_INVALID;
     if (!sent)
@@ -199,9 +197,9 @@ static enum err_code classify_failure(const struct http_call *call, CURLcode cod
     return not_http ? ERR_PROTOCOL : ERR_TIMEOUT;
 }
 
-/* Callers treat this like an unreachable host. It is logged because an administrator must fix
- * it. */
-static void fail_verification(struct http_call *call, enum err_code code)
+/* Fails a call whose server certificate was rejected. Callers see only an unreachable host, so this
+ * also logs a rate-limited warning for the administrator. */
+static void fail_certificate_verification(struct http_call *call, enum err_code code)
 {
     struct http *http = call->http;
     struct mono now = loop_now(http->loop);
@@ -218,7 +216,7 @@ static void fail_verification(struct http_call *call, enum err_code code)
 static void finish_transfer(struct http_call *call, CURLcode code)
 {
     long status = 0;
-    if (plaintext_retry(call, code, was_sent(call->easy)))
+    if (plaintext_retry(call, code, request_was_sent(call->easy)))
         return;
     curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_OK && status == 401 && call->previous_password != NULL && !call->released) {
@@ -237,7 +235,7 @@ static void finish_transfer(struct http_call *call, CURLcode code)
         (void)text_copy(call->detail, sizeof(call->detail), call->tls_detail);
     }
     if (code == CURLE_PEER_FAILED_VERIFICATION) {
-        fail_verification(call, failure);
+        fail_certificate_verification(call, failure);
         return;
     }
     http_call_fail(call, failure,
@@ -246,7 +244,7 @@ static void finish_transfer(struct http_call *call, CURLcode code)
 
 /* --- curl's callbacks --- */
 
-static size_t on_body(char *bytes, size_t size, size_t count, void *arg)
+static size_t on_response_body(char *bytes, size_t size, size_t count, void *arg)
 {
     struct http_call *call = arg;
     size_t len = size * count;
@@ -261,8 +259,8 @@ static size_t on_body(char *bytes, size_t size, size_t count, void *arg)
     return len;
 }
 
-/* No seek function is set, so libcurl cannot resend a body on its own. */
-static size_t on_read(char *to, size_t size, size_t count, void *arg)
+/* Feeds the request body to libcurl. No seek function is set, so libcurl cannot resend it. */
+static size_t on_read_request_body(char *to, size_t size, size_t count, void *arg)
 {
     struct http_call *call = arg;
     size_t room = size * count;
@@ -321,7 +319,7 @@ static int on_socket_interest(CURL *easy, curl_socket_t fd, int what, void *arg,
     return 0;
 }
 
-static int on_timer_request(CURLM *multi, long timeout_ms, void *arg)
+static int on_curl_set_timer(CURLM *multi, long timeout_ms, void *arg)
 {
     (void)multi;
     struct http *http = arg;
@@ -332,7 +330,7 @@ static int on_timer_request(CURLM *multi, long timeout_ms, void *arg)
     return 0;
 }
 
-static void on_timer(void *arg)
+static void on_curl_timeout(void *arg)
 {
     struct http *http = arg;
     int running;
@@ -340,21 +338,19 @@ static void on_timer(void *arg)
     deliver_pending(http);
 }
 
-/* --- the client --- */
-
 struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
 {
     struct http *http = mem_struct(struct http);
     http->loop = loop;
     http->dead_peer_ms = dead_peer_ms;
-    http->timer = loop_timer(loop, on_timer, http);
+    http->timer = loop_timer(loop, on_curl_timeout, http);
     http->defer = loop_defer(loop, deliver_pending, http);
     http->resolver = resolver_new(loop, http_dispatch_resolved, http);
     http->multi = curl_multi_init();
     assert(http->multi != NULL);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket_interest);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETDATA, http);
-    curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_timer_request);
+    curl_multi_setopt(http->multi, CURLMOPT_TIMERFUNCTION, on_curl_set_timer);
     curl_multi_setopt(http->multi, CURLMOPT_TIMERDATA, http);
     curl_multi_setopt(http->multi, CURLMOPT_MAXCONNECTS, (long)KEPT_CONNECTIONS);
     return http;
@@ -375,8 +371,6 @@ struct http *http_free(struct http *http)
     free(http);
     return NULL;
 }
-
-/* --- calls --- */
 
 static void link_call(struct http *http, struct http_call *call)
 {
@@ -411,8 +405,8 @@ static CURL *get_easy_handle(struct http *http)
     return easy;
 }
 
-/* The handle of a failed transfer is not reused. libcurl remembers a pending rewind of the body
- * even across a reset, and every later request with a body would fail. */
+/* Keeps the handle for reuse, or frees it. Set `discard` after a failed transfer: libcurl keeps a
+ * pending rewind of the body across a reset, and every later request with a body would fail. */
 static void recycle_easy_handle(struct http *http, CURL *easy, bool discard)
 {
     if (discard || http->spares == SPARE_HANDLES) {
@@ -429,7 +423,7 @@ static void set_method(CURL *easy, struct http_call *call, const struct http_req
     if (request->body != NULL || strcmp(method, "POST") == 0) {
         curl_easy_setopt(easy, CURLOPT_POST, 1L);
         curl_easy_setopt(easy, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)call->body_len);
-        curl_easy_setopt(easy, CURLOPT_READFUNCTION, on_read);
+        curl_easy_setopt(easy, CURLOPT_READFUNCTION, on_read_request_body);
         curl_easy_setopt(easy, CURLOPT_READDATA, call);
     } else if (strcmp(method, "HEAD") == 0) {
         curl_easy_setopt(easy, CURLOPT_NOBODY, 1L);
@@ -438,8 +432,8 @@ static void set_method(CURL *easy, struct http_call *call, const struct http_req
         curl_easy_setopt(easy, CURLOPT_CUSTOMREQUEST, method);
 }
 
-/* libcurl retries a request if a reused connection turns out to be closed, unless it would have to
- * resend a body. A write without a body therefore gets a new connection. */
+/* Returns true if the request must not reuse a connection. That includes a write without a body,
+ * which libcurl would silently send again if the reused connection turned out to be closed. */
 static bool needs_new_connection(const struct http_request *request)
 {
     if (request->new_connection)
@@ -457,7 +451,8 @@ static void set_headers(CURL *easy, struct http_call *call, const struct http_re
     curl_easy_setopt(easy, CURLOPT_HTTPHEADER, call->headers);
 }
 
-static void set_connection(CURL *easy, struct http_call *call, const struct http_request *request)
+static void set_connection_options(CURL *easy, struct http_call *call,
+                                   const struct http_request *request)
 {
     struct http *http = call->http;
     long dead_peer_s = (long)(http->dead_peer_ms / 1000);
@@ -510,8 +505,8 @@ struct http_call *http_start(struct http *http, const struct http_request *reque
     call->easy = get_easy_handle(http);
     set_method(call->easy, call, request);
     set_headers(call->easy, call, request);
-    set_connection(call->easy, call, request);
-    curl_easy_setopt(call->easy, CURLOPT_WRITEFUNCTION, on_body);
+    set_connection_options(call->easy, call, request);
+    curl_easy_setopt(call->easy, CURLOPT_WRITEFUNCTION, on_response_body);
     curl_easy_setopt(call->easy, CURLOPT_WRITEDATA, call);
     curl_easy_setopt(call->easy, CURLOPT_PRIVATE, call);
     if (curl_easy_setopt(call->easy, CURLOPT_URL, plaintext_first_url(call, request)) == CURLE_OK)

@@ -76,10 +76,10 @@ void http_call_reject(struct http_call *call, enum err_code code, const char *te
 void http_dispatch(struct http_call *call, const struct http_request *request);
 /* Sends a finished call again with its previous password, within the same timeout. */
 void http_dispatch_previous_password(struct http_call *call);
-/* The resolver's callback; `arg` is the struct http. */
+/* Starts the calls whose DNS look-up has finished. `arg` is the struct http. */
 void http_dispatch_resolved(void *arg);
 
-/* Returns the `remedy` of struct http_tls_files, or NULL. */
+/* Returns the advice to log when certificate verification fails, or NULL. */
 const char *http_tls_remedy(const struct http_tls *tls);
 /* Sets the certificates of a request; curl copies them. */
 void http_tls_apply(const struct http_tls *tls, CURL *easy);
@@ -92,5 +92,6 @@ enum plaintext http_tls_plaintext(const struct http_tls *tls);
 
 /* Returns the URL to try first, borrowed from the call or the request. */
 const char *plaintext_first_url(struct http_call *call, const struct http_request *request);
-/* Call after each transfer. Returns true if the call was restarted without TLS. */
+/* Restarts the call over http if its TLS handshake failed and fallback is allowed, and then returns
+ * true. Call it after each transfer. */
 bool plaintext_retry(struct http_call *call, CURLcode code, bool sent);

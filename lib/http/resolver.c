@@ -16,8 +16,7 @@ enum {
     NAMES_MAX = 64,
     CACHE_MS = 5000,        /* cache lifetime; a recreated pod has a new address */
     SUSPECT_CACHE_MS = 250, /* cache lifetime after a failed connection */
-    LOOKUP_GRACE_MS =
-        100, /* a look-up that has run for longer is not awaited if addresses are known */
+    LOOKUP_GRACE_MS = 100,  /* how long callers wait for a look-up if they have an address */
 };
 
 struct name {
@@ -41,7 +40,7 @@ struct resolver {
     struct name *names[NAMES_MAX];
 };
 
-static bool copy_part(CURLU *url, CURLUPart part, char *to, size_t size)
+static bool copy_url_part(CURLU *url, CURLUPart part, char *to, size_t size)
 {
     char *value = NULL;
     bool ok = curl_url_get(url, part, &value, CURLU_DEFAULT_PORT) == CURLUE_OK &&
@@ -55,10 +54,10 @@ bool host_port_from_url(const char *url, struct host_port *ret_target)
     CURLU *parsed = curl_url();
     char scheme[sizeof("https")];
     bool ok = curl_url_set(parsed, CURLUPART_URL, url, CURLU_GUESS_SCHEME) == CURLUE_OK &&
-              copy_part(parsed, CURLUPART_SCHEME, scheme, sizeof(scheme)) &&
+              copy_url_part(parsed, CURLUPART_SCHEME, scheme, sizeof(scheme)) &&
               text_starts_with(scheme, "http") &&
-              copy_part(parsed, CURLUPART_HOST, ret_target->host, sizeof(ret_target->host)) &&
-              copy_part(parsed, CURLUPART_PORT, ret_target->port, sizeof(ret_target->port));
+              copy_url_part(parsed, CURLUPART_HOST, ret_target->host, sizeof(ret_target->host)) &&
+              copy_url_part(parsed, CURLUPART_PORT, ret_target->port, sizeof(ret_target->port));
     curl_url_cleanup(parsed);
     return ok;
 }
@@ -98,7 +97,7 @@ void resolver_set_hosts(struct resolver *resolver, http_hosts_fn *hosts, void *a
 }
 
 /* Returns the address that overrides DNS for this target, or NULL if there is none. */
-static const char *fixed_address(const struct resolver *resolver, const struct host_port *target)
+static const char *address_override(const struct resolver *resolver, const struct host_port *target)
 {
     if (strcasecmp(resolver->local.host, target->host) == 0 &&
         strcmp(resolver->local.port, target->port) == 0)
@@ -114,7 +113,7 @@ static struct name *find_name(const struct resolver *resolver, const char *host)
     return NULL;
 }
 
-/* Entries with a running look-up are not evicted, which bounds the number of threads. */
+/* Returns the entry to evict, or NULL. Skips running look-ups, which bounds the thread count. */
 static struct name *least_recently_used(const struct resolver *resolver)
 {
     struct name *oldest = NULL;
@@ -196,8 +195,9 @@ static void on_lookup(void *arg, const void *value)
 
 void resolver_refresh(struct resolver *resolver, const struct host_port *target)
 {
-    struct name *name =
-        fixed_address(resolver, target) != NULL ? NULL : find_or_add_name(resolver, target->host);
+    struct name *name = address_override(resolver, target) != NULL
+                            ? NULL
+                            : find_or_add_name(resolver, target->host);
     if (name == NULL)
         return;
     name->used = clock_mono();
@@ -214,14 +214,14 @@ void resolver_refresh(struct resolver *resolver, const struct host_port *target)
         name->error = EAI_SYSTEM;
 }
 
-static bool is_deleted(const struct name *name)
+static bool dns_name_is_deleted(const struct name *name)
 {
     return name->error == EAI_NONAME || name->error == EAI_NODATA;
 }
 
 struct resolution resolver_get(struct resolver *resolver, const struct host_port *target)
 {
-    const char *fixed = fixed_address(resolver, target);
+    const char *fixed = address_override(resolver, target);
     if (fixed != NULL)
         return (struct resolution){ .addresses = fixed, .error = "the host has no address yet" };
     const struct name *name = find_name(resolver, target->host);
@@ -233,18 +233,18 @@ struct resolution resolver_get(struct resolver *resolver, const struct host_port
         .addresses = name->addresses,
         .error = name->lookup != NULL ? "DNS has not responded yet" : gai_strerror(name->error),
         .pending = name->lookup != NULL && (within_grace || name->addresses[0] == '\0'),
-        .deleted = is_deleted(name),
+        .deleted = dns_name_is_deleted(name),
     };
 }
 
 void resolver_unreachable(struct resolver *resolver, const struct host_port *target)
 {
     struct name *name =
-        fixed_address(resolver, target) != NULL ? NULL : find_name(resolver, target->host);
+        address_override(resolver, target) != NULL ? NULL : find_name(resolver, target->host);
     if (name == NULL)
         return;
     name->suspect = true;
     /* The name was deleted and its host is gone: the address may be assigned to another host. */
-    if (is_deleted(name))
+    if (dns_name_is_deleted(name))
         name->addresses[0] = '\0';
 }

@@ -29,7 +29,7 @@ bool host_port_from_url(const char *url, struct host_port *ret_target);
 /* False for IP addresses and for localhost, which libcurl resolves without DNS. */
 bool host_needs_lookup(const char *host);
 
-/* `changed` is called from the loop when a look-up has finished. */
+/* Creates an empty cache. `changed` is called from the loop whenever a look-up finishes. */
 struct resolver *resolver_new(struct loop *loop, loop_fn *changed, void *arg);
 void resolver_free(struct resolver *resolver);
 

@@ -71,19 +71,19 @@ bool json_true_at_path(const json_t *object, const char *path)
     return json_is_true(json_at_path(object, path));
 }
 
-static enum err_code key_error(struct json_reader reader, const char *key, const char *problem,
-                               struct err *err)
+static enum err_code set_key_error(struct json_reader reader, const char *key, const char *problem,
+                                   struct err *err)
 {
     return err_set(err, ERR_PROTOCOL, "%s: %s: %s", reader.name, key, problem);
 }
 
 /* Returns a value's type, with JSON_TRUE for both booleans. */
-static json_type type_of(const json_t *value)
+static json_type normalized_json_type(const json_t *value)
 {
     return json_is_false(value) ? JSON_TRUE : json_typeof(value);
 }
 
-/* An absent key and a JSON null both yield NULL. A value of another type is an error. */
+/* Looks up a key. Yields NULL if it is absent or null, and fails if it has another type. */
 static enum err_code get_optional(struct json_reader reader, const char *key, json_type type,
                                   const json_t **ret_value, struct err *err)
 {
@@ -97,8 +97,8 @@ static enum err_code get_optional(struct json_reader reader, const char *key, js
     const json_t *value = json_object_get(reader.object, key);
     if (json_is_null(value))
         value = NULL;
-    if (value != NULL && type_of(value) != type)
-        return key_error(reader, key, wrong_type[type], err);
+    if (value != NULL && normalized_json_type(value) != type)
+        return set_key_error(reader, key, wrong_type[type], err);
     *ret_value = value;
     return ERR_OK;
 }
@@ -111,7 +111,7 @@ static enum err_code get_required(struct json_reader reader, const char *key, js
     if (code != ERR_OK)
         return code;
     if (value == NULL)
-        return key_error(reader, key, "missing", err);
+        return set_key_error(reader, key, "missing", err);
     *ret_value = value;
     return ERR_OK;
 }

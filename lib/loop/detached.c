@@ -18,7 +18,7 @@ struct detached {
     void *arg;
 };
 
-/* Owned by the thread. */
+/* The thread's own copy of the work and its value. */
 struct job {
     int fd;
     detached_work_fn *work;
@@ -46,7 +46,7 @@ static void on_readable(void *arg, int events)
 {
     (void)events;
     struct detached *detached = arg;
-    /* SOCK_SEQPACKET: all or nothing. */
+    /* The socket is SOCK_SEQPACKET, so the value arrives whole or not at all. */
     (void)recv(detached->fd, detached->value, detached->size, 0);
     detached->done(detached->arg, detached->value);
 }

@@ -147,8 +147,6 @@ static struct source *source_new(struct loop *loop, enum source_kind kind, void 
     return source;
 }
 
-/* --- the phases of an iteration --- */
-
 /* Returns the latest time at which the loop can wake up without running a timer too late. */
 static struct mono next_wakeup(const struct loop *loop)
 {
@@ -184,7 +182,7 @@ static void on_idle_noop(uv_idle_t *handle)
     (void)handle; /* an active idle handle keeps the poll from blocking */
 }
 
-static void on_prepare(uv_prepare_t *handle)
+static void on_before_poll(uv_prepare_t *handle)
 {
     struct loop *loop = handle->data;
     struct mono next = next_wakeup(loop);
@@ -196,18 +194,18 @@ static void on_prepare(uv_prepare_t *handle)
     loop->iteration->known = false;
 }
 
-static void on_timer_fd(uv_poll_t *handle, int status, int events)
+static void on_timerfd_expired(uv_poll_t *handle, int status, int events)
 {
     (void)status;
     (void)events;
     struct loop *loop = handle->data;
     uint64_t expirations;
     (void)!read(loop->timer_fd, &expirations, sizeof(expirations));
-    loop->timer_set = MONO_NEVER; /* it has fired, so on_prepare must rearm it */
+    loop->timer_set = MONO_NEVER; /* it has fired, so on_before_poll must rearm it */
 }
 
-/* Due timers are unlinked first, so that a timer that rearms itself waits for the next
- * iteration. */
+/* Runs the timers that are due. All are unlinked first, so that a timer that rearms itself waits
+ * for the next iteration. */
 static void run_timers(struct loop *loop)
 {
     struct ring due;
@@ -237,7 +235,7 @@ static void run_deferred(struct loop *loop)
     }
 }
 
-static void on_check(uv_check_t *handle)
+static void on_after_poll(uv_check_t *handle)
 {
     struct loop *loop = handle->data;
     run_timers(loop);
@@ -245,8 +243,6 @@ static void on_check(uv_check_t *handle)
     if (ring_empty(&loop->deferred))
         uv_idle_stop(&loop->busy);
 }
-
-/* --- the loop --- */
 
 struct loop *loop_new(void)
 {
@@ -265,9 +261,9 @@ struct loop *loop_new(void)
     failed |= uv_idle_init(&loop->uv, &loop->busy);
     failed |= uv_poll_init(&loop->uv, &loop->timer_poll, loop->timer_fd);
     loop->prepare.data = loop->check.data = loop->busy.data = loop->timer_poll.data = loop;
-    failed |= uv_prepare_start(&loop->prepare, on_prepare);
-    failed |= uv_check_start(&loop->check, on_check);
-    failed |= uv_poll_start(&loop->timer_poll, UV_READABLE, on_timer_fd);
+    failed |= uv_prepare_start(&loop->prepare, on_before_poll);
+    failed |= uv_check_start(&loop->check, on_after_poll);
+    failed |= uv_poll_start(&loop->timer_poll, UV_READABLE, on_timerfd_expired);
     assert(failed == 0);
     (void)failed;
     return loop;
@@ -327,8 +323,6 @@ struct uv_loop_s *loop_uv(struct loop *loop)
     return &loop->uv;
 }
 
-/* --- timers --- */
-
 struct source *loop_timer(struct loop *loop, loop_fn *fn, void *arg)
 {
     struct source *source = source_new(loop, SOURCE_TIMER, arg);
@@ -336,7 +330,7 @@ struct source *loop_timer(struct loop *loop, loop_fn *fn, void *arg)
     return source;
 }
 
-/* A program has a few dozen timers: a sorted list is enough. Equal times fire in arming order. */
+/* Inserts the timer into the sorted list, which is short. Equal times fire in arming order. */
 static void arm_timer(struct source *timer, struct mono at, struct mono latest)
 {
     assert(timer->kind == SOURCE_TIMER);
@@ -379,14 +373,12 @@ bool source_armed(const struct source *timer)
     return !ring_empty(&timer->in_queue);
 }
 
-/* --- descriptors --- */
-
 static void start_poll(struct source *source);
 
-/* On POLLERR, libuv stops polling and reports EBADF. Polling is restarted and the descriptor is
- * reported as readable and writable, so that the owner gets the real error from its read or
- * write. */
-static void on_fd(uv_poll_t *handle, int status, int events)
+/* Calls the descriptor's callback. On POLLERR, libuv stops polling and reports EBADF. Polling is
+ * then restarted and the descriptor reported as ready, so that the owner's read or write gets the
+ * error. */
+static void on_fd_ready(uv_poll_t *handle, int status, int events)
 {
     struct source *source = handle->data;
     int seen = ((events & UV_READABLE) != 0 ? LOOP_READ : 0) |
@@ -406,7 +398,7 @@ static void start_poll(struct source *source)
     int events = ((source->fd.interest & LOOP_READ) != 0 ? UV_READABLE : 0) |
                  ((source->fd.interest & LOOP_WRITE) != 0 ? UV_WRITABLE : 0);
     int rc = events == 0 ? uv_poll_stop(&source->fd.poll)
-                         : uv_poll_start(&source->fd.poll, events, on_fd);
+                         : uv_poll_start(&source->fd.poll, events, on_fd_ready);
     assert(rc == 0);
     (void)rc;
 }
@@ -441,8 +433,6 @@ void source_set_interest(struct source *fd_source, int interest)
     start_poll(fd_source);
 }
 
-/* --- signals --- */
-
 static void on_signal(uv_signal_t *handle, int signum)
 {
     struct source *source = handle->data;
@@ -462,8 +452,6 @@ struct source *loop_signal(struct loop *loop, int signum, loop_signal_fn *fn, vo
     return source;
 }
 
-/* --- deferred calls --- */
-
 struct source *loop_defer(struct loop *loop, loop_fn *fn, void *arg)
 {
     struct source *source = source_new(loop, SOURCE_DEFER, arg);
@@ -480,9 +468,7 @@ void source_trigger(struct source *defer)
     uv_idle_start(&defer->loop->busy, on_idle_noop);
 }
 
-/* --- thread pool jobs --- */
-
-static void on_work(uv_work_t *request)
+static void run_work_in_pool(uv_work_t *request)
 {
     struct source *source = request->data;
     source->work.work(source->arg);
@@ -512,13 +498,11 @@ struct source *loop_work(struct loop *loop, loop_fn *work, loop_fn *done, loop_f
     source->work.in_pool = true;
     source->work.request.data = source;
     loop->running_jobs++;
-    int rc = uv_queue_work(&loop->uv, &source->work.request, on_work, on_work_done);
+    int rc = uv_queue_work(&loop->uv, &source->work.request, run_work_in_pool, on_work_done);
     assert(rc == 0);
     (void)rc;
     return source;
 }
-
-/* --- freeing sources --- */
 
 static void on_source_closed(uv_handle_t *handle)
 {
@@ -564,14 +548,14 @@ struct source *source_free(struct source *source)
     return NULL;
 }
 
-static void on_time_over(void *arg)
+static void on_run_timeout(void *arg)
 {
     loop_stop(arg);
 }
 
 void loop_run_for(struct loop *loop, int64_t ms)
 {
-    auto_source struct source *timer = loop_timer(loop, on_time_over, loop);
+    auto_source struct source *timer = loop_timer(loop, on_run_timeout, loop);
     source_arm_in(timer, ms);
     loop_run(loop);
 }

@@ -37,9 +37,7 @@ struct process {
 
 enum { OUTPUT_MAX = LIMIT_PROCESS_OUTPUT };
 
-/* --- output --- */
-
-/* Keeps the end of the output, where tools report their errors. */
+/* Makes `room` by dropping the start of the output; tools report their errors at the end. */
 static void drop_oldest_output(struct process *process, size_t room)
 {
     struct text *output = &process->output;
@@ -95,16 +93,14 @@ static void on_output(void *arg, int events)
         process->output_source = source_free(process->output_source);
 }
 
-/* --- process exit --- */
-
-static void reap(int pid_fd, siginfo_t *ret_info)
+static void reap_child(int pid_fd, siginfo_t *ret_info)
 {
     *ret_info = (siginfo_t){ 0 };
     while (waitid(P_PIDFD, (id_t)pid_fd, ret_info, WEXITED | WNOHANG) < 0 && errno == EINTR)
         ;
 }
 
-static void process_discard(struct process *process)
+static void process_free_resources(struct process *process)
 {
     source_free(process->exit_source);
     source_free(process->output_source);
@@ -122,7 +118,7 @@ static void on_child_exit(void *arg, int events)
     (void)events;
     struct process *process = arg;
     siginfo_t info;
-    reap(process->pid_fd, &info);
+    reap_child(process->pid_fd, &info);
     if (info.si_pid == 0)
         return;
     process->pid = 0;
@@ -168,7 +164,7 @@ void process_signal(struct process *process, int signum)
 static void on_abandoned_child_exit(struct source *source, int pid_fd)
 {
     siginfo_t info;
-    reap(pid_fd, &info);
+    reap_child(pid_fd, &info);
     source_free(source);
 }
 
@@ -181,13 +177,11 @@ struct process *process_free(struct process *process)
         process->exit_source = source_free(process->exit_source);
         loop_owned_fd(process->loop, take_fd(&process->pid_fd), on_abandoned_child_exit);
     }
-    process_discard(process);
+    process_free_resources(process);
     return NULL;
 }
 
-/* --- process start --- */
-
-/* Uses a memfd instead of a pipe, so that the loop need not write the input incrementally. */
+/* Opens the child's standard input. It is a memfd, so the loop need not feed a pipe. */
 static enum err_code open_input(const char *input, int *ret_fd, struct err *err)
 {
     if (input == NULL) {
@@ -207,7 +201,7 @@ static enum err_code open_input(const char *input, int *ret_fd, struct err *err)
 
 /* The child gets its own session, so that its descendants are also killed at the deadline. It
  * starts with no signal blocked or ignored. */
-static int set_attributes(posix_spawnattr_t *attributes)
+static int set_spawn_attributes(posix_spawnattr_t *attributes)
 {
     sigset_t all;
     sigset_t none;
@@ -219,13 +213,13 @@ static int set_attributes(posix_spawnattr_t *attributes)
                                                     POSIX_SPAWN_SETSIGMASK);
 }
 
-static int spawn(const struct process_spec *spec, int input, int output, pid_t *ret_pid)
+static int spawn_child(const struct process_spec *spec, int input, int output, pid_t *ret_pid)
 {
     posix_spawn_file_actions_t actions;
     posix_spawnattr_t attributes;
     posix_spawn_file_actions_init(&actions);
     posix_spawnattr_init(&attributes);
-    int failed = set_attributes(&attributes);
+    int failed = set_spawn_attributes(&attributes);
     if (failed == 0 && spec->cwd != NULL)
         failed = posix_spawn_file_actions_addchdir_np(&actions, spec->cwd);
     if (failed == 0)
@@ -284,7 +278,7 @@ enum err_code process_start(struct loop *loop, const struct process_spec *spec,
     auto_close int read_end = pipe_fds[0];
     auto_close int write_end = pipe_fds[1];
     pid_t pid = 0;
-    int failed = spawn(spec, input, write_end, &pid);
+    int failed = spawn_child(spec, input, write_end, &pid);
     if (failed != 0)
         return err_errno(err, failed, "could not start %s", spec->argv[0]);
     int pid_fd = pidfd_open(pid, 0);

@@ -8,7 +8,7 @@
 
 #include "base/clean.h"
 
-/* Prefixes of parameter names. */
+/* Name prefixes of the parameters that must not be inherited from another cluster. */
 static const char *const source_specific[] = {
     /* the archive and the peers */
     "archive_", "restore_command", "recovery_", "primary_", "synchronous_standby_names",
@@ -57,7 +57,7 @@ char *inherited_hba(const struct text_list *lines)
     return text_take(&text);
 }
 
-static enum err_code filter_file(const char *path, struct err *err)
+static enum err_code filter_conf_file(const char *path, struct err *err)
 {
     auto_text struct text conf = text_new(CONF_FILE_MAX);
     auto_text struct text kept = text_new(CONF_FILE_MAX);
@@ -72,7 +72,7 @@ static enum err_code filter_file(const char *path, struct err *err)
     return file_replace(path, text_str(&kept), kept.len, 0600, err);
 }
 
-/* R3: the source's copy of /config is removed, because it does not describe a standby cluster. */
+/* Also removes the source's saved /config, which would not mark this as a standby cluster (R3). */
 enum err_code inherited_clean_files(const char *data, const char *hba, struct err *err)
 {
     static const char *const removed[] = { DATADIR_DYNAMIC, CONF_SAVED_FILE, NULL };
@@ -83,7 +83,7 @@ enum err_code inherited_clean_files(const char *data, const char *hba, struct er
     for (const char *const *name = removed; *name != NULL && code == ERR_OK; name++)
         code = file_remove(path_join(path, data, *name), err);
     for (const char *const *name = filtered; *name != NULL && code == ERR_OK; name++)
-        code = filter_file(path_join(path, data, *name), err);
+        code = filter_conf_file(path_join(path, data, *name), err);
     if (code == ERR_OK && !file_exists(path_join(path, data, "pg_ident.conf")))
         code = file_replace(path, "", 0, 0600, err);
     if (code == ERR_OK && !file_exists(path_join(path, data, "pg_hba.conf")))

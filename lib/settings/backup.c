@@ -5,7 +5,7 @@
 #include "base/mem.h"
 #include "cluster/restored.h"
 
-static bool is_stanza(const char *name)
+static bool is_valid_stanza_name(const char *name)
 {
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-.";
@@ -13,9 +13,7 @@ static bool is_stanza(const char *name)
            name[strspn(name, allowed)] == '\0';
 }
 
-/* Returns the length without trailing slashes, because data directory paths are compared as
- * text. */
-static size_t path_length(const char *path)
+static size_t length_without_trailing_slashes(const char *path)
 {
     size_t len = strlen(path);
     while (len > 1 && path[len - 1] == '/')
@@ -31,12 +29,12 @@ enum err_code config_complete_backup(struct config *config, struct err *err)
         return ERR_OK;
     if (backup->stanza == NULL)
         backup->stanza = mem_strdup(config->scope);
-    if (!is_stanza(backup->stanza))
+    if (!is_valid_stanza_name(backup->stanza))
         return err_set(err, ERR_INVALID,
                        "backup.stanza: set it to a name of letters, digits, '_', '-' and '.'");
     if (backup->state_dir == NULL && data_dir != NULL) {
-        struct text path =
-            text_newf(2 * LIMIT_PATH, "%.*s.backup", (int)path_length(data_dir), data_dir);
+        struct text path = text_newf(2 * LIMIT_PATH, "%.*s.backup",
+                                     (int)length_without_trailing_slashes(data_dir), data_dir);
         backup->state_dir = text_take(&path);
     }
     if (backup->state_dir == NULL || backup->state_dir[0] != '/' ||
@@ -61,30 +59,30 @@ static void add_shell_word(struct text *to, const char *prefix, const char *word
     text_add(to, "'");
 }
 
-static void add_repository(struct text *to, const struct config_backup *backup)
+static void add_pgbackrest_base_command(struct text *to, const struct config_backup *backup)
 {
     add_shell_word(to, "", backup->bin, strlen(backup->bin));
     if (backup->config_path != NULL)
         add_shell_word(to, " --config-path=", backup->config_path,
-                       path_length(backup->config_path));
+                       length_without_trailing_slashes(backup->config_path));
     text_addf(to, " --stanza=%s", backup->stanza);
 }
 
-static void add_pgbackrest(struct text *to, const struct config *config)
+static void add_pgbackrest_with_pg_path(struct text *to, const struct config *config)
 {
     const char *data_dir = config->postgresql.data_dir;
-    add_repository(to, &config->backup);
-    add_shell_word(to, " --pg1-path=", data_dir, path_length(data_dir));
+    add_pgbackrest_base_command(to, &config->backup);
+    add_shell_word(to, " --pg1-path=", data_dir, length_without_trailing_slashes(data_dir));
 }
 
-/* Makes archiving fail if the cluster was restored from this repository. It has its source's system
- * identifier, so pgBackRest would accept its WAL. */
-static void add_source_check(struct text *to, const struct config *config)
+/* Appends shell code that fails if the cluster was restored from this repository. The cluster has
+ * its source's system identifier, so pgBackRest would accept its WAL. */
+static void add_restored_repository_check(struct text *to, const struct config *config)
 {
     const char *data_dir = config->postgresql.data_dir;
-    add_shell_word(to, "f=", data_dir, path_length(data_dir));
+    add_shell_word(to, "f=", data_dir, length_without_trailing_slashes(data_dir));
     text_add(to, "/" RESTORED_FILE "; if [ -e \"$f\" ]; then found=$(");
-    add_repository(to, &config->backup);
+    add_pgbackrest_base_command(to, &config->backup);
     text_addf(
         to,
         " repo-ls \"backup/%s/$(cat \"$f\")\") || exit 1; [ -z \"$found\" ] || { echo 'ERROR: "
@@ -93,12 +91,12 @@ static void add_source_check(struct text *to, const struct config *config)
         config->backup.stanza);
 }
 
-/* Both commands exit with 1, because PostgreSQL treats a status above 125 as a crash. */
+/* archive_command and restore_command fail with 1; PostgreSQL treats over 125 as a crash. */
 char *backup_archive_command(const struct config *config)
 {
     struct text command = text_new(LIMIT_FILE);
-    add_source_check(&command, config);
-    add_pgbackrest(&command, config);
+    add_restored_repository_check(&command, config);
+    add_pgbackrest_with_pg_path(&command, config);
     text_add(&command, " archive-push \"%p\" || exit 1");
     return text_take(&command);
 }
@@ -112,7 +110,7 @@ char *backup_restore_command(const struct config *config, bool for_recovery, uin
         text_addf(&command,
                   "f=%%f; case $f in *.history) [ $((0x${f%%%%.*})) -le %u ] || exit 1;; esac; ",
                   newest);
-    add_pgbackrest(&command, config);
+    add_pgbackrest_with_pg_path(&command, config);
     text_add(&command, " --no-archive-async archive-get %f \"%p\" || exit 1");
     return text_take(&command);
 }

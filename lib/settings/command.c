@@ -6,7 +6,7 @@
 
 static const char blanks[] = " \t\r\n";
 
-/* Returns what follows the word; NULL if the command ends inside a quotation or after a
+/* Parses one word and returns the rest of the command, or NULL if it ends inside quotes or after a
  * backslash. */
 static const char *parse_shell_word(const char *at, struct text *word)
 {

@@ -13,8 +13,8 @@
 #include "settings/password.h"
 #include "json/json.h"
 
-static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree,
-                               struct text *warnings, struct err *err)
+static enum err_code read_config_tree(const char *path, bool unset, json_t **ret_tree,
+                                      struct text *warnings, struct err *err)
 {
     auto_json json_t *tree = NULL;
     enum err_code code = path == NULL ? config_read_variable(unset, &tree, err)
@@ -29,7 +29,7 @@ static enum err_code read_tree(const char *path, bool unset, json_t **ret_tree,
     return code;
 }
 
-static enum err_code set_fields(struct config *config, const char *name, struct err *err)
+static enum err_code set_fields_from_tree(struct config *config, const char *name, struct err *err)
 {
     struct option_table table = config_options();
     for (size_t i = 0; i < table.n; i++) {
@@ -44,8 +44,8 @@ static enum err_code set_fields(struct config *config, const char *name, struct 
     return ERR_OK;
 }
 
-/* Sections of custom bootstrap and replica methods have user-defined names and get no warning. */
-static void warn_unknown(const struct config *config, const char *name, struct text *warnings)
+/* Warns about unknown keys, except the user-named sections of bootstrap and replica methods. */
+static void warn_unknown_keys(const struct config *config, const char *name, struct text *warnings)
 {
     auto_json json_t *tree = json_deep_copy(config->tree);
     const struct text_list *methods = &config->postgresql.create_replica_methods;
@@ -58,11 +58,11 @@ static void warn_unknown(const struct config *config, const char *name, struct t
 static enum err_code read_config(struct config *config, const char *path, const char *name,
                                  bool unset, struct text *warnings, struct err *err)
 {
-    enum err_code code = read_tree(path, unset, &config->tree, warnings, err);
+    enum err_code code = read_config_tree(path, unset, &config->tree, warnings, err);
     if (code == ERR_OK && config_split_auth(config->tree, err) != ERR_OK)
         code = err_wrap(err, "%s", name);
     if (code == ERR_OK)
-        code = set_fields(config, name, err);
+        code = set_fields_from_tree(config, name, err);
     return code == ERR_OK ? config_resolve_paths(config, err) : code;
 }
 
@@ -73,7 +73,7 @@ enum err_code config_load(const char *path, bool witness, bool unset, struct con
     struct config *config = mem_struct(struct config);
     enum err_code code = read_config(config, path, name, unset, warnings, err);
     if (code == ERR_OK) {
-        warn_unknown(config, name, warnings);
+        warn_unknown_keys(config, name, warnings);
         config_warn_environment(warnings);
         code = config_complete(config, witness, warnings, err);
         if (code != ERR_OK)
@@ -87,9 +87,9 @@ enum err_code config_load(const char *path, bool witness, bool unset, struct con
     return ERR_OK;
 }
 
-static enum err_code load_part(const char *path,
-                               enum err_code (*complete)(struct config *, struct err *),
-                               struct config **ret_config, struct err *err)
+static enum err_code load_partial_config(const char *path,
+                                         enum err_code (*complete)(struct config *, struct err *),
+                                         struct config **ret_config, struct err *err)
 {
     struct config *config = mem_struct(struct config);
     const char *name = path == NULL ? "environment" : path;
@@ -106,12 +106,12 @@ static enum err_code load_part(const char *path,
 
 enum err_code config_load_ctl(const char *path, struct config **ret_config, struct err *err)
 {
-    return load_part(path, config_complete_ctl, ret_config, err);
+    return load_partial_config(path, config_complete_ctl, ret_config, err);
 }
 
 enum err_code config_load_backup(const char *path, struct config **ret_config, struct err *err)
 {
-    return load_part(path, config_complete_backup, ret_config, err);
+    return load_partial_config(path, config_complete_backup, ret_config, err);
 }
 
 static void free_members(struct config_managed_etcd *managed)
@@ -149,7 +149,7 @@ struct config *config_free(struct config *config)
     return NULL;
 }
 
-/* A section that is missing from both is equal; json_equal() would report it as different. */
+/* Returns true if the section is equal in both configurations, or missing from both. */
 static bool same_section(const struct config *former, const struct config *config, const char *path)
 {
     const json_t *one = json_at_path(former->tree, path);

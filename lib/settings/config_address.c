@@ -41,7 +41,7 @@ bool config_split_address(const char *address, int default_port, char ret_host[L
 }
 
 /* Returns the loopback address of a server that listens on `host`, or NULL if it has none. */
-static const char *loopback_of(const char *host)
+static const char *loopback_address_for(const char *host)
 {
     static const char *const includes_loopback[] = { "*", "0.0.0.0", "localhost" };
     for (size_t i = 0; i < sizeof(includes_loopback) / sizeof(includes_loopback[0]); i++)
@@ -58,7 +58,7 @@ bool config_local_address(const char *hosts, char ret_host[LIMIT_URL])
     ret_host[0] = '\0';
     for (const char *host = strtok_r(list, ", ", &rest); host != NULL;
          host = strtok_r(NULL, ", ", &rest)) {
-        const char *loopback = loopback_of(host);
+        const char *loopback = loopback_address_for(host);
         if (loopback != NULL) {
             text_copy(ret_host, LIMIT_URL, loopback);
             return true;

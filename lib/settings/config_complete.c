@@ -12,8 +12,6 @@
 #include "settings/command.h"
 #include "json/json.h"
 
-/* ---- names -------------------------------------------------------------------------- */
-
 static enum err_code check_name(const char *what, const char *name, struct err *err)
 {
     if (strlen(name) >= LIMIT_NAME)
@@ -43,7 +41,7 @@ static void warn_non_ascii_name(const char *name, struct text *warnings)
 }
 
 /* Builds the key prefix, such as "/service/scope/", and normalizes its slashes. */
-static enum err_code complete_prefix(struct config *config, struct err *err)
+static enum err_code build_key_prefix(struct config *config, struct err *err)
 {
     if (strlen(config->namespace_) >= LIMIT_PATH / 2)
         return err_set(err, ERR_INVALID, "namespace: longer than %d bytes", LIMIT_PATH / 2 - 1);
@@ -63,8 +61,8 @@ static enum err_code complete_prefix(struct config *config, struct err *err)
     return ERR_OK;
 }
 
-/* Patroni reads 0640 as octal and 416 as the same in decimal. 640 can only be meant as octal. */
-static bool parse_mode(const char *text, int *ret_mode)
+/* Parses a file mode. As in Patroni, 0640 is octal and 416 decimal; 640 can only be octal. */
+static bool parse_file_mode(const char *text, int *ret_mode)
 {
     const char *digits = text + (text_starts_with(text, "0o") ? 2 : 0);
     char *end;
@@ -78,21 +76,21 @@ static bool parse_mode(const char *text, int *ret_mode)
 }
 
 /* Checks log.dir and log.mode, and fills in log_file. */
-static enum err_code complete_log_file(struct config *config, struct err *err)
+static enum err_code validate_log_file_settings(struct config *config, struct err *err)
 {
     struct log_file_spec *file = &config->log_file;
     file->dir = config->log_dir != NULL && config->log_dir[0] != '\0' ? config->log_dir : NULL;
     file->mode = -1;
     if (file->dir != NULL && strlen(file->dir) >= LIMIT_PATH)
         return err_set(err, ERR_INVALID, "log.dir: longer than %d bytes", LIMIT_PATH - 1);
-    if (config->log_mode != NULL && !parse_mode(config->log_mode, &file->mode))
+    if (config->log_mode != NULL && !parse_file_mode(config->log_mode, &file->mode))
         return err_set(err, ERR_INVALID, "log.mode: expected permissions such as 0640, not %s",
                        config->log_mode);
     return ERR_OK;
 }
 
-/* Also accepts Python's level names, which Patroni's configuration files use. */
-static enum err_code complete_log(struct config *config, struct err *err)
+/* Checks the log section. log.level may also be a Python level name, as in Patroni's files. */
+static enum err_code validate_log_settings(struct config *config, struct err *err)
 {
     static const struct {
         const char *name, *level;
@@ -104,13 +102,11 @@ static enum err_code complete_log(struct config *config, struct err *err)
         if (strcasecmp(levels[i].name, config->log_level) == 0) {
             free(config->log_level);
             config->log_level = mem_strdup(levels[i].level);
-            return complete_log_file(config, err);
+            return validate_log_file_settings(config, err);
         }
     return err_set(err, ERR_INVALID, "log.level: expected debug, info, warn or error, not %s",
                    config->log_level);
 }
-
-/* ---- addresses ---------------------------------------------------------------------- */
 
 static enum err_code check_address(const char *what, const char *address, bool reachable,
                                    struct err *err)
@@ -132,7 +128,7 @@ static enum err_code check_address(const char *what, const char *address, bool r
     return ERR_OK;
 }
 
-/* The address is published as written, so it must include a port. */
+/* Checks a REST API address. It is published as written, so it must include a port. */
 static enum err_code check_api_address(const char *what, const char *address, bool reachable,
                                        struct err *err)
 {
@@ -144,8 +140,6 @@ static enum err_code check_api_address(const char *what, const char *address, bo
                        what, address);
     return code;
 }
-
-/* ---- sections ----------------------------------------------------------------------- */
 
 static enum err_code check_credentials_pair(const char *section, const char *username,
                                             const char *password, struct err *err)
@@ -197,7 +191,7 @@ static enum err_code add_header(struct text_list *headers, const char *name, con
 }
 
 /* https_extra_headers apply only with TLS, and override http_extra_headers of the same name. */
-static enum err_code complete_headers(struct config_restapi *api, struct err *err)
+static enum err_code build_extra_headers(struct config_restapi *api, struct err *err)
 {
     enum err_code code = ERR_OK;
     const char *name;
@@ -215,7 +209,7 @@ static enum err_code complete_headers(struct config_restapi *api, struct err *er
 }
 
 /* The credentials and CA for calling other members default to those of the local REST API. */
-static enum err_code complete_client_auth(struct config *config, struct err *err)
+static enum err_code default_ctl_credentials(struct config *config, struct err *err)
 {
     const struct config_restapi *api = &config->restapi;
     struct config_ctl *ctl = &config->ctl;
@@ -232,14 +226,14 @@ static enum err_code complete_client_auth(struct config *config, struct err *err
     return ERR_OK;
 }
 
-static enum err_code complete_api(struct config *config, struct err *err)
+static enum err_code validate_restapi_section(struct config *config, struct err *err)
 {
     struct config_restapi *api = &config->restapi;
     enum err_code code = check_api_address("restapi.listen", api->listen, false, err);
     if (code == ERR_OK)
         code = check_api_address("restapi.connect_address", api->connect_address, true, err);
     if (code == ERR_OK)
-        code = complete_client_auth(config, err);
+        code = default_ctl_credentials(config, err);
     if (code != ERR_OK)
         return code;
     if (api->verify_client != CONFIG_VERIFY_NONE && (api->certfile == NULL || api->cafile == NULL))
@@ -252,7 +246,7 @@ static enum err_code complete_api(struct config *config, struct err *err)
             "restapi.authenticate_config: needs restapi.authentication or restapi.verify_client");
     if (api->certfile == NULL && api->keyfile != NULL)
         return err_set(err, ERR_INVALID, "restapi.keyfile: needs restapi.certfile");
-    return complete_headers(api, err);
+    return build_extra_headers(api, err);
 }
 
 static enum err_code check_absolute(const char *what, const char *path, struct err *err)
@@ -264,7 +258,7 @@ static enum err_code check_absolute(const char *what, const char *path, struct e
     return ERR_OK;
 }
 
-static void strip_slashes(char *path)
+static void strip_trailing_slashes(char *path)
 {
     size_t len = strlen(path);
     while (len > 1 && path[len - 1] == '/')
@@ -286,7 +280,7 @@ static void copy_login(struct config_login *to, const struct config_login *from)
 }
 
 /* Appends the default port, because other members connect to the address in the member key. */
-static void complete_port(char **address)
+static void append_default_port(char **address)
 {
     char host[LIMIT_URL];
     int port;
@@ -297,7 +291,7 @@ static void complete_port(char **address)
     *address = text_take(&whole);
 }
 
-static enum err_code complete_postgresql(struct config *config, struct err *err)
+static enum err_code validate_postgresql_section(struct config *config, struct err *err)
 {
     struct config_postgresql *pg = &config->postgresql;
     enum err_code code = check_address("postgresql.listen", pg->listen, false, err);
@@ -307,9 +301,9 @@ static enum err_code complete_postgresql(struct config *config, struct err *err)
         code = check_absolute("postgresql.data_dir", pg->data_dir, err);
     if (code != ERR_OK)
         return code;
-    complete_port(&pg->listen);
-    complete_port(&pg->connect_address);
-    strip_slashes(pg->data_dir);
+    append_default_port(&pg->listen);
+    append_default_port(&pg->connect_address);
+    strip_trailing_slashes(pg->data_dir);
     if (strcmp(pg->data_dir, "/") == 0)
         return err_set(err, ERR_INVALID, "postgresql.data_dir: must not be the root directory");
     copy_login(&pg->rewind, &pg->superuser);
@@ -320,7 +314,7 @@ static enum err_code complete_postgresql(struct config *config, struct err *err)
 
 /* The state directory defaults to a sibling of the data directory, so that a clone or rewind does
  * not replace it. */
-static enum err_code complete_state(struct config *config, struct err *err)
+static enum err_code default_state_dir_and_pgpass(struct config *config, struct err *err)
 {
     const char *data = config->postgresql.data_dir;
     if (data == NULL)
@@ -341,7 +335,7 @@ static enum err_code complete_state(struct config *config, struct err *err)
     return code;
 }
 
-static enum err_code check_required(struct config *config, bool witness, struct err *err)
+static enum err_code check_required_options(struct config *config, bool witness, struct err *err)
 {
     struct option_table table = config_options();
     for (size_t i = 0; i < table.n; i++) {
@@ -356,9 +350,9 @@ static enum err_code check_required(struct config *config, bool witness, struct 
     return ERR_OK;
 }
 
-/* Without access control, any client can switch over, restart, reinitialize and change the
- * settings. */
-static void warn_open_api(const struct config_restapi *api, struct text *warnings)
+/* Warns if the REST API is reachable from other hosts without access control, because any client
+ * could then switch over, restart, reinitialize and change the settings. */
+static void warn_unprotected_api(const struct config_restapi *api, struct text *warnings)
 {
     char host[LIMIT_URL];
     int port;
@@ -374,7 +368,8 @@ static void warn_open_api(const struct config_restapi *api, struct text *warning
               api->listen);
 }
 
-static void warn_tags(const struct config *config, const struct tags *tags, struct text *warnings)
+static void warn_ineffective_tags(const struct config *config, const struct tags *tags,
+                                  struct text *warnings)
 {
     if (tags->replicatefrom[0] != '\0' && tags->nostream)
         text_add(warnings, "tags.replicatefrom: has no effect, because nostream is set\n");
@@ -390,7 +385,7 @@ static enum err_code read_tags(const struct config *config, struct tags *ret_tag
     return tags_check(config->tags, err);
 }
 
-static enum err_code complete_script(const char *key, char **command, struct err *err)
+static enum err_code validate_script(const char *key, char **command, struct err *err)
 {
     struct text_list words = { .n = 0 };
     if (*command == NULL)
@@ -405,7 +400,7 @@ static enum err_code complete_script(const char *key, char **command, struct err
 }
 
 /* Checks the callbacks, pre_promote and before_stop. A blank command becomes NULL. */
-static enum err_code complete_scripts(struct config_scripts *scripts, struct err *err)
+static enum err_code validate_scripts(struct config_scripts *scripts, struct err *err)
 {
     const struct {
         const char *key;
@@ -421,7 +416,7 @@ static enum err_code complete_scripts(struct config_scripts *scripts, struct err
     };
     enum err_code code = ERR_OK;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]) && code == ERR_OK; i++)
-        code = complete_script(rows[i].key, rows[i].command, err);
+        code = validate_script(rows[i].key, rows[i].command, err);
     return code;
 }
 
@@ -429,21 +424,21 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
                               struct err *err)
 {
     struct tags tags;
-    enum err_code code = check_required(config, witness, err);
+    enum err_code code = check_required_options(config, witness, err);
     if (code == ERR_OK)
         code = check_name("name", config->name, err);
     if (code == ERR_OK)
         code = check_name("scope", config->scope, err);
     if (code == ERR_OK)
-        code = complete_log(config, err);
+        code = validate_log_settings(config, err);
     if (code == ERR_OK)
         code = config_read_passwords(config, !witness, err);
     if (code == ERR_OK)
-        code = complete_api(config, err);
+        code = validate_restapi_section(config, err);
     if (code == ERR_OK)
         code = config_complete_etcd(config, warnings, err);
     if (code == ERR_OK && !witness)
-        code = complete_postgresql(config, err);
+        code = validate_postgresql_section(config, err);
     if (code == ERR_OK && !witness)
         code = config_complete_backup(config, err);
     if (code == ERR_OK && !witness)
@@ -453,19 +448,19 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
                        "pgvigil.etcd: a witness runs an etcd member; add it to "
                        "pgvigil.etcd.members");
     if (code == ERR_OK)
-        code = complete_state(config, err);
+        code = default_state_dir_and_pgpass(config, err);
     if (code == ERR_OK)
         code = read_tags(config, &tags, err);
     if (code != ERR_OK)
         return code;
-    warn_open_api(&config->restapi, warnings);
-    warn_tags(config, &tags, warnings);
+    warn_unprotected_api(&config->restapi, warnings);
+    warn_ineffective_tags(config, &tags, warnings);
     if (!witness) {
         config_warn_methods(config, warnings);
         warn_non_ascii_name(config->name, warnings);
     }
-    code = complete_prefix(config, err);
-    return code == ERR_OK ? complete_scripts(&config->scripts, err) : code;
+    code = build_key_prefix(config, err);
+    return code == ERR_OK ? validate_scripts(&config->scripts, err) : code;
 }
 
 enum err_code config_complete_ctl(struct config *config, struct err *err)
@@ -475,10 +470,10 @@ enum err_code config_complete_ctl(struct config *config, struct err *err)
     if (code == ERR_OK)
         code = config_read_passwords(config, false, err);
     if (code == ERR_OK)
-        code = complete_client_auth(config, err);
+        code = default_ctl_credentials(config, err);
     if (code == ERR_OK)
         code = config_complete_etcd(config, &ignored_warnings, err);
     if (code == ERR_OK)
-        code = complete_prefix(config, err);
+        code = build_key_prefix(config, err);
     return code;
 }

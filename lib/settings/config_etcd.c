@@ -9,8 +9,8 @@
 
 /* ---- managed members ---------------------------------------------------------------- */
 
-static enum err_code read_url(const json_t *member, size_t i, const char *key, char **ret_url,
-                              struct err *err)
+static enum err_code read_member_field(const json_t *member, size_t i, const char *key,
+                                       char **ret_url, struct err *err)
 {
     const char *url = json_string_at(member, key);
     if (url == NULL || url[0] == '\0')
@@ -32,21 +32,22 @@ static enum err_code read_member(struct config_managed_etcd *managed, const json
 {
     struct config_member *member = &managed->members[managed->n];
     size_t i = managed->n++;
-    enum err_code code = read_url(from, i, "name", &member->name, err);
+    enum err_code code = read_member_field(from, i, "name", &member->name, err);
     if (code == ERR_OK)
-        code = read_url(from, i, "peer_url", &member->peer_url, err);
+        code = read_member_field(from, i, "peer_url", &member->peer_url, err);
     if (code == ERR_OK)
-        code = read_url(from, i, "client_url", &member->client_url, err);
+        code = read_member_field(from, i, "client_url", &member->client_url, err);
     if (code == ERR_OK)
-        code = read_url(from, i, "api_url", &member->api_url, err);
+        code = read_member_field(from, i, "api_url", &member->api_url, err);
     if (code == ERR_OK && strlen(member->name) >= LIMIT_NAME)
         code =
             err_set(err, ERR_INVALID, "pgvigil.etcd.members: member %zu: name is too long", i + 1);
     return code;
 }
 
-/* etcd could not distinguish two members that share a name or a URL. */
-static enum err_code check_unique(const struct config_managed_etcd *managed, struct err *err)
+/* Rejects two members that share a name or a URL, because etcd could not tell them apart. */
+static enum err_code check_members_unique(const struct config_managed_etcd *managed,
+                                          struct err *err)
 {
     for (size_t i = 0; i < managed->n; i++)
         for (size_t j = 0; j < i; j++) {
@@ -62,7 +63,7 @@ static enum err_code check_unique(const struct config_managed_etcd *managed, str
 
 /* Finds the local etcd member. A node that is not listed runs none, which is an error only if
  * pgvigil.etcd.name is set. */
-static enum err_code find_self(struct config *config, struct err *err)
+static enum err_code find_local_member(struct config *config, struct err *err)
 {
     struct config_managed_etcd *managed = &config->managed;
     const char *name = managed->name != NULL ? managed->name : config->name;
@@ -95,9 +96,9 @@ static enum err_code read_members(struct config *config, struct text *warnings, 
             code = read_member(managed, member, err);
     }
     if (code == ERR_OK)
-        code = check_unique(managed, err);
+        code = check_members_unique(managed, err);
     if (code == ERR_OK)
-        code = find_self(config, err);
+        code = find_local_member(config, err);
     if (code == ERR_OK && managed->n != 3)
         text_addf(warnings,
                   "pgvigil.etcd.members: %zu members; three are recommended, to tolerate "
@@ -108,7 +109,7 @@ static enum err_code read_members(struct config *config, struct text *warnings, 
 
 /* ---- endpoints ---------------------------------------------------------------------- */
 
-static enum err_code add_host(struct config_etcd *etcd, const char *host, struct err *err)
+static enum err_code add_endpoint(struct config_etcd *etcd, const char *host, struct err *err)
 {
     struct text endpoint = text_new(LIMIT_URL - 1);
     char name[LIMIT_URL];
@@ -133,7 +134,7 @@ static enum err_code add_host(struct config_etcd *etcd, const char *host, struct
     return ERR_OK;
 }
 
-static bool is_dns_text(const char *text, size_t max)
+static bool is_dns_name(const char *text, size_t max)
 {
     static const char allowed[] =
         "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_.";
@@ -147,18 +148,18 @@ static enum err_code check_srv(struct config_etcd *etcd, struct err *err)
         free(take(etcd->srv));
     if (etcd->srv == NULL)
         return ERR_OK;
-    if (!is_dns_text(etcd->srv, DOMAIN_MAX) || strstr(etcd->srv, "._tcp.") != NULL)
+    if (!is_dns_name(etcd->srv, DOMAIN_MAX) || strstr(etcd->srv, "._tcp.") != NULL)
         return err_set(err, ERR_INVALID,
                        "etcd3.srv: expected a domain such as example.com, without the "
                        "_etcd-client._tcp part, not %s",
                        etcd->srv);
-    if (etcd->srv_suffix != NULL && !is_dns_text(etcd->srv_suffix, SUFFIX_MAX))
+    if (etcd->srv_suffix != NULL && !is_dns_name(etcd->srv_suffix, SUFFIX_MAX))
         return err_set(err, ERR_INVALID, "etcd3.srv_suffix: expected one word, not %s",
                        etcd->srv_suffix);
     return ERR_OK;
 }
 
-static enum err_code read_external(struct config_etcd *etcd, struct err *err)
+static enum err_code read_external_etcd(struct config_etcd *etcd, struct err *err)
 {
     enum err_code code = ERR_OK;
     if (etcd->protocol != NULL && strcmp(etcd->protocol, "http") != 0 &&
@@ -167,13 +168,13 @@ static enum err_code read_external(struct config_etcd *etcd, struct err *err)
                        etcd->protocol);
     etcd->external = true;
     for (size_t i = 0; i < etcd->hosts.n && code == ERR_OK; i++)
-        code = add_host(etcd, etcd->hosts.item[i], err);
+        code = add_endpoint(etcd, etcd->hosts.item[i], err);
     if (etcd->hosts.n == 0 && etcd->host != NULL)
-        code = add_host(etcd, etcd->host, err);
+        code = add_endpoint(etcd, etcd->host, err);
     else if (etcd->hosts.n == 0 && etcd->url != NULL)
-        code = add_host(etcd, etcd->url, err);
+        code = add_endpoint(etcd, etcd->url, err);
     else if (etcd->hosts.n == 0 && etcd->proxy != NULL)
-        code = add_host(etcd, etcd->proxy, err);
+        code = add_endpoint(etcd, etcd->proxy, err);
     if (code == ERR_OK)
         code = check_srv(etcd, err);
     if (code == ERR_OK && etcd->endpoints.n == 0 && etcd->srv == NULL)
@@ -206,8 +207,8 @@ enum err_code config_complete_etcd(struct config *config, struct text *warnings,
                        "etcd3 and pgvigil.etcd: etcd cannot be both external and managed; "
                        "remove one of the two");
     if (external)
-        return read_external(&config->etcd, err) == ERR_OK ? config_complete_tls(config, err)
-                                                           : ERR_INVALID;
+        return read_external_etcd(&config->etcd, err) == ERR_OK ? config_complete_tls(config, err)
+                                                                : ERR_INVALID;
     if (config->managed.tree == NULL && json_object_get(config->tree, "etcd") != NULL)
         return err_set(err, ERR_INVALID,
                        "etcd is not configured: the section etcd is for the v2 API, which is not "

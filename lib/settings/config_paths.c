@@ -12,7 +12,8 @@ static bool is_relative(const char *path)
     return path != NULL && path[0] != '\0' && path[0] != '/';
 }
 
-/* The working directory has no symbolic links in it, so a leading ".." removes its last name. */
+/* Joins the working directory and a relative path, resolving "." and leading "..". That is safe
+ * because the directory comes from getcwd and has no symbolic links. */
 static char *join_paths(const char *directory, const char *path)
 {
     struct text text = text_new(4 * LIMIT_PATH);
@@ -43,21 +44,22 @@ static enum err_code make_absolute(char **field, struct err *err)
     return ERR_OK;
 }
 
-/* A name without a slash is searched in PATH. */
+/* Returns `program` if it is a path, or NULL for a bare name, which is searched in PATH. */
 static char **field_if_has_slash(char **program)
 {
     return *program != NULL && strchr(*program, '/') != NULL ? program : NULL;
 }
 
-/* Selects a relative path only if the file exists in the working directory; PostgreSQL looks for
- * others in its own directories. "system" is a special value of libpq's sslrootcert. */
+/* Returns `file` if it is a relative path that exists in the working directory, else NULL, which
+ * leaves the path to PostgreSQL. "system" is a special value of libpq's sslrootcert. */
 static char **field_if_exists_in_cwd(char **file)
 {
     return is_relative(*file) && strcmp(*file, "system") != 0 && access(*file, F_OK) == 0 ? file
                                                                                           : NULL;
 }
 
-/* PostgreSQL resolves an include relative to postgresql.conf, so a file there takes precedence. */
+/* Returns the custom_conf field if that file is in the working directory and not beside
+ * postgresql.conf, where PostgreSQL would find it. Otherwise returns NULL. */
 static char **custom_conf_if_only_in_cwd(struct config_postgresql *pg)
 {
     const char *directory = pg->config_dir != NULL ? pg->config_dir : pg->data_dir;
@@ -68,7 +70,7 @@ static char **custom_conf_if_only_in_cwd(struct config_postgresql *pg)
     return access(text_str(&path), F_OK) == 0 ? NULL : &pg->custom_conf;
 }
 
-static enum err_code resolve_each(char **const *fields, size_t n, struct err *err)
+static enum err_code make_each_absolute(char **const *fields, size_t n, struct err *err)
 {
     enum err_code code = ERR_OK;
     for (size_t i = 0; i < n && code == ERR_OK; i++)
@@ -77,17 +79,17 @@ static enum err_code resolve_each(char **const *fields, size_t n, struct err *er
     return code;
 }
 
-static enum err_code resolve_login(struct config_login *login, struct err *err)
+static enum err_code make_login_paths_absolute(struct config_login *login, struct err *err)
 {
     char **const fields[] = { field_if_exists_in_cwd(&login->sslkey),
                               field_if_exists_in_cwd(&login->sslcert),
                               field_if_exists_in_cwd(&login->sslrootcert),
                               field_if_exists_in_cwd(&login->sslcrl),
                               field_if_exists_in_cwd(&login->sslcrldir) };
-    return resolve_each(fields, sizeof(fields) / sizeof(fields[0]), err);
+    return make_each_absolute(fields, sizeof(fields) / sizeof(fields[0]), err);
 }
 
-/* Templates often write an empty string for a value that is not set. */
+/* Sets an empty string to NULL, as templates often write "" for unset. Returns `field`. */
 static char **clear_if_empty(char **field)
 {
     if (*field != NULL && (*field)[0] == '\0')
@@ -116,12 +118,12 @@ enum err_code config_resolve_paths(struct config *config, struct err *err)
         &config->backup.config_path,
         field_if_has_slash(&config->backup.bin),
     };
-    enum err_code code = resolve_each(fields, sizeof(fields) / sizeof(fields[0]), err);
+    enum err_code code = make_each_absolute(fields, sizeof(fields) / sizeof(fields[0]), err);
     if (code == ERR_OK && custom_conf_if_only_in_cwd(pg) != NULL)
         code = make_absolute(&pg->custom_conf, err);
     if (code == ERR_OK)
-        code = resolve_login(&pg->superuser, err);
+        code = make_login_paths_absolute(&pg->superuser, err);
     if (code == ERR_OK)
-        code = resolve_login(&pg->replication, err);
-    return code == ERR_OK ? resolve_login(&pg->rewind, err) : code;
+        code = make_login_paths_absolute(&pg->replication, err);
+    return code == ERR_OK ? make_login_paths_absolute(&pg->rewind, err) : code;
 }

@@ -33,7 +33,7 @@ static enum err_code read_file(const char *path, json_t **ret_tree, struct text 
     return ERR_OK;
 }
 
-static int is_yaml(const struct dirent *entry)
+static int is_yaml_file(const struct dirent *entry)
 {
     const char *dot = strrchr(entry->d_name, '.');
     return entry->d_name[0] != '.' && dot != NULL &&
@@ -63,7 +63,7 @@ static enum err_code read_directory(const char *path, json_t **ret_tree, struct 
     struct dirent **entries;
     auto_json json_t *tree = json_object();
     enum err_code code = ERR_OK;
-    int n = scandir(path, &entries, is_yaml, compare_by_name);
+    int n = scandir(path, &entries, is_yaml_file, compare_by_name);
     if (n < 0)
         return err_errno(err, errno, "could not read directory %s", path);
     for (int i = 0; i < n; i++) {
@@ -98,7 +98,7 @@ enum err_code config_read_files(const char *path, json_t **ret_tree, struct text
 
 /* Returns a section of the tree (borrowed), and creates it if it is missing or null. Returns NULL
  * if the value is not an object. */
-static json_t *config_section(json_t *parent, const char *key, size_t key_len)
+static json_t *get_or_create_section(json_t *parent, const char *key, size_t key_len)
 {
     json_t *section = json_object_getn(parent, key, key_len);
     if (section != NULL && !json_is_null(section))
@@ -127,8 +127,8 @@ void config_rename_aliases(json_t *tree)
     }
 }
 
-/* Older Patroni files use one "user:password" string. Ignoring it would leave the API
- * unprotected. */
+/* Converts the `auth: user:password` of older Patroni files to an `authentication` section.
+ * Ignoring it would leave the API unprotected. */
 static enum err_code split_auth(json_t *tree, const char *section_name, struct err *err)
 {
     json_t *section = json_object_get(tree, section_name);
@@ -140,7 +140,7 @@ static enum err_code split_auth(json_t *tree, const char *section_name, struct e
     if (colon == NULL)
         return err_set(err, ERR_INVALID, "%s.auth: expected user:password (the value is not shown)",
                        section_name);
-    json_t *login = config_section(section, "authentication", strlen("authentication"));
+    json_t *login = get_or_create_section(section, "authentication", strlen("authentication"));
     if (login != NULL && json_object_size(login) == 0) {
         json_object_set_new(login, "username", json_stringn(text, (size_t)(colon - text)));
         json_object_set_new(login, "password", json_string(colon + 1));
@@ -160,9 +160,9 @@ enum err_code config_split_auth(json_t *tree, struct err *err)
 static const char *const prefixes[] = { "PGVIGIL_", "PATRONI_" };
 enum { PREFIXES = 2 };
 
-/* Returns a copy of the value under the first prefix that is set, or NULL. `unset` removes the
- * variable under every prefix. */
-static char *read_variable(const char *name, int n_prefixes, bool unset)
+/* Returns a copy of PGVIGIL_<name> or else PATRONI_<name>, or NULL. `unset` removes the variable
+ * under each prefix that is tried. */
+static char *read_env_variable(const char *name, int n_prefixes, bool unset)
 {
     char *found = NULL;
     for (int i = 0; i < n_prefixes; i++) {
@@ -180,7 +180,7 @@ static char *read_variable(const char *name, int n_prefixes, bool unset)
 
 enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err)
 {
-    auto_free char *yaml = read_variable("CONFIGURATION", PREFIXES, unset);
+    auto_free char *yaml = read_env_variable("CONFIGURATION", PREFIXES, unset);
     auto_json json_t *tree = NULL;
     if (yaml == NULL) {
         *ret_tree = json_object();
@@ -208,8 +208,8 @@ static const char *missing_brackets(const struct option *option, const char *tex
     return bare ? "{}" : "";
 }
 
-static enum err_code parse_variable(const struct option *option, const char *text,
-                                    json_t **ret_value, struct err *err)
+static enum err_code parse_env_value(const struct option *option, const char *text,
+                                     json_t **ret_value, struct err *err)
 {
     const char *brackets = missing_brackets(option, text);
     if (brackets != NULL) {
@@ -229,7 +229,7 @@ static enum err_code set_at_option_path(json_t *tree, const struct option *optio
     const char *path = option->path;
     size_t len = strcspn(path, ".");
     for (; path[len] != '\0'; len = strcspn(path, ".")) {
-        tree = config_section(tree, path, len);
+        tree = get_or_create_section(tree, path, len);
         if (tree == NULL) {
             json_decref(value);
             return err_set(err, ERR_INVALID, "%.*s: expected a section with keys",
@@ -241,9 +241,9 @@ static enum err_code set_at_option_path(json_t *tree, const struct option *optio
     return ERR_OK;
 }
 
-/* Options under `pgvigil` have no PATRONI_ form, because PATRONI_ETCD_* means Patroni's etcd v2
- * section. */
-static int count_prefixes(const struct option *option)
+/* Returns how many of `prefixes` apply to the option. Options under `pgvigil` have no PATRONI_
+ * form, because PATRONI_ETCD_* means Patroni's etcd v2 section. */
+static int count_env_prefixes(const struct option *option)
 {
     return text_starts_with(option->path, "pgvigil.") ? 1 : PREFIXES;
 }
@@ -255,11 +255,11 @@ enum err_code config_read_environment(json_t *tree, bool unset, struct err *err)
         const struct option *option = &table.rows[i];
         if (option->env == NULL)
             continue;
-        auto_free char *text = read_variable(option->env, count_prefixes(option), unset);
+        auto_free char *text = read_env_variable(option->env, count_env_prefixes(option), unset);
         json_t *value;
         if (text == NULL)
             continue;
-        enum err_code code = parse_variable(option, text, &value, err);
+        enum err_code code = parse_env_value(option, text, &value, err);
         if (code == ERR_OK)
             code = set_at_option_path(tree, option, value, err);
         if (code != ERR_OK)
@@ -268,7 +268,7 @@ enum err_code config_read_environment(json_t *tree, bool unset, struct err *err)
     return ERR_OK;
 }
 
-/* `name` is what follows the prefix. */
+/* Returns true if prefixes[prefix] + `name` is an environment variable that pgvigil reads. */
 static bool is_known_variable(int prefix, const char *name)
 {
     struct option_table table = config_options();
@@ -276,7 +276,7 @@ static bool is_known_variable(int prefix, const char *name)
         return true;
     for (size_t i = 0; i < table.n; i++)
         if (table.rows[i].env != NULL && strcmp(table.rows[i].env, name) == 0 &&
-            prefix < count_prefixes(&table.rows[i]))
+            prefix < count_env_prefixes(&table.rows[i]))
             return true;
     return false;
 }

@@ -10,8 +10,8 @@ enum err_code config_complete(struct config *config, bool witness, struct text *
 /* Completes only what pgvigilctl needs to connect to etcd and to the members. */
 enum err_code config_complete_ctl(struct config *config, struct err *err);
 
-/* Reads the managed etcd members from pgvigil.etcd, and derives the endpoints of managed or external
- * etcd. */
+/* Reads the managed etcd members from pgvigil.etcd, and derives the endpoints of managed or
+ * external etcd. */
 enum err_code config_complete_etcd(struct config *config, struct text *warnings, struct err *err);
 /* Checks pgvigil.tls and applies it to the managed etcd members, which must have been read. */
 enum err_code config_complete_tls(struct config *config, struct err *err);

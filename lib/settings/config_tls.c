@@ -25,7 +25,7 @@ static enum err_code make_https(char **url, struct err *err)
     return ERR_OK;
 }
 
-static enum err_code apply_to_etcd(struct config *config, struct err *err)
+static enum err_code apply_tls_to_managed_etcd(struct config *config, struct err *err)
 {
     struct config_managed_etcd *managed = &config->managed;
     if (managed->cert != NULL || managed->key != NULL || managed->ca != NULL)
@@ -67,10 +67,10 @@ enum err_code config_complete_tls(struct config *config, struct err *err)
     tls->sets_replication = has_no_tls_options(&pg->replication);
     tls->sets_rewind =
         has_no_tls_options(pg->rewind.username != NULL ? &pg->rewind : &pg->superuser);
-    return config->managed.n > 0 ? apply_to_etcd(config, err) : ERR_OK;
+    return config->managed.n > 0 ? apply_tls_to_managed_etcd(config, err) : ERR_OK;
 }
 
-static void set_verification(struct config_login *login, const struct config_tls *tls)
+static void set_login_sslmode(struct config_login *login, const struct config_tls *tls)
 {
     replace_string(&login->sslmode, tls->use.verify ? "verify-full" : NULL);
     replace_string(&login->sslrootcert, tls->use.verify ? tls->ca : NULL);
@@ -82,9 +82,9 @@ bool config_use_tls(struct config *config, const struct config_tls_use *use)
     const struct config_tls_use before = tls->use;
     tls->use = *use;
     if (before.verify != use->verify && tls->sets_replication)
-        set_verification(&config->postgresql.replication, tls);
+        set_login_sslmode(&config->postgresql.replication, tls);
     if (before.verify != use->verify && tls->sets_rewind)
-        set_verification(&config->postgresql.rewind, tls);
+        set_login_sslmode(&config->postgresql.rewind, tls);
     return before.offer != use->offer || before.verify != use->verify ||
            before.enforce != use->enforce;
 }

@@ -7,8 +7,8 @@
 
 #include "base/clean.h"
 
-/* Patroni defaults to automatic even without the section. pgvigil does not, because an upgrade
- * could then start resetting machines whose administrators never enabled a watchdog. */
+/* The mode defaults to automatic only if the section has other keys. Patroni always defaults to it,
+ * but an upgrade must not start resetting machines on which no watchdog was ever enabled. */
 void config_normalize_watchdog_mode(json_t *tree)
 {
     static const char *const spellings[][2] = { { "auto", "automatic" },

@@ -18,7 +18,7 @@ static bool is_on_other_device(const char *path)
     return stat(path, &info) == 0 && stat(above, &parent) == 0 && info.st_dev != parent.st_dev;
 }
 
-/* Kernels before 5.8 do not report the attribute. */
+/* Falls back to comparing devices, because kernels before 5.8 lack STATX_ATTR_MOUNT_ROOT. */
 bool path_is_mount_point(const char *path)
 {
     struct statx info;
@@ -28,8 +28,8 @@ bool path_is_mount_point(const char *path)
     return (info.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
 }
 
-/* 0 if it is writable, else an errno. */
-static int parent_error(const char *path)
+/* Returns 0 if the nearest existing ancestor of `path` is writable, else an errno. */
+static int parent_write_errno(const char *path)
 {
     char parent[LIMIT_PATH];
     (void)text_copy(parent, sizeof(parent), path);
@@ -45,18 +45,18 @@ static int parent_error(const char *path)
 
 bool path_has_writable_parent(const char *path)
 {
-    return parent_error(path) == 0;
+    return parent_write_errno(path) == 0;
 }
 
-/* EROFS is ignored: a read-only volume is a temporary fault and must not change the directory
- * layout. */
+/* A parent counts as not writable only for EACCES. A read-only volume (EROFS) is a temporary fault
+ * and must not change the directory layout. */
 bool data_dir_is_fixed(const char *data_dir)
 {
     struct stat info;
     if (lstat(data_dir, &info) != 0)
         return false;
     return S_ISLNK(info.st_mode) || path_is_mount_point(data_dir) ||
-           parent_error(data_dir) == EACCES;
+           parent_write_errno(data_dir) == EACCES;
 }
 
 const char *data_dir_problem(const char *data_dir)

@@ -20,8 +20,8 @@ static bool has_choice(const char *choices, const char *choice)
     return false;
 }
 
-/* PostgreSQL accepts some values that pg_settings does not list: all boolean spellings if "on" is a
- * choice, and the log levels "debug" and "info". */
+/* Checks an enum value. PostgreSQL also accepts some that pg_settings does not list: all boolean
+ * spellings if "on" is a choice, and the log levels "debug" and "info". */
 static enum err_code check_enum(const struct known_parameter *parameter, const char *value,
                                 struct err *err)
 {

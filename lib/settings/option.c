@@ -14,7 +14,7 @@ const struct option *option_find(struct option_table table, const char *path)
     return NULL;
 }
 
-/* Is there a row below this path? */
+/* Returns true if some option's path starts with "<path>.". */
 static bool is_section(struct option_table table, const char *path)
 {
     size_t len = strlen(path);

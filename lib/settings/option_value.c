@@ -68,10 +68,8 @@ bool option_parse_bool(const char *text, bool *ret_value)
     return false;
 }
 
-/* ---- one value ---------------------------------------------------------------------- */
-
-static enum err_code report_expected(const struct option *option, const char *what,
-                                     const json_t *value, struct err *err)
+static enum err_code report_wrong_type(const struct option *option, const char *what,
+                                       const json_t *value, struct err *err)
 {
     auto_text struct text shown = text_new(60);
     if (option->type == OPTION_SECRET)
@@ -92,13 +90,13 @@ static char *scalar_text(const json_t *value)
     return text_take(&number);
 }
 
-static enum err_code set_text(const struct option *option, char **field, const json_t *value,
-                              struct err *err)
+static enum err_code set_text_field(const struct option *option, char **field, const json_t *value,
+                                    struct err *err)
 {
     char *text = scalar_text(value);
     if (text == NULL)
-        return report_expected(option, json_is_boolean(value) ? "a string (quote it)" : "a string",
-                               value, err);
+        return report_wrong_type(
+            option, json_is_boolean(value) ? "a string (quote it)" : "a string", value, err);
     free(*field);
     *field = text;
     return ERR_OK;
@@ -115,8 +113,8 @@ bool option_read_bool(const json_t *value, bool *ret_truth)
     return true;
 }
 
-static enum err_code set_number(const struct option *option, int64_t *field, const json_t *value,
-                                struct err *err)
+static enum err_code set_number_field(const struct option *option, int64_t *field,
+                                      const json_t *value, struct err *err)
 {
     bool seconds = option->type == OPTION_DURATION;
     const char *what = option->type == OPTION_INT ? "a whole number"
@@ -130,12 +128,12 @@ static enum err_code set_number(const struct option *option, int64_t *field, con
         errno = 0;
         number = strtoll(text, &end, 10);
         if (errno != 0 || end == text || *end != '\0')
-            return report_expected(option, what, value, err);
+            return report_wrong_type(option, what, value, err);
     } else if (json_is_string(value)) {
         if (!option_parse_unit(json_string_value(value), seconds ? "s" : "B", &number))
-            return report_expected(option, what, value, err);
+            return report_wrong_type(option, what, value, err);
     } else if (!json_is_integer(value)) {
-        return report_expected(option, what, value, err);
+        return report_wrong_type(option, what, value, err);
     }
     if (number < option->min)
         return err_set(err, ERR_INVALID, "%lld is less than the minimum of %lld", (long long)number,
@@ -161,9 +159,9 @@ static int find_choice(const char *choice, const char *word)
     return -1;
 }
 
-/* An option with the choices on and off accepts every boolean spelling for them. */
-static enum err_code set_choice(const struct option *option, int *field, const json_t *value,
-                                struct err *err)
+/* Stores the index of the chosen value. Any boolean spelling stands for "on" or "off". */
+static enum err_code set_choice_field(const struct option *option, int *field, const json_t *value,
+                                      struct err *err)
 {
     bool truth;
     int choice = find_choice(option->choices, json_string_value(value));
@@ -175,10 +173,8 @@ static enum err_code set_choice(const struct option *option, int *field, const j
     }
     char what[128];
     snprintf(what, sizeof(what), "one of %s", option->choices);
-    return report_expected(option, what, value, err);
+    return report_wrong_type(option, what, value, err);
 }
-
-/* ---- lists -------------------------------------------------------------------------- */
 
 void text_list_done(struct text_list *list)
 {
@@ -211,8 +207,8 @@ static struct text_list split_list(const char *text, const char *separators)
     return list;
 }
 
-static enum err_code set_list(const struct option *option, struct text_list *field,
-                              const json_t *value, struct err *err)
+static enum err_code set_list_field(const struct option *option, struct text_list *field,
+                                    const json_t *value, struct err *err)
 {
     struct text_list list = { .n = 0 };
     const json_t *item;
@@ -222,13 +218,13 @@ static enum err_code set_list(const struct option *option, struct text_list *fie
         /* Lines of pg_hba may contain commas, so they are split at newlines. */
         list = split_list(json_string_value(value), option->shape == OPTION_TEXTS ? "\n" : ",");
     } else if (!json_is_array(value)) {
-        return report_expected(option, "a list of strings", value, err);
+        return report_wrong_type(option, "a list of strings", value, err);
     }
     json_array_foreach (value, i, item) {
         char *text = scalar_text(item);
         if (text == NULL) {
             text_list_done(&list);
-            return report_expected(option, "a string as list item", item, err);
+            return report_wrong_type(option, "a string as list item", item, err);
         }
         text_list_add(&list, text);
     }
@@ -241,23 +237,21 @@ static enum err_code set_list(const struct option *option, struct text_list *fie
     return ERR_OK;
 }
 
-static enum err_code set_tree(const struct option *option, json_t **field, const json_t *value,
-                              struct err *err)
+static enum err_code set_json_field(const struct option *option, json_t **field,
+                                    const json_t *value, struct err *err)
 {
     if (option->shape == OPTION_OBJECT && !json_is_object(value))
-        return report_expected(option, "a mapping of keys to values", value, err);
+        return report_wrong_type(option, "a mapping of keys to values", value, err);
     if (option->shape == OPTION_ARRAY && !json_is_array(value))
-        return report_expected(option, "a list", value, err);
+        return report_wrong_type(option, "a list", value, err);
     if (option->shape == OPTION_ANY && !json_is_object(value) && !json_is_array(value))
-        return report_expected(option, "a list or a mapping", value, err);
+        return report_wrong_type(option, "a list or a mapping", value, err);
     json_decref(*field);
     *field = json_deep_copy(value);
     return ERR_OK;
 }
 
-/* ---- fields ------------------------------------------------------------------------- */
-
-static void *field_of(const struct option *option, void *base)
+static void *option_field_address(const struct option *option, void *base)
 {
     return (char *)base + option->offset;
 }
@@ -294,7 +288,7 @@ static void clear_field(const struct option *option, void *field)
 enum err_code option_set(const struct option *option, void *base, const json_t *value,
                          struct err *err)
 {
-    void *field = field_of(option, base);
+    void *field = option_field_address(option, base);
     auto_json json_t *fallback = NULL;
 
     if (option->unsupported)
@@ -309,21 +303,21 @@ enum err_code option_set(const struct option *option, void *base, const json_t *
     switch (option->type) {
     case OPTION_TEXT:
     case OPTION_SECRET:
-        return set_text(option, field, value, err);
+        return set_text_field(option, field, value, err);
     case OPTION_BOOL:
         return option_read_bool(value, field)
                    ? ERR_OK
-                   : report_expected(option, "true or false", value, err);
+                   : report_wrong_type(option, "true or false", value, err);
     case OPTION_INT:
     case OPTION_DURATION:
     case OPTION_BYTES:
-        return set_number(option, field, value, err);
+        return set_number_field(option, field, value, err);
     case OPTION_CHOICE:
-        return set_choice(option, field, value, err);
+        return set_choice_field(option, field, value, err);
     case OPTION_LIST:
-        return set_list(option, field, value, err);
+        return set_list_field(option, field, value, err);
     case OPTION_TREE:
-        return set_tree(option, field, value, err);
+        return set_json_field(option, field, value, err);
     }
     return ERR_OK;
 }
@@ -332,5 +326,5 @@ void option_done(struct option_table table, void *base)
 {
     for (size_t i = 0; i < table.n; i++)
         if (!table.rows[i].unsupported)
-            clear_field(&table.rows[i], field_of(&table.rows[i], base));
+            clear_field(&table.rows[i], option_field_address(&table.rows[i], base));
 }

@@ -472,7 +472,7 @@ static const struct option rows[] = {
 
 static const size_t n_rows = sizeof(rows) / sizeof(rows[0]);
 
-static size_t first_setting(void)
+static size_t first_dynamic_option_index(void)
 {
     size_t i = 0;
     while (!(rows[i].where & OPTION_DCS))
@@ -487,11 +487,11 @@ struct option_table option_table(void)
 
 struct option_table config_options(void)
 {
-    return (struct option_table){ .rows = rows, .n = first_setting() };
+    return (struct option_table){ .rows = rows, .n = first_dynamic_option_index() };
 }
 
 struct option_table settings_options(void)
 {
-    size_t first = first_setting();
+    size_t first = first_dynamic_option_index();
     return (struct option_table){ .rows = rows + first, .n = n_rows - first };
 }

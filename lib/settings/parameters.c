@@ -23,7 +23,7 @@ struct builder {
     struct text *warnings;
 };
 
-static void warn(struct builder *builder, const char *name, const char *what)
+static void warn_parameter(struct builder *builder, const char *name, const char *what)
 {
     if (builder->warnings != NULL)
         text_addf(builder->warnings, "postgresql.parameters: %s: %s\n", name, what);
@@ -57,7 +57,7 @@ static size_t identifier_length(const char *name)
     return strspn(name, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_");
 }
 
-/* ID or QUALIFIED_ID of PostgreSQL's guc-file.l. SQL accepts more, such as a.b.c and a.b$. */
+/* Accepts what ID or QUALIFIED_ID in PostgreSQL's guc-file.l does, so not a.b.c or a.b$. */
 const char *parameters_name_error(const char *name)
 {
     size_t len = identifier_length(name);
@@ -75,7 +75,7 @@ const char *parameters_name_error(const char *name)
     return NULL;
 }
 
-static bool lower_name(const char *name, char ret_name[LIMIT_NAME])
+static bool validate_and_lowercase_name(const char *name, char ret_name[LIMIT_NAME])
 {
     if (parameters_name_error(name) != NULL)
         return false;
@@ -91,7 +91,8 @@ static const char *last_valid(const struct builder *builder, const char *name)
     return json_string_at(builder->node->last_valid, name);
 }
 
-/* In synchronous mode, only pgvigil may set synchronous_standby_names (S2). */
+/* Returns why the user may not set this parameter, or NULL. In synchronous mode, only pgvigil may
+ * set synchronous_standby_names (S2). */
 static const char *refusal_reason(const struct builder *builder, const char *name)
 {
     if (strcmp(name, "synchronous_standby_names") == 0)
@@ -101,8 +102,8 @@ static const char *refusal_reason(const struct builder *builder, const char *nam
     return parameter_refused(name);
 }
 
-/* An unknown name prevents the server from starting. Names with a dot belong to extensions, and the
- * catalog is incomplete for PostgreSQL 18 and later, so those are accepted. */
+/* Returns false for a name that would keep this PostgreSQL version from starting. Names with a dot
+ * belong to extensions, and the catalog is incomplete from version 18 on, so those pass. */
 static bool is_known_to_server(const struct builder *builder, const char *name)
 {
     const struct known_parameter *known = known_parameter(name);
@@ -112,9 +113,9 @@ static bool is_known_to_server(const struct builder *builder, const char *name)
            (known->until == 0 || builder->version < known->until);
 }
 
-/* An invalid value prevents the server from starting. If so, this warns and sets the last valid
- * value, if there is one. */
-static bool is_acceptable(struct builder *builder, const char *name, const char *value)
+/* Returns false for a value that would keep the server from starting. It then warns, and sets the
+ * last valid value if there is one. */
+static bool validate_or_use_last_valid(struct builder *builder, const char *name, const char *value)
 {
     const struct known_parameter *known = known_parameter(name);
     struct err err;
@@ -122,7 +123,7 @@ static bool is_acceptable(struct builder *builder, const char *name, const char 
         known_parameter_check(known, value, &err) == ERR_OK)
         return true;
     auto_text struct text what = text_newf(ERR_TEXT_MAX, "ignored: %s", err.text);
-    warn(builder, name, text_str(&what));
+    warn_parameter(builder, name, text_str(&what));
     if (last_valid(builder, name) != NULL)
         put_parameter(builder, name, last_valid(builder, name));
     return false;
@@ -133,24 +134,24 @@ static void put_user_parameter(struct builder *builder, const char *raw_name, co
     char name[LIMIT_NAME];
     if (json_is_null(value))
         return;
-    if (!lower_name(raw_name, name)) {
-        warn(builder, raw_name, "ignored: invalid parameter name");
+    if (!validate_and_lowercase_name(raw_name, name)) {
+        warn_parameter(builder, raw_name, "ignored: invalid parameter name");
         return;
     }
     if (parameter_is_dcs_only(name))
-        return; /* handled by put_enforced() */
+        return; /* handled by put_enforced_parameters() */
     const char *refused = refusal_reason(builder, name);
     auto_free char *text = value_text(value);
     if (refused != NULL)
-        warn(builder, name, refused);
+        warn_parameter(builder, name, refused);
     else if (text == NULL)
-        warn(builder, name, "ignored: expected a string or a number");
+        warn_parameter(builder, name, "ignored: expected a string or a number");
     else if (!is_known_to_server(builder, name))
-        warn(builder, name, "ignored: not recognized by this version of PostgreSQL");
-    else if (!is_acceptable(builder, name, text))
+        warn_parameter(builder, name, "ignored: not recognized by this version of PostgreSQL");
+    else if (!validate_or_use_last_valid(builder, name, text))
         return;
     else if (++builder->n_user_parameters > LIMIT_PARAMETERS)
-        warn(builder, name, "ignored: too many parameters");
+        warn_parameter(builder, name, "ignored: too many parameters");
     else
         put_parameter(builder, name, text);
 }
@@ -163,8 +164,8 @@ static void put_user_parameters(struct builder *builder, const json_t *parameter
         put_user_parameter(builder, name, value);
 }
 
-/* Since PostgreSQL 12, recovery settings such as restore_command are ordinary parameters. */
-static void put_recovery(struct builder *builder, const json_t *recovery)
+/* Copies recovery settings such as restore_command, which are parameters since PostgreSQL 12. */
+static void put_recovery_parameters(struct builder *builder, const json_t *recovery)
 {
     static const char *const known[] = { "restore_command", "archive_cleanup_command",
                                          "recovery_end_command", "recovery_min_apply_delay" };
@@ -188,8 +189,10 @@ const json_t *parameters_find(const json_t *parameters, const char *name)
     return NULL;
 }
 
-/* A standby with a lower value than its primary refuses to start, or pauses replay. */
-static int64_t at_least_floor(const struct builder *builder, const char *name, int64_t value)
+/* On a standby, raises `value` to the primary's; with less it would not start or would pause
+ * replay. */
+static int64_t raise_to_standby_minimum(const struct builder *builder, const char *name,
+                                        int64_t value)
 {
     const struct parameter_floors *floors = &builder->node->floors;
     const struct {
@@ -208,8 +211,8 @@ static int64_t at_least_floor(const struct builder *builder, const char *name, i
     return value;
 }
 
-/* Prefers the last valid value, because the default might be too low for the data or for logical
- * slots. */
+/* Warns about an invalid value and returns its replacement: the last valid value if known, because
+ * the default might be too low for the data or for logical slots. */
 static const char *replace_invalid_value(struct builder *builder, const struct command_line *row)
 {
     const char *last = last_valid(builder, row->name);
@@ -217,7 +220,7 @@ static const char *replace_invalid_value(struct builder *builder, const struct c
         ERR_TEXT_MAX, "%s; using %s",
         row->kind == COMMAND_LINE_INT ? "not a number in the valid range" : "unsupported value",
         last != NULL ? "the last valid value" : "the default");
-    warn(builder, row->name, text_str(&what));
+    warn_parameter(builder, row->name, text_str(&what));
     return last != NULL ? last : row->fallback;
 }
 
@@ -231,7 +234,7 @@ static void put_integer(struct builder *builder, const struct command_line *row,
     if (!good)
         value =
             strtoll(text == NULL ? row->fallback : replace_invalid_value(builder, row), NULL, 10);
-    value = at_least_floor(builder, row->name, value);
+    value = raise_to_standby_minimum(builder, row->name, value);
     snprintf(number, sizeof(number), "%lld", value);
     put_parameter(builder, row->name, number);
 }
@@ -272,7 +275,7 @@ static void put_non_integer(struct builder *builder, const struct command_line *
     put_parameter(builder, row->name, replace_invalid_value(builder, row));
 }
 
-static void put_command_line(struct builder *builder)
+static void put_command_line_parameters(struct builder *builder)
 {
     const struct command_line *rows;
     size_t n = parameter_command_lines(&rows);
@@ -288,7 +291,7 @@ static void put_command_line(struct builder *builder)
 
 /* Sets wal_keep_size, or derives it from wal_keep_segments (16 MB each), its name before PostgreSQL
  * 13. */
-static void put_wal_keep(struct builder *builder)
+static void put_wal_keep_size(struct builder *builder)
 {
     const json_t *dcs_parameters = builder->settings->dcs_parameters;
     auto_free char *size = value_text(parameters_find(dcs_parameters, "wal_keep_size"));
@@ -298,9 +301,9 @@ static void put_wal_keep(struct builder *builder)
     if (size != NULL && (!option_parse_unit(size, "MB", &mb) || mb < 16)) {
         const char *last = last_valid(builder, "wal_keep_size");
         bool known = last != NULL && option_parse_unit(last, "MB", &mb);
-        warn(builder, "wal_keep_size",
-             known ? "must be a size of at least 16MB; using the last valid value"
-                   : "must be a size of at least 16MB; using 128MB");
+        warn_parameter(builder, "wal_keep_size",
+                       known ? "must be a size of at least 16MB; using the last valid value"
+                             : "must be a size of at least 16MB; using 128MB");
     }
     if (size == NULL && segments != NULL)
         mb = strtoll(segments, NULL, 10) * 16;
@@ -321,8 +324,8 @@ static void put_defaults(struct builder *builder, const struct config *config)
         put_parameter(builder, "allow_alter_system", "off");
 }
 
-/* These are only defaults, so that the user's own archive settings are never silently replaced. */
-static void put_backup(struct builder *builder, const struct config *config)
+/* Sets pgBackRest's archive parameters. The user's own settings override them later. */
+static void put_backup_parameters(struct builder *builder, const struct config *config)
 {
     if (!config->backup.enabled)
         return;
@@ -336,8 +339,9 @@ static void put_backup(struct builder *builder, const struct config *config)
     put_parameter(builder, "restore_command", restore);
 }
 
-/* E7: a copy has the original's system identifier, archive and subscription slots. */
-static void put_isolation(struct builder *builder)
+/* Turns off archiving, WAL restore and subscriptions in an isolated copy of a cluster, which would
+ * otherwise use the original's archive and replication slots (E7). */
+static void put_isolation_parameters(struct builder *builder)
 {
     static const char *const commands[] = { "archive_command", "restore_command",
                                             "archive_cleanup_command", "recovery_end_command" };
@@ -349,7 +353,7 @@ static void put_isolation(struct builder *builder)
     put_parameter(builder, "max_logical_replication_workers", "0");
 }
 
-static void put_enforced(struct builder *builder, const struct config *config)
+static void put_enforced_parameters(struct builder *builder, const struct config *config)
 {
     char seconds[32], host[LIMIT_URL], number[16];
     int port = 5432;
@@ -358,8 +362,8 @@ static void put_enforced(struct builder *builder, const struct config *config)
     put_parameter(builder, "wal_sender_timeout", seconds);
     put_parameter(builder, "wal_receiver_timeout", seconds);
     put_parameter(builder, "cluster_name", config->scope);
-    put_wal_keep(builder);
-    put_command_line(builder);
+    put_wal_keep_size(builder);
+    put_command_line_parameters(builder);
     if (config->postgresql.listen == NULL ||
         !config_split_address(config->postgresql.listen, 5432, host, &port))
         return;
@@ -367,8 +371,6 @@ static void put_enforced(struct builder *builder, const struct config *config)
     put_parameter(builder, "listen_addresses", host[0] == '\0' ? "*" : host);
     put_parameter(builder, "port", number);
 }
-
-/* ---- the list --------------------------------------------------------------------------- */
 
 static int compare_by_name(const void *a, const void *b)
 {
@@ -398,14 +400,14 @@ void parameters_build(const struct settings *settings, const struct config *conf
     size_t i = 0;
 
     put_defaults(&builder, config);
-    put_backup(&builder, config);
-    if (json_object_get(node->remote, "restore_command") != NULL) /* run on each retry */
+    put_backup_parameters(&builder, config);
+    if (json_object_get(node->remote, "restore_command") != NULL) /* each retry runs it */
         put_parameter(&builder, "wal_retrieve_retry_interval", "2s");
     put_user_parameters(&builder, settings->parameters);
-    put_recovery(&builder, settings->recovery_conf);
-    put_recovery(&builder, node->remote);
-    put_isolation(&builder);
-    put_enforced(&builder, config);
+    put_recovery_parameters(&builder, settings->recovery_conf);
+    put_recovery_parameters(&builder, node->remote);
+    put_isolation_parameters(&builder);
+    put_enforced_parameters(&builder, config);
 
     ret_parameters->n = json_object_size(values);
     ret_parameters->item = mem_array(ret_parameters->n, sizeof(struct parameter));

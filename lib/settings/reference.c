@@ -31,7 +31,7 @@ static const char *type_name(const struct option *option)
     return "";
 }
 
-static const char *apply_name(const struct option *option)
+static const char *takes_effect_text(const struct option *option)
 {
     switch (option->apply) {
     case OPTION_LIVE:
@@ -44,7 +44,7 @@ static const char *apply_name(const struct option *option)
     return "";
 }
 
-/* A '|' would end the cell, and a '<' outside a code span would begin a tag. */
+/* Prints a Markdown table cell, replacing '|', and '<' outside code spans. */
 static void print_cell(FILE *to, const char *text)
 {
     bool in_code = false;
@@ -86,7 +86,7 @@ static void print_row(FILE *to, const struct option *option, bool with_variable)
     if (with_variable)
         print_variable(to, option);
     else
-        print_cell(to, apply_name(option));
+        print_cell(to, takes_effect_text(option));
     print_cell(to, option->help);
     fputs("\n", to);
 }
@@ -111,7 +111,7 @@ static const char *const sections[][2] = {
     { "postgresql.listen", "PostgreSQL and tags" },
 };
 
-static void print_local(FILE *to)
+static void print_local_file_options(FILE *to)
 {
     const size_t n_sections = sizeof(sections) / sizeof(sections[0]);
     struct option_table rest = config_options();
@@ -127,7 +127,7 @@ static void print_local(FILE *to)
     }
 }
 
-static void print_ignored(FILE *to)
+static void print_ignored_options(FILE *to)
 {
     struct option_table table = option_table();
     fputs("| Key | Reason |\n|---|---|\n", to);
@@ -161,7 +161,7 @@ void settings_print_reference(FILE *to)
 {
     fputs(introduction, to);
     fputs("## Local file\n\nThe witness needs no `postgresql` section.\n", to);
-    print_local(to);
+    print_local_file_options(to);
     fputs("\nThe sections `bootstrap.<method>` and `postgresql.<method>` define custom methods.\n"
           "pgvigil runs `command` and passes the section's other keys as `--key=value`.\n",
           to);
@@ -175,7 +175,7 @@ void settings_print_reference(FILE *to)
           "local file.\n",
           to);
     fputs("\n## Patroni settings that are ignored with a warning\n\n", to);
-    print_ignored(to);
+    print_ignored_options(to);
 }
 
 void settings_print_help(FILE *to)

@@ -62,8 +62,6 @@ static void apply_local_overrides(json_t *tree, json_t *file)
     }
 }
 
-/* ---- fields --------------------------------------------------------------------------- */
-
 static bool is_number(const struct option *option)
 {
     return option->type == OPTION_INT || option->type == OPTION_DURATION ||
@@ -71,8 +69,9 @@ static bool is_number(const struct option *option)
 }
 
 /* As in Patroni, a value below the minimum is raised to it, with a warning. */
-static enum err_code set_number(const struct option *option, struct settings *settings,
-                                const json_t *value, struct text *warnings, struct err *err)
+static enum err_code set_number_at_least_min(const struct option *option, struct settings *settings,
+                                             const json_t *value, struct text *warnings,
+                                             struct err *err)
 {
     struct option floorless = *option;
     floorless.min = INT64_MIN;
@@ -94,7 +93,7 @@ static enum err_code set_fields(struct settings *settings, json_t *tree, const c
         const struct option *option = &table.rows[i];
         const json_t *value = json_at_path(tree, option->path);
         enum err_code code = !option->unsupported && is_number(option)
-                                 ? set_number(option, settings, value, warnings, err)
+                                 ? set_number_at_least_min(option, settings, value, warnings, err)
                                  : option_set(option, settings, value, err);
         if (code != ERR_OK)
             return err_wrap(err, "%s: %s", source, option->path);
@@ -113,13 +112,14 @@ static enum err_code check_dcs_config(json_t *tree, struct err *err)
     return code;
 }
 
-static json_t *object_at(const json_t *tree, const char *section, const char *key)
+static json_t *copy_object_at(const json_t *tree, const char *section, const char *key)
 {
     json_t *value = json_object_get(json_object_get(tree, section), key);
     return json_is_object(value) ? json_deep_copy(value) : json_object();
 }
 
-static enum err_code check_lines(const char *name, const struct text_list *lines, struct err *err)
+static enum err_code check_lines_size(const char *name, const struct text_list *lines,
+                                      struct err *err)
 {
     size_t bytes = 0;
     for (size_t i = 0; i < lines->n; i++)
@@ -133,8 +133,8 @@ static enum err_code check_lines(const char *name, const struct text_list *lines
 static enum err_code validate_settings(const struct settings *settings, struct err *err)
 {
     struct wal_file file;
-    if (check_lines("pg_hba", &settings->pg_hba, err) != ERR_OK ||
-        check_lines("pg_ident", &settings->pg_ident, err) != ERR_OK)
+    if (check_lines_size("pg_hba", &settings->pg_hba, err) != ERR_OK ||
+        check_lines_size("pg_ident", &settings->pg_ident, err) != ERR_OK)
         return ERR_INVALID;
     if (settings->archive_ignore_before != NULL &&
         !wal_file_parse(settings->archive_ignore_before, 1 << 24, &file))
@@ -149,7 +149,7 @@ static enum err_code validate_settings(const struct settings *settings, struct e
     return ERR_OK;
 }
 
-static void warn_local_parameters(const json_t *file, struct text *warnings)
+static void warn_ignored_local_parameters(const json_t *file, struct text *warnings)
 {
     json_t *section = json_object_get(file, "postgresql");
     const char *name;
@@ -163,7 +163,7 @@ static void warn_local_parameters(const json_t *file, struct text *warnings)
     }
 }
 
-static void warn_slots(const struct settings *settings, struct text *warnings)
+static void warn_ignored_slots(const struct settings *settings, struct text *warnings)
 {
     struct slot_specs specs = { .n = 0 };
     slot_specs_read(settings->slots, &specs, warnings);
@@ -188,8 +188,8 @@ static enum err_code build_settings(struct settings *settings, const json_t *dcs
     if (json_true_at(tree, "isolated"))
         (void)json_object_del(tree, "standby_cluster");
     option_check_unknown(option_table(), tree, OPTION_DCS, "config", warnings);
-    settings->dcs_parameters = object_at(tree, "postgresql", "parameters");
-    warn_local_parameters(file, warnings);
+    settings->dcs_parameters = copy_object_at(tree, "postgresql", "parameters");
+    warn_ignored_local_parameters(file, warnings);
     enum err_code code = check_dcs_config(tree, err);
     if (code != ERR_OK)
         return code;
@@ -202,7 +202,7 @@ static enum err_code build_settings(struct settings *settings, const json_t *dcs
     if (code == ERR_OK)
         code = standby_cluster_complete(&settings->standby, err);
     if (code == ERR_OK)
-        warn_slots(settings, warnings);
+        warn_ignored_slots(settings, warnings);
     return code == ERR_OK ? validate_settings(settings, err) : code;
 }
 

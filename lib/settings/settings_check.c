@@ -11,8 +11,7 @@
 #include "settings/slots.h"
 #include "json/json.h"
 
-/* Describes the configured etcd for the report. */
-static void add_etcd(struct text *report, const struct config *config)
+static void add_etcd_summary(struct text *report, const struct config *config)
 {
     const struct config_managed_etcd *managed = &config->managed;
     if (config->etcd.external) {
@@ -31,8 +30,9 @@ static void add_etcd(struct text *report, const struct config *config)
         text_add(report, " (none on this node)");
 }
 
-/* A missing password is correct with trust or similar authentication, but may be an oversight. */
-static void note_login(struct text *report, const char *role, const struct config_login *login)
+/* Reports a login without a password. That is right for trust, but may be an oversight. */
+static void warn_missing_password(struct text *report, const char *role,
+                                  const struct config_login *login)
 {
     if (login->password == NULL && login->sslcert == NULL)
         text_addf(report,
@@ -41,7 +41,7 @@ static void note_login(struct text *report, const char *role, const struct confi
                   role, login->username);
 }
 
-static void note_data_dir(struct text *report, const char *data_dir)
+static void warn_unusable_data_dir(struct text *report, const char *data_dir)
 {
     const char *obstacle = data_dir_problem(data_dir);
     if (obstacle != NULL)
@@ -49,8 +49,8 @@ static void note_data_dir(struct text *report, const char *data_dir)
 }
 
 /* Reports parameters that PostgreSQL 17 would reject, as far as the built-in catalog shows. */
-static void note_parameters(struct text *report, const struct settings *settings,
-                            const struct config *config)
+static void warn_invalid_parameters(struct text *report, const struct settings *settings,
+                                    const struct config *config)
 {
     struct parameters parameters;
     const struct parameter_node node = { .primary = true };
@@ -73,15 +73,15 @@ static enum err_code check_settings(const struct config *config, bool witness, s
     if (code != ERR_OK)
         return text_starts_with(err->text, "config: ") ? err_wrap(err, "bootstrap.dcs") : code;
     if (!witness) {
-        note_data_dir(report, config->postgresql.data_dir);
-        note_login(report, "superuser", &config->postgresql.superuser);
-        note_login(report, "replication", &config->postgresql.replication);
-        note_parameters(report, settings, config);
+        warn_unusable_data_dir(report, config->postgresql.data_dir);
+        warn_missing_password(report, "superuser", &config->postgresql.superuser);
+        warn_missing_password(report, "replication", &config->postgresql.replication);
+        warn_invalid_parameters(report, settings, config);
     }
     text_addf(report, "%s is configured: member %s of cluster %s, REST on %s, ",
               witness ? "witness" : "data node", config->name, config->scope,
               config->restapi.listen);
-    add_etcd(report, config);
+    add_etcd_summary(report, config);
     text_addf(report, ", initial ttl %lld s\n", (long long)settings->ttl_s);
     settings_free(settings);
     return ERR_OK;
@@ -89,7 +89,7 @@ static enum err_code check_settings(const struct config *config, bool witness, s
 
 /* Checks that the TLS files are readable, assuming that the sidecar runs in this container as this
  * user. */
-static enum err_code check_files(const struct config *config, struct err *err)
+static enum err_code check_tls_files_readable(const struct config *config, struct err *err)
 {
     const struct {
         const char *what, *path;
@@ -117,7 +117,7 @@ enum err_code settings_check(const char *path, bool witness, struct text *report
     enum err_code code = config_load(path, witness, false, &config, report, err);
     if (code != ERR_OK)
         return code;
-    code = check_files(config, err);
+    code = check_tls_files_readable(config, err);
     if (code == ERR_OK)
         code = check_settings(config, witness, report, err);
     config_free(config);

@@ -42,8 +42,9 @@ static bool apply_patch(json_t *object, const json_t *patch)
     return changed;
 }
 
-/* As in Patroni, null declares a physical slot while there is no section `slots` to delete from. */
-static bool apply_config(json_t *config, const json_t *patch)
+/* Applies a patch to /config, and returns true if it changed. As in Patroni, a null under `slots`
+ * declares a physical slot if /config has no `slots` yet. */
+static bool apply_config_patch(json_t *config, const json_t *patch)
 {
     json_t *slots = json_object_get(patch, "slots");
     bool first_slots = json_is_object(slots) && !json_is_object(json_object_get(config, "slots"));
@@ -56,7 +57,7 @@ static bool apply_config(json_t *config, const json_t *patch)
 json_t *settings_patch(const json_t *base, const json_t *patch, bool *ret_changed)
 {
     json_t *merged = json_deep_copy(base);
-    *ret_changed = apply_config(merged, patch);
+    *ret_changed = apply_config_patch(merged, patch);
     return merged;
 }
 
@@ -70,7 +71,7 @@ json_t *settings_default_config(const struct config *config)
                               1048576, "synchronous_mode", 1, "failsafe_mode", 0, "postgresql",
                               "use_pg_rewind", 1, "use_slots", 1, "auto_reclone", 1, "parameters");
     if (config->bootstrap.dcs != NULL)
-        apply_config(first, config->bootstrap.dcs);
+        apply_config_patch(first, config->bootstrap.dcs);
     if (!json_is_object(json_object_get(first, "postgresql")))
         json_object_set_new(first, "postgresql", json_object());
     return first;

@@ -28,7 +28,7 @@ static const struct {
 };
 _Static_assert(LIMIT_MEMBERS - 1 == 15, "synchronous_node_count above");
 
-/* These decide whether the cluster may have a primary. */
+/* The settings that decide whether this is a standby cluster, which must have no primary. */
 static const char *const role_paths[] = { STANDBY, STANDBY ".host", STANDBY ".port",
                                           STANDBY ".restore_command", NULL };
 static const char *const other_paths[] = { "postgresql",
@@ -51,10 +51,8 @@ enum err_code settings_parse(const char *text, size_t len, json_t **ret_config, 
     return ERR_OK;
 }
 
-/* ---- one entry ---- */
-
-/* A path has at most one dot. NULL removes the entry. */
-static void set_at(json_t *tree, const char *path, const json_t *value)
+/* Sets the entry at `path`, which has at most one dot, to a copy of `value`. NULL removes it. */
+static void set_at_path(json_t *tree, const char *path, const json_t *value)
 {
     const char *dot = strchr(path, '.');
     if (dot != NULL) {
@@ -78,8 +76,8 @@ static bool has_nul(const json_t *value)
     return json_is_string(value) && strlen(json_string_value(value)) != json_string_length(value);
 }
 
-static enum err_code try_settings(const json_t *config, const struct config *local,
-                                  struct text *warnings, struct err *err)
+static enum err_code check_settings_build(const json_t *config, const struct config *local,
+                                          struct text *warnings, struct err *err)
 {
     auto_text struct text unused = text_new(LIMIT_LOG_LINE);
     struct settings *settings = NULL;
@@ -89,8 +87,9 @@ static enum err_code try_settings(const json_t *config, const struct config *loc
     return code;
 }
 
-/* A misspelled `host` would promote the cluster. */
-static bool has_misspelled_source(const json_t *section)
+/* True if standby_cluster has an unknown key and names no source. Ignoring a misspelled `host`
+ * would promote the cluster. */
+static bool standby_source_may_be_misspelled(const json_t *section)
 {
     auto_json json_t *config = json_pack("{s:O}", STANDBY, section);
     const char *key;
@@ -111,7 +110,7 @@ static enum err_code check_section(const char *path, const json_t *value, struct
                  (json_is_array(value) && json_array_size(value) == 0);
     if (!json_is_object(value) && !blank)
         return err_set(err, ERR_INVALID, "config: %s: expected a mapping of settings", path);
-    if (strcmp(path, STANDBY) == 0 && has_misspelled_source(value))
+    if (strcmp(path, STANDBY) == 0 && standby_source_may_be_misspelled(value))
         return err_set(err, ERR_INVALID,
                        "config: " STANDBY ": has an unknown key and no host or restore_command");
     return ERR_OK;
@@ -129,8 +128,8 @@ static enum err_code check_entry(const char *path, const json_t *value, struct e
         return err_set(err, ERR_INVALID, "config: %s: more than %d entries", path,
                        LIMIT_PARAMETERS);
     auto_json json_t *alone = json_object();
-    set_at(alone, path, value);
-    return try_settings(alone, &no_file, NULL, err);
+    set_at_path(alone, path, value);
+    return check_settings_build(alone, &no_file, NULL, err);
 }
 
 bool settings_standby_is_valid(const json_t *config)
@@ -152,8 +151,8 @@ enum settings_pause settings_read_pause(const json_t *stored)
     return pause ? SETTINGS_PAUSE_ON : SETTINGS_PAUSE_OFF;
 }
 
-/* An entry that is missing from `last` had its default value, unless its whole section was
- * invalid. */
+/* Returns true if `last` has a valid value for `path`. A missing entry counts, as it had its
+ * default value, unless its whole section was invalid. */
 static bool has_last_valid_value(const json_t *last, const char *path)
 {
     char section[LIMIT_NAME];
@@ -179,13 +178,13 @@ static void add_problem(struct settings_repair *repair, const char *path, const 
 static const char *apply_safe_value(struct settings_repair *repair, const char *path)
 {
     repair->guessed = true;
-    set_at(repair->usable, path, NULL);
+    set_at_path(repair->usable, path, NULL);
     for (size_t i = 0; i < sizeof(safe_values) / sizeof(safe_values[0]); i++) {
         if (strcmp(safe_values[i].path, path) != 0)
             continue;
         const char *json = safe_values[i].json;
         auto_json json_t *value = json != NULL ? json_loads(json, JSON_DECODE_ANY, NULL) : NULL;
-        set_at(repair->usable, path, value);
+        set_at_path(repair->usable, path, value);
         return safe_values[i].outcome;
     }
     bool role = false;
@@ -206,15 +205,13 @@ static void repair_entry(struct settings_repair *repair, const char *path, const
         return;
     const char *outcome = kept;
     if (has_last_valid_value(last, path)) {
-        set_at(repair->usable, path, json_at_path(last, path));
-        set_at(repair->known, path, json_at_path(last, path));
+        set_at_path(repair->usable, path, json_at_path(last, path));
+        set_at_path(repair->known, path, json_at_path(last, path));
     } else {
         outcome = apply_safe_value(repair, path);
     }
     add_problem(repair, path, value, err.text, outcome);
 }
-
-/* ---- parameters ---- */
 
 /* Rejects entries that no PostgreSQL version could read. parameters_build() checks the rest. */
 static enum err_code check_parameter(const char *source, const char *name, const json_t *value,
@@ -258,15 +255,15 @@ static void repair_parameters(struct settings_repair *repair, const json_t *last
 
 /* ---- the whole /config ----------------------------------------------------------------------- */
 
-/* The one rule that spans two entries: synchronous_mode needs use_slots. */
+/* Turns use_slots on if synchronous_mode needs it. No other check involves two entries. */
 static void repair_use_slots(struct settings_repair *repair)
 {
     static const char path[] = "postgresql.use_slots";
     struct err err;
-    if (try_settings(repair->usable, &no_file, NULL, &err) == ERR_OK)
+    if (check_settings_build(repair->usable, &no_file, NULL, &err) == ERR_OK)
         return;
     add_problem(repair, path, json_at_path(repair->usable, path), err.text, "using slots");
-    set_at(repair->usable, path, json_true());
+    set_at_path(repair->usable, path, json_true());
 }
 
 static json_t *safest_config(void)
@@ -295,9 +292,9 @@ void settings_repair(const json_t *stored, const json_t *last, struct settings_r
     repair_parameters(&repair, last);
     repair_use_slots(&repair);
     if (repair.may_be_standby)
-        set_at(repair.usable, STANDBY, NULL);
+        set_at_path(repair.usable, STANDBY, NULL);
     if (repair.forced_pause)
-        set_at(repair.usable, "pause", json_true());
+        set_at_path(repair.usable, "pause", json_true());
     *ret_repair = repair;
 }
 
@@ -320,8 +317,6 @@ void settings_repair_describe(const struct settings_repair *repair, struct text 
                   error, json_string_at(problem, "outcome"));
     }
 }
-
-/* ---- requests ---- */
 
 static size_t json_text_size(const json_t *config)
 {
@@ -356,11 +351,11 @@ enum err_code settings_check_change(const json_t *before, const json_t *after,
     settings_repair(json_is_object(before) ? before : empty, empty, &old);
     settings_repair(after, empty, &new);
     enum err_code code = find_new_problem(&old, &new, err);
-    if (code == ERR_OK && try_settings(old.usable, local, NULL, &ignored) != ERR_OK &&
+    if (code == ERR_OK && check_settings_build(old.usable, local, NULL, &ignored) != ERR_OK &&
         before != NULL)
         local = &no_file; /* the local file was already invalid before the change */
     if (code == ERR_OK)
-        code = try_settings(new.usable, local, warnings, err);
+        code = check_settings_build(new.usable, local, warnings, err);
     if (code == ERR_OK && warnings != NULL)
         settings_repair_describe(&new, warnings);
     settings_repair_done(&old);
@@ -382,5 +377,5 @@ enum err_code settings_check_local(const json_t *config, const struct config *lo
             check_parameter("local file", name, value, err) != ERR_OK)
             return ERR_INVALID;
     }
-    return try_settings(config, local, NULL, err);
+    return check_settings_build(config, local, NULL, err);
 }

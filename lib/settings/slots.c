@@ -15,7 +15,7 @@ static bool is_unset(const json_t *value)
     return value == NULL || json_is_null(value);
 }
 
-/* Patroni treats any value that is false in Python as a physical slot. */
+/* True for null, false, 0 and "". Like Patroni, `slots` reads these as a physical slot. */
 static bool is_blank(const json_t *value)
 {
     return is_unset(value) || json_is_false(value) ||
@@ -29,7 +29,7 @@ static bool read_name(const json_t *entry, const char *key, char ret_name[LIMIT_
     return name != NULL && name[0] != '\0' && text_copy(ret_name, LIMIT_NAME, name);
 }
 
-/* Returns an error message, or NULL. */
+/* Reads a slot's type, cluster_type, database and plugin. Returns an error message, or NULL. */
 static const char *read_attributes(const json_t *entry, struct slot_spec *spec)
 {
     const json_t *type = json_object_get(entry, "type");
@@ -52,7 +52,7 @@ static const char *read_attributes(const json_t *entry, struct slot_spec *spec)
     return NULL;
 }
 
-static const char *read_entry(const char *name, const json_t *entry, struct slot_spec *spec)
+static const char *read_slot_entry(const char *name, const json_t *entry, struct slot_spec *spec)
 {
     *spec = (struct slot_spec){ .cluster = SLOT_ANY_CLUSTER };
     if (name[0] == '\0' || name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] != '\0' ||
@@ -84,7 +84,7 @@ void slot_specs_read(const json_t *slots, struct slot_specs *specs, struct text 
         text_add(warnings, "config: slots: ignored: expected a mapping of slot names\n");
     json_object_foreach ((json_t *)(uintptr_t)slots, name, entry) {
         struct slot_spec spec;
-        const char *wrong = read_entry(name, entry, &spec);
+        const char *wrong = read_slot_entry(name, entry, &spec);
         if (wrong == NULL && specs->n < LIMIT_PERMANENT_SLOTS) {
             *list_append(specs->item, specs->n, specs->capacity) = spec;
             continue;
@@ -119,8 +119,6 @@ bool slot_is_ignored(const json_t *ignore_slots, const struct slot_spec *slot)
     return false;
 }
 
-/* ---- requests ---- */
-
 static enum err_code check_slots(const char *key, const json_t *slots, const json_t *written,
                                  struct err *err)
 {
@@ -134,7 +132,7 @@ static enum err_code check_slots(const char *key, const json_t *slots, const jso
     json_object_foreach ((json_t *)(uintptr_t)slots, name, entry) {
         if (json_object_get(written, name) == NULL)
             continue;
-        const char *wrong = read_entry(name, entry, &spec);
+        const char *wrong = read_slot_entry(name, entry, &spec);
         if (wrong != NULL)
             return err_set(err, ERR_INVALID, "config: %s.%s: %s", key, name, wrong);
         if (json_object_size(slots) > LIMIT_PERMANENT_SLOTS)
@@ -144,7 +142,7 @@ static enum err_code check_slots(const char *key, const json_t *slots, const jso
     return ERR_OK;
 }
 
-static bool is_matcher(const json_t *matcher)
+static bool is_valid_ignore_entry(const json_t *matcher)
 {
     const char *key;
     json_t *value;
@@ -160,11 +158,11 @@ static bool is_matcher(const json_t *matcher)
     return json_is_object(matcher);
 }
 
-static enum err_code check_ignored(const json_t *list, struct err *err)
+static enum err_code check_ignore_slots(const json_t *list, struct err *err)
 {
     bool good = is_unset(list) || json_is_array(list);
     for (size_t i = 0; i < json_array_size(list); i++)
-        good = good && is_matcher(json_array_get(list, i));
+        good = good && is_valid_ignore_entry(json_array_get(list, i));
     if (good)
         return ERR_OK;
     return err_set(err, ERR_INVALID,
@@ -181,5 +179,5 @@ enum err_code slot_settings_check(const json_t *config, const json_t *written, s
         if (code != ERR_OK)
             return code;
     }
-    return check_ignored(json_object_get(written, "ignore_slots"), err);
+    return check_ignore_slots(json_object_get(written, "ignore_slots"), err);
 }

@@ -19,7 +19,7 @@ bool standby_cluster_is_set(const json_t *config)
            is_nonempty(json_object_get(section, "restore_command"));
 }
 
-/* An IPv6 address has at least two colons. */
+/* True for one host name or address without a port. An IPv6 address has at least two colons. */
 static bool is_host(const char *host)
 {
     const char *colon = strchr(host, ':');

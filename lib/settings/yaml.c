@@ -167,8 +167,8 @@ static enum err_code convert_document(yaml_document_t *document, const char *nam
     return convert_node(&reader, 1, 0, ret_tree, err); /* the root is node 1 */
 }
 
-/* For an encoding error, libyaml reports a byte offset but no line, so the lines are counted
- * here. */
+/* Returns the line of the parser's error. For an encoding error, libyaml reports only a byte
+ * offset, so the lines are counted here. */
 static size_t error_line(const yaml_parser_t *parser, const char *bytes, size_t len)
 {
     size_t line = parser->problem_mark.line;
@@ -178,8 +178,8 @@ static size_t error_line(const yaml_parser_t *parser, const char *bytes, size_t 
     return line + 1;
 }
 
-static enum err_code parser_error(const yaml_parser_t *parser, const struct yaml_input *input,
-                                  struct err *err)
+static enum err_code report_parser_error(const yaml_parser_t *parser,
+                                         const struct yaml_input *input, struct err *err)
 {
     const char *name = input->name;
     size_t line = error_line(parser, input->bytes, input->len);
@@ -198,7 +198,7 @@ static enum err_code check_single_document(yaml_parser_t *parser, const struct y
     yaml_document_t next;
     enum err_code code = ERR_OK;
     if (!yaml_parser_load(parser, &next))
-        return parser_error(parser, input, err);
+        return report_parser_error(parser, input, err);
     if (yaml_document_get_root_node(&next) != NULL)
         code = err_set(err, ERR_INVALID,
                        "%s: line %zu: found a second document (---); only one is allowed",
@@ -230,7 +230,7 @@ static enum err_code load_document(const struct yaml_input *input, json_t **ret_
             code = convert_document(&document, input->name, ret_tree, err);
         yaml_document_delete(&document);
     } else {
-        code = parser_error(&parser, input, err);
+        code = report_parser_error(&parser, input, err);
     }
     yaml_parser_delete(&parser);
     return code;

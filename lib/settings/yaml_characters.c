@@ -42,7 +42,7 @@ static const char *const remedies[] = {
     [LIKE_COLON] = "replace it with a colon and a space",
 };
 
-static const struct lookalike *lookalike_of(uint32_t c)
+static const struct lookalike *find_lookalike(uint32_t c)
 {
     for (size_t i = 0; c >= 0x80 && i < sizeof(lookalikes) / sizeof(lookalikes[0]); i++)
         if (c >= lookalikes[i].first && c <= lookalikes[i].last)
@@ -85,7 +85,7 @@ static size_t decode_utf8(const unsigned char *bytes, size_t left, uint32_t *ret
     return len;
 }
 
-static struct characters decode(const struct yaml_input *input)
+static struct characters decode_characters(const struct yaml_input *input)
 {
     const unsigned char *bytes = (const unsigned char *)input->bytes;
     size_t len = input->len;
@@ -137,7 +137,7 @@ static enum err_code report_character(const struct characters *text, size_t inde
                                       struct err *err)
 {
     uint32_t c = text->at[index];
-    const struct lookalike *like = lookalike_of(c);
+    const struct lookalike *like = find_lookalike(c);
     if (like != NULL)
         err_set(err, ERR_INVALID, "found %s (U+%04X); %s%s", like->name, c, remedies[like->kind],
                 in_value ? ", or quote the value if the character belongs to it" : "");
@@ -174,7 +174,7 @@ struct scan {
 static bool stands_for_syntax(const struct scan *scan, size_t index, size_t start, size_t end)
 {
     const uint32_t *at = scan->text->at;
-    enum lookalike_kind kind = lookalike_of(at[index])->kind;
+    enum lookalike_kind kind = find_lookalike(at[index])->kind;
     if (kind != LIKE_SPACE && kind != LIKE_NOTHING)
         return index == start && kind != LIKE_COLON;
     if (scan->key || index == start || index + 1 == end)
@@ -183,12 +183,13 @@ static bool stands_for_syntax(const struct scan *scan, size_t index, size_t star
            (index == start + 1 && at[start] == '-') || is_blank(at[index - 1]);
 }
 
-static enum err_code check_plain(struct scan *scan, size_t start, size_t end, struct err *err)
+static enum err_code check_plain_scalar(struct scan *scan, size_t start, size_t end,
+                                        struct err *err)
 {
     const struct characters *text = scan->text;
     size_t first = end;
     for (size_t i = start; i < end; i++) {
-        if (lookalike_of(text->at[i]) == NULL)
+        if (find_lookalike(text->at[i]) == NULL)
             continue;
         /* Only warn for a password, because the role may have been created with exactly this
          * one. */
@@ -213,7 +214,7 @@ static enum err_code check_token(struct scan *scan, const yaml_token_t *token, s
         return ERR_OK;
     if (token->data.scalar.style == YAML_PLAIN_SCALAR_STYLE &&
         token->end_mark.index <= scan->text->n)
-        code = check_plain(scan, token->start_mark.index, token->end_mark.index, err);
+        code = check_plain_scalar(scan, token->start_mark.index, token->end_mark.index, err);
     scan->password =
         scan->key && strstr((const char *)token->data.scalar.value, "password") != NULL;
     return code;
@@ -222,7 +223,7 @@ static enum err_code check_token(struct scan *scan, const yaml_token_t *token, s
 static bool has_lookalike(const struct characters *text)
 {
     for (size_t i = 0; i < text->n; i++)
-        if (lookalike_of(text->at[i]) != NULL)
+        if (find_lookalike(text->at[i]) != NULL)
             return true;
     return false;
 }
@@ -230,14 +231,14 @@ static bool has_lookalike(const struct characters *text)
 bool yaml_has_lookalike(const char *text)
 {
     auto_characters struct characters decoded =
-        decode(&(struct yaml_input){ .bytes = text, .len = strlen(text) });
+        decode_characters(&(struct yaml_input){ .bytes = text, .len = strlen(text) });
     return has_lookalike(&decoded);
 }
 
 enum err_code yaml_check_characters(const struct yaml_input *input, struct text *warnings,
                                     struct err *err)
 {
-    auto_characters struct characters text = decode(input);
+    auto_characters struct characters text = decode_characters(input);
     struct scan scan = { .text = &text, .warnings = warnings };
     enum err_code code = ERR_OK;
     yaml_parser_t parser;
@@ -256,7 +257,7 @@ enum err_code yaml_check_characters(const struct yaml_input *input, struct text 
 
 /* ---- a document that fails to parse ---------------------------------------------------------- */
 
-static size_t find_unreadable(const struct characters *text)
+static size_t find_unreadable_character(const struct characters *text)
 {
     size_t i = 0;
     for (; i < text->n; i++) {
@@ -269,36 +270,37 @@ static size_t find_unreadable(const struct characters *text)
 
 /* Returns the first lookalike or indenting tab in the line at `index`, ignoring comments, or
  * text->n if there is none. */
-static size_t find_in_line(const struct characters *text, size_t index)
+static size_t find_suspect_in_line(const struct characters *text, size_t index)
 {
     bool indentation = true;
     for (size_t i = line_start(text, index); i < text->n && !is_break(text->at[i]); i++) {
         uint32_t c = text->at[i];
         if (c == '#' && (i == 0 || is_blank(text->at[i - 1])))
             break;
-        if ((c == '\t' && indentation) || lookalike_of(c) != NULL)
+        if ((c == '\t' && indentation) || find_lookalike(c) != NULL)
             return i;
         indentation &= c == ' ' || c == '-';
     }
     return text->n;
 }
 
-/* The parser notices a missing colon or quote only on a later line. */
-static size_t find_near_error(const struct characters *text, const yaml_parser_t *parser)
+/* Returns a lookalike or tab that may explain the parser's error, or text->n. Earlier lines are
+ * searched too, because the parser notices a missing colon or quote only later. */
+static size_t find_suspect_near_error(const struct characters *text, const yaml_parser_t *parser)
 {
     size_t problem = parser->problem_mark.index < text->n ? parser->problem_mark.index : text->n;
-    size_t found = text->at[problem] == '\t' ? problem : find_in_line(text, problem);
+    size_t found = text->at[problem] == '\t' ? problem : find_suspect_in_line(text, problem);
     size_t before = line_start(text, problem);
     while (before > 0 && is_blank(text->at[before - 1]))
         before--;
     if (found == text->n && before > 0)
-        found = find_in_line(text, before - 1);
+        found = find_suspect_in_line(text, before - 1);
     if (found == text->n && parser->context != NULL && parser->context_mark.index < text->n)
-        found = find_in_line(text, parser->context_mark.index);
+        found = find_suspect_in_line(text, parser->context_mark.index);
     return found;
 }
 
-/* YAML reserves these at the start of a value, as in "listen: *:5432". */
+/* Reports a value that starts with a character that YAML reserves, as in "listen: *:5432". */
 static bool report_reserved_first_character(const struct characters *text,
                                             const yaml_parser_t *parser, struct err *err)
 {
@@ -321,15 +323,15 @@ static bool report_reserved_first_character(const struct characters *text,
 bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *parser,
                           struct err *err)
 {
-    auto_characters struct characters text = decode(input);
+    auto_characters struct characters text = decode_characters(input);
     if (report_reserved_first_character(&text, parser, err))
         return true;
-    size_t found = parser->error == YAML_READER_ERROR ? find_unreadable(&text)
-                                                      : find_near_error(&text, parser);
+    size_t found = parser->error == YAML_READER_ERROR ? find_unreadable_character(&text)
+                                                      : find_suspect_near_error(&text, parser);
     if (found == text.n)
         return false;
     report_character(&text, found, false, err);
-    if (err != NULL && lookalike_of(text.at[found]) != NULL && parser->problem != NULL) {
+    if (err != NULL && find_lookalike(text.at[found]) != NULL && parser->problem != NULL) {
         struct err cause = *err; /* a guess, so add the parser's message too */
         err_set(err, ERR_INVALID, "%s (line %zu: %s)", cause.text, parser->problem_mark.line + 1,
                 parser->problem);

@@ -19,7 +19,7 @@ struct yaml_input {
  * (may be NULL). */
 enum err_code yaml_check_characters(const struct yaml_input *input, struct text *warnings,
                                     struct err *err);
-/* True, with `err` set, if such a character or a wrong encoding explains the parser's error. */
+/* Returns true and sets `err` if a lookalike or a wrong encoding explains the parser's error. */
 bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *parser,
                           struct err *err);
 /* True if the text contains a lookalike, so that it must be quoted to pass

@@ -9,6 +9,6 @@
  * tree. */
 enum { YAML_DEPTH = 32, YAML_NODES = 20000, YAML_BYTES = 4 * LIMIT_FILE };
 
-/* Call before loading: libyaml needs quadratic time for nesting, anchors and %TAG directives. Stops
- * at the first token over a limit (ERR_LIMIT). Syntax errors are left to the loader. */
+/* Returns ERR_LIMIT if the YAML has too much nesting, anchors, aliases or %TAG text. Call it before
+ * loading, which takes quadratic time for these. Syntax errors are left to the loader. */
 enum err_code yaml_check_limits(const char *bytes, size_t len, const char *name, struct err *err);

@@ -26,7 +26,7 @@ static const char *const false_words[] = { "no",    "No",  "NO",  "false", "Fals
 static const char *const null_words[] = { "", "~", "null", "Null", "NULL" };
 
 /* Copies digits without their separating underscores. Returns false for any other character. */
-static bool plain_digits(const char *text, size_t base, char *ret, size_t size)
+static bool copy_digits(const char *text, size_t base, char *ret, size_t size)
 {
     size_t used = 0, digits = 0;
     for (; *text != '\0'; text++) {
@@ -44,7 +44,7 @@ static bool plain_digits(const char *text, size_t base, char *ret, size_t size)
     return digits > 0;
 }
 
-static json_t *as_integer(const char *text)
+static json_t *parse_integer(const char *text)
 {
     const char *at = text + (*text == '-' || *text == '+');
     char digits[72];
@@ -57,15 +57,15 @@ static json_t *as_integer(const char *text)
     else if (at[0] == '0' && at[1] != '\0')
         return NULL; /* 0644 stays as it was written */
     if (*at < '0' || *at > '9' ||
-        !plain_digits(base == 10 ? at : at + 2, (size_t)base, digits, sizeof(digits)))
+        !copy_digits(base == 10 ? at : at + 2, (size_t)base, digits, sizeof(digits)))
         return NULL;
     errno = 0;
     long long value = strtoll(digits, NULL, base);
     return errno != 0 ? NULL : json_integer(*text == '-' ? -value : value);
 }
 
-/* [-+]? digits '.' digits? ([eE][-+]digits)? : a dot is needed, and a sign in the exponent. */
-static json_t *as_real(const char *text)
+/* Parses a YAML 1.1 float, or returns NULL. It needs a dot, and a sign in any exponent. */
+static json_t *parse_real(const char *text)
 {
     const char *at = text + (*text == '-' || *text == '+');
     size_t whole = strspn(at, "0123456789");
@@ -93,8 +93,8 @@ json_t *yaml_scalar(const char *text)
         return json_true();
     if (IS_ONE_OF(text, false_words))
         return json_false();
-    json_t *number = as_integer(text);
+    json_t *number = parse_integer(text);
     if (number == NULL)
-        number = as_real(text);
+        number = parse_real(text);
     return number != NULL ? number : json_string(text);
 }

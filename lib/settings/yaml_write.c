@@ -8,13 +8,13 @@
 #include "yaml_characters.h"
 #include "json/json.h"
 
-static int append(void *to, unsigned char *bytes, size_t size)
+static int append_to_text(void *to, unsigned char *bytes, size_t size)
 {
     text_add_bytes(to, bytes, size);
     return 1;
 }
 
-static void emit(yaml_emitter_t *emitter, yaml_event_t *event)
+static void emit_event(yaml_emitter_t *emitter, yaml_event_t *event)
 {
     int done = yaml_emitter_emit(emitter, event);
     assert(done);
@@ -26,7 +26,7 @@ static void emit_scalar(yaml_emitter_t *emitter, const char *text, yaml_scalar_s
     yaml_event_t event;
     yaml_scalar_event_initialize(&event, NULL, NULL, (const unsigned char *)text, (int)strlen(text),
                                  1, 1, style);
-    emit(emitter, &event);
+    emit_event(emitter, &event);
 }
 
 /* A text that would be read back as something else is quoted. */
@@ -45,11 +45,11 @@ static void emit_array(yaml_emitter_t *emitter, const json_t *array)
     const json_t *item;
     size_t i;
     yaml_sequence_start_event_initialize(&event, NULL, NULL, 1, YAML_BLOCK_SEQUENCE_STYLE);
-    emit(emitter, &event);
+    emit_event(emitter, &event);
     json_array_foreach (array, i, item)
         emit_value(emitter, item);
     yaml_sequence_end_event_initialize(&event);
-    emit(emitter, &event);
+    emit_event(emitter, &event);
 }
 
 static void emit_object(yaml_emitter_t *emitter, const json_t *object)
@@ -58,13 +58,13 @@ static void emit_object(yaml_emitter_t *emitter, const json_t *object)
     const char *key;
     json_t *value;
     yaml_mapping_start_event_initialize(&event, NULL, NULL, 1, YAML_BLOCK_MAPPING_STYLE);
-    emit(emitter, &event);
+    emit_event(emitter, &event);
     json_object_foreach ((json_t *)(uintptr_t)object, key, value) {
         emit_string(emitter, key);
         emit_value(emitter, value);
     }
     yaml_mapping_end_event_initialize(&event);
-    emit(emitter, &event);
+    emit_event(emitter, &event);
 }
 
 static void emit_value(yaml_emitter_t *emitter, const json_t *value)
@@ -86,17 +86,17 @@ void yaml_write(struct text *to, const json_t *tree)
     yaml_emitter_t emitter;
     yaml_event_t event;
     yaml_emitter_initialize(&emitter);
-    yaml_emitter_set_output(&emitter, append, to);
+    yaml_emitter_set_output(&emitter, append_to_text, to);
     yaml_emitter_set_unicode(&emitter, 1);
     yaml_emitter_set_width(&emitter, 200);
     yaml_stream_start_event_initialize(&event, YAML_UTF8_ENCODING);
-    emit(&emitter, &event);
+    emit_event(&emitter, &event);
     yaml_document_start_event_initialize(&event, NULL, NULL, NULL, 1);
-    emit(&emitter, &event);
+    emit_event(&emitter, &event);
     emit_value(&emitter, tree);
     yaml_document_end_event_initialize(&event, 1);
-    emit(&emitter, &event);
+    emit_event(&emitter, &event);
     yaml_stream_end_event_initialize(&event);
-    emit(&emitter, &event);
+    emit_event(&emitter, &event);
     yaml_emitter_delete(&emitter);
 }

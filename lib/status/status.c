@@ -54,8 +54,6 @@ static void connection_free(void *arg)
     free(connection);
 }
 
-/* ---- one request ----------------------------------------------------------------------------- */
-
 static const char *reason_phrase(int status)
 {
     return status == 200 ? "OK" : status == 404 ? "Not Found" : "Service Unavailable";
@@ -76,8 +74,8 @@ static void build_response(struct connection *connection)
               status, reason_phrase(status), body.len, head ? "" : text_str(&body));
 }
 
-/* Returns true once the whole response is sent, or sending has failed. */
-static bool send_some(struct connection *connection)
+/* Sends what the socket accepts. Returns true once all is sent, or sending has failed. */
+static bool send_response_part(struct connection *connection)
 {
     while (connection->sent < connection->out.len) {
         ssize_t n = send(connection->fd, connection->out.data + connection->sent,
@@ -89,8 +87,8 @@ static bool send_some(struct connection *connection)
     return true;
 }
 
-/* Returns true once the request header is complete or too long, or the connection is closed. */
-static bool read_some(struct connection *connection)
+/* Reads what has arrived. Returns true once the header is complete or too long, or at EOF. */
+static bool read_request_part(struct connection *connection)
 {
     char bytes[2048];
     ssize_t n = recv(connection->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
@@ -102,21 +100,21 @@ static bool read_some(struct connection *connection)
            strstr(text_str(&connection->in), "\r\n\r\n") != NULL;
 }
 
-static void on_ready(void *arg, int events)
+static void on_connection_ready(void *arg, int events)
 {
     struct connection *connection = arg;
     (void)events;
     if (connection->out.len == 0) {
-        if (!read_some(connection))
+        if (!read_request_part(connection))
             return;
         build_response(connection);
         source_set_interest(connection->source, LOOP_WRITE);
     }
-    if (send_some(connection))
+    if (send_response_part(connection))
         connection_free(connection);
 }
 
-static void on_connection(void *arg, int events)
+static void on_new_connection(void *arg, int events)
 {
     struct status_server *server = arg;
     (void)events;
@@ -129,15 +127,13 @@ static void on_connection(void *arg, int events)
     connection->in = text_new(HEAD_MAX);
     connection->out = text_new(LIMIT_HTTP_BODY + LIMIT_HTTP_HEADER);
     connection->source =
-        loop_fd(server->spec.loop, connection->fd, LOOP_READ, on_ready, connection);
+        loop_fd(server->spec.loop, connection->fd, LOOP_READ, on_connection_ready, connection);
     connection->timer = loop_timer(server->spec.loop, connection_free, connection);
     source_arm_in(connection->timer, REQUEST_TIMEOUT_MS);
     connection->next = server->first;
     server->first = connection;
     server->n++;
 }
-
-/* ---- listening ------------------------------------------------------------------------------- */
 
 static int open_socket(const struct addrinfo *address)
 {
@@ -185,7 +181,7 @@ enum err_code status_server_new(const struct status_server_spec *spec,
     struct status_server *server = mem_struct(struct status_server);
     server->spec = *spec;
     server->fd = fd;
-    server->source = loop_fd(spec->loop, fd, LOOP_READ, on_connection, server);
+    server->source = loop_fd(spec->loop, fd, LOOP_READ, on_new_connection, server);
     *ret_server = server;
     return ERR_OK;
 }
