@@ -119,7 +119,7 @@ void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
 void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
 
-/* Steps that consist of one request to the guard: report that the leader key was handed over, and
+/* Steps that consist of one request to the guard: report that the handover is complete, and
  * suspend the fencing deadline (L8). */
 op_fn op_report_handed_over, op_suspend_fencing;
 
