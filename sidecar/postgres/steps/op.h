@@ -94,7 +94,7 @@ void op_set_activity(struct pg_op *op, enum member_state state);
 void op_set_progress(struct pg_op *op, const char *line, int percent);
 void op_set_last_error(struct pg_op *op, const char *text);
 
-/* These run `work` in the thread pool, where it must not access the loop's state. `paths` is a copy.
+/* These run `work` in the thread pool; it must not access the loop's state. `paths` is a copy.
  * `job` holds the other inputs and the results: `after` finds it in op->job, and `drop` then frees
  * it. That also happens if the operation was freed in the meantime. */
 typedef enum err_code op_work_fn(const struct pg_paths *paths, struct err *err);
