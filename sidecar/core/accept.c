@@ -57,7 +57,7 @@ bool known_members_add(struct known_members *members, const char *name, const ch
 
 /* Does this etcd keep all other members from being promoted while that member runs as primary? It
  * does if it has the member's leader key, or has recorded its fencing suspension (L8). */
-static bool is_known_to_etcd(const struct dcs_view *dcs, const struct accept_answer *answer)
+static bool is_primary_known_to_etcd(const struct dcs_view *dcs, const struct accept_answer *answer)
 {
     bool leads = dcs->leader_exists && strcmp(dcs->leader, answer->name) == 0 &&
                  dcs->leader_create_revision == answer->leading.create_revision;
@@ -93,7 +93,7 @@ static bool member_blocks_accept(const struct dcs_view *dcs, const struct accept
     case LEADING_MAX:
         break;
     }
-    if (is_known_to_etcd(dcs, answer))
+    if (is_primary_known_to_etcd(dcs, answer))
         return false;
     (void)snprintf(why, ACCEPT_REASON_MAX,
                    "%s is running as primary%s but is unknown to this etcd, so accepting here "

@@ -15,5 +15,5 @@ struct archive_clock {
     int64_t archived_until_s;         /* 0: not known */
 };
 
-/* `unarchived` is the oldest segment that may not be in the archive. */
+/* Advances archived_until_s. `unarchived` is the oldest segment that may not be archived yet. */
 void archive_clock_update(struct archive_clock *clock, struct wal_moment now, uint64_t unarchived);

@@ -9,7 +9,8 @@ enum {
     HISTORY_FILES_MAX = 64, /* the most timelines to skip that do not continue this one */
 };
 
-/* If a timeline switch lies inside the segment, the later timeline's file has all of it. */
+/* Returns the WAL file for a segment. If a timeline switch lies inside the segment, that is the
+ * later timeline's file, which has all of it. */
 static struct wal_file segment_file(const struct archive_end *search, uint64_t segment)
 {
     const struct timeline *timeline = &search->timeline;
@@ -67,8 +68,8 @@ static enum archive_verdict try_next_history_file(struct archive_end *search)
     return ++search->tried < HISTORY_FILES_MAX ? ARCHIVE_UNCHECKED : ARCHIVE_UNPROVEN;
 }
 
-/* Recovery cannot follow a timeline that forked before the current position, such as one left by an
- * earlier test promotion. */
+/* Handles the fetch of a later timeline's history file. Skips a timeline that forked before the
+ * current position, as after a test promotion, because recovery cannot follow it. */
 static enum archive_verdict handle_history_result(struct archive_end *search,
                                                   const struct fetch *fetch)
 {

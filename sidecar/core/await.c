@@ -12,13 +12,13 @@ static enum await done_if(bool condition)
     return condition ? AWAIT_YES : AWAIT_NOT_YET;
 }
 
-/* L4: a server is promoted only after the guard has acknowledged a deadline for this lease. */
-static enum await await_guard_deadline(const struct view *view)
+/* Has the guard acknowledged a fencing deadline for this lease? A promotion requires that (L4). */
+static enum await check_guard_has_deadline(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
     if (!view->lease.owns_key)
         return AWAIT_FAILED;
-    if (guard->watchdog_unarmed && guard->tree_alive && view->pg.in_recovery) /* G4 */
+    if (guard->watchdog_unarmed && guard->tree_alive && view->pg.in_recovery)
         return guard->watchdog_failed ? AWAIT_FAILED : AWAIT_NOT_YET;
     return done_if(view_holds_lease(view) && guard->connected && guard->has_deadline &&
                    guard->lease_id == view->lease.id &&
@@ -26,7 +26,7 @@ static enum await await_guard_deadline(const struct view *view)
                    mono_before(view->now, guard->deadline));
 }
 
-static enum await await_fencing_suspended(const struct view *view)
+static enum await check_fencing_suspended(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
     if (!view->lease.owns_key || !guard->tree_alive)
@@ -35,7 +35,7 @@ static enum await await_fencing_suspended(const struct view *view)
                    guard->create_revision == view->lease.create_revision);
 }
 
-static enum await await_sync_names_in_effect(const struct view *view, const struct step *step)
+static enum await check_sync_names_in_effect(const struct view *view, const struct step *step)
 {
     return done_if(view->pg.primary.sync_names == step->sync_names &&
                    (step->sync_names != SYNC_NAMES_LIST ||
@@ -43,9 +43,9 @@ static enum await await_sync_names_in_effect(const struct view *view, const stru
                      view->pg.primary.sync_names_any == step->any)));
 }
 
-/* S8: waits until any k of the named standbys are synchronous and have flushed up to `flush`. S5:
- * the step fails as soon as fewer than k of them are working. */
-static enum await await_quorum_caught_up(const struct view *view, const struct step *step,
+/* Have `step->any` of the named standbys become synchronous and flushed up to `flush` (S8)? Fails
+ * as soon as fewer than that many are working (S5). */
+static enum await check_quorum_caught_up(const struct view *view, const struct step *step,
                                          lsn_t flush)
 {
     int working = 0, reached = 0;
@@ -59,19 +59,18 @@ static enum await await_quorum_caught_up(const struct view *view, const struct s
     }
     if (working < step->any)
         return AWAIT_FAILED;
-    return reached >= step->any ? await_sync_names_in_effect(view, step) : AWAIT_NOT_YET;
+    return reached >= step->any ? check_sync_names_in_effect(view, step) : AWAIT_NOT_YET;
 }
 
-/* S2: waits until each named standby has exactly one WAL sender, which uses the member's slot, is
- * synchronous, and has flushed up to the LSN that STEP_READ_FLUSH read after commits were seen to
- * wait. */
-static enum await await_sync_standbys_caught_up(const struct view *view, const struct step *step,
+/* Does each named standby have exactly one WAL sender, which uses the member's slot, is
+ * synchronous, and has flushed up to the LSN that STEP_READ_FLUSH saved (S2)? */
+static enum await check_sync_standbys_caught_up(const struct view *view, const struct step *step,
                                                 const struct plan_memory *memory)
 {
     if (memory->flush == LSN_NONE)
         return AWAIT_FAILED;
     if (step->any > 0)
-        return await_quorum_caught_up(view, step, memory->flush);
+        return check_quorum_caught_up(view, step, memory->flush);
     for (size_t i = 0; i < step->names.n; i++) {
         const struct walsender *sender = view_walsender(view, step->names.name[i]);
         if (sender == NULL || !sender->only_one)
@@ -80,7 +79,7 @@ static enum await await_sync_standbys_caught_up(const struct view *view, const s
             sender->flush < memory->flush)
             return AWAIT_NOT_YET;
     }
-    return await_sync_names_in_effect(
+    return check_sync_names_in_effect(
         view, &(struct step){ .sync_names = SYNC_NAMES_LIST, .names = step->names });
 }
 
@@ -122,10 +121,10 @@ static bool is_unresponsive(const struct peer *peer)
     return peer == NULL || (peer->asked && !peer->answered);
 }
 
-/* The stop step continues while the successor reports that it lacks the shutdown record. If the
- * successor does not respond, the step ends and STEP_AWAIT_RECEIVED bounds the wait, because a
- * stalled WAL consumer could keep the postmaster running for a whole ttl. */
-static enum await await_stopped(const struct view *view, const struct step *step)
+/* Is a stop or kill step complete? An early end of a fast shutdown needs the successor to have the
+ * shutdown record, or to be unresponsive. In that case STEP_AWAIT_RECEIVED bounds the wait, because
+ * a stalled WAL consumer could keep the postmaster running for a whole ttl. */
+static enum await check_server_stopped(const struct view *view, const struct step *step)
 {
     if (!view->guard.tree_alive || !step->until_no_commits)
         return done_if(!view->guard.tree_alive);
@@ -136,7 +135,7 @@ static enum await await_stopped(const struct view *view, const struct step *step
                                           is_unresponsive(view_peer(view, successor))));
 }
 
-static enum await await_successor_wal(const struct view *view, const struct step *step)
+static enum await check_successor_has_wal(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_AWAIT_REPLAY)
         return done_if(!await_replay_lags(view, step->name));
@@ -154,7 +153,7 @@ static enum await await_successor_wal(const struct view *view, const struct step
 
 /* The step fails as soon as step->name is no longer the leader, because this member may then have
  * to take over and cannot wait for the operation to end. */
-static enum await check_still_leader(const struct view *view, const struct step *step)
+static enum await check_peer_still_leads(const struct view *view, const struct step *step)
 {
     bool leads = view->dcs.leader_exists && strcmp(view->dcs.leader, step->name) == 0;
     bool feeds_leader = !view_other_leads(view) && step->name[0] != '\0' &&
@@ -162,16 +161,16 @@ static enum await check_still_leader(const struct view *view, const struct step 
     return leads || feeds_leader ? AWAIT_YES : AWAIT_FAILED;
 }
 
-static enum await await_leader_checkpoint(const struct view *view, const struct step *step)
+static enum await check_leader_checkpointed(const struct view *view, const struct step *step)
 {
     const struct peer *leader = view_peer(view, step->name);
-    if (check_still_leader(view, step) == AWAIT_FAILED || !view_leader_is_primary(view))
+    if (check_peer_still_leads(view, step) == AWAIT_FAILED || !view_leader_is_primary(view))
         return AWAIT_FAILED;
     return done_if(!leader->member.checkpoint_pending);
 }
 
-/* Decides when a script is cut short. */
-static enum await await_script(const struct view *view, enum step_kind kind)
+/* Returns AWAIT_FAILED if a running before_stop or pre_promote script must be aborted. */
+static enum await check_script_may_continue(const struct view *view, enum step_kind kind)
 {
     if (!view->guard.tree_alive || view->pg.state == PG_STOPPING)
         return AWAIT_FAILED;
@@ -181,21 +180,21 @@ static enum await await_script(const struct view *view, enum step_kind kind)
     return lost || view->guard.stop_requested ? AWAIT_FAILED : AWAIT_YES;
 }
 
-static enum await await_primary(const struct view *view)
+static enum await check_server_is_primary(const struct view *view)
 {
     if (!view->guard.tree_alive || view_restore_stalled(view))
         return AWAIT_FAILED;
     return done_if(view->pg.state == PG_UP && !view->pg.in_recovery);
 }
 
-/* A server that has died has no transactions to wait for. */
-static enum await await_poolers_paused(const struct view *view, const struct plan_memory *memory)
+/* Have all poolers paused? If the server is no longer up, there is nothing to wait for. */
+static enum await check_poolers_paused(const struct view *view, const struct plan_memory *memory)
 {
     return done_if(view->poolers.registered == 0 || view->poolers.paused == memory->pause ||
                    view->pg.state != PG_UP);
 }
 
-static enum await await_data_directory(const struct view *view, const struct step *step)
+static enum await check_data_directory_ready(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_INITDB)
         return done_if(view->pg.dir == DATA_DIR_STAGED && view->pg.system_id != 0);
@@ -254,45 +253,45 @@ enum await step_await(const struct view *view, const struct step *step,
     case STEP_INITDB:
     case STEP_INSTALL_NEW_CLUSTER:
     case STEP_BASE_BACKUP:
-        return await_data_directory(view, step);
+        return check_data_directory_ready(view, step);
     case STEP_GUARD_DEADLINE:
-        return await_guard_deadline(view);
+        return check_guard_has_deadline(view);
     case STEP_SUSPEND_FENCING:
-        return await_fencing_suspended(view);
+        return check_fencing_suspended(view);
     case STEP_READ_WAL:
     case STEP_CHECK_WAL_PAST_FORK:
         return done_if(step->kind == STEP_READ_WAL ? view->pg.down.wal_read
                                                    : view->pg.down.fork_checked);
     case STEP_STOP_FAST:
     case STEP_KILL_TREE:
-        return await_stopped(view, step);
+        return check_server_stopped(view, step);
     case STEP_AWAIT_CHECKPOINT:
-        return await_leader_checkpoint(view, step);
+        return check_leader_checkpointed(view, step);
     case STEP_RECOVER:
     case STEP_REACH_LEADER:
     case STEP_CHECK_DISK_SPACE:
     case STEP_ARCHIVE_WAL:
-        return check_still_leader(view, step);
+        return check_peer_still_leads(view, step);
     case STEP_SLOTS:
         return done_if(!view->pg.slots_differ);
     case STEP_AWAIT_SYNC_REMOVAL:
         return done_if(!names_has(&view->dcs.sync.standbys, view->self));
     case STEP_AWAIT_PRIMARY:
-        return await_primary(view);
+        return check_server_is_primary(view);
     case STEP_AWAIT_SYNC_NAMES:
-        return await_sync_names_in_effect(view, step);
+        return check_sync_names_in_effect(view, step);
     case STEP_AWAIT_SYNC:
-        return await_sync_standbys_caught_up(view, step, memory);
+        return check_sync_standbys_caught_up(view, step, memory);
     case STEP_WAKE_WAITERS:
         return done_if(!sync_commits_need_wakeup(view));
     case STEP_AWAIT_REPLAY:
     case STEP_AWAIT_RECEIVED:
-        return await_successor_wal(view, step);
+        return check_successor_has_wal(view, step);
     case STEP_PAUSE_POOLERS:
-        return await_poolers_paused(view, memory);
+        return check_poolers_paused(view, memory);
     case STEP_PRE_PROMOTE:
     case STEP_BEFORE_STOP:
-        return await_script(view, step->kind);
+        return check_script_may_continue(view, step->kind);
         STEPS_WITHOUT_CONDITION(STEP_CASE)
     case STEP_MAX:
         return AWAIT_YES;

@@ -16,12 +16,12 @@ enum await {
 
 /* State that a running plan passes from one step to the next. */
 struct plan_memory {
-    /* S2: the primary's flush LSN, which STEP_READ_FLUSH read after commits were seen to wait. */
+    /* The primary's flush LSN, which STEP_READ_FLUSH read after commits were seen to wait (S2). */
     lsn_t flush;
     int64_t sync_mod_revision; /* of this plan's last write of /sync; 0: none */
-    /* L8: the revision of /config when the plan began. Acquiring the leader key compares it. */
+    /* The revision of /config when the plan began (L8). Acquiring the leader key compares it. */
     int64_t config_mod_revision;
-    int64_t pause; /* identifies this plan's request to the poolers; 0: it has made none */
+    int64_t pause; /* ID of this plan's request to pause the poolers; 0: none */
 };
 
 enum await step_await(const struct view *view, const struct step *step,

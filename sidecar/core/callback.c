@@ -33,14 +33,15 @@ static bool is_leader_role(enum member_role role)
     return role != MEMBER_ROLE_REPLICA && role != MEMBER_ROLE_DEMOTED;
 }
 
-/* L5, L8: the server may still lead although this process has not adopted the key yet. */
+/* Does the guard still let the server run as primary? It may, even before a restarted sidecar has
+ * adopted the leader key (L5, L8). */
 static bool guard_permits_primary(const struct view *view)
 {
     return view->guard.fencing_suspended ||
            (view->guard.has_deadline && mono_before(view->now, view->guard.deadline));
 }
 
-static bool is_deposed(const struct view *view, const struct callback_facts *facts)
+static bool has_lost_leadership(const struct view *view, const struct callback_facts *facts)
 {
     if (view_holds_lease(view))
         return false;
@@ -48,16 +49,16 @@ static bool is_deposed(const struct view *view, const struct callback_facts *fac
                                              : view_other_leads(view);
 }
 
-/* This holds even while the primary's processes are still exiting, because a virtual IP address
- * must not stay on a node that has lost the lease. */
-static bool primary_is_deposed(const struct callback_state *state, const struct view *view,
-                               const struct callback_facts *facts)
+/* Has the member that was last reported as primary lost its lease? True even while its processes
+ * are still exiting, because a virtual IP address must not stay on such a node. */
+static bool primary_has_lost_leadership(const struct callback_state *state, const struct view *view,
+                                        const struct callback_facts *facts)
 {
-    return state->role == MEMBER_ROLE_PRIMARY && is_deposed(view, facts);
+    return state->role == MEMBER_ROLE_PRIMARY && has_lost_leadership(view, facts);
 }
 
-/* A stop by an administrator during a pause runs no callback. The administrator may also start the
- * server by hand, and no callback would report that start. */
+/* Is the server under an administrator's control during a pause? Its stop then runs no callback,
+ * because no callback would report a later start by hand. */
 static bool is_manual_maintenance(const struct view *view, const struct callback_facts *facts)
 {
     return view->policy.pause && !view->guard.stop_requested &&
@@ -114,18 +115,19 @@ static enum callback_kind transition_to_running(struct callback_state *state,
     return restarted ? CALLBACK_RESTART : CALLBACK_START;
 }
 
-/* A standby leader's server keeps running without the leader key. The member is not replaced while
- * the key is merely absent, because it may reacquire the key after a sidecar restart. */
+/* Has this standby leader lost its role, although its server keeps running? Not if the leader key
+ * is merely absent, because the member may reacquire it after a sidecar restart. */
 static bool standby_leader_is_replaced(const struct view *view)
 {
     return !view_holds_lease(view) && view->dcs.loaded &&
            (view_other_leads(view) || !view->dcs.reachable);
 }
 
-static enum callback_kind next_while_running(struct callback_state *state, const struct view *view,
-                                             const struct callback_facts *facts)
+static enum callback_kind next_callback_while_running(struct callback_state *state,
+                                                      const struct view *view,
+                                                      const struct callback_facts *facts)
 {
-    if (primary_is_deposed(state, view, facts))
+    if (primary_has_lost_leadership(state, view, facts))
         return transition_to_stopped(state, view, facts);
     if (postmaster_has_exited(state, view, facts)) {
         if (facts->running != ACT_RESTART)
@@ -149,14 +151,14 @@ static enum callback_kind next_while_running(struct callback_state *state, const
     return CALLBACK_ROLE_CHANGE;
 }
 
-static enum callback_kind next_while_restarting(struct callback_state *state,
-                                                const struct view *view,
-                                                const struct callback_facts *facts)
+static enum callback_kind next_callback_while_restarting(struct callback_state *state,
+                                                         const struct view *view,
+                                                         const struct callback_facts *facts)
 {
     if (is_serving(view, facts))
         return transition_to_running(state, facts);
     bool failed = facts->running != ACT_RESTART && !view->guard.tree_alive;
-    if (failed || primary_is_deposed(state, view, facts))
+    if (failed || primary_has_lost_leadership(state, view, facts))
         return transition_to_stopped(state, view, facts);
     return CALLBACK_NONE;
 }
@@ -165,7 +167,7 @@ static bool is_demoted(const struct callback_state *state, const struct view *vi
                        const struct callback_facts *facts)
 {
     if (state->phase == CALLBACK_SHUT_DOWN || !is_leader_role(state->role) ||
-        !is_deposed(view, facts))
+        !has_lost_leadership(view, facts))
         return false;
     if (state->phase == CALLBACK_STOPPED)
         return true;
@@ -173,8 +175,9 @@ static bool is_demoted(const struct callback_state *state, const struct view *vi
            mono_diff(view->now, view->pg.state_since) >= STANDBY_RESTART_WAIT_MS;
 }
 
-static enum callback_kind next_while_down(struct callback_state *state, const struct view *view,
-                                          const struct callback_facts *facts)
+static enum callback_kind next_callback_while_down(struct callback_state *state,
+                                                   const struct view *view,
+                                                   const struct callback_facts *facts)
 {
     if (state->unfinished != CALLBACK_NONE)
         return state->unfinished;
@@ -192,11 +195,11 @@ enum callback_kind callback_next(struct callback_state *state, const struct view
 {
     enum callback_kind kind;
     if (state->phase == CALLBACK_RUNNING)
-        kind = next_while_running(state, view, facts);
+        kind = next_callback_while_running(state, view, facts);
     else if (state->phase == CALLBACK_RESTARTING)
-        kind = next_while_restarting(state, view, facts);
+        kind = next_callback_while_restarting(state, view, facts);
     else
-        kind = next_while_down(state, view, facts);
+        kind = next_callback_while_down(state, view, facts);
     if (kind != CALLBACK_NONE)
         state->unfinished = CALLBACK_NONE;
     return kind;

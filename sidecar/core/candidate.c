@@ -52,14 +52,14 @@ static bool is_failover_candidate(const struct view *view)
            request->age_ms < view->policy.ttl_ms;
 }
 
-/* The one exception to S1: an administrator has accepted a loss of commits with a /failover request
- * that was written after the leader was lost and is younger than ttl. */
+/* Has an administrator accepted a loss of commits? That takes a /failover request that was written
+ * after the leader was lost and is younger than ttl (the one exception to S1). */
 static bool loss_accepted(const struct view *view)
 {
     return is_failover_candidate(view) && view->dcs.failover.after_leader_loss;
 }
 
-static bool outside_sync(const struct view *view)
+static bool is_missing_from_sync_key(const struct view *view)
 {
     return sync_in_force(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
 }
@@ -86,7 +86,7 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             "etcd may have been replaced or restored, or this member's state file is "
             "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
             "for the member with the newest data");
-    if (outside_sync(view) && !loss_accepted(view))
+    if (is_missing_from_sync_key(view) && !loss_accepted(view))
         return reject_with_reason(
             ret_why,
             "/sync does not name this member, so it may lack acknowledged commits; start a "
@@ -103,7 +103,7 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
     return true;
 }
 
-/* Another member that /failover names as the candidate has priority for one ttl. */
+/* Returns another member that /failover names, or NULL. It has priority for one ttl. */
 static const struct peer *requested_other_candidate(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
@@ -118,23 +118,23 @@ static const struct peer *requested_other_candidate(const struct view *view)
     return peer;
 }
 
-/* A rival is a peer that may also join the leader race, so its WAL position matters. With two data
- * members in synchronous mode there is none: the former leader is down, or will find that the key
- * has a new owner. */
-static bool is_rival(const struct view *view, const struct peer *peer)
+/* May this peer also compete for the leader key, so that its WAL position matters? With two data
+ * members in synchronous mode no peer may: the former leader is down, or will find that the key has
+ * a new owner. */
+static bool is_rival_candidate(const struct view *view, const struct peer *peer)
 {
     if (!peer->has_key || peer->member.tags.nofailover)
         return false;
     if (failsafe_excludes_member(view, peer->member.name))
-        return false; /* L6: it must not race, so waiting for it would never end */
+        return false; /* it may not acquire the leader key, so do not wait for it (L6) */
     if (sync_in_force(&view->dcs.sync))
         return names_has(&view->dcs.sync.standbys, peer->member.name);
     return true;
 }
 
-/* A peer reports only the number of its timeline. If its history is unknown, an equal number is
- * treated as the same timeline. Otherwise each of two such members would consider itself the better
- * candidate, whatever its position. */
+/* Returns the timeline by which a peer is ranked. A peer reports only the number of its timeline.
+ * If its history is unknown, an equal number is treated as the same timeline. Otherwise each of two
+ * such members would consider itself the better candidate, whatever its position. */
 static const struct timeline *peer_timeline(const struct view *view, const struct peer *peer)
 {
     bool number_only = peer->timeline.n == 0 && peer->timeline.tli == view->pg.timeline.tli;
@@ -150,11 +150,11 @@ static bool peer_is_better_candidate(const struct view *view, const struct peer 
     return candidate_cmp(&self, &other) < 0;
 }
 
-static bool wait_for_rivals(const struct view *view, struct decision *decision)
+static bool decide_wait_for_rivals(const struct view *view, struct decision *decision)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (!is_rival(view, peer))
+        if (!is_rival_candidate(view, peer))
             continue;
         if (!peer->asked) {
             decision->poll_peers = true;
@@ -175,8 +175,8 @@ static bool wait_for_rivals(const struct view *view, struct decision *decision)
     return false;
 }
 
-/* WAL past the point where the cluster left this member's timeline does not count toward the
- * member's position. */
+/* In asynchronous mode, does this member lag more than maximum_lag_on_failover? WAL past the point
+ * where the cluster left this member's timeline does not count. */
 static bool too_far_behind(const struct view *view)
 {
     const struct timeline_entry *fork = &view->dcs.history_end;
@@ -187,8 +187,8 @@ static bool too_far_behind(const struct view *view)
            position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
 }
 
-/* L8: until the last leader has seen the pause end, no other member acquires the leader key. The
- * exception is an administrator's /failover request that was written after the leader was lost. */
+/* May the last leader still be running unfenced because of a pause? No other member then acquires
+ * the leader key, except on a /failover request written after the leader was lost (L8). */
 static bool blocked_by_fencing_suspension(const struct view *view)
 {
     const struct failover_request *request = &view->dcs.failover;
@@ -200,7 +200,7 @@ static bool blocked_by_fencing_suspension(const struct view *view)
 
 /* Returns why this member cannot try to acquire the leader key yet, whatever the other candidates
  * are, or NULL if it can. The result may point to the buffer `text`. */
-static const char *reason_to_wait(const struct view *view, char text[LIMIT_REASON])
+static const char *reason_to_delay_acquiring_key(const struct view *view, char text[LIMIT_REASON])
 {
     if (view->lease.id == 0)
         return "this member has no etcd lease yet";
@@ -213,17 +213,18 @@ static const char *reason_to_wait(const struct view *view, char text[LIMIT_REASO
     return NULL;
 }
 
-/* L6 lets a member that /failsafe does not list acquire a released key, because such a member has
- * followed the leader. A member that was restored without a leader has not. */
-static bool is_restored_and_unlisted(const struct view *view)
+/* Was this member restored from a backup without a leader, and is it missing from /failsafe? Other
+ * unlisted members may acquire a released leader key, because they have followed the leader
+ * (L6). */
+static bool is_restored_and_not_in_failsafe(const struct view *view)
 {
     return view->policy.clone_without_leader && view->memory.clone_unproven &&
            view->dcs.failsafe.n > 0 && !names_has(&view->dcs.failsafe, view->self) &&
            !is_requested_candidate(view);
 }
 
-/* Returns an obstacle that an administrator or another member has to remove, or NULL. */
-static const char *reason_to_refuse(const struct view *view)
+/* Returns a reason not to acquire the leader key that waiting alone cannot remove, or NULL. */
+static const char *reason_not_to_acquire_key(const struct view *view)
 {
     if (view->dcs.initialize == 0)
         return "the cluster is not initialized in etcd; start the member that was primary "
@@ -236,7 +237,7 @@ static const char *reason_to_refuse(const struct view *view)
     if (pause_last_leader_runs(view) && !is_requested_candidate(view))
         return "the previous leader's server is running without its sidecar; start that sidecar, "
                "or stop the server";
-    if (is_restored_and_unlisted(view))
+    if (is_restored_and_not_in_failsafe(view))
         return "this member was restored without a leader and /failsafe does not list it; start "
                "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
     if (too_far_behind(view) && !is_failover_candidate(view))
@@ -246,7 +247,7 @@ static const char *reason_to_refuse(const struct view *view)
 }
 
 /* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
-static const struct peer *voter_ahead(const struct view *view)
+static const struct peer *find_voter_with_more_wal(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
@@ -258,9 +259,9 @@ static const struct peer *voter_ahead(const struct view *view)
     return NULL;
 }
 
-/* A manual failover to a voter accepts only a loss that cannot be avoided: the other voters have
- * had time to vote, and none is known to have more WAL. */
-static bool may_skip_votes(const struct view *view)
+/* May a manual failover proceed without the other quorum standbys' final WAL positions? Only if
+ * they have had time to report them, and none is known to have more WAL. */
+static bool failover_may_skip_votes(const struct view *view)
 {
     int64_t age_ms = view->dcs.failover.age_ms;
     if (!loss_accepted(view) || (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
@@ -268,13 +269,14 @@ static bool may_skip_votes(const struct view *view)
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (!view->dcs.peers[i].asked)
             return false;
-    return voter_ahead(view) == NULL;
+    return find_voter_with_more_wal(view) == NULL;
 }
 
-/* A voter with more WAL normally wins the race, but not during a pause or if it may not lead. */
-static bool wait_for_votes(const struct view *view, struct decision *decision)
+/* Decides to wait for the other quorum standbys. One with more WAL normally takes over, but not
+ * during a pause or if it may not lead, so the reason tells the administrator what to do. */
+static bool decide_wait_for_votes(const struct view *view, struct decision *decision)
 {
-    const struct peer *ahead = voter_ahead(view);
+    const struct peer *ahead = find_voter_with_more_wal(view);
     decision->poll_peers = true;
     decision->race_blocked = ahead != NULL || vote_is_out_of_reach(view);
     if (ahead != NULL)
@@ -300,7 +302,7 @@ bool candidate_decide(const struct view *view, struct decision *decision)
     char why[LIMIT_REASON];
     bool reclaims = view->memory.pause.reclaims;
     if (view->policy.pause && !reclaims &&
-        !is_requested_candidate(view)) /* L8: in pause, only a requested candidate races */
+        !is_requested_candidate(view)) /* in pause, only a requested candidate leads (L8) */
         return set_decision(
             decision, ACT_WAIT,
             "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
@@ -310,10 +312,10 @@ bool candidate_decide(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_WAIT, "no leader: %s", why);
     }
     char text[LIMIT_REASON];
-    const char *wait_reason = reason_to_wait(view, text);
+    const char *wait_reason = reason_to_delay_acquiring_key(view, text);
     if (wait_reason != NULL)
         return set_decision(decision, ACT_WAIT, "no leader: %s", wait_reason);
-    const char *refused = reason_to_refuse(view);
+    const char *refused = reason_not_to_acquire_key(view);
     decision->race_blocked = refused != NULL;
     if (refused != NULL)
         return set_decision(decision, ACT_WAIT, "no leader: %s", refused);
@@ -323,13 +325,13 @@ bool candidate_decide(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_WAIT,
                             "no leader: waiting for %s, the requested candidate",
                             other->member.name);
-    if (!named && !reclaims && wait_for_rivals(view, decision))
+    if (!named && !reclaims && decide_wait_for_rivals(view, decision))
         return true;
     bool lacks_votes = vote_missing(view) > 0;
-    if (lacks_votes && !may_skip_votes(view))
-        return wait_for_votes(view, decision);
+    if (lacks_votes && !failover_may_skip_votes(view))
+        return decide_wait_for_votes(view, decision);
     decision->accepts_loss =
-        named && (outside_sync(view) || !view_has_confirmed(view) || lacks_votes);
+        named && (is_missing_from_sync_key(view) || !view_has_confirmed(view) || lacks_votes);
     if (decision->accepts_loss)
         return set_decision(
             decision, ACT_ACQUIRE,
@@ -340,16 +342,17 @@ bool candidate_decide(const struct view *view, struct decision *decision)
                               : "no better candidate is known");
 }
 
-/* The member stays connected while the last leader may still be serving (L6, L7, L8), because that
- * leader's commits would stall. */
+/* Does not disconnect while the last leader may still be serving, because that leader's commits
+ * would stall (L6, L7, L8). */
 void candidate_prepare_vote(const struct view *view, struct decision *decision)
 {
     char text[LIMIT_REASON];
     if (decision->action != ACT_WAIT || !vote_is_wanted(view) ||
         view->pg.standby.upstream[0] == '\0')
         return;
-    if ((view->policy.pause && !view_failover_due(view)) || reason_to_wait(view, text) != NULL ||
-        blocked_by_fencing_suspension(view) || pause_last_leader_runs(view))
+    if ((view->policy.pause && !view_failover_due(view)) ||
+        reason_to_delay_acquiring_key(view, text) != NULL || blocked_by_fencing_suspension(view) ||
+        pause_last_leader_runs(view))
         return;
     decision->race_blocked = false;
     (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",

@@ -13,8 +13,8 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);
  * members first, or wait and give the reason. Always returns true. */
 bool candidate_decide(const struct view *view, struct decision *decision);
 
-/* S9: if `decision` makes a voter wait, changes it so that the voter stops streaming and can
- * vote. */
+/* With quorum commit, turns a decision to wait into one to stop streaming, so that this standby can
+ * report its final WAL position to the failover candidates (S9). */
 void candidate_prepare_vote(const struct view *view, struct decision *decision);
 
 /* The properties by which the leader race ranks a member. */

@@ -51,7 +51,7 @@ static const char *tagged_upstream(const struct view *view, const char *name)
 
 /* Do the replicatefrom tags lead from `name` back to itself? The members of such a cycle stream
  * from the leader. A member that is only downstream of a cycle is not part of it. */
-static bool is_on_cycle(const struct view *view, const char *name)
+static bool is_in_replicatefrom_cycle(const struct view *view, const char *name)
 {
     const char *next = name;
     for (size_t hops = 0; hops <= view->dcs.n_peers; hops++) {
@@ -62,8 +62,8 @@ static bool is_on_cycle(const struct view *view, const char *name)
     return false;
 }
 
-/* An asynchronous switchover loses nothing only if the leader's own WAL sender serves the
- * candidate. */
+/* Is `name` the candidate of a switchover in asynchronous mode? It must then stream from the leader
+ * directly, or it could miss the last WAL. */
 static bool is_async_switchover_candidate(const struct view *view, const char *name)
 {
     return view->dcs.failover.exists && same_name(view->dcs.failover.candidate, name) &&
@@ -77,11 +77,13 @@ static const char *cascading_source(const struct view *view, const char *name)
     struct source_member source = find_member(view, relay);
     if (!source.running || !source.standby || same_name(relay, view->dcs.leader))
         return NULL;
-    return is_on_cycle(view, name) || is_async_switchover_candidate(view, name) ? NULL : relay;
+    return is_in_replicatefrom_cycle(view, name) || is_async_switchover_candidate(view, name)
+               ? NULL
+               : relay;
 }
 
-/* While the leader's server is down, the relay is kept even though it receives no WAL, because the
- * leader would be no better as a source. */
+/* Does the standby `relay` receive the leader's WAL? Also true while the leader's server is down,
+ * because the leader would be no better as a source. */
 static bool receives_wal(const struct view *view, const char *relay)
 {
     struct source_member leader = find_member(view, view->dcs.leader);
@@ -111,7 +113,7 @@ const char *cascade_own_upstream(const struct view *view)
     const struct cascade_memory *memory = &view->memory.cascade;
     if (!view_other_leads(view))
         return cluster_kind(view)->leader_upstream;
-    /* S5: commits would wait for a synchronous standby that left before the leader removed it. */
+    /* Commits would wait for a synchronous standby that left before the leader removed it (S5). */
     if (names_has(&view->dcs.sync.standbys, view->self))
         return view->dcs.leader;
     const char *relay = cascading_source(view, view->self);
@@ -123,7 +125,8 @@ const char *cascade_own_upstream(const struct view *view)
     return cascade_upstream(view, view->self);
 }
 
-/* A standby that reads only the archive is often behind its downstream, which then has to wait. */
+/* Should this standby stream from the leader because `relay` fails to supply WAL? A relay that
+ * reads only the archive (nostream) is often behind, so this standby waits for it. */
 static bool needs_leader_fallback(const struct view *view, const char *relay)
 {
     if (view->pg.standby.wal_missing)

@@ -11,7 +11,7 @@
  * the leader or is tagged nostream, or if there is no leader. */
 const char *cascade_upstream(const struct view *view, const char *name);
 
-/* Only a member whose upstream is the leader may be synchronous. */
+/* Is the leader the upstream of `name`? Only such a member may be a synchronous standby. */
 bool cascade_is_direct(const struct view *view, const char *name);
 
 /* Returns the member that this member's primary_conninfo should name now, or "" for none. It

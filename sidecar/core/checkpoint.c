@@ -1,13 +1,13 @@
 #include "sidecar/core/checkpoint.h"
 
-/* If the checkpoints do not get shorter, clients dirty pages about as fast as they are written. */
+/* Repeats only while checkpoints get shorter. Otherwise clients dirty pages too fast to gain. */
 bool checkpoint_should_repeat(unsigned rounds, int64_t previous_ms, int64_t last_ms)
 {
     bool got_shorter = rounds == 1 || last_ms < previous_ms / 2;
     return rounds < CHECKPOINT_ROUNDS_MAX && last_ms > CHECKPOINT_SHORT_MS && got_shorter;
 }
 
-/* A member writes a new data ID before it rewinds, and then waits for the checkpoint. */
+/* Is a member waiting for a checkpoint in order to rewind? Its new data ID in etcd shows that. */
 static bool peer_awaits_checkpoint(const struct dcs_view *dcs)
 {
     for (size_t i = 0; i < dcs->n_peers; i++)
@@ -16,9 +16,9 @@ static bool peer_awaits_checkpoint(const struct dcs_view *dcs)
     return false;
 }
 
-/* During a requested checkpoint the checkpointer does not reload the configuration, so no standby
- * can be added (S2). It does reload during the spread checkpoint that PostgreSQL starts after a
- * promotion. */
+/* Postpones the checkpoint until a synchronous standby is added. Adding one needs the checkpointer
+ * to reload its configuration (S2), which it does during PostgreSQL's own spread checkpoint after a
+ * promotion, but not during a requested one. */
 bool checkpoint_is_due(const struct view *view)
 {
     bool standby_first = view->policy.sync_on && view->dcs.sync.standbys.n == 0 &&

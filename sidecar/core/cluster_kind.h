@@ -7,7 +7,7 @@
 
 #include "sidecar/core/view.h"
 
-/* Stands for the remote in decisions, steps and pg_view.upstream. It is not a valid member name. */
+/* The name used for a standby cluster's remote primary. It is not a valid member name. */
 #define REMOTE_NAME "remote:primary"
 
 struct cluster_kind {
@@ -16,10 +16,10 @@ struct cluster_kind {
     bool leader_is_primary;
     /* What a member follows and clones while no other member leads; "": nothing. */
     const char *leader_upstream;
-    /* The data is a copy of that upstream's. Any member's copy may initialize the cluster, the
+    /* The data is a copy of leader_upstream's. Any member's copy may initialize the cluster, the
      * leader's can be rewound or replaced, and every timeline began elsewhere. */
     bool data_is_copy;
-    /* R3: /config is written before /initialize, so it does not show that a cluster existed. */
+    /* /config is written before /initialize, so it does not show that a cluster existed (R3). */
     bool config_comes_first;
 };
 

@@ -1,5 +1,6 @@
 #pragma once
-/* S7: the position that the leader publishes as confirmed. */
+/* Computes the confirmed position: WAL that the synchronous standbys have flushed. The leader
+ * publishes it in etcd, and a new primary must contain it (S7). */
 #include <stddef.h>
 
 #include "sidecar/core/view.h"
@@ -13,7 +14,7 @@ struct wal_boundaries {
     lsn_t at[WAL_BOUNDARIES_MAX];
 };
 
-/* The leader calls this in every cycle with the newest known boundary, or LSN_NONE. */
+/* Remembers the newest WAL record boundary, unless it is LSN_NONE. Called in every cycle. */
 void confirmed_note_boundary(struct wal_boundaries *boundaries, lsn_t boundary);
 /* Returns the position on view->pg.timeline to publish with the next lease renewal, or LSN_NONE if
  * there is nothing new. */

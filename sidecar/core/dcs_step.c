@@ -20,28 +20,26 @@ struct build {
     struct err *err;
 };
 
-static enum err_code refuse(const struct build *b, const char *why)
+static enum err_code refuse_step(const struct build *b, const char *why)
 {
     return err_set(b->err, ERR_REFUSED, "%s", why);
 }
 
-/* L8: a rewrite of the holder record must keep its flag while fencing is suspended. */
+/* Returns the flag to keep when the holder record is rewritten: set while fencing is suspended. */
 static enum txn_holder_flag current_holder_flag(const struct build *b)
 {
     return b->view->guard.fencing_suspended ? TXN_SUSPENDED : TXN_NO_FLAG;
 }
 
-static void expect_leadership(const struct build *b)
+static void expect_own_leader_key(const struct build *b)
 {
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, b->lease->create_revision);
     txn_expect(b->txn, TXN_LEADER, TXN_MOD_REVISION, b->lease->mod_revision);
 }
 
-/*
- * S3: the mod_revision that a write of /sync compares. It comes from the plan's own last write, or
- * else from the view.
- */
-static int64_t sync_revision(const struct build *b)
+/* The mod_revision that a write of /sync compares (S3). It comes from the plan's own last write, or
+ * else from the view. */
+static int64_t expected_sync_revision(const struct build *b)
 {
     int64_t own = b->in->memory->sync_mod_revision;
     return own != 0 ? own : b->dcs->sync.mod_revision;
@@ -50,7 +48,7 @@ static int64_t sync_revision(const struct build *b)
 static void put_sync(const struct build *b, const struct names *standbys)
 {
     b->txn->standbys = *standbys;
-    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, expected_sync_revision(b));
     txn_put(b->txn, TXN_SYNC, 0);
 }
 
@@ -62,13 +60,11 @@ static bool is_bootstrapping(const struct build *b)
     return value != NULL && value[0] == '\0' && b->in->initialize.lease == b->op->lease;
 }
 
-/*
- * One member creates /initialize. While the value is empty, it is attached to that member's lease.
- */
+/* Creates /initialize, empty and attached to this member's lease. Only one member can succeed. */
 static enum err_code create_initialize(const struct build *b)
 {
     if (b->op->lease == 0)
-        return refuse(b, "this member has no etcd lease yet");
+        return refuse_step(b, "this member has no etcd lease yet");
     if (is_bootstrapping(b))
         return ERR_OK;
     txn_expect(b->txn, TXN_INITIALIZE, TXN_CREATE_REVISION, 0);
@@ -81,7 +77,7 @@ static enum err_code write_initialize(const struct build *b)
     char id[32];
     const char *present = b->in->initialize.value;
     if (b->view->pg.system_id == 0)
-        return refuse(b, "the system identifier is not known");
+        return refuse_step(b, "the system identifier is not known");
     (void)snprintf(id, sizeof(id), "%" PRIu64, b->view->pg.system_id);
     if (present != NULL && strcmp(present, id) == 0)
         return ERR_OK;
@@ -94,10 +90,8 @@ static enum err_code write_initialize(const struct build *b)
     return ERR_OK;
 }
 
-/*
- * S1: other members may already be up and lack commits that this one has. This server is down and
- * cannot report its position, so the same transaction writes a /sync that names only this member.
- */
+/* Initializes the cluster in etcd from this member's data. Other members may be up and lack commits
+ * that this stopped server has, so it also writes a /sync that names only this member (S1). */
 static enum err_code claim_cluster(const struct build *b)
 {
     enum err_code code = write_initialize(b);
@@ -111,7 +105,7 @@ static enum err_code write_config(const struct build *b)
     if (b->in->config_exists)
         return ERR_OK; /* an administrator created /config first */
     if (!b->in->has_value)
-        return refuse(b, "could not build the initial dynamic configuration");
+        return refuse_step(b, "could not build the initial dynamic configuration");
     txn_expect(b->txn, TXN_CONFIG, TXN_CREATE_REVISION, 0);
     txn_put(b->txn, TXN_CONFIG, 0);
     return ERR_OK;
@@ -119,28 +113,26 @@ static enum err_code write_config(const struct build *b)
 
 /* --- the leader key --- */
 
-/*
- * L6, L7, L8: acquires the leader key and writes the holder record. The transaction requires that
+/* Acquires the leader key and writes the holder record (L6, L7, L8). The transaction requires that
  * the key is absent, and that the holder record, /sync, /config and /failsafe are those that the
  * decision was based on. The renewal record must also be unchanged, so that a lagging watch cannot
- * end another member's ownership early (I1).
- */
+ * end another member's ownership early (I1). */
 static enum err_code acquire_key(const struct build *b)
 {
     const struct dcs_view *dcs = b->dcs;
     if (b->op->lease == 0)
-        return refuse(b, "this member has no etcd lease yet");
+        return refuse_step(b, "this member has no etcd lease yet");
     bool reacquire = view_may_reacquire(b->view);
     if (b->lease->owns_key && !reacquire)
-        return refuse(b, "this member already holds the leader key");
+        return refuse_step(b, "this member already holds the leader key");
     if (!reacquire && !lease_may_acquire(&dcs->holder, b->op->lease))
-        return refuse(b, "the previous leader's lease may not have expired yet");
+        return refuse_step(b, "the previous leader's lease may not have expired yet");
     int64_t config = b->in->memory->config_mod_revision;
     if (config == 0)
         config = dcs->config_mod_revision;
     txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, 0);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
-    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, expected_sync_revision(b));
     txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, config);
     txn_expect(b->txn, TXN_FAILSAFE, TXN_MOD_REVISION, dcs->failsafe_mod_revision);
     if (!reacquire) /* when reacquiring, the renewal record is our own */
@@ -153,21 +145,19 @@ static enum err_code acquire_key(const struct build *b)
     return ERR_OK;
 }
 
-/*
- * L7: a new sidecar adopts the leader key only if it matches the guard's cookie. Adoption rewrites
+/* A new sidecar adopts the leader key only if it matches the guard's cookie (L7). Adoption rewrites
  * the key, which changes its mod_revision, so that a delayed release by the previous process fails.
- * A process also adopts its own key again if a renewal came too late and PostgreSQL is down.
- */
+ * A process also adopts its own key again if a renewal came too late and PostgreSQL is down. */
 static enum err_code adopt_key(const struct build *b)
 {
     const struct guard_view *guard = &b->view->guard;
     const struct lease *lease = b->lease;
     struct dcs_step *op = b->op;
     if (lease->owns_key && guard->tree_alive)
-        return refuse(b, "this member already holds the leader key and PostgreSQL is running");
+        return refuse_step(b, "this member already holds the leader key and PostgreSQL is running");
     if (!lease->owns_key &&
         (guard->lease_id == 0 || !(guard->has_deadline || guard->fencing_suspended)))
-        return refuse(b, "the guard has no leader lease to adopt");
+        return refuse_step(b, "the guard has no leader lease to adopt");
     op->adoption = (struct lease_adoption){
         .lease_id = lease->owns_key ? lease->id : guard->lease_id,
         .create_revision = lease->owns_key ? lease->create_revision : guard->create_revision,
@@ -184,19 +174,17 @@ static enum err_code adopt_key(const struct build *b)
     return ERR_OK;
 }
 
-/*
- * L8. The record is written even if the flag is set already, so that a delayed attempt to clear an
- * earlier suspension fails. Without the leader key, the record keeps the lease that the other
- * members would wait for (L7).
- */
+/* Sets the fencing suspension flag in the holder record (L8). Writes even if the flag is set, so
+ * that a delayed attempt to clear an earlier suspension fails. Without the leader key, the record
+ * keeps the lease that the other members would wait for (L7). */
 static enum err_code set_suspended_flag(const struct build *b)
 {
     const struct dcs_view *dcs = b->dcs;
     bool leads = b->lease->owns_key;
     if (!leads && (b->view->guard.tree_alive || !dcs->holder.exists || view_other_leads(b->view)))
-        return refuse(b, "this member does not hold the leader key");
+        return refuse_step(b, "this member does not hold the leader key");
     if (leads)
-        expect_leadership(b);
+        expect_own_leader_key(b);
     else
         txn_expect(b->txn, TXN_LEADER, TXN_CREATE_REVISION, dcs->leader_create_revision);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, dcs->holder.mod_revision);
@@ -205,10 +193,9 @@ static enum err_code set_suspended_flag(const struct build *b)
     return ERR_OK;
 }
 
-/*
- * L8: the last leader has seen the pause end. If the key is not this process's, its PostgreSQL is
- * down, and the others then wait only for the lease in the record (L7).
- */
+/* Clears the fencing suspension flag once the last leader has seen the pause end (L8). If this
+ * process lacks the leader key, its PostgreSQL is down, and the other members then wait only for
+ * the lease in the holder record (L7). */
 static enum err_code clear_suspended_flag(const struct build *b)
 {
     const struct lease_holder *holder = &b->dcs->holder;
@@ -216,21 +203,19 @@ static enum err_code clear_suspended_flag(const struct build *b)
     if (!holder->exists || !holder->fencing_suspended)
         return ERR_OK;
     if (b->view->guard.fencing_suspended || (!leads && b->view->guard.tree_alive))
-        return refuse(b, "PostgreSQL may still be running with fencing suspended");
+        return refuse_step(b, "PostgreSQL may still be running with fencing suspended");
     if (leads)
-        expect_leadership(b);
+        expect_own_leader_key(b);
     txn_expect(b->txn, TXN_HOLDER, TXN_MOD_REVISION, holder->mod_revision);
     txn_put_holder(b->txn, holder->lease_id, TXN_NO_FLAG);
     return ERR_OK;
 }
 
-/*
- * L7: a release also compares the key's mod_revision. Sending it ends ownership of the key,
- * whatever the reply.
- */
+/* Deletes the leader key if both of its revisions are unchanged, and marks the holder record as
+ * released. Sending this ends ownership of the key, whatever the reply (L7). */
 static enum err_code release_key(const struct build *b)
 {
-    expect_leadership(b);
+    expect_own_leader_key(b);
     txn_delete(b->txn, TXN_LEADER);
     txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
     if (b->in->step->name[0] != '\0' &&
@@ -243,16 +228,14 @@ static enum err_code release_key(const struct build *b)
     return ERR_OK;
 }
 
-/*
- * L7: a leader whose key has disappeared revokes its lease as soon as PostgreSQL is down. If the
+/* A leader whose key has disappeared revokes its lease as soon as PostgreSQL is down (L7). If the
  * holder record still names the lease, it is first marked as released, so that no member waits for
- * the lease to expire.
- */
+ * the lease to expire. */
 static enum err_code revoke_lease(const struct build *b)
 {
     const struct lease_holder *holder = &b->dcs->holder;
     if (b->op->lease == 0)
-        return refuse(b, "this member has no lease");
+        return refuse_step(b, "this member has no lease");
     b->op->revokes = true;
     if (b->dcs->leader_exists || !holder->exists || holder->lease_id != b->op->lease ||
         holder->released)
@@ -264,8 +247,8 @@ static enum err_code revoke_lease(const struct build *b)
     return ERR_OK;
 }
 
-/* L4: sends the deadline to the guard again, which must acknowledge it. */
-static enum err_code repeat_deadline(const struct build *b)
+/* Sends the fencing deadline again, because the guard must acknowledge it before a promotion. */
+static enum err_code resend_guard_deadline(const struct build *b)
 {
     keeper_resend_deadline(b->keeper, b->in->now);
     return ERR_OK;
@@ -273,10 +256,8 @@ static enum err_code repeat_deadline(const struct build *b)
 
 /* --- /sync --- */
 
-/*
- * S2: a write of /sync compares each standby's data ID. The standby's data must not have been
- * replaced since its WAL sender was checked.
- */
+/* Makes a write of /sync fail if the standby's data directory was replaced since its WAL sender was
+ * checked. A member writes a new data ID before it replaces its data (S2). */
 static void expect_data_id(const struct build *b, size_t standby)
 {
     struct txn_compare compare = { .key = TXN_DATA_ID,
@@ -292,7 +273,7 @@ static void expect_data_id(const struct build *b, size_t standby)
 
 static enum err_code write_sync(const struct build *b)
 {
-    expect_leadership(b);
+    expect_own_leader_key(b);
     put_sync(b, &b->in->step->names);
     b->txn->quorum =
         (int)b->txn->standbys.n - sync_names_rule(&b->txn->standbys, b->in->step->any).needed;
@@ -301,34 +282,34 @@ static enum err_code write_sync(const struct build *b)
     return ERR_OK;
 }
 
-/* S9: after a clean shutdown, a voter with the shutdown record has every commit. */
-static enum err_code narrow_sync(const struct build *b)
+/* Reduces /sync to the standbys that have the shutdown record, and so every commit (S9). */
+static enum err_code keep_caught_up_voters_in_sync(const struct build *b)
 {
     struct names complete = await_complete_standbys(b->view);
     /* During a pause only the candidate may acquire the key, so it has to stay a voter. */
     if (complete.n == 0 ||
         (b->view->policy.pause && !names_has(&complete, b->dcs->failover.candidate)))
         return ERR_OK;
-    expect_leadership(b);
+    expect_own_leader_key(b);
     put_sync(b, &complete);
     return ERR_OK;
 }
 
 static enum err_code delete_sync(const struct build *b)
 {
-    if (sync_revision(b) == 0)
+    if (expected_sync_revision(b) == 0)
         return ERR_OK;
-    expect_leadership(b);
-    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision(b));
+    expect_own_leader_key(b);
+    txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, expected_sync_revision(b));
     txn_delete(b->txn, TXN_SYNC);
     return ERR_OK;
 }
 
-/* S2: a member clones only while /sync does not name it, and first writes a new data ID. */
+/* Announces that this member replaces its data. Refused while /sync names the member (S2). */
 static enum err_code write_data_id(const struct build *b)
 {
     if (sync_lists_member(&b->dcs->sync, b->txn->self))
-        return refuse(b, "cannot replace the data while /sync names this member");
+        return refuse_step(b, "cannot replace the data while /sync names this member");
     b->txn->data_id = b->in->data_id;
     txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, b->dcs->sync.mod_revision);
     txn_put(b->txn, TXN_DATA_ID, 0);
@@ -343,15 +324,13 @@ static enum err_code request_sync_removal(const struct build *b)
 
 /* --- other keys --- */
 
-/*
- * S7: a manual failover gave up the WAL that the new leader lacks, so the confirmed position no
- * longer applies to any member.
- */
-static enum err_code drop_confirmed(const struct build *b)
+/* Deletes the WAL position that a new primary must contain, for example after a manual failover has
+ * given up that WAL (S7). */
+static enum err_code delete_confirmed_position(const struct build *b)
 {
     if (!b->dcs->confirmed_exists)
         return ERR_OK;
-    expect_leadership(b);
+    expect_own_leader_key(b);
     txn_delete(b->txn, TXN_CONFIRMED);
     return ERR_OK;
 }
@@ -383,16 +362,16 @@ static const struct {
     [STEP_CLAIM] = { claim_cluster, false },
     [STEP_WRITE_CONFIG] = { write_config, false },
     [STEP_ACQUIRE_KEY] = { acquire_key, false },
-    [STEP_GUARD_DEADLINE] = { repeat_deadline, false },
+    [STEP_GUARD_DEADLINE] = { resend_guard_deadline, false },
     [STEP_ADOPT_KEY] = { adopt_key, false },
     [STEP_RECORD_SUSPENSION] = { set_suspended_flag, false },
     [STEP_CLEAR_SUSPENSION] = { clear_suspended_flag, false },
     [STEP_RELEASE_KEY] = { release_key, true },
     [STEP_REVOKE_LEASE] = { revoke_lease, false },
     [STEP_WRITE_SYNC] = { write_sync, true },
-    [STEP_NARROW_SYNC] = { narrow_sync, true },
+    [STEP_NARROW_SYNC] = { keep_caught_up_voters_in_sync, true },
     [STEP_DELETE_SYNC] = { delete_sync, true },
-    [STEP_DROP_CONFIRMED] = { drop_confirmed, true },
+    [STEP_DROP_CONFIRMED] = { delete_confirmed_position, true },
     [STEP_CLEAR_FAILOVER] = { clear_failover, false },
     [STEP_WRITE_DATA_ID] = { write_data_id, false },
     [STEP_REQUEST_SYNC_REMOVAL] = { request_sync_removal, false },
@@ -422,7 +401,7 @@ enum err_code dcs_step_begin(struct dcs_step *op, struct keeper *keeper,
                                  .dcs = &input->view->dcs,
                                  .err = err };
     if (builders[op->kind].needs_key && !keeper->lease.owns_key)
-        return refuse(&build, "this member does not hold the leader key");
+        return refuse_step(&build, "this member does not hold the leader key");
     return builders[op->kind].build(&build);
 }
 
@@ -451,11 +430,9 @@ void dcs_step_failed(const struct dcs_step *op, struct keeper *keeper, enum err_
 {
     if (keeper->lease.id != op->lease)
         return;
-    /*
-     * L7: after a failed release the lease is no longer renewed, so the key expires in any case.
+    /* After a failed release the lease is no longer renewed, so the key expires in any case (L7).
      * The lease is not revoked, because another process with this member's name may have adopted
-     * the key under it.
-     */
+     * the key under it. */
     if (op->kind == STEP_RELEASE_KEY)
         keeper_discard_lease(keeper, now);
     else if (code == ERR_NOT_FOUND)
@@ -464,7 +441,7 @@ void dcs_step_failed(const struct dcs_step *op, struct keeper *keeper, enum err_
         keeper_revoke_lease(keeper, now); /* If the key was acquired, it ends with the lease. */
 }
 
-/* The lease may end at any time from now on, whatever the reply, so it is not used again. */
+/* Stops using the lease, because it may end at any time from now on, whatever the reply. */
 void dcs_step_revoking(const struct dcs_step *op, struct keeper *keeper, struct mono now)
 {
     if (keeper->lease.id == op->lease)

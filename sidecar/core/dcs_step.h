@@ -21,7 +21,7 @@ struct dcs_step_input {
     struct mono deadline;  /* of the step; MONO_NEVER: none */
     int64_t plan_revision; /* etcd's revision when the plan began; 0: not known */
 
-    /* These may be newer than the view. */
+    /* The current state of /initialize and /config, which may be newer than the view. */
     struct {
         const char *value; /* NULL: the key is absent */
         int64_t create_revision;

@@ -11,17 +11,17 @@
     X(FENCE, "fence")   /* kill PostgreSQL at once */                                              \
     X(DEMOTE, "demote") /* stop the primary before the lease ends, without releasing the key */    \
     X(ADOPT, "adopt")   /* take over a running primary and its key (L5, L7) */                     \
-    /* L6, L8: for a running primary whose key has vanished and has no new owner */                \
+    /* create the leader key again for a running primary that lost it (L6, L8) */                  \
     X(REACQUIRE, "reacquire leader key")                                                           \
-    X(SUSPEND_FENCING, "suspend fencing") /* L8: PostgreSQL keeps running even if etcd is lost */  \
-    X(RESUME_FENCING, "resume fencing")   /* L8: the leader has seen that the pause is over */     \
+    X(SUSPEND_FENCING, "suspend fencing") /* PostgreSQL keeps running even if etcd is lost (L8) */ \
+    X(RESUME_FENCING, "resume fencing")   /* the leader has seen that the pause is over (L8) */    \
     X(ABANDON, "abandon")                 /* give up a lease whose key is lost (L7) */             \
     X(CLAIM, "claim the cluster")         /* initialize an empty etcd from this member's data */   \
     X(BOOTSTRAP, "bootstrap")             /* initdb and first start */                             \
     X(FINISH_BOOTSTRAP, "finish bootstrap")                                                        \
     X(CLONE, "clone") /* base backup of the cluster */                                             \
     X(START_STANDBY, "start standby")                                                              \
-    X(READ_WAL, "read WAL") /* S7: check that the local WAL reaches the confirmed position */      \
+    X(READ_WAL, "read WAL") /* check that the local WAL reaches the confirmed position (S7) */     \
     X(START_PRIMARY, "restart in place")                                                           \
     X(RELEASE, "release")            /* release the leader key after PostgreSQL has stopped */     \
     X(ACQUIRE, "acquire leader key") /* acquire the leader key, then promote */                    \
@@ -34,10 +34,10 @@
     X(TRIM_WAL, "trim WAL")             /* discard what a standby has received past the fork */    \
     X(REWIND, "rewind")                                                                            \
     X(RECLONE, "clone again") /* remove the data, if the configuration allows it, and clone */     \
-    /* S2: changes /sync first, then synchronous_standby_names; also repairs a mismatch */         \
+    /* changes /sync first, then synchronous_standby_names; also repairs a mismatch (S2) */        \
     X(SYNC_REMOVE, "remove sync standby")                                                          \
     X(SYNC_ADD, "add sync standby")                                                                \
-    /* S5: commits wait although the standbys have their WAL */                                    \
+    /* commits wait although the standbys have their WAL (S5) */                                   \
     X(SYNC_WAKE, "request standby reply")                                                          \
     X(SYNC_OFF, "disable sync") /* synchronous_mode was turned off: delete /sync */                \
     X(CLEAR_FAILOVER, "clear failover request")                                                    \
@@ -61,7 +61,7 @@ struct decision {
     char peer[LIMIT_NAME];
     bool poll_peers;   /* the leader race needs the peers' WAL positions from their REST API */
     bool accepts_loss; /* an administrator requested a failover that may lose commits */
-    bool preempts;     /* H1: the running plan waits for a stalled server */
+    bool preempts;     /* the running plan waits for a stalled server (H1) */
     bool keeps_data;   /* reclone: move the old data aside instead of removing it */
     bool needs_reinit; /* this member cannot rejoin without an administrator */
     /* There is no leader, and waiting will not remove what keeps this member from leading. */

@@ -11,10 +11,10 @@ enum run_outcome { OUTCOME_NONE, OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_INTE
 struct effects {
     /* Effects of MACHINE_OBSERVED. */
     int64_t stalled_ms; /* the gap since the last cycle if the process stalled; otherwise 0 */
-    /* G1: lease renewal was just suspended because the guard's report is overdue */
+    /* lease renewal was just suspended, because the guard has not reported on PostgreSQL (G1) */
     bool guard_silent;
     bool replace_guard; /* the guard that we started died: kill its processes and start another */
-    bool write_record;  /* S6: write the state file (record.writing), then send MACHINE_RECORDED */
+    bool write_record;  /* write the state file (record.writing), then send MACHINE_RECORDED (S6) */
     bool reinit_canceled; /* the member became the leader before it was cloned */
 
     /* A step has ended: cancel its operation. Its plan has ended too unless plan is
@@ -27,7 +27,7 @@ struct effects {
         int64_t step_ms, plan_ms;
         struct err failure; /* the error, unless the step completed */
     } ended;
-    /* S5: clear the nosync flag by which the member key asks to leave /sync */
+    /* clear the nosync flag by which the member key asks to leave /sync (S5) */
     bool withdraw_nosync;
 
     bool plan_began;

@@ -24,10 +24,10 @@ struct key_progress {
     int64_t leader_deleted_revision;
 };
 
-/* Call this after each change of the cluster's keys in etcd. */
+/* Notes the loss of the leader key or a new request. Call it after each change in etcd. */
 void failover_timing_update(struct failover_timing *timing, const struct dcs_view *dcs,
                             struct key_progress progress, struct mono now);
-/* S6: call this when etcd has been replaced or restored. */
+/* Forgets when the leader was lost. Call it when etcd has been replaced or restored (S6). */
 void failover_timing_reset(struct failover_timing *timing);
 /* Sets the age of the /failover request in the view, and whether it followed the leader's loss. */
 void failover_timing_fill(const struct failover_timing *timing, struct dcs_view *dcs,

@@ -12,8 +12,7 @@ static enum failsafe_answer refuse(enum failsafe_answer answer, char why[LIMIT_R
     return answer;
 }
 
-/* These actions end with the local PostgreSQL running as primary. */
-static bool about_to_lead(enum action running)
+static bool action_leads_to_primary(enum action running)
 {
     return running == ACT_ACQUIRE || running == ACT_BOOTSTRAP || running == ACT_ADOPT ||
            running == ACT_REACQUIRE;
@@ -36,7 +35,7 @@ enum failsafe_answer failsafe_check_request(const struct view *view, enum action
     if (view->dcs.loaded && !view->policy.failsafe)
         return refuse(FAILSAFE_OFF, ret_why, "failsafe_mode is off");
     if (view->lease.owns_key || view_holds_lease(view) || view_is_primary(view) ||
-        about_to_lead(running))
+        action_leads_to_primary(running))
         return refuse(FAILSAFE_LEADING, ret_why, "Running as a leader");
     if (view->dcs.loaded && view->dcs.reachable && !sender_is_leader(view, request))
         return refuse(
@@ -53,10 +52,9 @@ void failsafe_record_ack(struct memory *memory, struct mono now,
     (void)text_copy(memory->failsafe_ack_to, LIMIT_NAME, request->name);
 }
 
-/* L6: a restarted sidecar stays out of the leader race for one ttl, because the previous process
- * may have acknowledged a failsafe request. The wait is the longest ttl that the leader can have
- * sent in such a request. */
-static struct mono startup_wait_end(const struct view *view)
+/* Returns when a failsafe acknowledgement by the previous sidecar process has certainly expired:
+ * this process's start plus the longest ttl that the leader can have sent (L6). */
+static struct mono inherited_ack_expiry(const struct view *view)
 {
     int64_t ttl_ms = view->policy.ttl_ms;
     if (view->dcs.renewed_ttl_ms > ttl_ms)
@@ -93,7 +91,7 @@ bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON])
     }
     if (!dcs->holder.exists || dcs->failsafe.n == 0)
         return false;
-    if (mono_before(view->now, startup_wait_end(view))) {
+    if (mono_before(view->now, inherited_ack_expiry(view))) {
         (void)snprintf(ret_why, LIMIT_REASON,
                        "the sidecar has just started; waiting until any earlier failsafe "
                        "acknowledgement has expired (failsafe_mode)");
@@ -108,10 +106,11 @@ bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON])
     return true;
 }
 
-/* A newly listed member has given no acknowledgement, and an empty /failsafe lets every member
- * race. No member is therefore added, and the list is not emptied, while leadership may depend on
- * acknowledgements given to this process or to the previous one. */
-static struct names restrict_while_acks_valid(const struct view *view, const struct names *wanted)
+/* Returns the list to write to /failsafe. While leadership may depend on acknowledgements to this
+ * or the previous process, no member is added, because it has given none. Nor is the list emptied,
+ * because that would let every member acquire the leader key. */
+static struct names limit_changes_while_acks_valid(const struct view *view,
+                                                   const struct names *wanted)
 {
     const struct names *now = &view->dcs.failsafe;
     bool acks_valid = view->lease.inherited || mono_before(view->now, view->lease.failsafe_until);
@@ -130,7 +129,7 @@ struct names failsafe_members(const struct view *view)
 {
     struct names names = { .n = 0 };
     if (!view->policy.failsafe)
-        return restrict_while_acks_valid(view, &names);
+        return limit_changes_while_acks_valid(view, &names);
     names_add(&names, view->self);
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
@@ -139,7 +138,7 @@ struct names failsafe_members(const struct view *view)
         if ((peer->has_key && peer->member.api_url[0] != '\0') || stays)
             names_add(&names, peer->member.name);
     }
-    return restrict_while_acks_valid(view, &names);
+    return limit_changes_while_acks_valid(view, &names);
 }
 
 bool failsafe_members_to_ask(const struct view *view, struct names *ret_others)

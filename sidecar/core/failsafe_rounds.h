@@ -1,6 +1,6 @@
 #pragma once
-/* L6: schedules the rounds in which a primary asks the other members of /failsafe to acknowledge
- * it. A round that all accept extends the lease to the round's start + ttl, and the next round
+/* Schedules the rounds in which a primary asks the other members of /failsafe to acknowledge it
+ * (L6). A round that all accept extends the lease to the round's start + ttl, and the next round
  * starts ttl/4 after this one. One refusal or timeout fails the round, and the next one starts
  * after ttl/16. */
 #include <stdbool.h>
@@ -9,7 +9,7 @@
 
 #include "cluster/lease.h"
 
-/* Starts as all zeros. */
+/* The state of the current and the last round. A zeroed struct is the initial state. */
 struct failsafe_rounds {
     bool in_progress;
     struct mono sent;     /* taken before the round's first request was sent */
@@ -33,7 +33,6 @@ struct mono failsafe_rounds_due(const struct failsafe_rounds *rounds, const stru
 enum failsafe_progress failsafe_rounds_begin(struct failsafe_rounds *rounds,
                                              const struct lease *lease, int64_t ttl_ms,
                                              size_t others, struct mono now);
-/* The timeout of each request. */
 int64_t failsafe_rounds_timeout_ms(const struct failsafe_rounds *rounds);
 /* Records one member's reply in the current round. A timeout counts as a refusal. */
 enum failsafe_progress failsafe_rounds_reply(struct failsafe_rounds *rounds, bool accepted,

@@ -11,7 +11,7 @@ void follower_init(struct follower *follower, const char *member, struct mono no
     text_copy(follower->name, sizeof(follower->name), member);
 }
 
-/* PostgreSQL compares names of synchronous standbys without regard to case. */
+/* Finds the standby's WAL sender. Ignores case, as synchronous_standby_names does. */
 static const struct walsender *find_walsender(const struct follower *follower,
                                               const struct pg_view *primary)
 {

@@ -1,5 +1,5 @@
 #pragma once
-/* S5: tracks on the primary whether each standby is connected and makes progress. The state
+/* Tracks on the primary whether each standby is connected and makes progress (S5). The state
  * survives a standby's reconnection. */
 #include "base/instant.h"
 #include "base/limits.h"
@@ -16,7 +16,7 @@ struct follower {
     lsn_t replay_goal; /* the LSN of the last commit that waited for this standby's replay */
 };
 
-/* The standby's earlier progress is unknown, so it counts as having made progress at `now`. */
+/* Starts tracking a standby, which counts as having made progress at `now`. */
 void follower_init(struct follower *follower, const char *member, struct mono now);
 /* Updates the follower from the probe of the primary that was answered at `at`. */
 void follower_update(struct follower *follower, const struct pg_view *primary, struct mono at);

@@ -1,6 +1,6 @@
 #pragma once
-/* G1: while PostgreSQL may be running and no guard confirms its state, the lease is neither renewed
- * nor released, so that it expires after the guard's deadline. Part of core/machine.h. */
+/* While PostgreSQL may be running and no guard confirms its state, the lease is neither renewed nor
+ * released, so that it expires after the guard's deadline (G1). Part of core/machine.h. */
 #include <stdbool.h>
 
 #include "sidecar/core/effects.h"
@@ -20,7 +20,7 @@ struct guard_watch {
     bool renewal_suspended; /* lease renewal is suspended because the guard is overdue or dead */
 };
 
-/* Updates the state in each cycle. `running` is the action of the running plan, or ACT_WAIT. */
+/* Suspends lease renewal if the guard is silent or dead. `running` is the running plan's action. */
 void guard_watch_update(struct guard_watch *watch, const struct view *view,
                         struct guard_facts facts, enum action running, struct effects *effects);
 /* Returns true if the guard's report is missing but not overdue yet. */

@@ -33,8 +33,8 @@ static const struct timeline *leader_timeline(const struct view *view)
     return NULL;
 }
 
-/* A standby leader may not have reached a timeline switch that this member has already received
- * from the previous standby leader. */
+/* Is the standby leader merely behind this member? It may not have reached a timeline switch that
+ * this member has already received from the previous standby leader. */
 static bool standby_leader_is_behind(const struct view *view, const struct timeline *timeline)
 {
     const struct member *leader = &view_peer(view, view->dcs.leader)->member;
@@ -63,16 +63,16 @@ lsn_t history_fork(const struct view *view)
     return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
 }
 
-/* Without use_pg_rewind or remove_data_directory_on_diverged_timelines, WAL that the leader lacks
- * is kept for an administrator. */
-static bool may_trim(const struct view *view)
+/* May a standby discard unreplayed WAL that the leader lacks? Without use_pg_rewind or
+ * remove_data_directory_on_diverged_timelines, that WAL is kept for an administrator. */
+static bool may_trim_wal(const struct view *view)
 {
     return !view->pg.down.was_primary && !view->pg.in_backup &&
            (view->policy.use_rewind || view->policy.clone_on_divergence);
 }
 
-/* This member's WAL position is past the point where the leader's timeline forked. That is harmless
- * if only a partial record lies there, because such a record is never replayed. */
+/* Judges a member whose WAL position is past the point where the leader's timeline forked. That is
+ * harmless if only a partial record lies there, because such a record is never replayed. */
 static enum history_verdict verdict_past_fork(const struct view *view,
                                               const struct timeline *leader)
 {
@@ -82,17 +82,18 @@ static enum history_verdict verdict_past_fork(const struct view *view,
         return HISTORY_DIVERGED;
     if (pg->standby.wal_exhausted)
         return HISTORY_SAME;
-    return may_trim(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_DIVERGED;
+    return may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_DIVERGED;
 }
 
-/* The control file of a crashed primary or of a standby does not show where the WAL ends. */
+/* Judges a stopped server whose control file shows a position before the leader's fork. Unless it
+ * is a cleanly stopped primary, its WAL may continue further, which only a search can show. */
 static enum history_verdict verdict_stopped_before_fork(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     lsn_t fork = history_fork(view);
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
     if (!pg->down.was_primary)
-        return continues && may_trim(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
+        return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
     if (pg->down.clean_stop || (pg->down.ends_by != LSN_NONE && pg->down.ends_by <= fork))
         return HISTORY_SAME;
     return continues ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
@@ -127,7 +128,7 @@ static bool can_search_wal(const struct view *view)
     return leader != NULL && leader->tli > view->pg.timeline.tli && history_fork(view) != LSN_NONE;
 }
 
-/* I2: a WAL search that had no result, after a read error or a timeout, is repeated later. */
+/* A WAL search that had no result, after a read error or a timeout, is repeated later (I2). */
 static bool wal_search_retry_is_due(const struct view *view)
 {
     struct mono last = view->memory.wal_searched_at;
@@ -142,12 +143,12 @@ bool history_needs_search(const struct view *view)
         return false;
     enum history_verdict verdict = history_against_leader(view);
     return pg->down.was_primary ? verdict == HISTORY_UNKNOWN
-                                : verdict == HISTORY_SAME && may_trim(view);
+                                : verdict == HISTORY_SAME && may_trim_wal(view);
 }
 
-/* A standby that has diverged is disconnected from its upstream, because PostgreSQL would log an
- * error at every wal_retrieve_retry_interval. If the divergence is not certain, it keeps trying to
- * stream. */
+/* Reports that this member needs "pgvigilctl reinit". A standby that has diverged is disconnected
+ * from its upstream, because PostgreSQL would log an error at every wal_retrieve_retry_interval. If
+ * the divergence is not certain, it keeps trying to stream. */
 static bool decide_needs_reinit(const struct view *view, struct decision *decision,
                                 enum history_verdict verdict, const char *why)
 {
@@ -170,7 +171,7 @@ const char *history_no_space_text(const struct view *view)
     return view->pg.no_space ? ", and there is no space to keep the old data" : "";
 }
 
-/* If the last clone never streamed, another one would only use more space. */
+/* Not if the last clone never streamed, because another one would only use more space. */
 bool history_may_set_aside(const struct view *view)
 {
     return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
@@ -187,7 +188,7 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
 {
     bool removes = (view->policy.clone_on_divergence || view->policy.clone_on_rewind_failure) &&
                    !view->pg.standby.archive;
-    bool etcd_trusted = view->dcs.same_cluster || view->accept_restored; /* S6 */
+    bool etcd_trusted = view->dcs.same_cluster || view->accept_restored;
     /* In strict mode the leader removes its last standby from /sync only if that standby asks it
      * to, which the reclone plan does. */
     bool requests_removal =
@@ -210,7 +211,7 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
         view->dcs.leader);
 }
 
-/* PostgreSQL's manual recommends a new base backup after a pg_rewind that did not finish. */
+/* An interrupted pg_rewind counts as failed: the manual then recommends a new base backup. */
 bool history_rewind_failed(const struct view *view)
 {
     return view->memory.rewind_failed || view->pg.down.rewinding ||
@@ -247,7 +248,7 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
 }
 
 /* This member's timeline began at a recovery target, and the cluster has never been on it. */
-static bool recovered_by_hand(const struct view *view)
+static bool was_recovered_to_target_by_hand(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
     lsn_t fork = history_fork(view);
@@ -266,7 +267,7 @@ bool history_decide_repair(const struct view *view, struct decision *decision,
             "the local timeline %s that of %s; waiting for the latest /sync revision to be "
             "saved to the state file",
             relation, view->dcs.leader);
-    /* S6: a restored etcd may name a leader that lacks commits which only this member has. */
+    /* A restored etcd may name a leader that lacks commits which only this member has (S6). */
     if (!view->dcs.same_cluster && !view->accept_restored)
         return set_decision(
             decision, ACT_WAIT,
@@ -284,7 +285,7 @@ bool history_decide_repair(const struct view *view, struct decision *decision,
             decision, ACT_WAIT,
             "the local timeline %s that of %s; waiting because /sync still names this member",
             relation, view->dcs.leader);
-    if (recovered_by_hand(view))
+    if (was_recovered_to_target_by_hand(view))
         return decide_needs_reinit(
             view, decision, verdict,
             "this member was recovered to a target by hand. Its data is kept: see "

@@ -1,6 +1,6 @@
 #pragma once
-/* L7: determines when a leader that did not release its key can no longer be accepting writes. etcd
- * can end a lease early, so the lease must be gone and one ttl must have passed since its last
+/* Determines when a leader that did not release its key can no longer be accepting writes (L7).
+ * etcd can end a lease early, so the lease must be gone and one ttl must have passed since its last
  * renewal was seen. */
 #include <stdbool.h>
 #include <stdint.h>
@@ -26,17 +26,17 @@ struct holder_lease_reply {
     uint64_t term;
 };
 
-/* Call this after each change of the keys in etcd. A renewal record that is older than this process
- * counts as written now. */
+/* Notes when the leader's last lease renewal was seen. Call it after each change in etcd. A renewal
+ * that is older than this process counts as written now. */
 void holder_expiry_note_renewal(struct holder_expiry *expiry, int64_t revision, int64_t ttl_ms,
                                 struct mono now);
-/* True if the reply proves that the lease is gone. */
+/* Processes a LeaseTimeToLive reply. Returns true if it proves that the leader's lease is gone. */
 bool holder_expiry_note_lease_reply(struct holder_expiry *expiry,
                                     const struct holder_lease_reply *reply);
-/* S6: call this when etcd has been replaced or restored. */
+/* Forgets the last leader's lease. Call it when etcd has been replaced or restored (S6). */
 void holder_expiry_reset(struct holder_expiry *expiry);
 
-/* There is no leader key, and the last holder's lease is not yet known to be gone. */
+/* There is no leader key, and the last leader's lease is not yet known to be gone. */
 bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct dcs_view *dcs);
 /* Returns the time from which the last leader counts as gone, or MONO_NEVER if that is not known or
  * there is nothing to wait for. */

@@ -21,8 +21,7 @@ static void arm_timer(struct keeper *keeper, struct mono at)
     keeper->effects.timer = at;
 }
 
-/* A renewal that was in progress when the key's ownership changed must not be applied
- * (cluster/lease.h). */
+/* Cancels the renewals in progress, so that none is applied after the leader key changes hands. */
 static void cancel_renewals(struct keeper *keeper)
 {
     keeper->effects.cancel_renewals = true;
@@ -51,7 +50,7 @@ static void cancel_on_ownership_change(struct keeper *keeper)
     keeper->effects.changed = true;
 }
 
-/* L3: the guard kills PostgreSQL at the end of the lease minus the margin. */
+/* Tells the guard when to kill PostgreSQL: at the end of the lease minus a safety margin (L3). */
 static void send_guard_deadline(struct keeper *keeper)
 {
     const struct lease *lease = &keeper->lease;
@@ -76,7 +75,7 @@ void keeper_resend_deadline(struct keeper *keeper, struct mono now)
 
 /* --- the length of the lease --- */
 
-/* etcd's lease TTLs are whole seconds. */
+/* Returns the configured ttl rounded down to whole seconds, as etcd requires. */
 static int64_t requested_ttl_ms(const struct keeper *keeper)
 {
     return keeper->policy.ttl_ms / 1000 * 1000;
@@ -89,8 +88,8 @@ static int64_t expected_grant_ms(const struct keeper *keeper)
                                                               : requested_ttl_ms(keeper);
 }
 
-/* etcd grants no lease shorter than 1.5 election timeouts. A lease that is longer than requested is
- * used, but this process relies on it only for the configured ttl. */
+/* Remembers that etcd granted more than was requested; its minimum is 1.5 election timeouts. This
+ * process still relies on such a lease only for the configured ttl. */
 static void record_etcd_min_ttl(struct keeper *keeper, int64_t granted_ms)
 {
     keeper->etcd_min_ttl_ms = granted_ms > requested_ttl_ms(keeper) ? granted_ms : 0;
@@ -193,7 +192,7 @@ void keeper_revoke_lease(struct keeper *keeper, struct mono now)
     keeper_discard_lease(keeper, now);
 }
 
-static void lease_expired(struct keeper *keeper, struct mono now)
+static void handle_lease_expiry(struct keeper *keeper, struct mono now)
 {
     keeper->effects.expired = keeper->lease.id;
     keeper_discard_lease(keeper, now);
@@ -206,7 +205,7 @@ void keeper_lease_not_found(struct keeper *keeper, int64_t lease_id, struct mono
     if (keeper->lease.owns_key)
         schedule_renewal_round(keeper, now); /* to check whether the key still exists */
     else
-        lease_expired(keeper, now);
+        handle_lease_expiry(keeper, now);
 }
 
 void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now)
@@ -229,7 +228,7 @@ static void finish_lease_move(struct keeper *keeper, int64_t revision, struct mo
     record_granted_ttl(keeper, keeper->move.ttl_ms);
     lease_move_finish(&keeper->move, &keeper->lease, revision);
     keeper_resend_deadline(keeper,
-                           now); /* L7: a new process adopts the key by the guard's cookie */
+                           now); /* a new process adopts the key by the guard's cookie (L7) */
     keeper->effects.moved = keeper->effects.changed = true;
     begin_renewal_round(keeper, now);
 }
@@ -244,7 +243,7 @@ void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant
     if (!lease_move_granted(&keeper->move, &keeper->lease, grant->id, grant->ttl_s * 1000,
                             grant->sent))
         return;
-    cancel_renewals(keeper); /* they would find the key under an unexpected lease */
+    cancel_renewals(keeper); /* they would find the leader key under the new lease */
     keeper->effects.move = true;
 }
 
@@ -263,9 +262,9 @@ void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revisi
 
 /* --- renewal --- */
 
-/* Renewal stops when neither a cycle nor a local probe has completed within the stall limit, so
+/* Has neither a cycle nor a local probe completed within the stall limit? Renewal then stops, so
  * that a hung sidecar cannot keep the leader key. */
-static bool is_stalled(const struct keeper *keeper, struct mono now)
+static bool sidecar_is_stalled(const struct keeper *keeper, struct mono now)
 {
     const struct keeper_policy *policy = &keeper->policy;
     int64_t limit_ms = policy->stall_limit_ms != 0 ? policy->stall_limit_ms : policy->ttl_ms;
@@ -282,7 +281,7 @@ void keeper_timer(struct keeper *keeper, struct mono now)
         keeper_discard_lease(keeper, now); /* the ttl has changed */
         return;
     }
-    if (is_stalled(keeper, now)) {
+    if (sidecar_is_stalled(keeper, now)) {
         keeper->stalled = keeper->effects.changed = true;
         cancel_renewals(keeper);
     }
@@ -296,11 +295,11 @@ void keeper_timer(struct keeper *keeper, struct mono now)
     }
 }
 
-/* A renewal is confirmed only if it wrote the renewal record (L7). If only the comparisons for the
- * confirmed position (S7) failed, the next attempt omits them. E5: while etcd is out of space, no
- * other member can acquire the key either, so the last renewal record stays valid. */
-static struct lease_renewal check_renewal_record(struct keeper *keeper,
-                                                 const struct keeper_reply *reply)
+/* Returns the renewal, marked incomplete if it did not write the renewal record (L7). If only the
+ * comparisons for the confirmed position (S7) failed, the next attempt omits them. While etcd is
+ * out of space, no other member can acquire the key, so the last record stays valid (E5). */
+static struct lease_renewal validate_renewal_reply(struct keeper *keeper,
+                                                   const struct keeper_reply *reply)
 {
     const struct lease *lease = &keeper->lease;
     struct lease_renewal renewal = reply->renewal;
@@ -328,7 +327,7 @@ static void schedule_after_renewal(struct keeper *keeper, enum lease_verdict ver
         keeper->effects.retry_endpoint = true; /* the endpoint replies, and its term is now known */
         arm_timer(keeper, mono_add(now, RETRY_TERM_MS));
     } else if (verdict == LEASE_GONE && !keeper->lease.owns_key) {
-        lease_expired(keeper, now);
+        handle_lease_expiry(keeper, now);
     } else { /* after LEASE_GONE, the next attempt finds that the key is gone too */
         arm_timer(keeper, mono_add(now, RETRY_MS));
     }
@@ -338,7 +337,7 @@ enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_rep
                                   const struct lease_holder *holder, struct mono now)
 {
     struct lease *lease = &keeper->lease;
-    struct lease_renewal renewal = check_renewal_record(keeper, reply);
+    struct lease_renewal renewal = validate_renewal_reply(keeper, reply);
     if (lease_move_was_applied(&keeper->move, lease, &renewal)) {
         cancel_renewals(keeper);
         finish_lease_move(keeper, renewal.key_mod_revision, now);
@@ -395,7 +394,7 @@ void keeper_set_standby(struct keeper *keeper, bool stands_by)
 
 void keeper_failsafe_acked(struct keeper *keeper, struct mono sent, int64_t ttl_ms)
 {
-    /* L7: if the ttl was lowered after the round began, the renewal record has the lower value. */
+    /* If the ttl was lowered after the round began, the renewal record has the lower value (L7). */
     int64_t limit_ms = keeper_failsafe_ttl_ms(keeper);
     if (keeper->renewal_suspended || keeper->stalled ||
         !lease_extend_by_failsafe(&keeper->lease, sent, ttl_ms < limit_ms ? ttl_ms : limit_ms))
@@ -426,8 +425,8 @@ bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
     return true;
 }
 
-/* The lease that was granted when this process started is left to expire. The member key moves to
- * the adopted lease before then. */
+/* Switches to the adopted lease. The one granted when this process started is left to expire; the
+ * member key moves to the adopted lease before then. */
 void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption, struct mono now)
 {
     cancel_on_ownership_change(keeper);

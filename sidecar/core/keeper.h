@@ -15,7 +15,7 @@
 #include "cluster/lease.h"
 #include "sidecar/core/lease_move.h"
 
-/* The caller carries out the cancellations first. */
+/* The requests and timer changes that the caller must carry out, cancellations first. */
 struct keeper_effects {
     bool cancel_renewals, cancel_grant, cancel_move_grant, cancel_move;
     int64_t revoke;  /* a lease to revoke without waiting for the reply; 0: none */
@@ -30,7 +30,7 @@ struct keeper_effects {
         KEEPER_NEXT_ATTEMPT,
     } renew;
     bool prefer_endpoint; /* the endpoint that just replied becomes the current one */
-    bool retry_endpoint;  /* that endpoint gets the next attempt */
+    bool retry_endpoint;  /* the endpoint that just replied gets the next attempt */
     bool send_deadline;   /* send the guard `deadline` and the keeper's cookie */
     struct mono deadline;
     bool arm; /* call keeper_timer at `timer`, which replaces any time set before */
@@ -58,14 +58,14 @@ struct keeper {
 
     struct mono round_began;
     bool round_over;
-    bool skips_confirmed;   /* S7's comparisons failed, so the next attempt omits txn_confirm */
-    bool renewal_suspended; /* G1: renewal is suspended until the guard reports */
+    bool skips_confirmed;   /* writing the confirmed WAL position failed; omit it next time */
+    bool renewal_suspended; /* until the guard reports on PostgreSQL again (G1) */
     bool stalled;           /* no cycle or probe completed within the stall limit */
     struct mono alive_at;
 
-    bool standby_leader;          /* R2: the guard of a standby leader gets no deadline */
-    bool keeps_fencing_suspended; /* L8: fencing stays suspended, so the guard gets no deadline */
-    /* L7: the guard's cookie, which is the lease and create_revision of the leader key. It is kept
+    bool standby_leader;          /* the guard of a standby leader gets no deadline (R2) */
+    bool keeps_fencing_suspended; /* fencing stays suspended, so the guard gets no deadline (L8) */
+    /* The guard's cookie, which is the lease and create_revision of the leader key (L7). It is kept
      * after the key is gone. */
     int64_t cookie_lease;
     int64_t cookie_create;
@@ -88,10 +88,10 @@ struct keeper_grant {
 };
 
 struct keeper_reply {
-    /* Its renewal record ttl is lease.ttl_ms at the time when txn_renew was built, or 0. */
+    /* renewal.renewal_record_ms is lease.ttl_ms as of when txn_renew was built, or 0. */
     struct lease_renewal renewal;
     bool txn_succeeded;
-    bool no_space; /* E5: etcd refused the transaction with NOSPACE, so a read was used instead */
+    bool no_space; /* etcd refused the transaction with NOSPACE, so a read was used instead (E5) */
 };
 
 void keeper_timer(struct keeper *keeper, struct mono now);
@@ -123,7 +123,7 @@ void keeper_before_acquire(struct keeper *keeper);
  * Returns false if that is no longer its lease. */
 bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
                          const struct lease_acquisition *taken);
-/* L7: the leader key was rewritten under its existing lease. That lease belongs to this member's
+/* The leader key was rewritten under its existing lease (L7). That lease belongs to this member's
  * previous sidecar, whose PostgreSQL runs under the guard's deadline, or to this process after a
  * renewal came too late. */
 struct lease_adoption {
@@ -138,7 +138,7 @@ void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption
 /* Sends the current deadline to the guard again, unless it has passed. The guard forgets a deadline
  * when its child exits, and the next renewal may be ttl/4 away. */
 void keeper_resend_deadline(struct keeper *keeper, struct mono now);
-/* L7: call this before sending a release. Leadership ends now, whatever the reply is. */
+/* Ends leadership now. Call it before sending the request that releases the leader key (L7). */
 void keeper_end_ownership(struct keeper *keeper);
 /* Stops renewing the lease and requests a new one. Use it if the lease was revoked, or if it is
  * unknown which keys are attached to it. */

@@ -1,6 +1,6 @@
 #include "sidecar/core/lease_move.h"
 
-/* A move whose reply was lost may still be applied while its new lease exists. */
+/* May an unanswered move of the leader key still be applied? It may while the new lease exists. */
 static bool move_is_in_doubt(const struct lease_move *move, struct mono now)
 {
     return move->lease_id != 0 && mono_before(now, mono_add(move->granted, 2 * move->ttl_ms));
@@ -16,7 +16,7 @@ bool lease_move_begin(struct lease_move *move, const struct lease *lease,
 {
     if (!lease->owns_key || move->granting || move->sending || move_is_in_doubt(move, now))
         return false;
-    /* L8: while fencing is suspended, or about to be, the holder record must not change. */
+    /* While fencing is suspended, or about to be, the holder record must not change (L8). */
     if (lease->fencing_suspended || !holder->exists || holder->fencing_suspended)
         return false;
     move->holder_revision = holder->mod_revision;
@@ -41,7 +41,7 @@ void lease_move_txn(const struct lease_move *move, const struct lease *lease, st
     txn_expect(txn, TXN_LEADER, TXN_CREATE_REVISION, lease->create_revision);
     txn_expect(txn, TXN_LEADER, TXN_MOD_REVISION, lease->mod_revision);
     txn_expect(txn, TXN_LEADER, TXN_LEASE, lease->id);
-    /* L8: must not overwrite the record of a fencing suspension. */
+    /* Must not overwrite the record of a fencing suspension (L8). */
     txn_expect(txn, TXN_HOLDER, TXN_MOD_REVISION, move->holder_revision);
     txn_put(txn, TXN_LEADER, move->lease_id);
     txn_put_holder(txn, move->lease_id, TXN_NO_FLAG);

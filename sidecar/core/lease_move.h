@@ -28,9 +28,9 @@ bool lease_move_begin(struct lease_move *move, const struct lease *lease,
  * lease_move_txn. Otherwise the new lease is left to expire. */
 bool lease_move_granted(struct lease_move *move, const struct lease *lease, int64_t id,
                         int64_t ttl_ms, struct mono sent);
-/* Adds the move to an empty transaction. */
+/* Fills an empty transaction with the writes that attach the leader key to the new lease. */
 void lease_move_txn(const struct lease_move *move, const struct lease *lease, struct txn *txn);
-/* Does this renewal show that a move whose reply was lost has applied? */
+/* Does this renewal show that the leader key is on the new lease, although no reply said so? */
 bool lease_move_was_applied(const struct lease_move *move, const struct lease *lease,
                             const struct lease_renewal *renewal);
 /* Updates the lease and ends the move, after the key has moved at `revision`. */

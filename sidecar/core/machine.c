@@ -66,7 +66,7 @@ static void update_memory(struct machine *machine)
     cascade_observe(view);
     sync_note_failures(view);
     pause_observe(view);
-    /* A copy can diverge from its original again under the same leader. */
+    /* A standby cluster can diverge from its remote primary again under the same leader. */
     if (view->pg.standby.streaming && cluster_kind(view)->data_is_copy)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
@@ -138,16 +138,17 @@ void machine_fill_member(const struct machine *machine, struct member *member)
 
 /* --- the end of a plan --- */
 
-static bool is_urgent(enum action action)
+static bool is_retried_without_backoff(enum action action)
 {
     return action == ACT_FENCE || action == ACT_DEMOTE || action == ACT_ACQUIRE ||
            action == ACT_PROMOTE || action == ACT_RELEASE;
 }
 
-static void back_off(struct retry *retry, enum action action, struct mono now)
+static void schedule_plan_retry(struct retry *retry, enum action action, struct mono now)
 {
-    int64_t pause_ms =
-        retry->action == action && !is_urgent(action) ? retry->pause_ms * 2 : RETRY_MS;
+    int64_t pause_ms = retry->action == action && !is_retried_without_backoff(action)
+                           ? retry->pause_ms * 2
+                           : RETRY_MS;
     if (pause_ms > RETRY_MAX_MS)
         pause_ms = RETRY_MAX_MS;
     *retry = (struct retry){ action, pause_ms, mono_add(now, pause_ms) };
@@ -178,8 +179,9 @@ static void record_plan_success(struct view *view, enum action action)
         view->memory.handed_over = true;
 }
 
-/* An unreachable leader does not count as a failed rewind, so the rewind is retried after a delay.
- * If pg_rewind had already begun to change the data, a marker file records that (pg.rewinding). */
+/* Remembers whether pg_rewind succeeded or failed. An unreachable leader does not count as a failed
+ * rewind, so the rewind is retried after a delay. If pg_rewind had already begun to change the
+ * data, a marker file records that (pg.rewinding). */
 static void record_rewind_result(struct memory *memory, const struct ended *end)
 {
     memory->rewind_checked = end->plan == OUTCOME_COMPLETED;
@@ -196,7 +198,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
         record_plan_success(view, end->action);
     }
     if (end->plan == OUTCOME_FAILED)
-        back_off(&machine->retry, end->action, view->now);
+        schedule_plan_retry(&machine->retry, end->action, view->now);
     if (end->plan != OUTCOME_INTERRUPTED && satisfies_restart_request(end->action))
         view->requests.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
@@ -267,7 +269,7 @@ static void advance_plan(struct machine *machine, struct effects *effects)
 
 /* --- the next cycle --- */
 
-static bool is_busy(const struct machine *machine)
+static bool needs_frequent_cycles(const struct machine *machine)
 {
     const struct view *view = machine->view;
     return machine->run.running || view->pg.primary.waiters > 0 || !view->dcs.leader_exists ||
@@ -291,13 +293,13 @@ struct cycle_timing machine_next_cycle(const struct machine *machine)
     const struct view *view = machine->view;
     const struct run *run = &machine->run;
     struct cycle_timing timing = { false, CYCLE_IDLE_MS, CYCLE_SLACK_MS };
-    if (is_busy(machine))
+    if (needs_frequent_cycles(machine))
         timing =
             (struct cycle_timing){ true, is_handing_over(run) ? CYCLE_HANDOVER_MS : CYCLE_BUSY_MS,
                                    0 };
     if (run->running && run->deadline.ms != MONO_NEVER.ms)
         schedule_no_later_than(&timing, mono_diff(run->deadline, view->now));
-    if (view_just_promoted(view)) /* then create the former primary's slot */
+    if (view_just_promoted(view)) /* wake up in time to create the former primary's slot */
         schedule_no_later_than(&timing, view_just_promoted_left_ms(view));
     int64_t spare_ms = lease_left_ms(&view->lease, view->now) -
                        lease_demote_ms(&view->lease, view->policy.cpu_limited);

@@ -26,7 +26,7 @@ enum {
     CYCLE_SLACK_MS = 350,   /* an idle cycle may be this much later, to share another wake-up */
 };
 
-/* When a failed plan may be tried again. */
+/* The backoff before a failed plan is tried again. */
 struct retry {
     enum action action; /* ACT_WAIT: the last plan did not fail */
     int64_t pause_ms;
@@ -56,10 +56,10 @@ enum machine_event_kind {
     MACHINE_RELOAD,
     MACHINE_REINIT,
     MACHINE_ACCEPT_LOSS,
-    MACHINE_ACCEPT,         /* S6: trust this etcd although it does not match the state file */
-    MACHINE_FAILSAFE_ACKED, /* L6: a primary's POST /failsafe was acknowledged */
-    MACHINE_RECORD_LOADED,  /* S6: the state file was read */
-    MACHINE_RECORDED,       /* S6: a write of the state file has ended */
+    MACHINE_ACCEPT,         /* trust this etcd although it does not match the state file (S6) */
+    MACHINE_FAILSAFE_ACKED, /* a primary's POST /failsafe was acknowledged (L6) */
+    MACHINE_RECORD_LOADED,  /* the state file was read (S6) */
+    MACHINE_RECORDED,       /* a write of the state file has ended (S6) */
 };
 
 struct machine_event {
@@ -97,7 +97,7 @@ struct machine_event {
 /* Passes an event to the code that runs the machine and carries out its effects. */
 typedef void machine_send_fn(void *arg, const struct machine_event *event);
 
-/* Also clears the view. */
+/* Initializes the machine and zeroes the view. */
 void machine_init(struct machine *machine, struct view *view, struct mono now,
                   int64_t wall_offset_ms);
 struct effects machine_step(struct machine *machine, const struct machine_event *event);

@@ -26,9 +26,9 @@ static bool unmanaged_primary_seen(const struct view *view)
     return view->pg.down.unmanaged_primary == FACT_TRUE;
 }
 
-/* A switchover during a pause also starts the former primary as a standby, if it can follow the new
- * leader with its data unchanged. Nothing is rewound or removed for that. */
-static bool has_handed_over(const struct view *view)
+/* Should this former primary start as a standby after a switchover during a pause? Only if it can
+ * follow the new leader with its data unchanged: nothing is rewound or removed. */
+static bool restarts_after_switchover(const struct view *view)
 {
     if (view->memory.pause.stays_down || unmanaged_server_seen(view))
         return false;
@@ -38,8 +38,9 @@ static bool has_handed_over(const struct view *view)
            history_against_leader(view) == HISTORY_SAME;
 }
 
-/* An unmanaged candidate has to receive the leader's last WAL before it is restarted. */
-static bool is_next_leader(const struct view *view)
+/* Does a due /failover request name this member? A server that was started by hand first has to
+ * receive the leader's last WAL, so it does not count while another member leads. */
+static bool starts_as_failover_candidate(const struct view *view)
 {
     return view_failover_due(view) && is_self(view, view->dcs.failover.candidate) &&
            !(unmanaged_server_seen(view) && view_other_leads(view));
@@ -48,10 +49,10 @@ static bool is_next_leader(const struct view *view)
 bool pause_start_is_requested(const struct view *view)
 {
     return view->requests.restart || view->requests.reinit || view->pg.fallback_due ||
-           is_next_leader(view) || has_handed_over(view);
+           starts_as_failover_candidate(view) || restarts_after_switchover(view);
 }
 
-/* G1: returns true if a later rule would release the leader key or revoke its lease. */
+/* Returns true if a later rule would release the leader key or revoke its lease (G1). */
 static bool is_giving_up_key(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;
@@ -64,8 +65,8 @@ static bool is_giving_up_key(const struct view *view)
     return !view_self_leads(view) || !view_holds_lease(view) || view_failover_due(view);
 }
 
-/* L8: the holder record names this member and has the fencing suspension flag, which keeps the
- * other members out of the leader race. */
+/* The holder record names this member and has the fencing suspension flag, which keeps the other
+ * members out of the leader race (L8). */
 static bool has_own_suspension_flag(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;
@@ -73,9 +74,9 @@ static bool has_own_suspension_flag(const struct view *view)
            is_self(view, holder->name);
 }
 
-/* The flag may be set if this member is or was the last leader, or if it runs an unmanaged primary
- * and the last pgvigil leader has released the key. Without the key, the record must not name this
- * process's lease: that lease would have to be revoked again, which clears the flag. */
+/* May this member set the fencing suspension flag? It may if it is or was the last leader, or if it
+ * runs an unmanaged primary and the last pgvigil leader has released the key. Without the key, the
+ * holder record must not name this process's lease: revoking that lease would clear the flag. */
 static bool may_set_suspension_flag(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
@@ -91,8 +92,8 @@ static bool may_set_suspension_flag(const struct view *view)
            (!sync_in_force(&dcs->sync) || is_self(view, dcs->sync.leader));
 }
 
-/* Without a holder record, pgvigil has never led: the server is one that a paused Patroni left
- * running. */
+/* May a primary that was started by hand keep running? It may if etcd keeps the other members from
+ * being promoted, or if pgvigil has never led: a paused Patroni then left the server running. */
 static bool may_run_as_primary(const struct view *view)
 {
     return !view->dcs.holder.exists || has_own_suspension_flag(view) ||
@@ -113,8 +114,8 @@ static const char *reason_to_stop_unmanaged(const struct view *view)
     return pause_start_is_requested(view) ? "a request needs the data directory" : NULL;
 }
 
-/* I2: during a pause a server can be started at any moment, so a check is evidence only if it ran
- * after the reason to stop that server arose. */
+/* Is it certain that no server was started by hand? During a pause one can start at any moment, so
+ * the check for it counts only if it ran after the reason to stop it arose (I2). */
 static bool no_unmanaged_server_runs(const struct view *view)
 {
     const struct pause_memory *memory = &view->memory.pause;
@@ -127,8 +128,8 @@ bool pause_may_clear_suspension(const struct view *view)
            (!view->policy.pause || pause_start_is_requested(view));
 }
 
-/* Outside a pause, a server that does not answer at the member's address is left alone: an
- * administrator may be rescuing rows from data that cannot rejoin. */
+/* Must a server that was started by hand be stopped, or looked for? Outside a pause, one that does
+ * not answer at the member's address is left alone: an administrator may be rescuing rows. */
 static bool unmanaged_needs_stop(const struct view *view)
 {
     if (view->memory.pause.exposed)
@@ -136,8 +137,8 @@ static bool unmanaged_needs_stop(const struct view *view)
     return view->pg.down.unmanaged_primary != FACT_UNKNOWN && view->dcs.holder.exists;
 }
 
-/* I1: this rule precedes those that release the key, clear the fencing suspension flag or touch the
- * data directory. */
+/* Stops a server that was started by hand. This rule precedes those that release the leader key,
+ * clear the fencing suspension flag or touch the data directory (I1). */
 bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
 {
     const char *why = reason_to_stop_unmanaged(view);
@@ -156,8 +157,9 @@ bool rule_stop_unmanaged(const struct view *view, struct decision *decision)
         "start the guard, or make sure that PostgreSQL is down and run \"pgvigilctl failover\"");
 }
 
-/* L8: an administrator can start this data as a primary at any time, also while the sidecar is
- * down. */
+/* Must this member set the flag that keeps the others from being promoted? During a pause an
+ * administrator can start its data as a primary at any time, also while the sidecar is down
+ * (L8). */
 static bool needs_suspension_flag(const struct view *view)
 {
     bool starts_as_primary = view->pg.down.was_primary && !view->pg.in_recovery;
@@ -165,8 +167,8 @@ static bool needs_suspension_flag(const struct view *view)
            !has_own_suspension_flag(view) && may_set_suspension_flag(view);
 }
 
-/* L8: during a pause no member races, and no server is started or stopped. A running server is
- * managed as usual, because S5 has no exception for a pause. */
+/* Leaves a stopped server down during a pause (L8). A running server is managed as usual, because a
+ * lost synchronous standby must still be removed (S5). */
 bool rule_pause(const struct view *view, struct decision *decision)
 {
     if (!view->policy.pause || view->pg.state == PG_UP || pause_start_is_requested(view))
@@ -205,7 +207,7 @@ static bool can_take_over(const struct view *view, const struct peer *peer)
            names_has(&view->dcs.sync.standbys, peer->member.name);
 }
 
-/* Without a synchronous standby, only a clean shutdown sends the candidate every commit. */
+/* May the candidate lack commits? In asynchronous mode, only a clean shutdown sends it all WAL. */
 static bool switchover_may_lose_commits(const struct view *view)
 {
     return view->dcs.failover.leader[0] != '\0' && !sync_in_force(&view->dcs.sync) &&
@@ -238,7 +240,7 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
             decision, ACT_CLEAR_FAILOVER,
             "failover is not possible: the candidate is not running, is tagged nofailover "
             "or is not a synchronous standby");
-    if (!vote_can_elect(view)) /* S9 */
+    if (!vote_can_elect(view))
         return set_decision(decision, ACT_CLEAR_FAILOVER,
                             "failover is not possible: too few voters in /sync are running");
     if (switchover_may_lose_commits(view))
@@ -249,7 +251,7 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
                         request->candidate);
 }
 
-/* No other member has led since this one did, so its data has every commit. */
+/* Was the last leader asked to restart? No other member has led since, so it has every commit. */
 static bool restarts_as_last_leader(const struct view *view)
 {
     return view->requests.restart && view->pg.down.was_primary &&

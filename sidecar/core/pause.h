@@ -10,7 +10,7 @@
 /* A request needs this member's stopped server to be started, although the cluster is paused. */
 bool pause_start_is_requested(const struct view *view);
 
-/* L8, I2: may the fencing suspension flag be cleared? It may if no server runs on this data
+/* May the fencing suspension flag be cleared (L8, I2)? It may if no server runs on this data
  * directory and an administrator is no longer free to start one. */
 bool pause_may_clear_suspension(const struct view *view);
 

@@ -5,7 +5,7 @@
 enum { CUT_OFF_MS = 1000 }; /* far more than the delay of a standby that works */
 
 /* Whether a member of /sync does not stream, or lacks WAL from before `position`. */
-static bool is_successor_behind(const struct view *view, lsn_t position)
+static bool is_sync_standby_behind(const struct view *view, lsn_t position)
 {
     const struct names *standbys = &view->dcs.sync.standbys;
     for (size_t i = 0; i < standbys->n; i++) {
@@ -16,29 +16,30 @@ static bool is_successor_behind(const struct view *view, lsn_t position)
     return false;
 }
 
-/* A member of /sync can be promoted however long ago it last received WAL. It counts as cut off
- * until a probe shows that it has the position of an earlier one. */
-static void track_successors(struct pin_tracker *pins, const struct view *view,
-                             struct mono probed_at)
+/* Notes whether a member of /sync, which can be promoted however far behind it is, receives no WAL.
+ * It counts as cut off until it has flushed the position that the primary had at an earlier
+ * probe. */
+static void track_cut_off_standbys(struct pin_tracker *pins, const struct view *view,
+                                   struct mono probed_at)
 {
     if (view->pg.state != PG_UP || view->pg.in_recovery) {
         pins->cut_off = false;
         pins->compared = false;
         pins->mark = LSN_NONE;
     } else if (mono_diff(probed_at, pins->marked_at) >= CUT_OFF_MS) {
-        pins->cut_off = is_successor_behind(view, pins->mark);
+        pins->cut_off = is_sync_standby_behind(view, pins->mark);
         pins->compared = pins->mark != LSN_NONE;
         pins->mark = view->pg.position;
         pins->marked_at = probed_at;
     } else {
-        pins->cut_off |= is_successor_behind(view, LSN_NONE);
+        pins->cut_off |= is_sync_standby_behind(view, LSN_NONE);
     }
 }
 
 enum pin_action pin_tracker_update(struct pin_tracker *pins, const struct view *view,
                                    struct mono probed_at, bool needs_space, bool busy)
 {
-    track_successors(pins, view, probed_at);
+    track_cut_off_standbys(pins, view, probed_at);
     bool primary = view_is_primary(view);
     bool lease_low = lease_left_ms(&view->lease, view->now) <= view->policy.ttl_ms / 2;
     enum wal_risk risk = lease_low                       ? WAL_RISK_LEASE
@@ -49,7 +50,7 @@ enum pin_action pin_tracker_update(struct pin_tracker *pins, const struct view *
     bool pin = primary && observed && view->policy.use_rewind && risk > pins->pinned_for;
     bool caught_up = pins->compared && risk == WAL_RISK_NONE;
     bool healthy = view->pg.state == PG_UP && (primary ? caught_up : replay_streams(view));
-    if (risk < pins->pinned_for) /* the next rise pins the newer segments too */
+    if (risk < pins->pinned_for) /* if the risk rises again, pin the newer segments too */
         pins->pinned_for = risk;
     if (view->pg.state == PG_DOWN) { /* a rewind may leave pins behind */
         pins->pinned_for = WAL_RISK_NONE;

@@ -8,8 +8,8 @@ enum wal_risk { WAL_RISK_NONE, WAL_RISK_STANDBY, WAL_RISK_LEASE };
 struct pin_tracker {
     enum wal_risk pinned_for;
     bool dropped;  /* no pins are left, not even from an earlier sidecar process */
-    bool cut_off;  /* a member of /sync does not stream, or did not reach the last mark in time */
-    bool compared; /* `cut_off` is based on a mark; the first probe of a server has none */
+    bool cut_off;  /* a member of /sync does not stream, or did not flush up to `mark` in time */
+    bool compared; /* `cut_off` was computed from `mark`, which the first probe lacks */
     lsn_t mark;    /* the primary's position at `marked_at` */
     struct mono marked_at;
 };

@@ -29,8 +29,8 @@ static bool leads_in_recovery(const struct view *view)
     return view->pg.in_recovery && !cluster_kind(view)->leader_is_primary;
 }
 
-/* S2: a primary restarts in place only if synchronous_standby_names on disk covers /sync. The start
- * step writes that value. */
+/* Adds the start of a primary. That step first writes a synchronous_standby_names that includes all
+ * standbys in /sync (S2). */
 static void add_start_primary(struct plan_builder *plan, const struct names *standbys, int any)
 {
     add_rule(plan, STEP_START_PRIMARY, QUICK_MS, standbys, any)->sync_names =
@@ -48,17 +48,17 @@ static void add_delete_sync_keys(struct plan_builder *plan)
         add_step(plan, STEP_DELETE_SYNC, QUICK_MS);
 }
 
-/* S4: the last step before pg_promote writes /sync with this member as leader and no standbys. An
- * asynchronous cluster omits that step. */
+/* Promotes the local standby. In synchronous mode, the last step before pg_promote writes /sync
+ * with this member as leader and no standbys (S4). */
 static void plan_promote(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const struct names no_standbys = { .n = 0 };
-    /* L4, S4: the lease and the guard's deadline are checked after the script, and /sync is still
-     * untouched if it fails. */
+    /* The script runs first: the lease and the guard's deadline are checked after it (L4), and
+     * /sync is still untouched if it fails (S4). */
     if (view->policy.pre_promote)
         add_step(plan, STEP_PRE_PROMOTE, PRE_PROMOTE_MS);
-    add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms); /* L4 */
+    add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     add_optional(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS);
     /* A member lacks the confirmed position here only after an accepted loss. The position is then
      * deleted, or it would block every later leader. It is also deleted in an asynchronous cluster,
@@ -85,7 +85,7 @@ static void plan_acquire_key(struct plan_builder *plan)
         add_delete_sync_keys(plan);
 }
 
-/* L6, L8: reacquires the leader key for a server that is already primary. If fencing is suspended,
+/* Reacquires the leader key for a server that is already primary (L6, L8). If fencing is suspended,
  * the guard gets the new cookie and still has no deadline. Otherwise the next confirmed renewal
  * moves the deadline. */
 static void plan_reacquire_key(struct plan_builder *plan)
@@ -98,8 +98,8 @@ static void plan_reacquire_key(struct plan_builder *plan)
         add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
 }
 
-/* L8: the suspension flag is written even if it is already set. Otherwise a delayed request that
- * ends an earlier suspension could clear it. */
+/* Records the suspension in etcd, then tells the guard. The flag is written even if it is set, or a
+ * delayed request that ends an earlier suspension could clear it (L8). */
 static void plan_suspend_fencing(struct plan_builder *plan)
 {
     add_step(plan, STEP_RECORD_SUSPENSION, QUICK_MS);
@@ -107,7 +107,7 @@ static void plan_suspend_fencing(struct plan_builder *plan)
         add_step(plan, STEP_SUSPEND_FENCING, QUICK_MS);
 }
 
-/* L8: the guard has its deadline again before the flag is cleared and other members rely on it. */
+/* Gives the guard a deadline again, and only then clears the suspension flag in etcd (L8). */
 static void plan_resume_fencing(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -116,10 +116,10 @@ static void plan_resume_fencing(struct plan_builder *plan)
     add_step(plan, STEP_CLEAR_SUSPENSION, QUICK_MS);
 }
 
-/* R3: without /config, a member whose own configuration file lacks standby_cluster would be
- * promoted. A member with a primary's data keeps the other members out of the leader race in any
- * cluster (S1). */
-static void plan_claim(struct plan_builder *plan)
+/* Initializes an empty etcd from this member's data. A standby cluster writes /config first, or a
+ * member whose own file lacks standby_cluster would be promoted (R3). A former primary also names
+ * itself in /sync, so that members with less WAL cannot lead (S1). */
+static void plan_initialize_from_local_data(struct plan_builder *plan)
 {
     if (!cluster_kind(plan->view)->config_comes_first) {
         add_for_peer(plan, STEP_CLAIM, QUICK_MS);
@@ -169,9 +169,10 @@ static void plan_finish_bootstrap(struct plan_builder *plan)
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
 }
 
-/* /sync is written even if it does not change. Otherwise a delayed write that adds a standby could
- * arrive after the server has started with a synchronous_standby_names that does not cover it (S2).
- * If /sync names another leader, this write is the transaction of S4. */
+/* Starts the server as primary. /sync is written even if it does not change. Otherwise a delayed
+ * write that adds a standby could arrive after the server has started with a
+ * synchronous_standby_names that does not cover it (S2). If /sync names another leader, this write
+ * is the transaction of S4. */
 static void plan_start_primary(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -188,7 +189,7 @@ static void plan_start_primary(struct plan_builder *plan)
     add_start_primary(plan, &standbys, any);
 }
 
-static void add_standby_leader_upkeep(struct plan_builder *plan)
+static void add_standby_leader_maintenance(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     add_delete_sync_keys(plan);
@@ -204,7 +205,7 @@ static void plan_post_promotion(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     if (leads_in_recovery(view)) {
-        add_standby_leader_upkeep(plan);
+        add_standby_leader_maintenance(plan);
         return;
     }
     if (view->pg.slots_differ)
@@ -218,9 +219,9 @@ static void plan_post_promotion(struct plan_builder *plan)
 
 /* --- stopping --- */
 
-/* S1: only a synchronous standby has every commit of a primary that is killed before it has shut
- * down, so primary_stop_timeout applies only in synchronous mode. */
-static int64_t stop_timeout_or(const struct view *view, int64_t default_ms)
+/* Returns primary_stop_timeout if it is set and synchronous mode is on, or else `default_ms`. Only
+ * a synchronous standby has every commit of a primary that is killed in mid-shutdown (S1). */
+static int64_t stop_timeout_or_default(const struct view *view, int64_t default_ms)
 {
     int64_t timeout_ms = view->policy.primary_stop_timeout_ms;
     return timeout_ms != 0 && view->policy.sync_on ? timeout_ms : default_ms;
@@ -228,7 +229,7 @@ static int64_t stop_timeout_or(const struct view *view, int64_t default_ms)
 
 static int64_t at_most_stop_timeout(const struct view *view, int64_t deadline_ms)
 {
-    int64_t timeout_ms = stop_timeout_or(view, deadline_ms);
+    int64_t timeout_ms = stop_timeout_or_default(view, deadline_ms);
     return timeout_ms < deadline_ms ? timeout_ms : deadline_ms;
 }
 
@@ -248,8 +249,7 @@ static void add_before_stop_script(struct plan_builder *plan)
     add_optional(plan, STEP_BEFORE_STOP, limit_ms);
 }
 
-/* P1: poolers are paused only before a planned stop and after its script. The plan continues if
- * that fails. */
+/* Adds a step that pauses the poolers before a planned stop. Its failure is ignored (P1). */
 static void add_pause_poolers(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -263,8 +263,8 @@ static void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
     add_stop(plan, deadline_ms);
 }
 
-/* Clients are waiting for the next primary, so the archiver and all WAL consumers except
- * `successor` ("": none) get little time to finish. */
+/* Adds a fast shutdown and a kill. Clients are waiting for the next primary, so the archiver and
+ * all WAL consumers except `successor` ("": none) get little time to finish. */
 static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, const char *successor,
                             bool until_no_commits)
 {
@@ -276,8 +276,8 @@ static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, cons
     add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = until_no_commits;
 }
 
-/* S5: before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for
- * the primary to remove it. If `required` is set, it waits up to one ttl, and a timeout fails the
+/* Before a clean shutdown, a synchronous standby asks to leave /sync and waits up to 2 s for the
+ * primary to remove it (S5). If `required` is set, it waits up to one ttl, and a timeout fails the
  * plan. */
 static void add_leave_sync(struct plan_builder *plan, bool required)
 {
@@ -289,7 +289,7 @@ static void add_leave_sync(struct plan_builder *plan, bool required)
         ->optional = !required;
 }
 
-/* L2: stops the primary before the lease ends, and waits for no script or pooler. Processes that
+/* Stops the primary before the lease ends, and waits for no script or pooler (L2). Processes that
  * remain after half of the remaining time are killed. While fencing is suspended (L8) the lease has
  * no end, and the usual stop timeout applies. */
 static void plan_demote(struct plan_builder *plan)
@@ -301,15 +301,16 @@ static void plan_demote(struct plan_builder *plan)
     add_stop(plan, at_most_stop_timeout(view, wait_ms < STOP_MS ? wait_ms : STOP_MS));
 }
 
-/* R1: the primary keeps the key, and no WAL sender or archiver is cut short. */
+/* Stops the primary to turn the cluster into a standby cluster. It keeps the leader key, and its
+ * WAL senders and archiver get time to finish (R1). */
 static void plan_demote_cluster(struct plan_builder *plan)
 {
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);
     add_planned_stop(plan, REMOTE_DEMOTION_MS);
 }
 
-/* Without a clean handover, an asynchronous successor may lack commits. It must not mistake the
- * release for a switchover, which would let it skip the archive (I2). A switchover that an
+/* Should the release of the leader key be announced as a failover? An asynchronous successor may
+ * lack commits, and a switchover would let it skip the archive (I2). A switchover that an
  * administrator requested stays one. */
 static bool releases_as_failover(const struct view *view)
 {
@@ -317,9 +318,9 @@ static bool releases_as_failover(const struct view *view)
     return !switchover && !sync_in_force(&view->dcs.sync) && cluster_kind(view)->leader_is_primary;
 }
 
-/* G1: before the release, the guard confirms that no process can commit, including any from a start
- * that was requested earlier. That is unnecessary if the guard and all its processes are known to
- * be gone, or if the server cannot have been promoted (R2); its readers then stay connected. */
+/* Releases the leader key after the guard confirms that no process can commit, including any from
+ * an earlier start request (G1). No kill is needed if the guard and all its processes are gone, or
+ * if the server is a standby leader that cannot have been promoted (R2). */
 static void plan_release(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -333,14 +334,14 @@ static void plan_release(struct plan_builder *plan)
 
 static void plan_abandon_lease(struct plan_builder *plan)
 {
-    if (!remote_is_unfenced(plan->view)) /* G1 and R2, as before a release */
+    if (!remote_is_unfenced(plan->view)) /* a standby leader may keep running (R2) */
         add_step(plan, STEP_KILL_TREE, KILL_MS);
     add_step(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
 
-/* A promotion first replays all received WAL, so the successor should catch up while clients can
- * still write. */
-static void add_await_replay(struct plan_builder *plan, const char *successor)
+/* Lets a lagging successor catch up while clients can still write, because its promotion first
+ * replays all received WAL. */
+static void add_wait_for_successor_replay(struct plan_builder *plan, const char *successor)
 {
     const struct view *view = plan->view;
     if (!await_replay_lags(view, successor))
@@ -357,13 +358,13 @@ static const char *choose_successor(const struct plan_builder *plan)
     return requested[0] == '\0' && ready != NULL ? ready->member.name : requested;
 }
 
-/* G1: the key is released once the successor has the shutdown checkpoint. The server then still has
- * to free its shared memory, and the second stop waits for that. */
+/* Stops the primary and releases the leader key once the successor has the shutdown checkpoint. The
+ * server then still has to free its shared memory, and the second stop waits for that (G1). */
 static void plan_handover(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const char *successor = choose_successor(plan);
-    int64_t stop_ms = stop_timeout_or(view, STOP_MS);
+    int64_t stop_ms = stop_timeout_or_default(view, STOP_MS);
     bool synchronous = sync_in_force(&view->dcs.sync);
 
     /* A standby leader has no commits to hand over, and may keep running (R2). */
@@ -374,7 +375,7 @@ static void plan_handover(struct plan_builder *plan)
         return;
     }
 
-    add_await_replay(plan, successor);
+    add_wait_for_successor_replay(plan, successor);
     if (view->pg.state == PG_UP)
         add_checkpoint_before_stop(plan, at_most_stop_timeout(view, CHECKPOINT_MS));
     add_before_stop_script(plan);
@@ -393,13 +394,13 @@ static void plan_handover(struct plan_builder *plan)
     struct step *received = add_for_peer(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
     received->optional = true;
     received->names = view->dcs.sync.standbys;
-    if (view->dcs.sync.quorum > 0) /* S9: the successor then needs no votes */
+    if (view->dcs.sync.quorum > 0) /* spares the successor a poll of the other standbys (S9) */
         add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
     add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->needs_clean_stop = !synchronous;
     add_urgent_stop(plan, stop_ms, successor, false);
 }
 
-static void plan_leave(struct plan_builder *plan)
+static void plan_stop_standby(struct plan_builder *plan)
 {
     add_leave_sync(plan, false);
     add_planned_stop(plan, STOP_MS);
@@ -408,7 +409,7 @@ static void plan_leave(struct plan_builder *plan)
 static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
-        plan_leave(plan);
+        plan_stop_standby(plan);
         add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
     }
@@ -419,7 +420,8 @@ static void plan_restart(struct plan_builder *plan)
     plan_start_primary(plan);
 }
 
-/* Runs no script, because a promotion may be waiting for this restart. */
+/* Stops the server, to restart it without restore_command. Skips before_stop, because a promotion
+ * may be waiting for this restart. */
 static void plan_bypass_archive(struct plan_builder *plan)
 {
     add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
@@ -438,7 +440,8 @@ static void plan_start_standby(struct plan_builder *plan)
         add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
     }
-    /* R1: after a clean stop every connected standby has all WAL, and the archive gets the rest. */
+    /* After a clean stop every connected standby has all WAL, and the archive gets the rest
+     * (R1). */
     add_optional(plan, STEP_SEAL_WAL, QUICK_MS);
     add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
     add_delete_sync_keys(plan);
@@ -446,7 +449,7 @@ static void plan_start_standby(struct plan_builder *plan)
 }
 
 /* Starts the standby after a clone or a rewind. decision->peer is the leader. */
-static void add_rejoin(struct plan_builder *plan)
+static void add_start_as_standby(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     add_named(plan, STEP_START_STANDBY, QUICK_MS,
@@ -458,10 +461,10 @@ static void add_clone(struct plan_builder *plan)
     add_named(plan, STEP_BASE_BACKUP, UNBOUNDED,
               remote_is_remote_name(plan->decision->peer) ? REMOTE_NAME
                                                           : view_clone_source(plan->view));
-    add_rejoin(plan);
+    add_start_as_standby(plan);
 }
 
-/* S2: a member clones only while /sync does not name it, and writes a new data ID first. */
+/* Writes a new data ID, which fails while /sync names this member, and then clones (S2). */
 static void plan_clone(struct plan_builder *plan)
 {
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
@@ -504,8 +507,9 @@ static void plan_read_wal(struct plan_builder *plan)
         add_step(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn = history_fork(view);
 }
 
-/* Crash recovery makes a standby diverge. It also marks a rewound directory as clean before it is
- * consistent, and pg_rewind then misses the pages that were copied. */
+/* May pg_rewind run crash recovery on this data? Not on a standby that has not diverged, which it
+ * would make diverge. Nor on a rewound directory that is not consistent yet: it would be marked as
+ * clean, and pg_rewind would then miss the pages that were copied. */
 static bool may_run_crash_recovery(const struct view *view)
 {
     if (view->pg.down.was_primary || view->pg.in_backup)
@@ -514,10 +518,11 @@ static bool may_run_crash_recovery(const struct view *view)
                                   : history_against_leader(view) == HISTORY_DIVERGED;
 }
 
-/* pg_rewind waits for the leader's first checkpoint, because that checkpoint removes WAL from
- * before the fork and pg_rewind deletes its own copy of a file that disappears while it runs.
- * Before PostgreSQL 16 it also takes the timeline from that checkpoint. The new data ID asks the
- * leader for the checkpoint (core/checkpoint.h), and crash recovery runs meanwhile. */
+/* Rewinds the local data and starts it as a standby. pg_rewind waits for the leader's first
+ * checkpoint, because that checkpoint removes WAL from before the fork and pg_rewind deletes its
+ * own copy of a file that disappears while it runs. Before PostgreSQL 16 it also takes the timeline
+ * from that checkpoint. The new data ID asks the leader for the checkpoint (core/checkpoint.h), and
+ * crash recovery runs meanwhile. */
 static void plan_rewind(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -532,11 +537,11 @@ static void plan_rewind(struct plan_builder *plan)
     if (!remote_is_source(view))
         add_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
     add_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);
-    add_rejoin(plan);
+    add_start_as_standby(plan);
 }
 
-/* Replay goes on until the server has stopped, so only the next cycle can tell whether a trim is
- * enough. */
+/* Stops a running standby, or removes a stopped one's WAL past the fork. These are separate plans,
+ * because replay can pass the fork until the server has stopped. */
 static void plan_trim_wal(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
@@ -582,7 +587,7 @@ static plan_fn *const planners[] = {
     [ACT_SUSPEND_FENCING] = plan_suspend_fencing,
     [ACT_RESUME_FENCING] = plan_resume_fencing,
     [ACT_ABANDON] = plan_abandon_lease,
-    [ACT_CLAIM] = plan_claim,
+    [ACT_CLAIM] = plan_initialize_from_local_data,
     [ACT_BOOTSTRAP] = plan_bootstrap,
     [ACT_FINISH_BOOTSTRAP] = plan_finish_bootstrap,
     [ACT_CLONE] = plan_clone,
@@ -594,7 +599,7 @@ static plan_fn *const planners[] = {
     [ACT_PROMOTE] = plan_promote,
     [ACT_HANDOVER] = plan_handover,
     [ACT_DEMOTE_CLUSTER] = plan_demote_cluster,
-    [ACT_LEAVE] = plan_leave,
+    [ACT_LEAVE] = plan_stop_standby,
     [ACT_STOPPED] = plan_one_step,
     [ACT_FOLLOW] = plan_one_step,
     [ACT_TRIM_WAL] = plan_trim_wal,

@@ -21,12 +21,12 @@
     /* as WRITE_INITIALIZE; also puts only this member in /sync if that names no leader */         \
     X(CLAIM, "claim the cluster")                                                                  \
     X(WRITE_CONFIG, "write config") /* CAS on absence: creates /config */                          \
-    /* L6 to L8: CAS that creates the leader key and writes the holder record */                   \
+    /* CAS that creates the leader key and writes the holder record (L6 to L8) */                  \
     X(ACQUIRE_KEY, "acquire key")                                                                  \
-    X(ADOPT_KEY, "adopt key") /* L7: CAS on the create_revision in the guard's cookie */           \
-    /* L8: CAS on the leader key, the holder record and /config: sets the suspension flag */       \
+    X(ADOPT_KEY, "adopt key") /* CAS on the create_revision in the guard's cookie (L7) */          \
+    /* CAS on the leader key, the holder record and /config: sets the suspension flag (L8) */      \
     X(RECORD_SUSPENSION, "record fencing suspension")                                              \
-    /* L8: CAS on the leader key and the holder record: clears the flag */                         \
+    /* CAS on the leader key and the holder record: clears the flag (L8) */                        \
     X(CLEAR_SUSPENSION, "clear fencing suspension")                                                \
     /* L7: CAS that deletes the leader key, marks the holder record as released, and */            \
     /* names step.name, if set, in /failover. Leadership ends when it is sent. */                  \
@@ -36,9 +36,9 @@
     X(WRITE_SYNC, "write /sync")                                                                   \
     X(NARROW_SYNC, "narrow /sync") /* CAS: keeps only the voters that have the shutdown record */  \
     X(DELETE_SYNC, "delete /sync") /* CAS as for WRITE_SYNC: ends synchronous mode */              \
-    X(DROP_CONFIRMED, "drop confirmed") /* S7: CAS that deletes the confirmed position */          \
+    X(DROP_CONFIRMED, "drop confirmed") /* CAS that deletes the confirmed position (S7) */         \
     X(CLEAR_FAILOVER, "clear failover") /* CAS: sets /failover to {} */                            \
-    X(WRITE_DATA_ID, "write data id")   /* S2: writes a new ID for this member's data */           \
+    X(WRITE_DATA_ID, "write data id")   /* writes a new ID for this member's data (S2) */          \
     X(REQUEST_SYNC_REMOVAL, "ask to leave /sync") /* publishes nosync in our member key */         \
     X(AWAIT_SYNC_REMOVAL,                                                                          \
       "await leaving /sync") /* waits until /sync no longer names this member */                   \
@@ -49,15 +49,15 @@
     X(PRE_PROMOTE, "pre_promote")                                                                  \
     X(BEFORE_STOP, "before_stop")                                                                  \
     /* --- guard --- */                                                                            \
-    /* L4: waits until the guard acknowledges a live deadline for this leader key */               \
+    /* waits until the guard acknowledges a live deadline for this leader key (L4) */              \
     X(GUARD_DEADLINE, "guard deadline")                                                            \
-    /* L8: sends this key's cookie, and waits until the guard confirms the suspension */           \
+    /* sends this key's cookie, and waits until the guard confirms the suspension (L8) */          \
     X(SUSPEND_FENCING, "suspend guard deadline")                                                   \
     /* requests a fast shutdown, and waits until all processes have exited (G1) */                 \
     X(STOP_FAST, "fast stop")                                                                      \
     X(KILL_TREE, "kill") /* kills all of PostgreSQL's processes, and waits until they exit (G1) */ \
     X(STOP_UNMANAGED, "stop unmanaged server") /* succeeds if none runs (core/pause.h) */          \
-    X(HANDED_OVER, "handed over") /* G2: tells the guard that it need not wait any longer */       \
+    X(HANDED_OVER, "handed over") /* tells the guard that it need not wait any longer (G2) */      \
     /* writes the configuration and standby.signal, and starts the server */                       \
     X(START_STANDBY, "start standby")                                                              \
     /* writes the step's synchronous standbys to disk, and starts under this key's cookie */       \
@@ -92,15 +92,15 @@
     X(PROMOTE, "pg_promote")                        /* only sends the request */                   \
     X(AWAIT_PRIMARY, "await primary")               /* waits until the server has left recovery */ \
     X(CHECKPOINT, "checkpoint")                                                                    \
-    /* S2: a probe commit at synchronous_commit = on returns */                                    \
+    /* a probe commit at synchronous_commit = on returns (S2) */                                   \
     X(VERIFY_COMMIT_COMPLETES, "verify commits do not wait")                                       \
     /* writes and fsyncs the step's synchronous_standby_names, and sends a reload */               \
     X(SET_SYNC_NAMES, "set synchronous names")                                                     \
     X(AWAIT_SYNC_NAMES, "await synchronous names") /* a new session shows the value */             \
-    /* S2: a probe commit waits for SyncRep, and every WAL sender has sync_priority 0 */           \
+    /* a probe commit waits for SyncRep, and every WAL sender has sync_priority 0 (S2) */          \
     X(VERIFY_COMMIT_WAITS, "verify commits wait")                                                  \
     X(READ_FLUSH, "read flush position") /* the LSN is saved for this plan's AWAIT_SYNC */         \
-    /* S2: waits until the named standbys are synchronous and have flushed that position */        \
+    /* waits until the named standbys are synchronous and have flushed that position (S2) */       \
     X(AWAIT_SYNC, "await sync")                                                                    \
     /* writes a WAL record, so that the standbys reply and waiting commits are released */         \
     X(WAKE_WAITERS, "wake waiters")                                                                \
@@ -131,7 +131,7 @@ struct step {
      * as it is, and the race follows the rules for a lost leader. */
     bool needs_clean_stop;
     bool recovers; /* REWIND: pg_rewind may run crash recovery, which writes WAL */
-    lsn_t lsn;     /* CHECK_WAL_PAST_FORK, TRIM_WAL */
+    lsn_t lsn;     /* CHECK_WAL_PAST_FORK, TRIM_WAL: where the leader's timeline forked */
     char name[LIMIT_NAME];
     enum sync_names_kind sync_names; /* SET_SYNC_NAMES, AWAIT_SYNC_NAMES, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SYNC_NAMES, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */

@@ -14,7 +14,7 @@ enum {
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
     REPLAY_MS = 5000,
-    REPLAY_IN_GRACE_MS = 1000, /* G2: the checkpoint needs the rest of the grace period */
+    REPLAY_IN_GRACE_MS = 1000, /* the checkpoint needs the rest of the grace period (G2) */
     SYNC_REMOVAL_MS = 2000,
     /* Longer than the tool's connection timeout of 5 s, so that its error message is reported. */
     REACH_MS = 8000,
@@ -24,7 +24,7 @@ enum {
     MEASURE_MS = 300000,
     READ_WAL_MS = 60000,     /* reading takes about as long as the recovery that follows */
     PRE_PROMOTE_MS = 300000, /* no other member can take over meanwhile */
-    BEFORE_STOP_MS = 10000,  /* G2: half of the default time for a handover */
+    BEFORE_STOP_MS = 10000,  /* half of the default time for a handover (G2) */
     UNBOUNDED = 0,           /* no deadline: base backup, rewind, restore or a user's command */
 };
 

@@ -3,8 +3,8 @@
 #include "sidecar/core/quorum.h"
 #include "sidecar/core/sync.h"
 
-/* Backends wait until a standby replies. If all of them are waiting, no new WAL prompts a reply
- * until the next keepalive, seconds later. */
+/* Adds a WAL write that prompts the standbys to reply. If all backends are waiting for a reply,
+ * nothing else prompts one until the next keepalive, seconds later. */
 static void add_wake_waiters(struct plan_builder *plan, const struct names *names)
 {
     add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, names)->optional = true;
@@ -15,10 +15,10 @@ static bool changes_voters(const struct plan_builder *plan)
     return plan->decision->names.n > 0 && quorum_in_use(plan->view);
 }
 
-/* S8: /sync first guarantees only what holds under both the old and the new names. It guarantees
- * more once no commit can be acknowledged under the old names and enough voters have every commit
- * that was. The first write also makes any delayed write of an earlier change fail. */
-static void plan_quorum(struct plan_builder *plan)
+/* Changes the standbys or the k of "ANY k" (S8). First writes a rule to /sync that holds under both
+ * the old and the new setting, which also fails any delayed write of an earlier change. Writes the
+ * new rule once the old setting can acknowledge no commit and enough standbys have caught up. */
+static void plan_quorum_change(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const struct decision *decision = plan->decision;
@@ -53,7 +53,7 @@ void plan_sync_remove(struct plan_builder *plan)
 {
     const struct decision *decision = plan->decision;
     if (changes_voters(plan)) {
-        plan_quorum(plan);
+        plan_quorum_change(plan);
         return;
     }
     add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
@@ -68,7 +68,7 @@ void plan_sync_remove(struct plan_builder *plan)
         add_wake_waiters(plan, &decision->names);
 }
 
-/* S2: a standby is always added by way of the placeholder name, which makes every commit wait. If
+/* A standby is always added by way of the placeholder name, which makes every commit wait (S2). If
  * the parameter is empty, a probe commit must first return without waiting. With the placeholder
  * set, a probe commit must wait and every WAL sender must have sync_priority 0. The plan then reads
  * the flush LSN, sets the real names, and waits until each standby is synchronous and has flushed
@@ -79,7 +79,7 @@ void plan_sync_add(struct plan_builder *plan)
     const struct decision *decision = plan->decision;
     const struct names no_standbys = { .n = 0 };
     if (changes_voters(plan)) {
-        plan_quorum(plan);
+        plan_quorum_change(plan);
         return;
     }
     if (view->pg.primary.sync_names == SYNC_NAMES_EMPTY)

@@ -49,8 +49,8 @@ struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono no
     return view;
 }
 
-/* A pooler holds its clients only on evidence that the server is unavailable. A server that cannot
- * be probed may still be serving them. */
+/* Returns the server state to report to the poolers. They hold their clients only if the server is
+ * certainly unavailable; one that cannot be probed may still be serving. */
 static enum pooler_server server_state(const struct view *view, enum action running)
 {
     const struct pg_view *pg = &view->pg;

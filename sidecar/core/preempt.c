@@ -6,11 +6,11 @@ enum urgency {
     URGENCY_ROUTINE,
     URGENCY_END_SYNC,    /* commits are to stop waiting for a synchronous standby */
     URGENCY_SERVER_DOWN, /* our server is down, or this member cannot lead with it */
-    URGENCY_KEY_LOST,    /* L7: our lease keeps the other members out of the leader race */
-    /* G2, L6: a handover, or a stop's grace period or the failsafe acknowledgements end soon */
+    URGENCY_KEY_LOST,    /* our lease keeps the other members out of the leader race (L7) */
+    /* a handover, or a shutdown's grace period or failsafe mode is about to end (G2, L6) */
     URGENCY_DEADLINE,
-    URGENCY_DEMOTE, /* L2 */
-    URGENCY_FENCE,  /* I1 */
+    URGENCY_DEMOTE, /* the lease is about to expire (L2) */
+    URGENCY_FENCE,  /* PostgreSQL must be killed at once (I1) */
 };
 
 static const struct {
@@ -76,8 +76,8 @@ bool action_interrupts(enum action running, enum action wanted)
 
 bool plan_is_preempted(enum action running, enum step_kind current_step, enum action wanted)
 {
-    /* S5: commits that wait for a lost standby, or for a missed reply, must not stay blocked until
-     * a checkpoint ends minutes later. These steps only prepare a stop, so the plan can safely
+    /* Commits that wait for a lost standby, or for a missed reply, must not stay blocked until a
+     * checkpoint ends minutes later (S5). These steps only prepare a stop, so the plan can safely
      * start again. */
     bool preparing = current_step == STEP_AWAIT_REPLAY || current_step == STEP_CHECKPOINT ||
                      current_step == STEP_PAUSE_POOLERS;

@@ -6,9 +6,9 @@
 
 #include "sidecar/core/plan.h"
 
-/* Compares only the two actions. */
+/* Is `wanted` urgent enough to interrupt a plan for `running`? */
 bool action_interrupts(enum action running, enum action wanted);
-/* Also considers the step that the plan has reached. */
+/* Like action_interrupts, but with the exceptions for the step that the plan has reached. */
 bool plan_is_preempted(enum action running, enum step_kind current_step, enum action wanted);
-/* A decision with `preempts` also cancels every other plan that a demotion would. */
+/* Does a decision about a stalled server interrupt the plan? It does wherever a demotion would. */
 bool decision_preempts(const struct decision *decision, enum action running);

@@ -40,7 +40,8 @@ static const char *remote_obstacle(const struct view *view)
     return "the remote has not reported its WAL position yet";
 }
 
-/* The archive is not checked if the remote is a primary, which has all WAL that its archive has. */
+/* Returns why the archive may have more WAL, or NULL. It is not checked if the remote is a primary,
+ * which has all WAL that its archive has. */
 static const char *archive_obstacle(const struct view *view)
 {
     static const char *const obstacles[] = {
@@ -153,7 +154,7 @@ bool promotion_observe(struct view *view)
     struct promotion_memory *memory = &view->memory.promotion;
     view->requests.accept_loss &= promotion_is_pending(view);
     if (!view->dcs.leader_exists && !view->lease.owns_key) {
-        /* S4 rewrites /sync later, and the acquisition rewrites the holder record. */
+        /* Save these facts now: the promotion rewrites /sync and the holder record. */
         const struct lease_holder *holder = &view->dcs.holder;
         memory->outside_sync = !sync_guarantees_commits(view);
         memory->no_handover =

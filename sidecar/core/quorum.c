@@ -22,11 +22,9 @@ static bool can_lead(const struct peer *peer)
     return peer->has_key && !peer->member.tags.nofailover;
 }
 
-/*
- * Any voter can be the only one with a commit, and any voter's vote can be needed in a leader race.
- * A member that cannot lead or does not vote would therefore block a failover, unless commits wait
- * for all voters.
- */
+/* Can this standby lead and take part in a failover, and does it keep up? Any voter can be the only
+ * one with a commit, and any voter's vote can be needed in a leader race. A member that cannot lead
+ * or does not vote would therefore block a failover, unless commits wait for all voters. */
 static bool is_preferred_voter(const struct view *view, const struct peer *peer)
 {
     return can_lead(peer) && peer->member.votes && !sync_lags(view, peer);
@@ -38,7 +36,7 @@ static lsn_t peer_flush_lsn(const struct view *view, const struct peer *peer)
     return sender != NULL ? sender->flush : LSN_NONE;
 }
 
-/* Ranks the remaining members, which are used when there are too few preferred voters. */
+/* Is `a` a better choice than `b` when there are too few preferred voters? */
 static bool is_better_extra_voter(const struct view *view, const struct peer *a,
                                   const struct peer *b)
 {

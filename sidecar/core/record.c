@@ -25,8 +25,8 @@ bool record_is_failing(const struct record *record)
     return record->retry_at.ms != 0;
 }
 
-/* Members are matched by URL, because they are contacted there whatever their name is. */
-static bool is_recorded(const struct known_members *members, const struct member *member)
+/* Does the state file list this member? Matches by URL, where it is contacted whatever its name. */
+static bool is_in_state_file(const struct known_members *members, const struct member *member)
 {
     bool moved = false;
     for (size_t i = 0; i < members->n; i++) {
@@ -50,12 +50,12 @@ void record_add_live_peers(const struct dcs_view *dcs, struct known_members *lis
             known_members_add(list, dcs->peers[i].member.name, dcs->peers[i].member.api_url);
 }
 
-/* Only a new member causes a write. Departed members are dropped when /sync next changes. */
+/* Is a peer missing from the state file? Departed members are dropped when /sync next changes. */
 static bool has_new_member(const struct record *record, const struct dcs_view *dcs)
 {
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (has_api_url(&dcs->peers[i]) &&
-            !is_recorded(&record->known.members, &dcs->peers[i].member))
+            !is_in_state_file(&record->known.members, &dcs->peers[i].member))
             return true;
     return false;
 }
@@ -65,7 +65,8 @@ static bool has_new_member(const struct record *record, const struct dcs_view *d
  * members that may still lead. Once /sync has changed, a member without a key is dropped unless
  * /sync or /failsafe names it.
  */
-static bool begin_write(struct record *record, const struct view *view, struct dcs_identity dcs)
+static bool begin_state_file_write(struct record *record, const struct view *view,
+                                   struct dcs_identity dcs)
 {
     const struct dcs_memory *known = &record->known;
     if (record->busy || mono_before(view->now, record->retry_at))
@@ -96,12 +97,12 @@ bool record_check_identity(struct record *record, struct view *view, struct dcs_
     if (other && !view->accept_restored)
         return false;
     if (known->exists && !other && known->sync_revision == dcs.sync_revision) {
-        view->accept_restored = false; /* "accept" applies to this etcd only */
+        view->accept_restored = false; /* "pgvigilctl accept" applies to this etcd only */
         view->dcs.same_cluster = true;
-        return has_new_member(record, &view->dcs) && begin_write(record, view, dcs);
+        return has_new_member(record, &view->dcs) && begin_state_file_write(record, view, dcs);
     }
     /* A leader that has just written /sync itself need not wait for the state file. */
     view->dcs.same_cluster = view->dcs.leader_exists && strcmp(view->dcs.leader, view->self) == 0;
     view->dcs.recording = !view->dcs.same_cluster;
-    return record->read && begin_write(record, view, dcs);
+    return record->read && begin_state_file_write(record, view, dcs);
 }

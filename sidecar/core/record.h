@@ -1,9 +1,7 @@
 #pragma once
-/*
- * S6: the identity of etcd that is recorded in the state file, and whether the etcd in the view
- * matches it. A member does not race until the newest revision of /sync is on its volume. Part of
- * core/machine.h.
- */
+/* Detects a replaced or restored etcd by comparing it with the cluster ID and /sync revision in the
+ * state file (S6). A member does not try to acquire the leader key until the newest revision of
+ * /sync is in that file. Part of core/machine.h. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -32,13 +30,11 @@ struct record {
     struct mono retry_at; /* after a failed write; 0: the last write succeeded */
 };
 
-/* `file` is NULL if the state file could not be read. */
+/* Stores the contents of the state file. `file` is NULL if it could not be read. */
 void record_loaded(struct record *record, const struct dcs_memory *file);
-/*
- * Compares etcd with the state file, and sets same_cluster and recording in the view. Clears
- * accept_restored once the accepted etcd is recorded. Returns true if the caller must write
- * record->writing.
- */
+/* Compares etcd's cluster ID and /sync revision with the state file. Sets view->dcs.same_cluster if
+ * etcd is trusted, or view->dcs.recording if the file must be updated first. Clears accept_restored
+ * once the file matches. Returns true if the caller must save record->writing. */
 bool record_check_identity(struct record *record, struct view *view, struct dcs_identity dcs);
 void record_written(struct record *record, struct mono now, bool succeeded);
 bool record_is_failing(const struct record *record);

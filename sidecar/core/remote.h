@@ -8,7 +8,7 @@
 #include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/view.h"
 
-/* R1: the shutdown of a demoted primary waits this long for its WAL senders and its archiver. */
+/* The shutdown of a demoted primary waits this long for its WAL senders and its archiver (R1). */
 enum { REMOTE_DEMOTION_MS = 300000 };
 
 bool remote_is_remote_name(const char *name);
@@ -18,9 +18,10 @@ bool remote_is_remote_name(const char *name);
 bool remote_is_source(const struct view *view);
 /* This member is the standby leader, and its server answers. */
 bool remote_self_leads(const struct view *view);
-/* R2: the guard needs no deadline, because the server cannot be promoted without one. */
+/* Can this standby cluster member do without a fencing deadline? It can while its server is no
+ * primary and has no deadline yet, because a promotion requires one (R2). */
 bool remote_needs_no_deadline(const struct view *view);
-/* R2: the server may keep running when the key is given up. */
+/* May this standby leader's server keep running when it gives up the leader key (R2)? */
 bool remote_is_unfenced(const struct view *view);
 /* A primary is shutting down because the cluster was demoted. */
 bool remote_demotes(const struct view *view);
@@ -28,8 +29,6 @@ bool remote_demotes(const struct view *view);
 bool remote_history_is_needed(const struct view *view);
 /* The local WAL has records that the remote primary lacks. False while that is not known. */
 bool remote_has_diverged(const struct view *view);
-/*
- * A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
- * so S6 does not apply.
- */
+/* A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
+ * so the check for a replaced etcd does not apply (S6). */
 bool remote_bootstraps_cluster(const struct view *view);

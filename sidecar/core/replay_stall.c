@@ -6,7 +6,7 @@
 
 enum {
     STALL_MS = 15000,
-    NO_WAL_MS = 10000,     /* after this, the leader must also be seen to renew or write */
+    NO_WAL_MS = 10000,     /* without WAL; a stall if the leader is then seen alive */
     LONG_STALL_MS = 60000, /* for queries that block replay, and for an archive to deliver */
     WAL_PAGE_MIN = 1024,   /* the WAL page size is a multiple of this */
     ARCHIVE_LAG_BYTES = 64 << 20,
@@ -19,7 +19,7 @@ bool replay_streams(const struct view *view)
 
 /* ---- observing ---- */
 
-static void restart_clock(struct replay_memory *memory, const struct view *view)
+static void restart_stall_timer(struct replay_memory *memory, const struct view *view)
 {
     memory->seen = view->pg.standby.replayed;
     memory->since = view->now;
@@ -29,14 +29,12 @@ static void restart_clock(struct replay_memory *memory, const struct view *view)
 static void forget_stall(struct replay_memory *memory, const struct view *view)
 {
     *memory = (struct replay_memory){ .stall = REPLAY_STALL_NONE };
-    restart_clock(memory, view);
+    restart_stall_timer(memory, view);
 }
 
-/*
- * A lost leader's keys outlive it by up to ttl. The standby therefore counts as stalled only if the
- * leader renews its lease or writes WAL after the wait became overdue.
- */
-static bool leader_active_since_overdue(struct replay_memory *memory, const struct view *view)
+/* Has the leader renewed its lease or written WAL since this standby's wait for WAL became too
+ * long? Its keys alone prove nothing, because they outlive a lost leader by up to ttl. */
+static bool leader_alive_during_stall(struct replay_memory *memory, const struct view *view)
 {
     if (!memory->overdue) {
         memory->overdue = true;
@@ -46,7 +44,7 @@ static bool leader_active_since_overdue(struct replay_memory *memory, const stru
     return memory->renewal != view->dcs.renewed_mod_revision || memory->optime != view->dcs.optime;
 }
 
-static bool lacks_wal(struct replay_memory *memory, const struct view *view, int64_t for_ms)
+static bool wal_is_overdue(struct replay_memory *memory, const struct view *view, int64_t for_ms)
 {
     const struct pg_view *pg = &view->pg;
     if (remote_self_leads(view))
@@ -60,10 +58,10 @@ static bool lacks_wal(struct replay_memory *memory, const struct view *view, int
     if (view->tags.nostream)
         return view->dcs.optime > pg->standby.replayed + ARCHIVE_LAG_BYTES &&
                for_ms >= LONG_STALL_MS;
-    return for_ms >= NO_WAL_MS && leader_active_since_overdue(memory, view);
+    return for_ms >= NO_WAL_MS && leader_alive_during_stall(memory, view);
 }
 
-/* Replay has not moved for `for_ms`. */
+/* Returns the kind of stall, if any, of a standby whose replay has not moved for `for_ms`. */
 static enum replay_stall classify_stall(struct replay_memory *memory, const struct view *view,
                                         int64_t for_ms)
 {
@@ -77,18 +75,17 @@ static enum replay_stall classify_stall(struct replay_memory *memory, const stru
         return for_ms >= STALL_MS ? REPLAY_STALL_HUNG : REPLAY_STALL_NONE;
     bool has_source = view_leader_is_primary(view) || remote_self_leads(view);
     if (has_source && !replay_streams(view))
-        return lacks_wal(memory, view, for_ms) ? REPLAY_STALL_NO_WAL : REPLAY_STALL_NONE;
+        return wal_is_overdue(memory, view, for_ms) ? REPLAY_STALL_NO_WAL : REPLAY_STALL_NONE;
     if (!memory->has_record)
-        restart_clock(memory, view);
+        restart_stall_timer(memory, view);
     return REPLAY_STALL_NONE;
 }
 
-/*
- * Replay rejects local WAL, the upstream has less WAL, or the upstream accepts this standby and
- * still no WAL is replayed. A standby that is only cut off from its sources has an intact prefix of
- * the cluster's WAL, and is judged by maximum_lag_on_failover instead.
- */
-static bool is_left_behind(const struct replay_memory *memory, const struct view *view)
+/* Is this standby stalled although it is not merely cut off? True if replay rejects local WAL, the
+ * upstream has less WAL, or the upstream accepts the standby and still nothing is replayed. A
+ * cut-off standby has intact WAL, and is judged by maximum_lag_on_failover instead. */
+static bool is_stalled_despite_available_wal(const struct replay_memory *memory,
+                                             const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!view_other_leads(view))
@@ -105,8 +102,8 @@ static bool has_diverged(const struct view *view)
            history_against_leader(view) == HISTORY_DIVERGED;
 }
 
-/* A stall ends only when replay is seen to work. The loss of the leader does not end it. */
-static bool has_recovered(const struct replay_memory *memory, const struct view *view)
+/* Is replay seen to work again? The loss of the leader alone does not end a stall. */
+static bool replay_has_resumed(const struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (memory->stall == REPLAY_STALL_DIVERGED)
@@ -120,18 +117,18 @@ static bool has_recovered(const struct replay_memory *memory, const struct view 
            (replay_streams(view) && !memory->has_record);
 }
 
-static void observe_running(struct replay_memory *memory, const struct view *view)
+static void update_stall_of_running_standby(struct replay_memory *memory, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (has_diverged(view)) {
         if (memory->stall != REPLAY_STALL_DIVERGED)
-            restart_clock(memory, view);
+            restart_stall_timer(memory, view);
         memory->stall = REPLAY_STALL_DIVERGED;
         memory->stalled_at = pg->standby.replayed;
         return;
     }
     if (pg->standby.replayed != memory->seen || memory->since.ms == 0)
-        restart_clock(memory, view);
+        restart_stall_timer(memory, view);
     /* WAL is sent up to the end of a record or a page, so any other position ends a record. */
     if (!memory->has_record && pg->position > pg->standby.replayed &&
         pg->position % WAL_PAGE_MIN != 0) {
@@ -140,7 +137,7 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
             memory->since = view->now;
     }
     if (pg->standby.replay_wait == REPLAY_DELAYED ||
-        (memory->stall != REPLAY_STALL_NONE && has_recovered(memory, view))) {
+        (memory->stall != REPLAY_STALL_NONE && replay_has_resumed(memory, view))) {
         forget_stall(memory, view);
         return;
     }
@@ -149,7 +146,7 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
     /* Once the upstream accepts this standby again, the WAL receiver needs time to reconnect. */
     if (memory->stall == REPLAY_STALL_NO_WAL && pg->standby.upstream_check == UPSTREAM_REFUSES &&
         !memory->has_record)
-        restart_clock(memory, view);
+        restart_stall_timer(memory, view);
     enum replay_stall stall = classify_stall(memory, view, mono_diff(view->now, memory->since));
     if (stall == REPLAY_STALL_NONE)
         return;
@@ -157,7 +154,7 @@ static void observe_running(struct replay_memory *memory, const struct view *vie
     memory->stalled_at = pg->standby.replayed;
     if (stall != REPLAY_STALL_NO_WAL)
         return;
-    memory->left_behind |= is_left_behind(memory, view);
+    memory->left_behind |= is_stalled_despite_available_wal(memory, view);
 }
 
 void replay_observe(struct view *view)
@@ -165,11 +162,11 @@ void replay_observe(struct view *view)
     struct replay_memory *memory = &view->memory.replay;
     const struct pg_view *pg = &view->pg;
     if (pg->state != PG_UP)
-        restart_clock(memory, view);
+        restart_stall_timer(memory, view);
     else if (!pg->in_recovery)
         forget_stall(memory, view);
     else if (pg->standby.replayed != LSN_NONE)
-        observe_running(memory, view);
+        update_stall_of_running_standby(memory, view);
 }
 
 /* ---- consequences ---- */
@@ -180,7 +177,7 @@ bool replay_is_broken(const struct view *view)
            view->memory.replay.stall != REPLAY_STALL_HELD;
 }
 
-/* S1: a member of /sync has every acknowledged commit, even if no more WAL reaches it. */
+/* Unless its replay hangs, a member of /sync stays eligible: it has every acknowledged commit. */
 bool replay_blocks_promotion(const struct view *view)
 {
     const struct replay_memory *memory = &view->memory.replay;
@@ -190,7 +187,7 @@ bool replay_blocks_promotion(const struct view *view)
            !sync_lists_member(&view->dcs.sync, view->self);
 }
 
-/* H1: a stalled leader sends no WAL, and a failover is the way to replace it. */
+/* Is the leader running and not stalled? A stalled one sends no WAL and needs a failover (H1). */
 static bool leader_can_send(const struct view *view)
 {
     return view_leader_is_primary(view) && !view_peer(view, view->dcs.leader)->member.stalled;

@@ -1,5 +1,5 @@
 #pragma once
-/* I3: recognizes a standby whose replay cannot progress, whatever the reason. */
+/* Recognizes a standby whose replay cannot progress, whatever the reason (I3). */
 #include "cluster/alarm.h"
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view.h"
@@ -21,6 +21,6 @@ bool replay_blocks_handover(const struct view *view);
 
 /* Lowers or clears the positions in `member` that would make a stalled standby look current. */
 void replay_adjust_member(const struct view *view, struct member *member);
-/* Raises replay-stalled, unless the decision repairs the member or reports it already. */
+/* Raises the replay-stalled alarm, unless the decision already asks for a reinit. */
 void replay_raise_alarm(struct alarms *alarms, const struct view *view,
                         const struct decision *decision);

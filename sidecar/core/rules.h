@@ -77,7 +77,7 @@ rule_fn rule_restore_stalled;
 rule_fn rule_promote;
 rule_fn rule_not_eligible;
 rule_fn rule_race;
-rule_fn decide_upstream_reload; /* not in the list; called by rules that wait */
+rule_fn decide_upstream_reload; /* a helper for rules that wait, not a rule itself */
 rule_fn rule_rewind_running;
 rule_fn rule_follow;
 rule_fn rule_restart;
@@ -91,7 +91,7 @@ rule_fn rule_standby_leader;
 /* A running primary that holds the key (rules_primary.c). */
 rule_fn rule_finish_bootstrap;
 rule_fn rule_switchover;
-/* The same, but with `ignores_lag` a named candidate need not be streaming or caught up. */
+/* Like rule_switchover, but with `ignores_lag` the candidate need not stream or be caught up. */
 bool decide_switchover(const struct view *view, bool ignores_lag, struct decision *decision);
 rule_fn rule_failover_request_done;
 rule_fn rule_sync_off;

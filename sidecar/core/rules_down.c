@@ -21,25 +21,23 @@ static bool is_down(const struct view *view)
     return !view->guard.tree_alive;
 }
 
-static bool down_with_key(const struct view *view)
+static bool is_down_with_leader_key(const struct view *view)
 {
     return is_down(view) && view->lease.owns_key;
 }
 
-static bool down_without_key(const struct view *view)
+static bool is_down_without_leader_key(const struct view *view)
 {
     return is_down(view) && !view->lease.owns_key;
 }
 
-/*
- * An asynchronous standby may lack acknowledged commits that the crashed primary has. As in
- * Patroni, the primary therefore gets a chance to restart, unless the start fails or does not begin
- * in time.
- */
+/* Should a crashed primary restart instead of failing over? As in Patroni, it should if the
+ * standbys are asynchronous and may lack commits, unless the start fails or does not begin in
+ * time. */
 static bool prefers_restart_in_place(const struct view *view)
 {
     bool preferred = !sync_in_force(&view->dcs.sync) && view->policy.primary_start_timeout_ms > 0;
-    /* R1: a demoted primary stays the leader. */
+    /* A demoted primary stays the leader (R1). */
     return (preferred || remote_demotes(view)) && view->pg.start_failures == 0 &&
            mono_diff(view->now, view->pg.state_since) < RESTART_MS;
 }
@@ -62,30 +60,27 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
                         successor->member.name);
 }
 
-/*
- * PostgreSQL's whole container has exited, for example after running out of memory. The guard is
- * restarted with the container, which can take minutes on Kubernetes.
- */
+/* Releases the leader key if PostgreSQL's whole container has exited, as when out of memory. The
+ * guard returns only with the container, which can take minutes on Kubernetes. */
 bool rule_release_without_guard(const struct view *view, struct decision *decision)
 {
     return view->guard.gone && view->no_time_jump && view->dcs.loaded && view->dcs.reachable &&
            rule_release_to_successor(view, decision);
 }
 
-static bool may_start(const struct view *view)
+static bool data_dir_may_be_started(const struct view *view)
 {
     return view->pg.dir == DATA_DIR_VALID && !view->pg.down.rewinding &&
            view->pg.start_failures < START_FAILURES_MAX;
 }
 
-/*
- * S7 before a restart in place. The control file of a crashed primary shows its last checkpoint,
- * not the end of its WAL. The WAL is read, because a disk can lose writes that it reported as
- * flushed.
- */
+/* Before a crashed primary restarts, checks that its WAL reaches the confirmed position (S7). The
+ * control file shows only the last checkpoint, and a disk can lose writes that it reported as
+ * flushed. */
 bool rule_read_wal(const struct view *view, struct decision *decision)
 {
-    if (!down_with_key(view) || !may_start(view) || !view_may_have_confirmed(view))
+    if (!is_down_with_leader_key(view) || !data_dir_may_be_started(view) ||
+        !view_may_have_confirmed(view))
         return false;
     return set_decision(
         decision, ACT_READ_WAL,
@@ -95,9 +90,9 @@ bool rule_read_wal(const struct view *view, struct decision *decision)
 
 bool rule_release_without_data(const struct view *view, struct decision *decision)
 {
-    if (!down_with_key(view) || view->pg.dir == DATA_DIR_UNKNOWN)
+    if (!is_down_with_leader_key(view) || view->pg.dir == DATA_DIR_UNKNOWN)
         return false;
-    if (may_start(view) && view_has_confirmed(view))
+    if (data_dir_may_be_started(view) && view_has_confirmed(view))
         return false;
     if (view->pg.dir != DATA_DIR_VALID || view->pg.down.rewinding)
         return set_decision(decision, ACT_RELEASE,
@@ -113,16 +108,15 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
 /* The postmaster has died and no other member takes over: restart it and keep the leader key. */
 bool rule_restart_in_place(const struct view *view, struct decision *decision)
 {
-    if (!down_with_key(view) || view->pg.dir != DATA_DIR_VALID)
+    if (!is_down_with_leader_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
     if (!cluster_kind(view)->leader_is_primary) {
         copy_member_name(decision->peer, cluster_kind(view)->leader_upstream);
         return set_decision(decision, ACT_START_STANDBY,
                             "PostgreSQL is down, and this member leads a standby cluster");
     }
-    /*
-     * With standby.signal, the last WAL segment of a demoted primary may be in the archive already.
-     */
+    /* Data with standby.signal starts as a standby even if it last ran as primary, because its last
+     * WAL segment may be in the archive already. */
     if ((!view->pg.down.was_primary && !view->pg.down.restoring) || view->pg.in_recovery)
         return set_decision(decision, ACT_START_STANDBY,
                             "this member holds the leader key but has not been promoted yet");
@@ -137,7 +131,7 @@ bool rule_restart_in_place(const struct view *view, struct decision *decision)
 
 bool rule_data_broken(const struct view *view, struct decision *decision)
 {
-    if (!down_without_key(view) || view->pg.dir != DATA_DIR_BROKEN)
+    if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_BROKEN)
         return false;
     if (view->pg.down.wrong_version)
         return set_decision(
@@ -176,7 +170,8 @@ bool rule_claim(const struct view *view, struct decision *decision)
     /*
      * Exclude data prepared as a standby: a copy of a running primary also shows "in production".
      */
-    bool was_primary = down_without_key(view) && view->pg.down.was_primary && !view->pg.in_recovery;
+    bool was_primary =
+        is_down_without_leader_key(view) && view->pg.down.was_primary && !view->pg.in_recovery;
     if (dcs->initialize != 0 || dcs->leader_exists || view->lease.owns_key || !usable ||
         !(was_primary || view->requests.claim || cluster_kind(view)->data_is_copy))
         return false;
@@ -186,7 +181,7 @@ bool rule_claim(const struct view *view, struct decision *decision)
             "the cluster is not initialized in etcd; waiting for the etcd cluster ID to be "
             "saved to the state file");
     if (view_distrusts_dcs(view))
-        return false; /* S6 */
+        return false; /* etcd may have been replaced or restored (S6) */
     if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
         return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
     const char *other = view->requests.claim ? NULL : find_other_former_primary(dcs);
@@ -206,13 +201,13 @@ bool rule_claim(const struct view *view, struct decision *decision)
                                     : "an administrator ran pgvigilctl accept for this member");
 }
 
-static bool is_empty_without_key(const struct view *view)
+static bool is_empty_without_leader_key(const struct view *view)
 {
-    return down_without_key(view) &&
+    return is_down_without_leader_key(view) &&
            (view->pg.dir == DATA_DIR_EMPTY || view->pg.dir == DATA_DIR_STAGED);
 }
 
-/* E4: do not bootstrap a second cluster while another member has, or may have, data. */
+/* Do not bootstrap a second cluster while another member has, or may have, data (E4). */
 static bool wait_for_member_with_data(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
@@ -256,7 +251,7 @@ static bool bootstrap_is_unfinished(const struct view *view)
 bool rule_bootstrap(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
-    if (!down_without_key(view) || dcs->leader_exists || !view->policy.may_bootstrap ||
+    if (!is_down_without_leader_key(view) || dcs->leader_exists || !view->policy.may_bootstrap ||
         view->policy.pause)
         return false;
     bool chosen = dcs->initialize_exists && dcs->initialize != 0;
@@ -264,7 +259,7 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
         return set_decision(
             decision, ACT_BOOTSTRAP,
             "resuming an interrupted bootstrap: the new data directory is not in place yet");
-    if (chosen || !is_empty_without_key(view))
+    if (chosen || !is_empty_without_leader_key(view))
         return false;
     if (dcs->initialize_exists && dcs->initialize_lease != view->lease.id)
         return set_decision(decision, ACT_WAIT, "another member is bootstrapping the cluster");
@@ -277,7 +272,7 @@ bool rule_bootstrap(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_BOOTSTRAP, "the cluster is empty");
 }
 
-/* S2: a member clones only while /sync does not name it. */
+/* Decides to wait while /sync names this member, which must not clone until it is removed (S2). */
 static bool wait_for_removal_from_sync(const struct view *view, struct decision *decision)
 {
     if (!sync_lists_member(&view->dcs.sync, view->self))
@@ -287,18 +282,17 @@ static bool wait_for_removal_from_sync(const struct view *view, struct decision 
         "/sync still names this member; waiting for the leader to remove it before cloning");
 }
 
-/*
- * Does not run during a bootstrap, whose last write is /config. The result is an ordinary standby.
- */
-static bool clone_without_leader(const struct view *view, struct decision *decision)
+/* Restores an empty member as a standby with a no_leader replica method. Does not apply during a
+ * bootstrap, whose last write is /config. */
+static bool decide_clone_without_leader(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
     bool bootstraps = dcs->initialize_exists ? dcs->initialize == 0 || !dcs->config_exists
                                              : view->policy.may_bootstrap;
-    if (!view->policy.clone_without_leader || !is_empty_without_key(view) || view->policy.pause ||
-        bootstraps)
+    if (!view->policy.clone_without_leader || !is_empty_without_leader_key(view) ||
+        view->policy.pause || bootstraps)
         return false;
-    if (sync_lists_member(&dcs->sync, view->self)) /* S2 */
+    if (sync_lists_member(&dcs->sync, view->self))
         return set_decision(
             decision, ACT_WAIT,
             "/sync names this member, so a backup must not take its place; start another "
@@ -312,9 +306,9 @@ static bool clone_without_leader(const struct view *view, struct decision *decis
 bool rule_clone(const struct view *view, struct decision *decision)
 {
     if (!view->dcs.leader_exists)
-        return clone_without_leader(view, decision);
-    if (!is_empty_without_key(view) || !view_leader_is_primary(view) || view->policy.pause ||
-        !view->dcs.config_exists) /* the bootstrap writes it after creating the roles */
+        return decide_clone_without_leader(view, decision);
+    if (!is_empty_without_leader_key(view) || !view_leader_is_primary(view) || view->policy.pause ||
+        !view->dcs.config_exists) /* the bootstrap writes /config after creating the roles */
         return false;
     if (wait_for_removal_from_sync(view, decision))
         return true;
@@ -325,7 +319,7 @@ bool rule_clone(const struct view *view, struct decision *decision)
 
 bool rule_empty_data_wait(const struct view *view, struct decision *decision)
 {
-    if (!is_empty_without_key(view))
+    if (!is_empty_without_leader_key(view))
         return false;
     if (view->dcs.leader_exists)
         return set_decision(decision, ACT_WAIT,
@@ -350,11 +344,9 @@ bool rule_reinit(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
 }
 
-/*
- * I2: a failed start is no evidence of divergence. After repeated failures, pg_rewind may compare
- * the histories once, if the standby was shut down cleanly. On any other standby it would run crash
- * recovery as on a primary.
- */
+/* Should a standby that may have diverged be started instead of rewound? A failed start is no
+ * evidence of divergence (I2). After repeated failures, pg_rewind may compare the histories once,
+ * but only after a clean shutdown: otherwise it would run crash recovery as on a primary. */
 static bool prefers_start_to_rewind(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -369,7 +361,8 @@ static bool prefers_start_to_rewind(const struct view *view)
  */
 bool rule_rewind_stopped(const struct view *view, struct decision *decision)
 {
-    if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view_other_leads(view))
+    if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
+        !view_other_leads(view))
         return false;
     if (view->pg.down.was_primary && !view_leader_is_primary(view))
         return set_decision(
@@ -395,8 +388,9 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
  */
 bool rule_await_successor(const struct view *view, struct decision *decision)
 {
-    if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID || !view->pg.down.was_primary ||
-        view->dcs.leader_exists || mono_diff(view->now, view->pg.state_since) >= SUCCESSOR_MS)
+    if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
+        !view->pg.down.was_primary || view->dcs.leader_exists ||
+        mono_diff(view->now, view->pg.state_since) >= SUCCESSOR_MS)
         return false;
     const struct peer *successor = view_ready_successor(view);
     if (successor == NULL)
@@ -405,10 +399,8 @@ bool rule_await_successor(const struct view *view, struct decision *decision)
                         successor->member.name);
 }
 
-/*
- * Starting an interrupted restore as a standby would lose its recovery target. rule_bootstrap
- * resumes it as soon as possible.
- */
+/* Keeps an interrupted restore from starting as a standby, which would lose its recovery target.
+ * rule_bootstrap resumes it as soon as possible. */
 static bool wait_to_resume_restore(const struct view *view, struct decision *decision)
 {
     if (!view->pg.down.restoring || view_other_leads(view))
@@ -426,7 +418,7 @@ static bool wait_to_resume_restore(const struct view *view, struct decision *dec
 
 bool rule_start_standby(const struct view *view, struct decision *decision)
 {
-    if (!down_without_key(view) || view->pg.dir != DATA_DIR_VALID)
+    if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID)
         return false;
     if (wait_to_resume_restore(view, decision))
         return true;

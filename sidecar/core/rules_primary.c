@@ -14,10 +14,7 @@ static bool is_leading_primary(const struct view *view)
     return view->pg.state == PG_UP && !view->pg.in_recovery && view_self_leads(view);
 }
 
-/*
- * A standby leader hands over as a primary does, and so does a stalled leader that cannot be
- * queried.
- */
+/* Can this leader hand over? A standby leader can too, and so can a stalled leader. */
 static bool may_hand_over(const struct view *view)
 {
     return view_self_leads(view) && !view_needs_promotion(view) &&
@@ -56,11 +53,9 @@ bool rule_failover_request_done(const struct view *view, struct decision *decisi
     return false;
 }
 
-/*
- * Only the candidate may acquire the key after a switchover's shutdown, so it must have little WAL
- * left to receive.
- */
-static bool is_behind(const struct view *view, const char *name)
+/* Is the candidate not streaming, or lagging? Only it may acquire the leader key after a
+ * switchover's shutdown, so it must have little WAL left to receive. */
+static bool candidate_is_too_far_behind(const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
     return sender == NULL || !sender->streaming || sender->flush == LSN_NONE ||
@@ -69,11 +64,10 @@ static bool is_behind(const struct view *view, const char *name)
 
 enum { CONNECT_MS = 8000 };
 
-/*
- * A standby needs a moment to stream after a promotion, and a cascading candidate connects to the
- * leader only when it sees the request (core/cascade.h).
- */
-static bool awaits_candidate(const struct view *view, const struct peer *peer)
+/* Should an asynchronous switchover wait for its candidate to connect? A standby needs a moment to
+ * stream after a promotion, and a cascading candidate connects to the leader only when it sees the
+ * request (core/cascade.h). */
+static bool candidate_is_still_connecting(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nostream ||
         sync_in_force(&view->dcs.sync))
@@ -83,8 +77,8 @@ static bool awaits_candidate(const struct view *view, const struct peer *peer)
            view->dcs.failover.age_ms < CONNECT_MS;
 }
 
-/* A standby's member key reports streaming a moment after streaming has begun. */
-static bool awaits_any_candidate(const struct view *view)
+/* Should a switchover wait for some standby? Member keys report streaming a moment late. */
+static bool any_candidate_is_still_connecting(const struct view *view)
 {
     if (sync_in_force(&view->dcs.sync) || view->dcs.failover.age_ms >= CONNECT_MS)
         return false;
@@ -109,7 +103,7 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
     if (sync_in_force(&view->dcs.sync) && !names_has(&view->dcs.sync.standbys, peer->member.name))
         return "is not a synchronous standby";
     bool may_lag = !sync_in_force(&view->dcs.sync) || view->dcs.sync.quorum > 0;
-    if (may_lag && !ignores_lag && is_behind(view, peer->member.name))
+    if (may_lag && !ignores_lag && candidate_is_too_far_behind(view, peer->member.name))
         return "is not streaming or lags more than maximum_lag_on_failover";
     return NULL;
 }
@@ -126,11 +120,12 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
         if (successor == NULL)
-            return !awaits_any_candidate(view) &&
+            return !any_candidate_is_still_connecting(view) &&
                    set_decision(decision, ACT_CLEAR_FAILOVER,
                                 "switchover is not possible: no standby is ready");
         copy_member_name(decision->peer, successor->member.name);
-    } else if (!ignores_lag && awaits_candidate(view, view_peer(view, request->candidate))) {
+    } else if (!ignores_lag &&
+               candidate_is_still_connecting(view, view_peer(view, request->candidate))) {
         return false;
     } else {
         const char *why =
@@ -190,11 +185,9 @@ static bool sync_names_match_sync_key(const struct view *view, int any)
            sync_rule(sync).needed == sync_names_rule(&sync->standbys, any).needed;
 }
 
-/*
- * S2: a standby is removed from /sync first, and from synchronous_standby_names second. The same
+/* A standby is removed from /sync first, and from synchronous_standby_names second (S2). The same
  * plan makes the parameter match /sync after an interrupted change. It also empties /sync at once
- * if the parameter has a value that pgvigil did not set.
- */
+ * if the parameter has a value that pgvigil did not set. */
 bool rule_sync_remove(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || !view->policy.sync_on)
@@ -205,7 +198,8 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
     if (!sync_is_covered(view))
         return set_decision(decision, ACT_SYNC_REMOVE,
                             "synchronous_standby_names does not include all standbys in /sync");
-    /* H1: the fault may be on this primary, and the standby is then needed as its successor. */
+    /* Remove no standby if this primary may be the one that is stalled: it needs a successor
+     * (H1). */
     if (stall_is_suspected(view))
         return false;
     char why[LIMIT_REASON];
@@ -232,12 +226,9 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
                         quorum_in_use(view) ? " or the settings" : "");
 }
 
-/*
- * S5: PostgreSQL releases no commits for a reply that arrives while the WAL sender is catching up.
- * A standby that reconnects with all WAL sends no further reply until a keepalive requests one,
- * ttl/2 later. This rule prompts a reply sooner. It does not need etcd, which has often been cut
- * off along with the standby.
- */
+/* Prompts a standby's reply when commits wait for WAL that it already has (S5). PostgreSQL ignores
+ * a reply that arrives while the WAL sender is catching up, and requests the next one only ttl/2
+ * later. This rule does not need etcd, which has often been cut off along with the standby. */
 bool rule_sync_wake(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || !sync_commits_need_wakeup(view))
@@ -267,10 +258,8 @@ static bool decide_quorum_add(const struct view *view, struct decision *decision
                         expanded.needed, names_join(&expanded.names, list, sizeof(list)));
 }
 
-/*
- * S2: a standby is added to synchronous_standby_names first, by way of the placeholder, and to
- * /sync second.
- */
+/* A standby is added to synchronous_standby_names first, by way of the placeholder, and to /sync
+ * second (S2). */
 bool rule_sync_add(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || !view->policy.sync_on || stall_is_suspected(view))

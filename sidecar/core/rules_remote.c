@@ -6,7 +6,7 @@
 
 enum { STARTING_MS = 1000 }; /* a younger postmaster may not handle a reload yet */
 
-/* R1. Nothing is stopped during a pause; the usual rules apply to the primary until it ends. */
+/* Stops the primary once standby_cluster is set, except during a pause (R1). */
 bool rule_demote_cluster(const struct view *view, struct decision *decision)
 {
     if (!view->policy.standby_cluster || view->policy.promoting || view->policy.pause ||
@@ -17,7 +17,7 @@ bool rule_demote_cluster(const struct view *view, struct decision *decision)
 
 /* --- rewinding and cloning --- */
 
-static bool lacks_wal(const struct view *view)
+static bool remote_lacks_needed_wal(const struct view *view)
 {
     return view->pg.standby.wal_missing && remote_is_remote_name(view->pg.standby.upstream);
 }
@@ -52,10 +52,9 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
                         "configuration allows a clone");
 }
 
-/*
- * A member that cannot start cannot become the standby leader either, so it does not wait for one.
- */
-static bool may_repair(const struct view *view)
+/* May this member be rewound or cloned from the remote? The standby leader may. Without a leader,
+ * so may a member that is not up, because it could never become the leader. */
+static bool may_rewind_or_clone(const struct view *view)
 {
     bool stranded = !view->dcs.leader_exists && view->pg.state != PG_UP;
     return (stranded || view_self_leads(view)) && !view_is_primary(view) &&
@@ -64,7 +63,7 @@ static bool may_repair(const struct view *view)
 
 static bool decide_repair(const struct view *view, struct decision *decision)
 {
-    if (!may_repair(view))
+    if (!may_rewind_or_clone(view))
         return false;
     if (view->requests.reinit)
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
@@ -72,7 +71,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
         return false;
     if (view->pg.down.rewinding || remote_has_diverged(view))
         return repair_divergence(view, decision);
-    return lacks_wal(view) && repair_missing_wal(view, decision);
+    return remote_lacks_needed_wal(view) && repair_missing_wal(view, decision);
 }
 
 static bool no_member_has_data(const struct view *view)
@@ -89,11 +88,10 @@ static bool no_member_has_data(const struct view *view)
 
 /* --- following --- */
 
-/*
- * Normally only the standby leader connects to the remote and uses its slot. A member that is too
- * far behind to race, or is not consistent yet, has no other way to catch up.
- */
-static bool needs_remote(const struct view *view)
+/* Should this member connect to the remote primary? Normally only the standby leader connects to
+ * the remote and uses its slot. A member that is too far behind to race, or is not consistent yet,
+ * has no other way to catch up. */
+static bool should_stream_from_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (pg->state == PG_STARTING)
@@ -113,7 +111,8 @@ bool rule_follow_remote(const struct view *view, struct decision *decision)
     bool applies = decide_repair(view, decision);
     if (!applies && no_member_has_data(view))
         applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");
-    if (!applies && runs && !remote_is_remote_name(pg->standby.upstream) && needs_remote(view))
+    if (!applies && runs && !remote_is_remote_name(pg->standby.upstream) &&
+        should_stream_from_remote(view))
         applies = set_decision(decision, ACT_FOLLOW, "%s",
                                view_self_leads(view) ? "this member is the standby leader"
                                                      : "the standby cluster has no leader");
@@ -160,7 +159,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
             view, decision,
             "the local timeline has diverged from that of the remote primary and "
             "cannot be rewound");
-    if (lacks_wal(view))
+    if (remote_lacks_needed_wal(view))
         return decide_needs_reinit(
             view, decision, "the remote primary no longer has the WAL that this member needs");
     if (view->remote.system_id != 0 && view->remote.system_id != view->pg.system_id)

@@ -19,7 +19,7 @@ bool rule_guard_dead(const struct view *view, struct decision *decision)
 }
 
 /* The leader key matches the guard's cookie, so a previous sidecar of this member acquired it. */
-static bool cookie_matches_key(const struct view *view)
+static bool guard_cookie_matches_leader_key(const struct view *view)
 {
     return view->guard.lease_id != 0 && view->dcs.leader_exists &&
            strcmp(view->dcs.leader, view->self) == 0 &&
@@ -32,10 +32,8 @@ static bool guard_deadline_is_ahead(const struct view *view)
     return view->guard.has_deadline && mono_before(view->now, view->guard.deadline);
 }
 
-/*
- * L5: a restarted sidecar takes over the running postmaster if it adopts the leader key (L7) before
- * the deadline. Otherwise the guard kills the postmaster.
- */
+/* A restarted sidecar takes over the running postmaster if it adopts the leader key (L7) before the
+ * deadline (L5). Otherwise the guard kills the postmaster. */
 bool rule_adopt(const struct view *view, struct decision *decision)
 {
     if (view->lease.owns_key || !view->guard.tree_alive ||
@@ -49,16 +47,14 @@ bool rule_adopt(const struct view *view, struct decision *decision)
             "the primary is still running after a sidecar restart; waiting for the cluster "
             "state from etcd");
     }
-    if (!cookie_matches_key(view))
+    if (!guard_cookie_matches_leader_key(view))
         return false;
     return set_decision(decision, ACT_ADOPT,
                         "the guard is running PostgreSQL under the current leader key");
 }
 
-/*
- * L6, L8: the lease, and with it the leader key, may expire during an etcd outage. If no other
- * member may acquire the key, the primary keeps running and reacquires it.
- */
+/* The lease, and with it the leader key, may expire during an etcd outage (L6, L8). If no other
+ * member may acquire the key, the primary keeps running and reacquires it. */
 bool rule_reacquire(const struct view *view, struct decision *decision)
 {
     if (!view->guard.connected || !view->dcs.loaded || !view->dcs.reachable ||
@@ -74,47 +70,41 @@ bool rule_reacquire(const struct view *view, struct decision *decision)
                             : "every member in /failsafe has acknowledged this primary");
 }
 
-/* The watch may show our key before the reply to the acquiring transaction arrives. */
-static bool key_has_attempted_lease(const struct view *view)
+/* Is the leader key attached to the lease with which this process last tried to acquire it? The
+ * watch may show the key before the reply to that transaction arrives. */
+static bool leader_key_is_from_own_attempt(const struct view *view)
 {
     return view->dcs.leader_exists && view->lease.acquire_attempt_id != 0 &&
            view->dcs.leader_lease == view->lease.acquire_attempt_id;
 }
 
-/*
- * L8: an administrator's failover can replace a primary whose fencing is suspended. The suspension
- * must not keep the former primary running then.
- */
-static bool was_replaced(const struct view *view)
+/* Has this primary lost the leader key for good? An administrator's failover can replace a primary
+ * whose fencing is suspended, and the suspension must not keep it running then (L8). */
+static bool primary_was_replaced(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     if (view->lease.owns_key || !dcs->loaded)
         return false;
     if (!dcs->leader_exists)
         return dcs->reachable && !view_may_reacquire(view);
-    return view_other_leads(view) || (dcs->reachable && !key_has_attempted_lease(view));
+    return view_other_leads(view) || (dcs->reachable && !leader_key_is_from_own_attempt(view));
 }
 
-/*
- * A new sidecar does not know the role of PostgreSQL yet, but the guard's state can rule out a
- * primary. A primary is started or promoted only under a deadline, which lasts until the server
- * exits or fencing is suspended (L4, L7).
- */
-static bool never_had_a_deadline(const struct view *view)
+/* Does the guard's state show that a server of unknown role is no primary? A primary is started or
+ * promoted only under a deadline, which lasts until it exits or fencing is suspended (L4, L7). */
+static bool guard_rules_out_primary(const struct view *view)
 {
     const struct guard_view *guard = &view->guard;
     return view->pg.state != PG_UP && !guard->has_deadline && !guard->fencing_suspended;
 }
 
-/*
- * I1. The guard kills PostgreSQL at the deadline by itself (L3). This rule is a second line of
- * defense, and needs a connection to the guard.
- */
+/* Kills a primary that has no valid lease (I1). This is a second line of defense and needs a
+ * connection to the guard, which kills PostgreSQL at the deadline by itself (L3). */
 bool rule_primary_without_key(const struct view *view, struct decision *decision)
 {
-    if (!view->guard.connected || !view_is_primary(view) || never_had_a_deadline(view))
+    if (!view->guard.connected || !view_is_primary(view) || guard_rules_out_primary(view))
         return false;
-    if (view_holds_lease(view) && !was_replaced(view))
+    if (view_holds_lease(view) && !primary_was_replaced(view))
         return false;
     if (view->guard.lease_id == 0)
         return set_decision(
@@ -124,13 +114,11 @@ bool rule_primary_without_key(const struct view *view, struct decision *decision
     return set_decision(decision, ACT_FENCE, "running as primary without a valid leader lease");
 }
 
-/*
- * L2: a primary that cannot renew its lease begins a fast shutdown when less than margin + max(1 s,
- * ttl/10) is left, so that it accepts no writes once the lease ends.
- */
+/* A primary that cannot renew its lease begins a fast shutdown when less than margin + max(1 s,
+ * ttl/10) is left, so that it accepts no writes once the lease ends (L2). */
 bool rule_demote_before_expiry(const struct view *view, struct decision *decision)
 {
-    if (!view->guard.connected || !view_is_primary(view) || never_had_a_deadline(view))
+    if (!view->guard.connected || !view_is_primary(view) || guard_rules_out_primary(view))
         return false;
     int64_t left_ms = lease_left_ms(&view->lease, view->now);
     if (left_ms >= lease_demote_ms(&view->lease, view->policy.cpu_limited))
@@ -154,18 +142,17 @@ static bool lease_blocks_other_members(const struct view *view)
     return dcs->holder.exists && !dcs->holder.released && dcs->holder.lease_id == view->lease.id;
 }
 
-/*
- * L7: a leader whose key has disappeared revokes its lease as soon as PostgreSQL is down. A standby
- * that has a deadline may be in the middle of a promotion, so it is stopped first. A key that is
- * being reacquired (L6, L8) is kept while the reply may still arrive (action_interrupts), and is
- * given up after that.
- */
+/* A leader whose key has disappeared revokes its lease as soon as PostgreSQL is down (L7). A
+ * standby that has a deadline may be in the middle of a promotion, so it is stopped first. A key
+ * that is being reacquired (L6, L8) is kept while the reply may still arrive (action_interrupts),
+ * and is given up after that. */
 bool rule_key_vanished(const struct view *view, struct decision *decision)
 {
     bool lost = view->lease.owns_key ? !view_self_leads(view) : lease_blocks_other_members(view);
     if (!lost || view_may_reacquire(view) || !view->dcs.loaded || !view->dcs.reachable)
         return false;
-    if ((view->lease.keyless || view->lease.fencing_suspended) && key_has_attempted_lease(view))
+    if ((view->lease.keyless || view->lease.fencing_suspended) &&
+        leader_key_is_from_own_attempt(view))
         return set_decision(
             decision, ACT_ABANDON,
             "the leader key was reacquired, but etcd's confirmation did not arrive");
@@ -180,10 +167,8 @@ bool rule_key_vanished(const struct view *view, struct decision *decision)
                         runs ? "is a standby" : "is down");
 }
 
-/*
- * L1: a renewal is confirmed only if the previous one was still valid, so an expired ownership
- * cannot be renewed. The key is released, and any eligible member may acquire it.
- */
+/* Releases the leader key if its lease was not renewed in time, because a late renewal cannot
+ * restore ownership (L1). Any eligible member may then acquire the key. */
 bool rule_ownership_expired(const struct view *view, struct decision *decision)
 {
     if (!view->lease.owns_key || !view->lease.held_once || view_holds_lease(view))

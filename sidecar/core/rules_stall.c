@@ -1,11 +1,11 @@
-/* H1: PostgreSQL runs, but makes no progress. */
+/* Rules for a PostgreSQL that runs but makes no progress (H1). */
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "sidecar/core/stall.h"
 #include "sidecar/core/vote.h"
 
-/* A checkpoint and a fast shutdown would only time out. */
+/* Is the stall so severe that a checkpoint and a fast shutdown would only time out? */
 static bool cannot_stop_cleanly(const struct view *view, struct stall_verdict stall)
 {
     return stall.blocks ||
@@ -14,10 +14,8 @@ static bool cannot_stop_cleanly(const struct view *view, struct stall_verdict st
                          view->policy.ttl_ms / 2);
 }
 
-/*
- * Without a synchronous standby, a kill is lossless only if no commit can complete and the
- * candidate has all earlier ones.
- */
+/* Would the candidate have every acknowledged commit if this primary were killed? In asynchronous
+ * mode, only if no commit can complete and the candidate has all earlier ones. */
 static bool kill_loses_nothing(const struct view *view, struct stall_verdict stall,
                                const char *candidate)
 {
@@ -27,16 +25,16 @@ static bool kill_loses_nothing(const struct view *view, struct stall_verdict sta
                                              sender != NULL && sender->flush >= view->pg.position);
 }
 
-/* The plan of a release kills PostgreSQL first. */
-static bool decide_release(struct decision *decision, struct stall_verdict stall, const char *why,
-                           const char *successor)
+static bool decide_kill_and_release_key(struct decision *decision, struct stall_verdict stall,
+                                        const char *why, const char *successor)
 {
     decision->preempts = true;
     return set_decision(decision, ACT_RELEASE, "%s; %s %s", stall_text(stall.cause), why,
                         successor);
 }
 
-/* A request that names no leader is a failover, which accepts the loss of asynchronous commits. */
+/* Handles /failover on a stalled leader. A request that names no leader is a failover, not a
+ * switchover, and so accepts the loss of asynchronous commits. */
 static bool handle_failover_request(const struct view *view, struct stall_verdict stall,
                                     struct decision *decision)
 {
@@ -49,7 +47,8 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
     bool possible = answer.action == ACT_HANDOVER && vote_can_elect(view);
     if (possible && (accepts_loss || kill_loses_nothing(view, stall, answer.peer))) {
         *decision = answer;
-        return decide_release(decision, stall, "a handover was requested to", answer.peer);
+        return decide_kill_and_release_key(decision, stall, "a handover was requested to",
+                                           answer.peer);
     }
     if (!stall.blocks || view->pg.state == PG_STOPPING)
         return false; /* the usual handover may still succeed, and has its deadlines */
@@ -69,19 +68,22 @@ static bool decide_for_stalled_leader(const struct view *view, struct stall_verd
                                       struct decision *decision)
 {
     const struct peer *ready = view_ready_successor(view), *working = stall_successor(view);
-    if (view->guard.stop_requested) /* G2 bounds the stop if no standby can take over. */
+    if (view->guard.stop_requested) /* without a successor, the guard ends the stop (G2) */
         return ready != NULL && stall_standbys_have_all(view) && vote_can_elect(view) &&
-               decide_release(decision, stall,
-                              "shutdown was requested; ready to take over:", ready->member.name);
+               decide_kill_and_release_key(
+                   decision, stall,
+                   "shutdown was requested; ready to take over:", ready->member.name);
     if (handle_failover_request(view, stall, decision))
         return true;
     if (!stall.blocks || working == NULL ||
         !mono_true_for(stall.since, view->now, stall_replace_after_ms(view, stall.cause)))
         return false;
-    return decide_release(decision, stall, "ready to take over:", working->member.name);
+    return decide_kill_and_release_key(decision, stall,
+                                       "ready to take over:", working->member.name);
 }
 
-/* A smart shutdown cannot be canceled, and waits for every session, including the sidecar's. */
+/* Restarts a server in a smart shutdown, which cannot be canceled and waits for every session,
+ * including the sidecar's. */
 static bool end_smart_shutdown(const struct view *view, struct decision *decision)
 {
     bool may_start = view->pg.in_recovery || (view->dcs.reachable && view_self_leads(view));
@@ -91,7 +93,8 @@ static bool end_smart_shutdown(const struct view *view, struct decision *decisio
     return set_decision(decision, ACT_RESTART, "%s", stall_text(STALL_SHUTDOWN));
 }
 
-/* After the kill for a restart, the rules for a crash apply. */
+/* Replaces a stalled leader. Kills a stalled server if a restart was requested; the rules for a
+ * crashed server then apply. */
 bool rule_stalled(const struct view *view, struct decision *decision)
 {
     struct stall_verdict stall = stall_find(view);

@@ -13,10 +13,7 @@ static bool standby_up(const struct view *view)
     return view->pg.state == PG_UP && view->pg.in_recovery;
 }
 
-/*
- * This member holds the leader key, but its promotion was interrupted. After the write of /sync
- * only this member may lead; before it, giving up needs no repair (S4).
- */
+/* Resumes an interrupted promotion if this member holds the leader key and is still eligible. */
 bool rule_promote(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
@@ -39,11 +36,9 @@ bool rule_not_eligible(const struct view *view, struct decision *decision)
                         "this member holds the leader key but cannot be promoted: %s", why);
 }
 
-/*
- * The upstream may have a new address, and can still have WAL for this member when there is no
- * leader or etcd is unreachable. Requiring follow_stuck avoids a reload during an ordinary
- * failover.
- */
+/* Reloads a changed configuration on a standby that keeps failing to stream. Its upstream may have
+ * a new address, and can have WAL for it even without a leader or etcd. Requiring follow_stuck
+ * avoids a reload during an ordinary failover. */
 bool decide_upstream_reload(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
@@ -54,7 +49,7 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
                         pg->standby.upstream);
 }
 
-/* Enters the leader race. A standby with replay_held cannot be promoted before it has restarted. */
+/* Competes for the vacant leader key, unless replay is paused until a restart (replay_held). */
 bool rule_race(const struct view *view, struct decision *decision)
 {
     if (!standby_up(view) || view->pg.standby.replay_held || view->dcs.leader_exists ||
@@ -139,7 +134,8 @@ bool rule_reload(const struct view *view, struct decision *decision)
                             : "the configuration files do not match the current settings and role");
 }
 
-/* The rules for a stopped server start it again, and S7 is checked again before a promotion. */
+/* Stops a standby whose restore_command hangs. Other rules start it again without that command, and
+ * its WAL is checked against the confirmed position before a promotion (S7). */
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
     if (!view_restore_stalled(view))

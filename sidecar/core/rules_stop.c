@@ -8,10 +8,8 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view_is_primary(view) || !view_holds_lease(view))
         return false;
-    /*
-     * S5: release waiting commits before and during the checkpoint, too. No standby is removed
-     * here, because that could leave no successor.
-     */
+    /* Release waiting commits before and during the checkpoint, too (S5). No standby is removed
+     * here, because that could leave no successor. */
     if (rule_sync_wake(view, decision))
         return true;
     const struct peer *successor = view_ready_successor(view);
@@ -21,7 +19,7 @@ bool rule_stop_primary(const struct view *view, struct decision *decision)
                         successor != NULL ? successor->member.name : "");
 }
 
-/* S5: a synchronous standby asks to be removed from /sync before a clean shutdown. */
+/* A synchronous standby asks to be removed from /sync before a clean shutdown (S5). */
 bool rule_stop_standby(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->guard.tree_alive)
@@ -36,12 +34,10 @@ bool rule_stop_release(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_RELEASE, "shutdown was requested and PostgreSQL is down");
 }
 
-/*
- * A former primary delays its exit for two reasons. The successor writes to etcd before its
- * promotion, and losing the raft leader at that moment would delay it by an election. Also,
- * kube-proxy routes clients here for about another second. While this node has its address, they
- * are refused at once and can retry; afterwards their connections would hang.
- */
+/* Should a former primary still delay its exit? It does so for two reasons. The successor writes to
+ * etcd before its promotion, and losing the raft leader at that moment would delay it by an
+ * election. Also, kube-proxy routes clients here for about another second. While this node has its
+ * address, they are refused at once and can retry; afterwards their connections would hang. */
 static bool takeover_is_recent(const struct view *view)
 {
     bool may_have_led = view->pg.down.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;

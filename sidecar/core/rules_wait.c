@@ -9,7 +9,8 @@
 #include "sidecar/core/sync.h"
 #include "sidecar/core/vote.h"
 
-/* A shutdown that no plan supervises, as after a sidecar restart, is ended by a kill after this. */
+/* How long a shutdown that no plan supervises, as after a sidecar restart, may take until a
+ * kill. */
 enum { STOPPING_MAX_MS = 30000 };
 /* A starting standby gets this long before its upstream is changed by a reload. */
 enum { STARTING_FOLLOW_MS = 1000 };
@@ -82,10 +83,8 @@ static bool all_members_show_pause(const struct view *view)
     return view->dcs.self_paused;
 }
 
-/*
- * L8: the guard's deadline is suspended only after every member key shows `pause: true`. The
- * suspension is first written to the holder record, which outlives the leader key.
- */
+/* The guard's deadline is suspended only after every member key shows `pause: true` (L8). The
+ * suspension is first written to the holder record, which outlives the leader key. */
 bool rule_suspend_fencing(const struct view *view, struct decision *decision)
 {
     if (!view->policy.pause || !view_is_primary(view) || view->pg.state != PG_UP ||
@@ -115,11 +114,9 @@ static bool suspended_primary_stopped_here(const struct view *view)
                             view->pg.dir == DATA_DIR_VALID);
 }
 
-/*
- * L8: no member acquires the key until the last leader itself has seen the pause end. If its server
- * is down, the flag in the holder record is cleared before the next start, which would change the
- * role in the control file.
- */
+/* No member acquires the key until the last leader itself has seen the pause end (L8). If its
+ * server is down, the flag in the holder record is cleared before the next start, which would
+ * change the role in the control file. */
 bool rule_resume_fencing(const struct view *view, struct decision *decision)
 {
     const struct lease_holder *holder = &view->dcs.holder;
@@ -152,7 +149,7 @@ bool rule_foreign_system(const struct view *view, struct decision *decision)
         view->self);
 }
 
-/* G1: while PostgreSQL is stopping, wait until the guard reports that all processes are gone. */
+/* While PostgreSQL is stopping, wait until the guard reports that all processes are gone (G1). */
 bool rule_stopping(const struct view *view, struct decision *decision)
 {
     if (!view->guard.tree_alive || view->pg.state != PG_STOPPING)
@@ -167,7 +164,8 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_WAIT, "PostgreSQL is stopping");
 }
 
-/* A standby that is not consistent yet needs WAL that only the current leader may have. */
+/* Is a starting standby pointed at the wrong upstream? It may need WAL that only the current leader
+ * has to become consistent. */
 static bool starts_with_wrong_upstream(const struct view *view)
 {
     return view->pg.in_recovery && !view->lease.owns_key && view_other_leads(view) &&
@@ -197,7 +195,7 @@ static bool report_missing_wal(const struct view *view, struct decision *decisio
  * Handles a standby that would wait forever for the WAL that it needs to become consistent after
  * pg_rewind or a base backup.
  */
-static bool handle_hopeless_start(const struct view *view, struct decision *decision)
+static bool handle_start_that_cannot_finish(const struct view *view, struct decision *decision)
 {
     bool may_repair = view_other_leads(view) && !view->policy.pause;
     if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
@@ -207,12 +205,10 @@ static bool handle_hopeless_start(const struct view *view, struct decision *deci
            report_missing_wal(view, decision);
 }
 
-/*
- * The probe may be rejected because of pg_hba.conf, which a reload can fix. No standby can be
- * removed from /sync without a probe, so a primary does not reload a file that no longer names its
- * standbys (S2).
- */
-static bool reloads_without_session(const struct view *view)
+/* Should a server that cannot be queried reload? That can fix a pg_hba.conf that rejects the probe.
+ * No standby can be removed from /sync without a probe, so a primary does not reload a file that no
+ * longer names its standbys (S2). */
+static bool should_reload_without_session(const struct view *view)
 {
     return view->pg.pending_reload && (view->pg.in_recovery || view->dcs.sync.standbys.n == 0 ||
                                        view->pg.sync_names_disk == SYNC_NAMES_LIST);
@@ -245,10 +241,10 @@ bool rule_starting(const struct view *view, struct decision *decision)
                             "the standby is starting but is not configured to follow leader %s",
                             view->dcs.leader);
     }
-    if (reloads_without_session(view))
+    if (should_reload_without_session(view))
         return set_decision(decision, ACT_RELOAD,
                             "the configuration changed while PostgreSQL cannot be queried");
-    if (handle_hopeless_start(view, decision))
+    if (handle_start_that_cannot_finish(view, decision))
         return true;
     return set_decision(decision, ACT_WAIT, "PostgreSQL is starting");
 }
@@ -260,9 +256,7 @@ bool rule_data_unknown(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_WAIT, "PostgreSQL is down; inspecting the data directory");
 }
 
-/*
- * S5: the reason shows at once if there is no synchronous standby, or strict mode blocks commits.
- */
+/* Reports an idle primary's status, including a missing synchronous standby or blocked commits. */
 static bool report_primary_status(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];

@@ -29,18 +29,19 @@ struct run {
     struct err failure;
 };
 
-/* NULL when nothing runs. */
+/* Return the running plan and its current step, or NULL if no plan is running. */
 const struct plan *run_plan(const struct run *run);
 const struct step *run_step(const struct run *run);
-/* ACT_WAIT when nothing runs. */
+/* Returns the action of the running plan, or ACT_WAIT if there is none. */
 enum action run_action(const struct run *run);
 
 /* Begins run->plan, which has at least one step. Nothing may be running. */
 void run_begin(struct run *run, const struct view *view, struct effects *effects);
-/* Ends at most one step, so that each condition is judged on a view newer than the step before. */
+/* Ends the current step if it has completed, failed or timed out, and begins the next. The next
+ * step's condition is checked only in a later call, and so on a newer view. */
 void run_advance(struct run *run, const struct view *view, struct effects *effects);
 void run_interrupt(struct run *run, const struct view *view, struct effects *effects);
-/* `err` may be NULL. */
+/* Reports the result of the current step's operation. `err` may be NULL. */
 void run_operation_ended(struct run *run, enum err_code code, const struct err *err,
                          struct effects *effects);
 /* Reports that the current step has no operation, only a condition. */

@@ -29,7 +29,7 @@ enum slot_pressure {
     SLOT_WARN,    /* the slot retains more than half as much WAL as there is free space */
     SLOT_RELEASE, /* the slot retains more WAL than there is free space */
 };
-/* `kept_anyway` is wal_keep_size: releasing a slot that retains less frees nothing. */
+/* Rates the WAL that a slot retains. Up to `kept_anyway` (wal_keep_size) it costs no space. */
 enum slot_pressure space_slot_pressure(struct volume wal, uint64_t retained, uint64_t kept_anyway);
 
 /* The free space required to add `bytes` to the volume and still keep a reserve. */

@@ -7,7 +7,7 @@
 enum {
     TEST_WRITE_SYNCS = 7, /* calls of fsync in PostgreSQL's test write */
     VERIFIED_MS = 2000,   /* how long a passed self-test stays valid */
-    TAKEOVER_MS = 2000,   /* from the kill to the end of renewals, plus a promotion */
+    TAKEOVER_MS = 2000,   /* time to stop lease renewals after a kill, and to promote */
 };
 
 int64_t stall_test_interval_ms(const struct policy *policy)
@@ -17,8 +17,8 @@ int64_t stall_test_interval_ms(const struct policy *policy)
 
 /* ---- finding a stall ---- */
 
-static void consider_stall(struct stall_verdict *found, const struct view *view,
-                           struct stall_verdict stall, int64_t after_ms)
+static void keep_worse_stall(struct stall_verdict *found, const struct view *view,
+                             struct stall_verdict stall, int64_t after_ms)
 {
     if (!mono_true_for(stall.since, view->now, after_ms))
         return;
@@ -27,26 +27,25 @@ static void consider_stall(struct stall_verdict *found, const struct view *view,
         *found = stall;
 }
 
-/* A primary can keep committing while its data volume hangs, if WAL is on another volume. */
-static void consider_disk_stall(struct stall_verdict *found, const struct view *view,
-                                struct mono since, int64_t after_ms, int syncs)
+/* Considers a test write that hangs. On a running primary it counts as blocking only once clients
+ * wait too, because commits can continue if WAL is on another volume. */
+static void keep_worse_disk_stall(struct stall_verdict *found, const struct view *view,
+                                  struct mono since, int64_t after_ms, int syncs)
 {
     const struct pg_view *pg = &view->pg;
     bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
-    consider_stall(found, view,
-                   (struct stall_verdict){ STALL_DISK, since, pg->in_recovery || starts },
-                   after_ms);
+    keep_worse_stall(found, view,
+                     (struct stall_verdict){ STALL_DISK, since, pg->in_recovery || starts },
+                     after_ms);
     if (since.ms != 0 && pg->stall.clients_since.ms != 0 && !pg->in_recovery)
-        consider_stall(
+        keep_worse_stall(
             found, view,
             (struct stall_verdict){ STALL_DISK, mono_max(since, pg->stall.clients_since), true },
             syncs * view->policy.ttl_ms * 7 / 10);
 }
 
-/*
- * PostgreSQL's test write calls fsync seven times, so it takes long on a slow disk. Only a standby
- * that is about to be promoted gets a short limit.
- */
+/* Returns how long PostgreSQL's test write may take. It calls fsync seven times, which is slow on
+ * some disks, so only a standby that is about to be promoted gets a short limit. */
 static int64_t fsync_limit_ms(const struct view *view)
 {
     bool is_next =
@@ -60,23 +59,23 @@ struct stall_verdict stall_find(const struct view *view)
     const struct stall_facts *facts = &view->pg.stall;
     int64_t ttl_ms = view->policy.ttl_ms;
     struct stall_verdict found = { .cause = STALL_NONE };
-    consider_stall(&found, view, (struct stall_verdict){ STALL_KILLED, facts->killed_since, true },
-                   ttl_ms / 2);
+    keep_worse_stall(&found, view,
+                     (struct stall_verdict){ STALL_KILLED, facts->killed_since, true }, ttl_ms / 2);
     if (view->pg.state == PG_UP)
-        consider_stall(&found, view,
-                       (struct stall_verdict){ STALL_SHUTDOWN, facts->shutdown_since, true },
-                       ttl_ms / 4);
+        keep_worse_stall(&found, view,
+                         (struct stall_verdict){ STALL_SHUTDOWN, facts->shutdown_since, true },
+                         ttl_ms / 4);
     if (found.cause != STALL_NONE)
         return found;
-    consider_stall(&found, view, (struct stall_verdict){ STALL_WAL, facts->wal_since, true },
-                   ttl_ms * 7 / 10);
-    consider_stall(&found, view,
-                   (struct stall_verdict){ STALL_CONNECT, facts->connect_since, true },
-                   ttl_ms * 11 / 20);
-    consider_stall(&found, view, (struct stall_verdict){ STALL_STREAM, facts->stream_since, true },
-                   0);
-    consider_disk_stall(&found, view, facts->disk_since, ttl_ms / 2, 1);
-    consider_disk_stall(&found, view, facts->fsync_since, fsync_limit_ms(view), TEST_WRITE_SYNCS);
+    keep_worse_stall(&found, view, (struct stall_verdict){ STALL_WAL, facts->wal_since, true },
+                     ttl_ms * 7 / 10);
+    keep_worse_stall(&found, view,
+                     (struct stall_verdict){ STALL_CONNECT, facts->connect_since, true },
+                     ttl_ms * 11 / 20);
+    keep_worse_stall(&found, view,
+                     (struct stall_verdict){ STALL_STREAM, facts->stream_since, true }, 0);
+    keep_worse_disk_stall(&found, view, facts->disk_since, ttl_ms / 2, 1);
+    keep_worse_disk_stall(&found, view, facts->fsync_since, fsync_limit_ms(view), TEST_WRITE_SYNCS);
     return found;
 }
 
@@ -90,8 +89,8 @@ bool stall_is_suspected(const struct view *view)
             mono_true_for(facts->fsync_since, view->now, STALL_SUSPECT_MS));
 }
 
-/* If the processes cannot be killed, the lease has to expire (G1), and that
- * must also fit in primary_stall_timeout. */
+/* Leaves time within primary_stall_timeout for the lease to expire, which is necessary if the
+ * processes cannot be killed (G1). */
 int64_t stall_replace_after_ms(const struct view *view, enum stall_cause cause)
 {
     const struct policy *policy = &view->policy;
@@ -114,10 +113,8 @@ bool stall_wants_verification(const struct view *view)
            leader != NULL && leader->member.stalled;
 }
 
-/*
- * If both members were stalled, the leader gets the full timeout again, because it may be about to
- * recover too.
- */
+/* If this standby was stalled too, it waits a full stall timeout before it replaces the leader,
+ * which may be about to recover as well. */
 bool stall_is_verified(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
@@ -128,7 +125,8 @@ bool stall_is_verified(const struct view *view)
     return stall_wants_verification(view) && passed && steady && !stall_is_suspected(view);
 }
 
-/* S4: once the promotion has reset /sync, no other member could be promoted. */
+/* A stalled standby that holds the leader key gives up only if another member can take over. None
+ * can once the promotion has reset /sync (S4). */
 bool stall_blocks_promotion(const struct view *view)
 {
     return view->pg.in_recovery && stall_find(view).blocks &&
@@ -145,16 +143,15 @@ void stall_fill_member(const struct view *view, struct member *member)
 
 /* ---- the successor ---- */
 
-/* The member key may be left over from a sidecar that has died, so the peer must also respond. */
-static bool peer_is_verified(const struct peer *peer)
+/* Does the peer report a passed self-test? It must also respond, because its member key may be left
+ * over from a sidecar that has died. */
+static bool peer_passed_self_test(const struct peer *peer)
 {
     return peer->has_key && peer->member.verified && peer->answered;
 }
 
-/*
- * S1. A leader in recovery has acknowledged no commits. If it does not answer queries and has a
- * deadline, it may have been promoted since (L4).
- */
+/* In asynchronous mode this holds only for a leader in recovery, which has acknowledged no commits.
+ * One that does not answer queries and has a deadline may have been promoted since (L4). */
 bool stall_standbys_have_all(const struct view *view)
 {
     if (!sync_in_force(&view->dcs.sync))
@@ -162,22 +159,24 @@ bool stall_standbys_have_all(const struct view *view)
     return view->pg.state != PG_UP || view->pg.in_recovery || sync_is_covered(view);
 }
 
-/* S9: a voter has to write its configuration in order to vote. */
-static bool enough_voters_verified(const struct view *view)
+/* Have enough quorum standbys passed the self-test to elect one of them? Each needs a working disk,
+ * because it rewrites its configuration in order to vote (S9). */
+static bool enough_voters_passed_self_test(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     int working = 0;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        working += peer_is_verified(peer) && names_has(&sync->standbys, peer->member.name);
+        working += peer_passed_self_test(peer) && names_has(&sync->standbys, peer->member.name);
     }
     return sync->quorum == 0 || working > sync->quorum;
 }
 
-static const struct peer *verified_successor(const struct view *view)
+static const struct peer *find_self_tested_successor(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (peer_is_verified(&view->dcs.peers[i]) && view_peer_is_ready(view, &view->dcs.peers[i]))
+        if (peer_passed_self_test(&view->dcs.peers[i]) &&
+            view_peer_is_ready(view, &view->dcs.peers[i]))
             return &view->dcs.peers[i];
     return NULL;
 }
@@ -195,7 +194,7 @@ static const char *replacement_obstacle(const struct view *view)
     if (sync_in_force(&view->dcs.sync) && view->dcs.sync.standbys.n == 0)
         return "there is no synchronous standby; to accept the loss of commits, stop this member "
                "and run \"pgvigilctl failover\"";
-    if (verified_successor(view) == NULL || !enough_voters_verified(view))
+    if (find_self_tested_successor(view) == NULL || !enough_voters_passed_self_test(view))
         return "the standbys have not shown yet that they can take over";
     return NULL;
 }
@@ -238,5 +237,5 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
 
 const struct peer *stall_successor(const struct view *view)
 {
-    return replacement_obstacle(view) == NULL ? verified_successor(view) : NULL;
+    return replacement_obstacle(view) == NULL ? find_self_tested_successor(view) : NULL;
 }

@@ -1,15 +1,14 @@
 #pragma once
-/*
- * H1: decides when a PostgreSQL that runs but makes no progress is reported, and when such a leader
- * is replaced. The functions are pure. The rule is rule_stalled.
- */
+/* Decides when a PostgreSQL that runs but makes no progress is reported, and when such a leader is
+ * replaced (H1). The functions are pure. The rule is rule_stalled. */
 #include <stdbool.h>
 #include <stdint.h>
 
 #include "cluster/alarm.h"
 #include "sidecar/core/view.h"
 
-enum { STALL_SUSPECT_MS = 400 }; /* below SYNC_RETURN_MS */
+/* shorter than the wait before a standby is removed (SYNC_RETURN_MS) */
+enum { STALL_SUSPECT_MS = 400 };
 
 enum stall_cause {
     STALL_NONE,
@@ -34,7 +33,7 @@ struct stall_verdict {
  */
 struct stall_verdict stall_find(const struct view *view);
 
-/* There are early signs of a stall. Waiting commits are then no evidence against the standbys. */
+/* Are there early signs of a local stall? Waiting commits are then not blamed on the standbys. */
 bool stall_is_suspected(const struct view *view);
 
 /* This member leads and is stalled. Its member key reports it, so the standbys test themselves. */
@@ -47,7 +46,7 @@ bool stall_is_verified(const struct view *view);
 /* This member is stalled, and must leave a promotion to others. */
 bool stall_blocks_promotion(const struct view *view);
 
-/* S1: killing this leader loses no acknowledged commit. */
+/* Killing this leader loses no acknowledged commit (S1). */
 bool stall_standbys_have_all(const struct view *view);
 /* The standby that can replace this stalled leader without a request; NULL: the leader stays. */
 const struct peer *stall_successor(const struct view *view);

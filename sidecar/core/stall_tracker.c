@@ -4,12 +4,10 @@
 
 #include "sidecar/core/stall.h"
 
-/*
- * A working WAL sender or receiver exits when its peer is silent. One that is still there later is
- * not running, so the fault is on this member.
- */
-static void track_stream(struct stall_tracker *tracker, struct stall_facts *facts,
-                         const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
+/* Detects a hung WAL sender or receiver. A working one exits when its peer is silent, so one that
+ * outlives its timeout shows that the fault is on this member. */
+static void track_hung_wal_stream(struct stall_tracker *tracker, struct stall_facts *facts,
+                                  const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
 {
     bool same = sample->stream != 0 && sample->stream == tracker->last.stream;
     mono_track_since(&tracker->stream_since, same && sample->stream_timeout_ms > 0, at);
@@ -28,7 +26,7 @@ void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
     mono_track_since(&facts->checkpoint_ignored_since, sample->checkpoint_ignored, at);
     mono_track_since(&tracker->sync_since, sample->checkpoint_syncs, at);
     mono_track_since(&facts->shutdown_since, sample->shuts_down, at);
-    track_stream(tracker, facts, sample, at, ttl_ms);
+    track_hung_wal_stream(tracker, facts, sample, at, ttl_ms);
     facts->sampled_at = at;
     tracker->last = *sample;
 }

@@ -1,5 +1,5 @@
 #pragma once
-/* Derives from the probe's samples the stall facts that are visible in SQL (H1). Pure. */
+/* Detects a stalled PostgreSQL from successive results of the SQL probe (H1). Does no I/O. */
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -31,7 +31,7 @@ struct stall_tracker {
 
 void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
                  const struct stall_sample *sample, struct mono at, int64_t ttl_ms);
-/* There was progress, or the server is shutting down: earlier samples no longer count. */
+/* Discards the earlier samples. Call it after progress, or when the server is shutting down. */
 void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts);
 /*
  * Restarts the timing of every wait, because the sidecar did not run until `resumed_at` and could

@@ -6,14 +6,12 @@
 #include "base/text.h"
 #include "sidecar/core/cascade.h"
 
-static const struct peer *best_joiner(const struct view *view, const struct names *present);
+static const struct peer *best_standby_to_add(const struct view *view, const struct names *present);
 static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name);
 
-/*
- * S5: commits wait, and the position that they wait for (flush, or replay with remote_apply) has
- * not advanced for ttl.
- */
-static bool is_silent(const struct view *view, const struct peer *peer)
+/* Commits wait, and the position that they wait for (flush, or replay with remote_apply) has not
+ * advanced for ttl (S5). */
+static bool standby_is_silent(const struct view *view, const struct peer *peer)
 {
     return view->pg.primary.waiters > 0 &&
            mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms;
@@ -42,17 +40,15 @@ static bool cannot_lead(const struct peer *peer)
     return peer != NULL && (peer->member.tags.nofailover || !peer->has_key);
 }
 
-/*
- * Only members of /sync may lead next (S4), so a standby that cannot lead is replaced by one that
- * can. It is not replaced by a standby that recently failed to confirm WAL, and only one standby is
- * removed at a time.
- */
-static bool yields_to_candidate(const struct view *view, const struct peer *peer)
+/* Should this synchronous standby, which cannot lead, be replaced by one that can? Only members of
+ * /sync may lead next (S4). A standby that recently failed to confirm WAL replaces none, and only
+ * one standby is removed at a time. */
+static bool should_replace_with_candidate(const struct view *view, const struct peer *peer)
 {
     const struct names *present = &view->dcs.sync.standbys;
     if (!cannot_lead(peer) || (int)present->n < view->policy.sync_count)
         return false;
-    const struct peer *joiner = best_joiner(view, present);
+    const struct peer *joiner = best_standby_to_add(view, present);
     if (joiner == NULL || cannot_lead(joiner))
         return false;
     const struct sync_backoff *backoff = find_backoff(&view->memory, joiner->member.name);
@@ -78,7 +74,7 @@ const char *sync_fault(const struct view *view, const char *name)
         return "has stopped";
     if (gone && mono_diff(view->now, peer->walsender_gone) > SYNC_RETURN_MS)
         return "disconnected and did not reconnect";
-    if (is_silent(view, peer))
+    if (standby_is_silent(view, peer))
         return "has not confirmed WAL for one ttl while commits are waiting";
     return NULL;
 }
@@ -92,7 +88,7 @@ static const char *removal_reason(const struct view *view, const char *name)
     const struct peer *peer = view_peer(view, name);
     if (sync_lags(view, peer) && sync_has_joiner(view))
         return "lags more than maximum_lag_on_syncnode, and another standby can replace it";
-    if (yields_to_candidate(view, peer))
+    if (should_replace_with_candidate(view, peer))
         return "is not a failover candidate, and another standby can replace it";
     return NULL;
 }
@@ -136,7 +132,7 @@ struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_R
     return keep;
 }
 
-static int64_t catch_up_limit(const struct view *view)
+static int64_t max_lag_to_join_bytes(const struct view *view)
 {
     return view->policy.max_lag_on_syncnode > 0 ? view->policy.max_lag_on_syncnode
                                                 : SYNC_CATCH_UP_BYTES;
@@ -160,8 +156,9 @@ bool sync_on_probation(const struct view *view, const char *name)
     return false;
 }
 
-/* Failures during a probation count as one. The count restarts after a long time without any. */
-static void note_failure(struct memory *memory, struct mono now, const char *name)
+/* Starts a member's probation, which doubles with each failure. Failures during a probation count
+ * as one, and the count restarts after a long time without any. */
+static void put_on_probation(struct memory *memory, struct mono now, const char *name)
 {
     size_t at = 0;
     while (at < memory->n_failed && strcmp(memory->failed[at].name, name) != 0)
@@ -188,7 +185,7 @@ void sync_note_failures(struct view *view)
     for (size_t i = 0; i < standbys->n; i++) {
         const char *name = standbys->name[i];
         if (sync_fault(view, name) != NULL || sync_lags(view, view_peer(view, name)))
-            note_failure(&view->memory, view->now, name);
+            put_on_probation(&view->memory, view->now, name);
     }
 }
 
@@ -209,7 +206,8 @@ static void clear_backoff(struct memory *memory, const char *name)
             memory->backoffs[i] = memory->backoffs[--memory->n_backoffs];
 }
 
-static bool is_below_goal(const struct sync_backoff *backoff, const struct walsender *sender)
+static bool has_not_flushed_missed_lsn(const struct sync_backoff *backoff,
+                                       const struct walsender *sender)
 {
     return backoff != NULL && sender->flush < backoff->goal;
 }
@@ -218,8 +216,8 @@ static bool is_in_backoff(const struct view *view, const struct walsender *sende
 {
     const struct sync_backoff *backoff = find_backoff(&view->memory, sender->name);
     bool commits_wait_anyway = view->policy.sync_strict && view->dcs.sync.standbys.n == 0;
-    return is_below_goal(backoff, sender) && mono_before(view->now, backoff->retry_at) &&
-           !commits_wait_anyway;
+    return has_not_flushed_missed_lsn(backoff, sender) &&
+           mono_before(view->now, backoff->retry_at) && !commits_wait_anyway;
 }
 
 const struct sync_backoff *sync_find_backoff(const struct view *view)
@@ -230,7 +228,8 @@ const struct sync_backoff *sync_find_backoff(const struct view *view)
     return NULL;
 }
 
-/* Skips members of /sync, except in quorum mode: a voter is in /sync before commits wait for it. */
+/* Delays the next attempt to add this standby. Skips members of /sync, except in quorum mode, where
+ * a standby is listed there before commits wait for it. */
 static void start_backoff(struct memory *memory, const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
@@ -238,10 +237,10 @@ static void start_backoff(struct memory *memory, const struct view *view, const 
         return;
     const struct sync_backoff *former = find_backoff(memory, name);
     struct sync_backoff backoff = { .times = 1, .goal = view->pg.position };
-    if (is_below_goal(former, sender))
+    if (has_not_flushed_missed_lsn(former, sender))
         backoff.times = former->times + 1;
     backoff.retry_at = retry_time(view->now, backoff.times);
-    note_failure(memory, view->now, name);
+    put_on_probation(memory, view->now, name);
     (void)text_copy(backoff.name, LIMIT_NAME, name);
     clear_backoff(memory, name);
     if (memory->n_backoffs < LIMIT_MEMBERS)
@@ -270,7 +269,7 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
         return false;
     if (!cascade_is_direct(view, peer->member.name))
         return false;
-    /* L6: a member must be in /failsafe before it joins /sync, which allows it to race. */
+    /* A member must be in /failsafe before it joins /sync, which lets it become leader (L6). */
     if (view->policy.failsafe && !names_has(&view->dcs.failsafe, peer->member.name))
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
@@ -278,11 +277,12 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     if (is_in_backoff(view, sender) || peer->replay_owed || sync_lags(view, peer))
         return false;
     return sender->flush != LSN_NONE &&
-           sender->flush + (lsn_t)catch_up_limit(view) >= view->pg.position;
+           sender->flush + (lsn_t)max_lag_to_join_bytes(view) >= view->pg.position;
 }
 
 /* Ranks failover candidates first, then by sync_priority, flush position and name. */
-static bool is_better_joiner(const struct view *view, const struct peer *a, const struct peer *b)
+static bool is_better_standby_to_add(const struct view *view, const struct peer *a,
+                                     const struct peer *b)
 {
     if (a->member.tags.nofailover != b->member.tags.nofailover)
         return b->member.tags.nofailover;
@@ -295,14 +295,14 @@ static bool is_better_joiner(const struct view *view, const struct peer *a, cons
     return strcmp(a->member.name, b->member.name) < 0;
 }
 
-static const struct peer *best_joiner(const struct view *view, const struct names *present)
+static const struct peer *best_standby_to_add(const struct view *view, const struct names *present)
 {
     const struct peer *best = NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         if (names_has(present, peer->member.name) || !sync_may_join(view, peer))
             continue;
-        if (best == NULL || is_better_joiner(view, peer, best))
+        if (best == NULL || is_better_standby_to_add(view, peer, best))
             best = peer;
     }
     return best;
@@ -310,7 +310,7 @@ static const struct peer *best_joiner(const struct view *view, const struct name
 
 bool sync_has_joiner(const struct view *view)
 {
-    return best_joiner(view, &view->dcs.sync.standbys) != NULL;
+    return best_standby_to_add(view, &view->dcs.sync.standbys) != NULL;
 }
 
 bool sync_expects_joiner(const struct view *view)
@@ -329,14 +329,14 @@ bool sync_expects_joiner(const struct view *view)
  * lowest ranked. In that order, no commit is acknowledged with fewer copies than
  * synchronous_node_count.
  */
-static void add_preferred(const struct view *view, struct names *expanded)
+static void add_higher_priority_standby(const struct view *view, struct names *expanded)
 {
     char why[LIMIT_REASON];
     struct names passed_over = *expanded;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (sync_on_probation(view, view->dcs.peers[i].member.name))
             names_add(&passed_over, view->dcs.peers[i].member.name);
-    const struct peer *joiner = best_joiner(view, &passed_over);
+    const struct peer *joiner = best_standby_to_add(view, &passed_over);
     if (joiner == NULL || sync_standbys_to_keep(view, why).n != expanded->n)
         return;
     const struct peer *lowest = lowest_ranked(view, expanded);
@@ -349,9 +349,9 @@ struct names sync_with_joiners(const struct view *view)
 {
     struct names expanded = view->dcs.sync.standbys;
     if ((int)expanded.n == view->policy.sync_count)
-        add_preferred(view, &expanded);
+        add_higher_priority_standby(view, &expanded);
     while ((int)expanded.n < view->policy.sync_count && !names_full(&expanded)) {
-        const struct peer *joiner = best_joiner(view, &expanded);
+        const struct peer *joiner = best_standby_to_add(view, &expanded);
         if (joiner == NULL)
             break;
         names_add(&expanded, joiner->member.name);
@@ -379,10 +379,9 @@ bool sync_is_covered(const struct view *view)
             commit_rule_implies(&enforced, &recorded));
 }
 
-/*
- * While the voters change, /sync also names those that are leaving (S8). WAL that only they have
- * must not bar the others from promotion later, so only voters that commits wait for are counted.
- */
+/* Returns a standby's flush LSN if it counts toward the confirmed position. While the voters
+ * change, /sync also names those that are leaving (S8). WAL that only they have must not bar the
+ * others from promotion later, so only voters that commits wait for are counted. */
 static lsn_t confirmed_flush_lsn(const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
@@ -421,7 +420,7 @@ bool sync_commits_need_wakeup(const struct view *view)
            view->pg.primary.stalled_ms >= SYNC_WAKEUP_MS;
 }
 
-static bool is_stuck(const struct view *view, const struct peer *peer)
+static bool standby_delays_commits(const struct view *view, const struct peer *peer)
 {
     return names_has(&view->dcs.sync.standbys, peer->member.name) && view->pg.primary.waiters > 0 &&
            mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
@@ -431,10 +430,10 @@ const struct peer *sync_stalled(const struct view *view)
 {
     int stuck = 0;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        stuck += is_stuck(view, &view->dcs.peers[i]);
+        stuck += standby_delays_commits(view, &view->dcs.peers[i]);
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        bool blocks = stuck > view->dcs.sync.quorum && is_stuck(view, peer);
+        bool blocks = stuck > view->dcs.sync.quorum && standby_delays_commits(view, peer);
         if (names_has(&view->dcs.sync.standbys, peer->member.name) ? blocks : peer->replay_owed)
             return peer;
     }

@@ -7,8 +7,9 @@
 #include "sidecar/core/view.h"
 
 enum {
-    SYNC_RETURN_MS = 500, /* S5: time for a disconnected standby to reconnect */
-    /* Spans several probes, because a single one is not an atomic snapshot. */
+    SYNC_RETURN_MS = 500, /* time for a disconnected standby to reconnect (S5) */
+    /* How long commits must be stuck before a reply is prompted. One probe is no atomic
+     * snapshot. */
     SYNC_WAKEUP_MS = 80,
     SYNC_ADD_RETRY_MS = 2000, /* Delay after a failed attempt to add a standby. */
     /* For a standby that does not confirm in time, the delay doubles up to this. */
@@ -74,16 +75,14 @@ const struct sync_backoff *sync_find_backoff(const struct view *view);
  */
 enum sync_names_kind sync_names_kind_for(const struct view *view, const struct names *standbys);
 
-/* S2: does synchronous_standby_names enforce at least the rule in /sync? */
+/* Does synchronous_standby_names enforce at least the rule in /sync (S2)? */
 bool sync_is_covered(const struct view *view);
 
-/*
- * S7: the highest position that enough standbys of /sync have flushed to acknowledge a commit.
- * LSN_NONE if /sync names none, or too few of them are connected.
- */
+/* The highest position that enough standbys of /sync have flushed to acknowledge a commit (S7).
+ * LSN_NONE if /sync names none, or too few of them are connected. */
 lsn_t sync_confirmed(const struct view *view);
 
-/* S5: do commits wait although enough standbys of /sync have replayed all WAL? */
+/* Do commits wait although enough standbys of /sync have replayed all WAL (S5)? */
 bool sync_commits_need_wakeup(const struct view *view);
 
 /*
@@ -92,5 +91,5 @@ bool sync_commits_need_wakeup(const struct view *view);
  */
 const struct peer *sync_stalled(const struct view *view);
 
-/* A standby in /sync waits for a clone, which S2 forbids until it has left the set. */
+/* Does a standby in /sync need a clone? It may not clone until it has been removed (S2). */
 bool sync_awaits_clone(const struct view *view);

@@ -1,9 +1,7 @@
 #pragma once
-/*
- * E6: decides from the reports of all members when this member takes the next step in turning TLS
- * on. Each step is taken only when every member can follow it, so the order of restarts does not
- * matter.
- */
+/* Decides from the reports of all members when this member takes the next step in turning TLS on
+ * (E6). Each step is taken only when every member can follow it, so the order of restarts does not
+ * matter. */
 #include <stddef.h>
 
 #include "base/instant.h"
@@ -11,7 +9,7 @@
 #include "cluster/alarm.h"
 #include "cluster/tls.h"
 
-enum { TLS_STEADY_MS = 3000 /* for PostgreSQL to reload, and for others to read a new api_url */ };
+enum { TLS_STEADY_MS = 3000 /* time for a reload and for a new api_url to spread */ };
 
 /* The stages of a REST API that has a certificate, in order. */
 enum tls_rest {
@@ -57,5 +55,5 @@ struct tls_state tls_step(struct tls_state state, const struct tls_view *view);
 bool tls_offers(const struct tls_state *state, const struct tls_view *view);
 /* May etcd's members change to TLS? */
 bool tls_may_switch(const struct tls_state *state, const struct tls_view *view);
-/* Raises `plaintext` and `tls-refused` where they apply. */
+/* Raises the alarms `plaintext` and `tls-refused` where they apply. */
 void tls_alarms(const struct tls_state *state, const struct tls_view *view, struct alarms *alarms);

@@ -14,12 +14,12 @@
 
 /* Each key, with the field of struct txn that holds the value written to it. */
 enum txn_key {
-    TXN_LEADER,     /* self */
-    TXN_HOLDER,     /* holder */
-    TXN_RENEWED,    /* the renewal record */
-    TXN_SYNC,       /* self, standbys and quorum */
-    TXN_INITIALIZE, /* system_id; empty while that is 0 */
-    TXN_FAILOVER,   /* self and candidate; cleared if there is no candidate */
+    TXN_LEADER,     /* the leader key; value: self */
+    TXN_HOLDER,     /* the last leader and its lease; value: holder */
+    TXN_RENEWED,    /* written at each renewal; value: renewal_record */
+    TXN_SYNC,       /* /sync; value: self, standbys and quorum */
+    TXN_INITIALIZE, /* /initialize; value: system_id, or empty while that is 0 */
+    TXN_FAILOVER,   /* /failover; value: self and candidate, or cleared without one */
     TXN_DATA_ID,    /* data_id; writes use this member's key, comparisons a standby's */
     /* The sender supplies the value of these. A transaction writes at most one of them. */
     TXN_CONFIG,
@@ -62,7 +62,7 @@ struct txn {
     int quorum;
     uint64_t system_id;
     char candidate[LIMIT_NAME];
-    bool as_failover; /* TXN_FAILOVER leaves out self */
+    bool as_failover; /* /failover names no leader, so it requests a failover */
     uint64_t data_id;
 };
 
@@ -74,24 +74,20 @@ void txn_put(struct txn *txn, enum txn_key key, int64_t lease);
 void txn_delete(struct txn *txn, enum txn_key key);
 
 enum txn_holder_flag { TXN_NO_FLAG, TXN_RELEASED, TXN_SUSPENDED };
-/* L7, L8: adds a write of the holder record, with this member's name and `lease_id`. */
+/* Adds a write of the holder record, the etcd key that names the last leader and its lease. */
 void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_holder_flag flag);
-/*
- * I1: adds a write of the renewal record. Every renewal writes it, and the other members see it
- * before the leader key can disappear. A lease may end early: a raft leader that was frozen for
- * longer than ttl revokes leases that its successor has renewed (in 3 of 25 trials with etcd
- * 3.5.16). A member that finds the key gone therefore waits until ttl after the record last
- * changed. After a normal expiry, that time has already passed.
- */
+/* Adds a write of the renewal record, an etcd key that the leader rewrites at each lease renewal. A
+ * member that finds the leader key gone waits until ttl after that record last changed (I1); after
+ * a normal expiry, that time has passed. The wait is needed because a lease may end early: a raft
+ * leader that was frozen for longer than ttl revokes leases that its successor has renewed (in 3 of
+ * 25 trials with etcd 3.5.16). */
 void txn_put_renewal_record(struct txn *txn, const struct lease *lease, struct mono now);
 
-/* Adds the last request of a renewal (L1) by the holder of the leader key. */
+/* Adds the end of a lease renewal: checks the leader key and writes the renewal record (L1). */
 void txn_renew(struct txn *txn, const struct lease *lease, struct mono now);
-/* S7: adds the confirmed position to a renewal. It was computed with /sync at `sync_revision`, and
+/* Adds the confirmed position to a renewal (S7). It was computed with /sync at `sync_revision`, and
  * replaces the one at `confirmed_revision`, so that a delayed request cannot move it back. */
 void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision);
-/*
- * L6: adds the leader's write of /failsafe over `failsafe_revision`. A delayed request must not
- * undo a later one, nor apply after another process has adopted the key (L7).
- */
+/* Adds the leader's write of /failsafe over `failsafe_revision` (L6). A delayed request must not
+ * undo a later one, nor apply after another process has adopted the key (L7). */
 void txn_put_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision);

@@ -1,7 +1,7 @@
 #include "sidecar/core/txn_result.h"
 
 enum {
-    ATTEMPT_MS = 1000, /* on one endpoint */
+    ATTEMPT_MS = 1000, /* timeout of one attempt on one etcd endpoint */
     ATTEMPT_MIN_MS = 100,
     PAUSE_MS = 50,
 };

@@ -16,7 +16,6 @@ struct txn_attempts {
     bool in_doubt; /* an earlier attempt had no reply and may have applied */
 };
 
-/* The timeout of an attempt that is sent now. */
 int64_t txn_attempt_ms(const struct txn_attempts *attempts, struct mono now);
 /* An attempt failed with `code`. Returns when to send the next one; MONO_NEVER: give up. */
 struct mono txn_attempt_failed(struct txn_attempts *attempts, enum err_code code, struct mono now);
@@ -38,16 +37,14 @@ struct txn_found {
 int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_found *found,
                        size_t n);
 
-/*
- * L6: a conditional write that got no response may still be applied, until the key's revision
- * differs from the one that the write compared. All zero: nothing is in doubt.
- */
+/* A conditional write that got no response may still be applied, until the key's revision differs
+ * from the one that the write compared (L6). All zero: nothing is in doubt. */
 struct write_doubt {
     bool unanswered;
     int64_t compared;
 };
 
-/* `compared`: the key's mod_revision, or 0 if it is absent. */
+/* Notes that a write was sent. `compared` is the key's mod_revision, or 0 if it is absent. */
 void write_doubt_sent(struct write_doubt *doubt, int64_t compared);
 void write_doubt_applied(struct write_doubt *doubt);
 bool write_doubt_remains(const struct write_doubt *doubt, int64_t revision);

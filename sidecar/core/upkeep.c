@@ -7,7 +7,7 @@ static bool leads_as_primary(const struct view *view)
     return view_is_primary(view) && view_self_leads(view);
 }
 
-/* The leader of a standby cluster follows: the remote primary archives its WAL. */
+/* A standby leader gets DUTY_FOLLOW, because the remote primary archives its WAL. */
 enum upkeep_duty archive_duty(const struct view *view)
 {
     if (view->pg.state != PG_UP)
@@ -18,14 +18,15 @@ enum upkeep_duty archive_duty(const struct view *view)
     return follows ? DUTY_FOLLOW : DUTY_NONE;
 }
 
-/* The bootstrap creates the roles itself. */
+/* The primary sets passwords only after the bootstrap, which creates the roles itself. */
 enum upkeep_duty passwords_duty(const struct view *view)
 {
     bool initialized = view->dcs.config_exists && view->dcs.initialize != 0;
     return initialized && leads_as_primary(view) ? DUTY_LEAD : DUTY_FOLLOW;
 }
 
-/* Also during the bootstrap, because post_bootstrap may use the declared roles. */
+/* The primary creates the declared objects even during the bootstrap: post_bootstrap may use
+ * them. */
 enum upkeep_duty declared_duty(const struct view *view)
 {
     return view->pg.state == PG_UP && leads_as_primary(view) ? DUTY_LEAD : DUTY_NONE;

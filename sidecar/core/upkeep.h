@@ -1,12 +1,12 @@
 #pragma once
-/* Decisions of the background upkeep (postgres/upkeep.h): which member does a task. The slots'
- * duty and the decisions about what to do are listed in docs/architecture.md. */
+/* Decides this member's role in each background task (postgres/upkeep.h). docs/architecture.md
+ * lists where the other decisions of those tasks are, including the role for replication slots. */
 #include "sidecar/core/view.h"
 
 enum upkeep_duty {
     DUTY_NONE,   /* not running, or between two roles */
-    DUTY_FOLLOW, /* the part of a member that does not lead */
-    DUTY_LEAD,   /* the part that one member does for the cluster */
+    DUTY_FOLLOW, /* does the task's work for a member that does not lead */
+    DUTY_LEAD,   /* does the task's work for the whole cluster */
 };
 
 enum upkeep_duty archive_duty(const struct view *view);

@@ -33,9 +33,8 @@ bool view_may_reacquire(const struct view *view)
                                           holder->lease_id == view->lease.acquire_attempt_id));
 }
 
-/*
- * L8: a suspension of the deadline ends only with the last process, and must not outlast the key.
- */
+/* Never true while fencing is suspended: that lasts until the last process exits, and the leader
+ * key must not be released before then (L8). */
 bool view_cannot_commit(const struct view *view)
 {
     return view->guard.tree_alive && !view->guard.fencing_suspended &&
@@ -116,7 +115,7 @@ bool view_distrusts_dcs(const struct view *view)
  * the history entries that are kept. It then counts as contained if the local history has the last
  * entry of /history.
  */
-static bool confirmed_precedes_history(const struct view *view)
+static bool confirmed_predates_kept_history(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
     const struct dcs_view *dcs = &view->dcs;
@@ -133,10 +132,10 @@ static bool confirmed_precedes_history(const struct view *view)
 static bool history_contains_confirmed(const struct view *view)
 {
     return timeline_contains(&view->pg.timeline, &view->dcs.confirmed, view->dcs.confirmed_lsn) ||
-           confirmed_precedes_history(view);
+           confirmed_predates_kept_history(view);
 }
 
-/* S7: a member whose history lacks the confirmed position must not become primary. */
+/* A member whose history lacks the confirmed position must not become primary (S7). */
 bool view_has_confirmed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
@@ -162,7 +161,8 @@ bool view_leader_is_primary(const struct view *view)
            member_role_leads(leader->member.role) && leader->member.state == MEMBER_RUNNING;
 }
 
-/* L7: pgvigil writes the holder record in the transaction that creates the leader key. */
+/* A holder record older than the leader key shows that Patroni created the key, because pgvigil
+ * writes both in one transaction (L7). */
 bool view_has_stale_records(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
@@ -214,7 +214,7 @@ static int successor_priority(const struct peer *peer)
     return peer->member.streaming ? peer->member.tags.failover_priority : 1;
 }
 
-/* With quorum commit a voter can be far behind, and writes would stop until it has caught up. */
+/* Is this quorum standby far behind? If it took over, writes would stop until it had caught up. */
 static bool is_lagging_voter(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
@@ -223,7 +223,8 @@ static bool is_lagging_voter(const struct view *view, const struct peer *peer)
             sender->flush + (lsn_t)view->policy.max_lag_on_failover < view->pg.position);
 }
 
-/* A cascading standby receives the last WAL of a handover later than its upstream does. */
+/* Ranks successors by lag, direct streaming, priority and received LSN. A cascading standby
+ * receives the last WAL of a handover later than its upstream does. */
 static bool is_better_successor(const struct view *view, const struct peer *a, const struct peer *b)
 {
     bool a_cascades = view_peer(view, a->member.tags.replicatefrom) != NULL;
@@ -274,7 +275,7 @@ bool view_needs_archive(const struct view *view)
 
 bool view_restore_stalled(const struct view *view)
 {
-    if (view_needs_archive(view)) /* I2 */
+    if (view_needs_archive(view)) /* the archive may have commits that must not be skipped (I2) */
         return false;
     if (view->lease.owns_key && cluster_kind(view)->leader_is_primary)
         return view->pg.standby.restore_stalled_ms > view->policy.ttl_ms / 3;

@@ -21,7 +21,7 @@
 #define GUARD_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
     FIELD(bool, connected)                                                                         \
     FIELD(bool, dead) /* the guard process has died, so the sidecar must kill its process tree */  \
-    /* G1: a PostgreSQL process runs or may run; false only once the guard reports none. */        \
+    /* A PostgreSQL process runs or may run; false only once the guard reports none (G1). */       \
     FIELD(bool, tree_alive)                                                                        \
     /* all of those processes are exiting and cannot run code any more (G1) */                     \
     FIELD(bool, exiting)                                                                           \
@@ -29,13 +29,13 @@
     FIELD(bool, gone)                                                                              \
     FIELD(bool, has_deadline)                                                                      \
     FIELD(struct mono, deadline)                                                                   \
-    /* L8: the deadline is suspended until the sidecar sets a new one */                           \
+    /* the deadline is suspended until the sidecar sets a new one (L8) */                          \
     FIELD(bool, fencing_suspended, "lifted")                                                       \
     FIELD(int64_t, lease_id) /* with create_revision, the guard's cookie (L7); 0: none */          \
     FIELD(int64_t, create_revision)                                                                \
     FIELD(bool, stop_requested)   /* G2, or SIGTERM to a sidecar that started its own guards */    \
-    FIELD(bool, watchdog_failed)  /* G4: the watchdog is required and does not work */             \
-    FIELD(bool, watchdog_unarmed) /* G4: the watchdog is required and is not armed now */
+    FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
+    FIELD(bool, watchdog_unarmed) /* the watchdog is required and is not armed now (G4) */
 struct guard_view {
     VIEW_MEMBERS(GUARD_VIEW_FIELDS)
 };
@@ -56,7 +56,7 @@ struct guard_view {
     FIELD(bool, use_rewind)                                                                        \
     FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */             \
     FIELD(bool, clone_on_rewind_failure)                                                           \
-    FIELD(bool, auto_reclone) /* if neither applies, move the old data aside and clone */          \
+    FIELD(bool, auto_reclone) /* otherwise, move unusable data aside and clone */                  \
     FIELD(int64_t, primary_start_timeout_ms)                                                       \
     FIELD(int64_t, primary_stop_timeout_ms) /* 0: not set */                                       \
     /* primary_stall_timeout; 0: a stalled leader is not replaced */                               \
@@ -64,7 +64,7 @@ struct guard_view {
     FIELD(bool, pre_promote)        /* the script is configured */                                 \
     FIELD(bool, before_stop)        /* the script is configured */                                 \
     FIELD(int64_t, pooler_pause_ms) /* 0: this member accepts no poolers */                        \
-    FIELD(bool, standby_cluster)    /* rules and plans ask core/cluster_kind.h instead */          \
+    FIELD(bool, standby_cluster)    /* set in /config; rules use core/cluster_kind.h */            \
     FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                \
     FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                    \
     /* standby_cluster was removed, and applies only until the promotion (core/promotion.h). */    \
@@ -99,7 +99,7 @@ struct poolers_view {
     FIELD(bool, reinit)                                                                            \
     FIELD(bool, from_leader) /* the reinit ignores members tagged clonefrom */                     \
     FIELD(bool, accept_loss) /* promote this member without waiting for further WAL */             \
-    /* "accept" was run on an empty etcd: initialize the cluster with this member's data. */       \
+    /* "pgvigilctl accept" was run on an empty etcd: initialize it from this member's data. */     \
     FIELD(bool, claim)
 struct admin_requests {
     VIEW_MEMBERS(ADMIN_REQUESTS_FIELDS)
@@ -120,9 +120,9 @@ struct sync_backoff {
 
 /* State of cascading replication from the member named by `replicatefrom` (core/cascade.h). */
 #define CASCADE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                   \
-    /* Keep that upstream until this time, even if it receives no WAL itself. */                   \
+    /* Keep streaming from that member until this time, even if it receives no WAL itself. */      \
     FIELD(struct mono, grace_until)                                                                \
-    /* That upstream did not supply WAL; follow the leader until this time. */                     \
+    /* The replicatefrom member did not supply WAL; follow the leader until this time. */          \
     FIELD(struct mono, detour_until)
 struct cascade_memory {
     VIEW_MEMBERS(CASCADE_MEMORY_FIELDS)
@@ -135,7 +135,7 @@ struct cascade_memory {
     /* An unmanaged server was stopped or ruled out at a time when no new one could start. */      \
     FIELD(bool, checked)                                                                           \
     FIELD(bool, leaderless) /* no member has held the leader key since the cluster was paused */   \
-    FIELD(bool, stays_down) /* the key was released for a server that was already down */          \
+    FIELD(bool, stays_down) /* the leader key was released after the server stopped */             \
     /* the last leader was asked to restart, and may acquire the key in pause */                   \
     FIELD(bool, reclaims)                                                                          \
     /* An unmanaged primary is not replaced by a standby before this time. */                      \
@@ -160,7 +160,7 @@ enum replay_stall {
     FIELD(lsn_t, seen)       /* the last observed replay position */                               \
     FIELD(struct mono, since)                                                                      \
     FIELD(bool, has_record) /* a complete record follows the replay position */                    \
-    /* The wait for WAL is too long; the next two fields are etcd's values at that time. */        \
+    /* WAL is overdue; `renewal` and `optime` hold the leader's progress at that moment. */        \
     FIELD(bool, overdue)                                                                           \
     FIELD(int64_t, renewal)                                                                        \
     FIELD(lsn_t, optime)
@@ -181,7 +181,7 @@ struct replay_memory {
     FIELD(bool, clone_unproven)    /* a clone was put in place here, and has not streamed yet */   \
     FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
     FIELD(struct mono, started_at) /* start time of this process */                                \
-    /* L6: a failsafe acknowledgement bars this member from the race until then; 0: none. */       \
+    /* after a failsafe acknowledgement, do not acquire the leader key until then (L6) */          \
     FIELD(struct mono, failsafe_ack_until, "promised_until")                                       \
     TEXT(failsafe_ack_to, LIMIT_NAME, "promised_to")                                               \
     FIELD(struct mono, promoted_at)           /* this member's last promotion; 0: none */          \
@@ -190,7 +190,7 @@ struct replay_memory {
     /* when adding a synchronous standby last failed */                                            \
     FIELD(struct mono, sync_add_failed_at, "grow_failed_at")                                       \
     LIST(struct sync_backoff, backoffs, LIMIT_MEMBERS, n_backoffs, "late")                         \
-    /* on probation until retry_at (sync_note_failures) */                                         \
+    /* standbys that failed in /sync, and replace no other until retry_at */                       \
     LIST(struct sync_backoff, failed, LIMIT_MEMBERS, n_failed)
 struct memory {
     VIEW_MEMBERS(MEMORY_FIELDS)
@@ -201,7 +201,7 @@ struct memory {
     FIELD(bool, no_time_jump, "clear_head") /* the event loop ran on time and no clock jumped */   \
     TEXT(self, LIMIT_NAME)                                                                         \
     FIELD(struct tags, tags)                                                                       \
-    FIELD(bool, accept_restored) /* S6: an administrator accepted a replaced or restored etcd */   \
+    FIELD(bool, accept_restored) /* an administrator accepted a replaced or restored etcd (S6) */  \
     FIELD(struct pg_view, pg)                                                                      \
     FIELD(struct guard_view, guard)                                                                \
     FIELD(struct lease, lease)                                                                     \
@@ -228,10 +228,8 @@ bool view_needs_promotion(const struct view *view);
 bool view_self_leads(const struct view *view);
 /* The leader key exists and names another member. */
 bool view_other_leads(const struct view *view);
-/*
- * G1: processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint
- * is written. That is enough to release the key, and not enough to touch the data directory.
- */
+/* Processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint is
+ * written (G1). That is enough to release the key, and not enough to touch the data directory. */
 bool view_cannot_commit(const struct view *view);
 /*
  * A /failover request exists and is due. As in Patroni, a scheduled request is not carried out
@@ -256,12 +254,10 @@ bool view_has_stale_records(const struct view *view);
  */
 const char *view_clone_source(const struct view *view);
 const struct walsender *view_walsender(const struct view *view, const char *name);
-/*
- * S6: etcd does not match the state file, or that file cannot be read. This member must not lead
- * until an administrator has accepted the etcd cluster.
- */
+/* etcd does not match the state file, or that file cannot be read (S6). This member must not lead
+ * until an administrator has accepted the etcd cluster. */
 bool view_distrusts_dcs(const struct view *view);
-/* S7: the local timeline history contains the confirmed position, and local WAL reaches it. */
+/* The local timeline history contains the confirmed position, and local WAL reaches it (S7). */
 bool view_has_confirmed(const struct view *view);
 /*
  * The local history contains the confirmed position, but the last checkpoint of this stopped
@@ -269,7 +265,8 @@ bool view_has_confirmed(const struct view *view);
  * position.
  */
 bool view_may_have_confirmed(const struct view *view);
-/* pre_promote failed within the last ttl. That time is left to the other candidates. */
+/* pre_promote failed within the last ttl. Meanwhile the leader key is left to the other
+ * candidates. */
 bool view_pre_promote_failed(const struct view *view);
 /*
  * This member was just promoted. Work that is not urgent must not compete with the first commits
@@ -281,7 +278,7 @@ int64_t view_just_promoted_left_ms(const struct view *view);
 /* The peer appears able to take over at once. In synchronous mode, it must be in /sync. */
 bool view_peer_is_ready(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
-/* I2: this member may be promoted next, and the archive may have commits that it lacks. */
+/* This member may be promoted next, and the archive may have commits that it lacks (I2). */
 bool view_needs_archive(const struct view *view);
 /* restore_command has blocked recovery for so long that a restart without it is due. */
 bool view_restore_stalled(const struct view *view);

@@ -12,10 +12,8 @@
 #include "cluster/timeline.h"
 #include "sidecar/core/view_struct.h"
 
-/*
- * S9: a voter has confirmed nothing beyond `position`, and will not in the race that `revision`
- * identifies.
- */
+/* A quorum standby's final WAL position in a failover. It has confirmed nothing beyond `position`,
+ * and will not during the leader race that `revision` identifies (S9). */
 #define VOTE_FIELDS(FIELD, TEXT, LIST)                                                             \
     FIELD(int64_t, revision)                                                                       \
     FIELD(lsn_t, position) /* LSN_NONE: no vote */
@@ -66,9 +64,9 @@ struct failover_request {
 #define DCS_VIEW_FIELDS(FIELD, TEXT, LIST)                                                         \
     FIELD(bool, reachable) /* a linearizable answer came within ttl/2 */                           \
     FIELD(bool, loaded)    /* the keys below were read at least once */                            \
-    /* S6: etcd's cluster ID and the revision of /sync match the state file */                     \
+    /* etcd's cluster ID and the revision of /sync match the state file (S6) */                    \
     FIELD(bool, same_cluster)                                                                      \
-    /* S6: etcd is trusted, but the state file still lacks the newest revision of /sync. */        \
+    /* etcd is trusted, but the state file still lacks the newest revision of /sync (S6). */       \
     FIELD(bool, recording)                                                                         \
     FIELD(int64_t, age_ms) /* time since the last response to a watch or read */                   \
     /* --- the keys --- */                                                                         \
@@ -77,7 +75,7 @@ struct failover_request {
     FIELD(int64_t, leader_lease)                                                                   \
     FIELD(int64_t, leader_create_revision)                                                         \
     FIELD(int64_t, leader_mod_revision)                                                            \
-    FIELD(struct lease_holder, holder) /* pgvigil/release (L7) */                                  \
+    FIELD(struct lease_holder, holder) /* the last leader and its lease: pgvigil/release (L7) */   \
     FIELD(struct sync_state, sync)                                                                 \
     FIELD(bool, initialize_exists)                                                                 \
     FIELD(int64_t, initialize_create_revision)                                                     \
@@ -85,7 +83,7 @@ struct failover_request {
     FIELD(uint64_t, initialize)      /* system identifier; 0 during a bootstrap */                 \
     FIELD(bool, config_exists)                                                                     \
     FIELD(int64_t, config_mod_revision)                                                            \
-    FIELD(struct names, failsafe) /* L6: members in /failsafe; empty if the key is absent */       \
+    FIELD(struct names, failsafe) /* members in /failsafe; empty if the key is absent (L6) */      \
     FIELD(int64_t, failsafe_mod_revision)                                                          \
     /* this process has no write of /failsafe with an unknown outcome */                           \
     FIELD(bool, failsafe_committed)                                                                \
@@ -95,7 +93,7 @@ struct failover_request {
     FIELD(struct failover_request, failover)                                                       \
     FIELD(lsn_t, optime) /* /status: the last flush position that the leader published */          \
     FIELD(struct timeline_entry, history_end) /* the last entry of /history; tli 0: none */        \
-    FIELD(bool, confirmed_exists)             /* S7 */                                             \
+    FIELD(bool, confirmed_exists)             /* pgvigil/confirmed exists (S7) */                  \
     FIELD(struct timeline, confirmed)                                                              \
     FIELD(lsn_t, confirmed_lsn)                                                                    \
     /* --- the other members --- */                                                                \

@@ -12,7 +12,7 @@
 /* If the remote has several hosts, the highest value among them is used. */
 enum remote_answer {
     REMOTE_UNASKED,
-    REMOTE_UNREACHABLE, /* or it shares no history with this cluster */
+    REMOTE_UNREACHABLE, /* unreachable, or it shares no history with this cluster */
     REMOTE_IS_STANDBY,
     REMOTE_REFUSES, /* it is running, but its position is unknown */
     REMOTE_IS_PRIMARY,
@@ -38,7 +38,7 @@ struct drain_view {
 };
 
 #define PROMOTION_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                 \
-    /* create_revision of the leader key under which the wait ended; 0: none */                    \
+    /* create_revision of the leader key under which the wait for WAL ended; 0: none */            \
     FIELD(int64_t, cleared_for)                                                                    \
     FIELD(bool, complete) /* the wait ended with proof that no archive has more WAL */             \
     /* At the last leader race, /sync did not guarantee that this member had all commits. */       \

@@ -34,8 +34,8 @@ enum pg_state {
 enum replay_wait {
     REPLAY_UNKNOWN,    /* not waiting, waiting for I/O, or not observed */
     REPLAY_AWAITS_WAL, /* it has replayed all local WAL, and the archive had no more */
-    REPLAY_RESTORING,  /* restore_command */
-    REPLAY_DELAYED,    /* recovery_min_apply_delay */
+    REPLAY_RESTORING,  /* waiting for restore_command */
+    REPLAY_DELAYED,    /* waiting for recovery_min_apply_delay */
     REPLAY_PAUSED,
     REPLAY_BLOCKED, /* a recovery conflict */
 };
@@ -81,9 +81,9 @@ struct walsender {
     FIELD(lsn_t, wal_verified_to, "wal_whole")                                                     \
     /* local WAL was searched for records past the leader's fork */                                \
     FIELD(bool, fork_checked, "end_sought")                                                        \
-    /* The search found no record from here on; LSN_NONE: it found one, or had no result. */       \
+    /* WAL has no record from this LSN on; LSN_NONE: it has one, or that is unknown. */            \
     FIELD(lsn_t, ends_by)                                                                          \
-    /* The search found a record here or later; LSN_NONE: it found none, or had no result. */      \
+    /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
     FIELD(lsn_t, continues_at)
 struct pg_down_view {
     VIEW_MEMBERS(PG_DOWN_VIEW_FIELDS)
@@ -165,7 +165,7 @@ struct pg_primary_view {
     /* synchronous_standby_names in the file, which applies at the next start */                   \
     FIELD(enum sync_names_kind, sync_names_disk, "ssn_disk")                                       \
     FIELD(struct names, sync_names_disk_list, "ssn_disk_names")                                    \
-    /* as primary.sync_names_any */                                                                \
+    /* the k of "ANY k" in the file; 0: commits wait for all names */                              \
     FIELD(int, sync_names_disk_any, "ssn_disk_any")                                                \
     LIST(struct walsender, walsenders, LIMIT_MEMBERS, n_walsenders)                                \
     FIELD(struct stall_facts, stall)                                                               \

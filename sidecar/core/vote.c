@@ -6,7 +6,7 @@
  * Identifies a leader race. Acquiring the key or changing the voters changes this number, and the
  * acquiring transaction compares both revisions, so a vote cannot be used after its race.
  */
-static int64_t race_revision(const struct dcs_view *dcs)
+static int64_t leader_race_id(const struct dcs_view *dcs)
 {
     int64_t holder = dcs->holder.mod_revision;
     return holder > dcs->sync.mod_revision ? holder : dcs->sync.mod_revision;
@@ -17,27 +17,27 @@ bool vote_is_wanted(const struct view *view)
     return view->dcs.sync.quorum > 0 && sync_lists_member(&view->dcs.sync, view->self);
 }
 
-/* A voter that still streamed could confirm a commit of a former primary that was only frozen. */
+/* Votes only without an upstream, or it could still confirm a commit of a frozen former primary. */
 struct vote vote_cast(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!vote_is_wanted(view) || view->dcs.leader_exists || pg->state != PG_UP ||
         pg->standby.upstream[0] != '\0')
         return (struct vote){ .position = LSN_NONE };
-    return (struct vote){ .revision = race_revision(&view->dcs),
+    return (struct vote){ .revision = leader_race_id(&view->dcs),
                           .position = pg->standby.final_position };
 }
 
-static bool vote_supports_self(const struct view *view, const struct peer *peer)
+static bool peer_reported_no_more_wal(const struct view *view, const struct peer *peer)
 {
     const struct vote *vote = &peer->vote;
     bool of_this_race =
-        vote->revision == race_revision(&view->dcs) || vote->revision == VOTE_OF_PATRONI;
+        vote->revision == leader_race_id(&view->dcs) || vote->revision == VOTE_OF_PATRONI;
     return peer->answered && of_this_race && vote->position != LSN_NONE &&
            vote->position <= view->pg.position;
 }
 
-/* S1: one of any quorum + 1 voters has every acknowledged commit, and so has the last leader. */
+/* One of any quorum + 1 voters has every acknowledged commit, and so has the last leader (S1). */
 int vote_missing(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
@@ -46,7 +46,7 @@ int vote_missing(const struct view *view)
     int missing = sync->quorum;
     for (size_t i = 0; i < view->dcs.n_peers && missing > 0; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (!vote_supports_self(view, peer))
+        if (!peer_reported_no_more_wal(view, peer))
             continue;
         if (strcmp(sync->leader, peer->member.name) == 0)
             return 0;

@@ -16,11 +16,9 @@ int watchdog_slack_ms(const struct policy *policy)
     return (int)lease_margin_ms(policy->ttl_ms, policy->cpu_limited) - RESET_MS;
 }
 
-/*
- * A primary without a successor keeps running, because the guard still fences it (L3). Standbys are
- * handled by candidate_is_eligible.
- */
-static bool hand_over(const struct view *view, struct decision *decision)
+/* Hands over to a ready standby. Without one the primary keeps running, because the guard still
+ * fences it (L3). candidate_is_eligible keeps standbys with a failed watchdog from leading. */
+static bool decide_handover_if_possible(const struct view *view, struct decision *decision)
 {
     const struct peer *successor = view_ready_successor(view);
     if (view->policy.pause || successor == NULL)
@@ -35,7 +33,7 @@ bool rule_watchdog_failed(const struct view *view, struct decision *decision)
     if (!view->guard.watchdog_failed)
         return false;
     if (view->guard.tree_alive)
-        return view_is_primary(view) && hand_over(view, decision);
+        return view_is_primary(view) && decide_handover_if_possible(view, decision);
     if (view->lease.owns_key)
         return set_decision(decision, ACT_RELEASE,
                             "PostgreSQL is down and the required watchdog does not work");

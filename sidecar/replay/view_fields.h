@@ -26,10 +26,10 @@ struct field_type {
 
 struct field {
     const char *key;
-    const struct field_type *type; /* of a list: that of its elements, which are structs */
+    const struct field_type *type; /* for a list, the type of its elements, which are structs */
     size_t offset;
     size_t size;         /* of a FIELD_TEXT's buffer, or of a list's element */
-    size_t capacity;     /* of a list; 0: the field is not a list */
+    size_t capacity;     /* maximum length of a list; 0: the field is not a list */
     size_t count_offset; /* a list's length is another member of the same struct */
     size_t count_size;   /* sizeof(size_t) or sizeof(uint32_t) */
 };

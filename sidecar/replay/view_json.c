@@ -11,7 +11,7 @@
 #include "sidecar/replay/view_fields.h"
 #include "json/json.h"
 
-static bool is_flat(const struct field *field)
+static bool is_inlined_in_parent(const struct field *field)
 {
     return strcmp(field->key, VIEW_FLAT) == 0;
 }
@@ -20,7 +20,7 @@ static bool is_flat(const struct field *field)
 
 static json_t *write_fields(const struct field *fields, const void *base);
 
-static size_t get_count(const struct field *field, const char *base)
+static size_t get_list_length(const struct field *field, const char *base)
 {
     const char *at = base + field->count_offset;
     size_t n;
@@ -62,7 +62,7 @@ static json_t *write_names(const struct names *names)
 
 static json_t *write_list(const struct field *field, const char *base)
 {
-    size_t n = get_count(field, base);
+    size_t n = get_list_length(field, base);
     if (n == 0)
         return NULL;
     json_t *list = json_array();
@@ -89,7 +89,7 @@ static json_t *write_struct(const struct field *field, const void *at)
     return NULL;
 }
 
-/* Returns NULL for a zero, false or empty value, which is omitted. */
+/* Converts a field to JSON. Returns NULL for a zero, false or empty value, which is omitted. */
 static json_t *write_field(const struct field *field, const char *base)
 {
     const void *at = base + field->offset;
@@ -129,7 +129,7 @@ static json_t *write_fields(const struct field *fields, const void *base)
     json_t *object = json_object();
     for (const struct field *field = fields; field->key != NULL; field++) {
         json_t *value = write_field(field, base);
-        if (value != NULL && is_flat(field))
+        if (value != NULL && is_inlined_in_parent(field))
             json_object_update_new(object, value);
         else if (value != NULL)
             json_object_set_new(object, field->key, value);
@@ -304,11 +304,11 @@ static enum err_code read_field(const struct field *field, char *base, const jso
     return ERR_OK;
 }
 
-/* Adds the offset of the struct that has the field to `offset`. */
+/* Finds a field by JSON key, also in inlined structs, whose offset it adds to `offset`. */
 static const struct field *find_field(const struct field *fields, const char *name, size_t *offset)
 {
     for (const struct field *field = fields; field->key != NULL; field++) {
-        if (is_flat(field)) {
+        if (is_inlined_in_parent(field)) {
             const struct field *inner = find_field(field->type->fields, name, offset);
             if (inner != NULL) {
                 *offset += field->offset;

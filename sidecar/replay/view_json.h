@@ -13,12 +13,10 @@
 #include "sidecar/core/decide.h"
 #include "sidecar/core/view.h"
 
-/* New reference. `decision` (may be NULL) is added as "decision": {rule, action, reason}. */
+/* Returns the view as a new JSON object, with `decision`, unless NULL, under the key "decision". */
 json_t *view_to_json(const struct view *view, const struct decision *decision);
-/*
- * An unknown key is an error, so that a view from another version is not evaluated in part. An
- * absent field is zero, and "never" is MONO_NEVER. Errors: ERR_PROTOCOL, ERR_LIMIT.
- */
+/* Parses a view. An unknown key is an error, so that a view from another version is not evaluated
+ * in part. An absent field is zero, and "never" is MONO_NEVER. Errors: ERR_PROTOCOL, ERR_LIMIT. */
 enum err_code view_from_json(const json_t *json, struct view *ret_view, struct err *err);
 
 /* The last LIMIT_EVENTS views; each is kept as compact text. */
@@ -29,5 +27,5 @@ struct view_ring *view_ring_free(struct view_ring *ring);
 /* Records the view if the rule or action differs from that of the last recorded one. */
 void view_ring_add(struct view_ring *ring, const struct view *view,
                    const struct decision *decision);
-/* A JSON array, oldest first; "[]" for NULL. */
+/* Appends the recorded views as a JSON array, oldest first; "[]" if `ring` is NULL. */
 void view_ring_write(const struct view_ring *ring, struct text *to);

@@ -7,16 +7,17 @@
 #include "sidecar/core/membership/member_view.h"
 
 enum {
-    MEMBER_SILENCE_MS = 10000, /* E3: silence required before an old member is removed */
+    MEMBER_SILENCE_MS = 10000, /* no contact for this long before a member is removed (E3) */
     MEMBER_STARTUP_MS = 10000, /* the network may still be coming up this long after our start */
     MEMBER_ANSWER_MS = 3000,   /* how long another sidecar's status stays valid */
     MEMBER_TRIES = 3,          /* failed joins until the learner is removed and added again */
     MEMBER_DATA_FAILURES_MAX = 10, /* etcd exits until its data is moved aside: about a minute */
     MEMBER_NOSPACE_DEFRAG_MS =
-        600000,             /* E5: minimum interval between defragmentations under NOSPACE */
+        600000,             /* minimum interval between defragmentations under NOSPACE (E5) */
     MEMBER_MOVE_MS = 60000, /* raft leadership is moved at most once a minute */
     MEMBER_LOST_MS = 5000,  /* time without a quorum until an administrator is warned */
-    /* E1: about 15 s of retries. etcd refuses for 5 s after every new connection to a voter. */
+    /* Refusals to add a member (about 15 s) until raft leadership is moved. etcd refuses for 5 s
+     * after every new connection to a voter (E1). */
     MEMBER_REFUSALS_MAX = 30,
 };
 
@@ -59,13 +60,11 @@ struct member_decision {
 struct member_decision member_decide(const struct member_view *view);
 const char *member_action_name(enum member_action action);
 
-/*
- * E4: the generation of this member's quorum as its voters report it, or of the quorum that this
- * member is joining. Each rebuild of the quorum raises the generation.
- */
+/* The generation of this member's quorum as its voters report it, or of the quorum that this member
+ * is joining (E4). Each rebuild of the quorum raises the generation. */
 int64_t member_generation(const struct member_view *view);
 
-/* E4: returns a peer that votes in another quorum, with a generation other than ours, or NULL. */
+/* Returns a peer that votes in another quorum, with a generation other than ours, or NULL (E4). */
 const struct member_peer *member_in_other_quorum(const struct member_view *view);
 
 /*
@@ -91,10 +90,8 @@ struct member_marker member_marker(const struct member_view *view, enum member_a
  */
 bool member_wants_to_join(const struct member_view *view);
 
-/*
- * E6: sets each configured peer URL to the scheme that the cluster uses for that member. Call it
- * before member_decide.
- */
+/* Sets each configured peer URL to the scheme that the cluster uses for that member (E6). Call it
+ * before member_decide. */
 void member_tls_set_schemes(struct member_view *view);
 void member_url_set_scheme(char url[LIMIT_URL], bool secure);
 bool member_url_is_secure(const char *url);

@@ -87,7 +87,8 @@ bool member_is_raft_leader(const struct member_view *view)
            view->list.current;
 }
 
-/* The local data may already belong to the quorum whose rebuild was requested. */
+/* Returns this member's quorum generation, including a rebuild that was requested here: the local
+ * data may already belong to the rebuilt quorum. */
 static int64_t our_generation(const struct member_view *view)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -111,7 +112,7 @@ const struct member_peer *member_with_newer_generation(const struct member_view 
     return newer;
 }
 
-/* Members of one quorum agree on the generation soon after they agree on the raft leader. */
+/* The raft leader must differ too, because members of one quorum learn the generation after it. */
 const struct member_peer *member_in_other_quorum(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {

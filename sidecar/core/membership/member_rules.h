@@ -22,7 +22,7 @@ const struct member_listed *member_entry_of_peer(const struct member_view *view,
 const struct member_peer *member_peer_of_entry(const struct member_view *view,
                                                const struct member_listed *listed);
 bool member_started(const struct member_listed *listed);
-/* E4: returns a peer that reports a newer generation than ours, preferably a voter, or NULL. */
+/* Returns a peer that reports a newer generation than ours, preferably a voter, or NULL (E4). */
 const struct member_peer *member_with_newer_generation(const struct member_view *view);
 /* Our etcd is the raft leader, and the member list was recently read from a quorum. */
 bool member_is_raft_leader(const struct member_view *view);

@@ -9,10 +9,8 @@
 
 enum { SILENT_MS = 10000 };
 
-/*
- * E4: our etcd was started before any peer could report that the quorum had been rebuilt without
- * it. Stop it, so that its data can be moved aside.
- */
+/* Our etcd was started before any peer could report that the quorum had been rebuilt without it
+ * (E4). Stop it, so that its data can be moved aside. */
 bool member_rule_stop_superseded(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer *newer = member_with_newer_generation(view);
@@ -38,11 +36,9 @@ bool member_rule_unresponsive(const struct member_view *view, struct member_deci
         (int)(for_ms / 1000));
 }
 
-/*
- * E1: writes the marker file on both volumes, once a quorum has responded. An etcd that never had a
- * leader may have to be bootstrapped again, and members of one quorum must record the same
- * generation so that none appears superseded.
- */
+/* Writes the marker file on both volumes, once a quorum has responded (E1). An etcd that never had
+ * a leader may have to be bootstrapped again, and members of one quorum must record the same
+ * generation so that none appears superseded. */
 bool member_rule_write_marker(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -82,7 +78,7 @@ static void format_missing_names(const struct member_view *view, char *to, size_
         (void)snprintf(to, size, "the other members");
 }
 
-/* E4: without a quorum, only report the problem. No member is removed. */
+/* Without a quorum, only report the problem (E4). No member is removed. */
 bool member_rule_no_quorum(const struct member_view *view, struct member_decision *decision)
 {
     if (view->me.leader != 0)
@@ -104,7 +100,7 @@ bool member_rule_learner(const struct member_view *view, struct member_decision 
            member_set_decision(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
 }
 
-/* etcd itself refuses the promotion until the learner has caught up. */
+/* Promotes a running learner to voter. etcd refuses that until the learner has caught up. */
 bool member_rule_promote(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_is_raft_leader(view))
@@ -130,9 +126,8 @@ static bool asks_to_join(const struct member_view *view, size_t at)
     return at != view->self && peer->answered && peer->status.wants_to_join && !peer->status.data;
 }
 
-/*
- * E1: a learner that could not start is removed, so that it can be added again. It has never voted.
- */
+/* A learner that could not start is removed, so that it can be added again (E1). It has never
+ * voted. */
 bool member_rule_remove_failed_learner(const struct member_view *view,
                                        struct member_decision *decision)
 {
@@ -159,13 +154,13 @@ static size_t count_learners(const struct member_view *view)
     return n;
 }
 
-/* A member whose volume belongs to another cluster is not added: that would mix two histories. */
-static bool fits_cluster(const struct member_view *view, const struct member_peer *peer)
+/* Is the peer new, or from this etcd cluster? Adding any other would mix two histories. */
+static bool peer_belongs_to_cluster(const struct member_view *view, const struct member_peer *peer)
 {
     return peer->status.cluster_id == 0 || peer->status.cluster_id == view->me.cluster_id;
 }
 
-/* E1: all members but the first join as learners, in the order of the configuration. */
+/* All members but the first join as learners, in the order of the configuration (E1). */
 bool member_rule_add(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_is_raft_leader(view) || count_learners(view) >= view->max_learners)
@@ -173,7 +168,7 @@ bool member_rule_add(const struct member_view *view, struct member_decision *dec
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         if (!asks_to_join(view, at) || member_entry_of_peer(view, peer) != NULL ||
-            !fits_cluster(view, peer))
+            !peer_belongs_to_cluster(view, peer))
             continue;
         decision->peer = at;
         return member_set_decision(decision, MEMBER_ADD, "%s asks to join", peer->name);
@@ -219,14 +214,14 @@ static const char *find_removal_blocker(const struct member_view *view,
 }
 
 /* Returns a peer that asks to join although the list has a started member for it, or NULL. */
-static const struct member_peer *find_replacement(const struct member_view *view,
-                                                  const struct member_listed **ret_old)
+static const struct member_peer *find_member_that_lost_data(const struct member_view *view,
+                                                            const struct member_listed **ret_old)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         const struct member_listed *old = member_entry_of_peer(view, peer);
         if (!asks_to_join(view, at) || old == NULL || !member_started(old) ||
-            !fits_cluster(view, peer))
+            !peer_belongs_to_cluster(view, peer))
             continue;
         *ret_old = old;
         return peer;
@@ -234,15 +229,13 @@ static const struct member_peer *find_replacement(const struct member_view *view
     return NULL;
 }
 
-/*
- * E3: absence alone never causes a removal. No member may have heard from the old one for 10 s, and
- * a quorum must remain.
- */
+/* Removes the old etcd member of a node that has lost its data and asks to join again (E3). No
+ * member may have heard from the old one for 10 s, and a quorum must remain. */
 bool member_rule_replace(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
     const struct member_peer *peer =
-        member_is_raft_leader(view) ? find_replacement(view, &old) : NULL;
+        member_is_raft_leader(view) ? find_member_that_lost_data(view, &old) : NULL;
     const char *why = NULL;
     if (peer == NULL || old->id == view->me.id || find_removal_blocker(view, old, &why) != NULL)
         return false;
@@ -257,7 +250,7 @@ bool member_rule_await_replacement(const struct member_view *view, struct member
 {
     const struct member_listed *old = NULL;
     const struct member_peer *peer =
-        member_is_raft_leader(view) ? find_replacement(view, &old) : NULL;
+        member_is_raft_leader(view) ? find_member_that_lost_data(view, &old) : NULL;
     const char *why = NULL;
     if (peer == NULL || old->id == view->me.id)
         return false;
@@ -269,7 +262,7 @@ bool member_rule_await_replacement(const struct member_view *view, struct member
                peer->name, blocker, why);
 }
 
-/* This member's configured peer URL has changed, and etcd's member list still has the old one. */
+/* Updates this member's peer URL in etcd's member list after it changed in the configuration. */
 bool member_rule_url(const struct member_view *view, struct member_decision *decision)
 {
     if (!view->list.current || view->me.learner)
@@ -282,10 +275,8 @@ bool member_rule_url(const struct member_view *view, struct member_decision *dec
                                "the member list has the outdated peer URL %s", entry->peer_url);
 }
 
-/*
- * E4: two quorums are running, for example because the other members were only cut off when an
- * administrator rebuilt the quorum.
- */
+/* Warns if two quorums are running, for example because the other members were only cut off when an
+ * administrator rebuilt the quorum (E4). */
 bool member_rule_two_quorums(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer *other_voter = member_in_other_quorum(view);

@@ -30,11 +30,9 @@ bool member_rule_disk(const struct member_view *view, struct member_decision *de
            member_set_decision(decision, MEMBER_WAIT, "inspecting the etcd data directory");
 }
 
-/*
- * The marker must record a rebuild before etcd starts. The new quorum exists from its first moment,
- * even if the node is then killed, and members with the old data must be recognizably older.
- * Without etcd data, the marker must no longer name a cluster.
- */
+/* Does the marker file record the requested quorum rebuild? It must before etcd starts: the new
+ * quorum exists at once, even if the node is then killed, and members with the old data must be
+ * recognizably older. Without etcd data, the marker must no longer name a cluster. */
 static bool rebuild_is_recorded(const struct member_view *view)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -42,10 +40,8 @@ static bool rebuild_is_recorded(const struct member_view *view)
            (us->data || us->cluster_id == 0);
 }
 
-/*
- * E4: carries out an administrator's recovery request. It was checked when it arrived, but a
- * sidecar that has just started may not have heard from a working quorum yet.
- */
+/* Carries out an administrator's recovery request (E4). It was checked when it arrived, but a
+ * sidecar that has just started may not have heard from a working quorum yet. */
 bool member_rule_recover(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -87,10 +83,8 @@ bool member_rule_program(const struct member_view *view, struct member_decision 
     return member_set_decision(decision, MEMBER_WAIT, "checking the etcd version");
 }
 
-/*
- * E4: the quorum was rebuilt without this member, so its data is obsolete. So is a marker that
- * names a cluster which has been replaced; it would keep this member from being added.
- */
+/* Moves the etcd data aside if the quorum was rebuilt without this member (E4). Also removes a
+ * marker file that names the replaced cluster, which would keep this member from being added. */
 bool member_rule_superseded(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -108,12 +102,9 @@ bool member_rule_superseded(const struct member_view *view, struct member_decisi
                                us->data ? "data" : "cluster");
 }
 
-/*
- * E4: the data of a rebuilt cluster forms a quorum by itself as soon as it runs, and stops the
- * former cluster's members. If the former cluster is still alive, or the outcome of the rebuild is
- * unknown, only an administrator may start it. The marker is rewritten so that the others no longer
- * see a newer generation here.
- */
+/* Keeps etcd stopped if the quorum was rebuilt here, and the former cluster is still alive or the
+ * outcome is unknown (E4). The rebuilt data would form a quorum by itself and stop the former
+ * members. Rewrites the marker file so that the others no longer see a newer generation here. */
 bool member_rule_unconfirmed_rebuild(const struct member_view *view,
                                      struct member_decision *decision)
 {
@@ -135,7 +126,8 @@ bool member_rule_unconfirmed_rebuild(const struct member_view *view,
         other_voter->name, member_own_peer(view)->name);
 }
 
-/* The list stays current for a moment after our own etcd has exited, and may have named only us. */
+/* Do the other voters form a majority without this member? A current member list alone does not
+ * show that: it stays current briefly after our etcd has exited, and may have named only us. */
 static bool others_are_a_majority(const struct member_view *view)
 {
     const struct member_listed *ours = member_entry_of_peer(view, member_own_peer(view));
@@ -148,11 +140,9 @@ static bool others_are_a_majority(const struct member_view *view)
     return view->list.current && others > voters / 2;
 }
 
-/*
- * E3: a member that a quorum has removed never returns under its old ID. If the marker does not
- * identify the data, as when it was restored from elsewhere, etcd shows the removal by exiting with
- * status 0.
- */
+/* Moves the data of a removed member aside, because it never returns under its old ID (E3). If the
+ * marker file does not identify the data, as after a restore, etcd shows the removal by exiting
+ * with status 0. */
 bool member_rule_removed(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -169,7 +159,7 @@ bool member_rule_removed(const struct member_view *view, struct member_decision 
                                (unsigned long long)us->member_id);
 }
 
-/* E3: data on which etcd keeps exiting is treated as lost, if all other members are healthy. */
+/* Data on which etcd keeps exiting is treated as lost, if all other members are healthy (E3). */
 bool member_rule_corrupt_data(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -208,7 +198,7 @@ struct survey {
     const struct member_peer *with_leftovers; /* the first member with PGDATA or a marker file */
 };
 
-static struct survey survey_peers(const struct member_view *view)
+static struct survey summarize_peer_status(const struct member_view *view)
 {
     struct survey found = { .all_answered = true };
     for (size_t at = 0; at < view->n; at++) {
@@ -230,7 +220,8 @@ static struct survey survey_peers(const struct member_view *view)
     return found;
 }
 
-static bool wait_for_missing(const struct survey *found, struct member_decision *decision)
+static bool wait_for_unresponsive_peers(const struct survey *found,
+                                        struct member_decision *decision)
 {
     const struct member_peer *second = found->second_missing;
     return member_warn(decision, "waiting for %s's sidecar at %s%s%s%s%s",
@@ -239,20 +230,18 @@ static bool wait_for_missing(const struct survey *found, struct member_decision 
                        second != NULL ? "'s at " : "", second != NULL ? second->api_url : "");
 }
 
-/*
- * E1: the bootstrap was interrupted. An etcd that was killed between creating its log and writing
- * the first entry never elects a leader (etcd issue 12578). No other member can have joined before
- * the marker was written.
- */
+/* Moves the data of an interrupted bootstrap aside (E1). An etcd that was killed between creating
+ * its log and writing the first entry never elects a leader (etcd issue 12578). No other member can
+ * have joined before the marker was written. */
 bool member_rule_interrupted_bootstrap(const struct member_view *view,
                                        struct member_decision *decision)
 {
-    struct survey found = survey_peers(view);
+    struct survey found = summarize_peer_status(view);
     if (view->self != 0 || !member_own_peer(view)->status.data || view->list.current ||
         found.with_data != NULL || found.with_leftovers != NULL)
         return false;
     if (!found.all_answered)
-        return wait_for_missing(&found, decision);
+        return wait_for_unresponsive_peers(&found, decision);
     return member_set_decision(
         decision, MEMBER_SET_ASIDE,
         "bootstrap was interrupted: there is no marker file and no other member has data");
@@ -271,11 +260,9 @@ static bool network_may_be_starting(const struct member_view *view)
     return view->n > 1 && view->just_started && member_own_peer(view)->status.generation > 0;
 }
 
-/*
- * E2: restart with the existing data. A member that was rebuilt as a one-member cluster (E4) has a
+/* Restart with the existing data (E2). A member that was rebuilt as a one-member cluster (E4) has a
  * quorum as soon as it runs, so the peers are polled first: they know if it has since been
- * superseded.
- */
+ * superseded. */
 bool member_rule_restart(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_own_peer(view)->status.data)
@@ -286,7 +273,7 @@ bool member_rule_restart(const struct member_view *view, struct member_decision 
     return member_set_decision(decision, MEMBER_START, "etcd data exists");
 }
 
-/* The marker names a different cluster than the running one. An administrator must choose. */
+/* Warns if the marker file names another cluster than the running one. */
 bool member_rule_other_cluster(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -299,10 +286,8 @@ bool member_rule_other_cluster(const struct member_view *view, struct member_dec
         member_own_peer(view)->name);
 }
 
-/*
- * The marker must be rewritten before joining. If it kept our former member ID, the new data would
- * be mistaken for a removed member's. It also takes on the cluster's generation.
- */
+/* Must the marker file be rewritten before joining? It needs the cluster's generation. If it kept
+ * our former member ID, the new data would be mistaken for a removed member's. */
 static bool needs_join_marker(const struct member_view *view)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -310,7 +295,7 @@ static bool needs_join_marker(const struct member_view *view)
            us->cluster_id != view->list.cluster_id || us->generation != member_generation(view);
 }
 
-/* The member list has an unstarted entry for this member, so it has been added. */
+/* Starts etcd as a new learner once the member list has an unstarted entry for this member. */
 bool member_rule_join(const struct member_view *view, struct member_decision *decision)
 {
     if (!view->list.current)
@@ -329,10 +314,10 @@ bool member_rule_join(const struct member_view *view, struct member_decision *de
                                (unsigned long long)entry->id);
 }
 
-/* E1: the first configured member bootstraps the cluster, alone and only once. */
+/* The first configured member bootstraps the cluster, alone and only once (E1). */
 bool member_rule_bootstrap(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey_peers(view);
+    struct survey found = summarize_peer_status(view);
     if (view->self != 0 || view->list.current || !found.all_answered || found.with_data != NULL ||
         found.with_leftovers != NULL)
         return false;
@@ -340,22 +325,19 @@ bool member_rule_bootstrap(const struct member_view *view, struct member_decisio
                                "no member has etcd data, PGDATA or a marker file");
 }
 
-/*
- * A bootstrap waits for all members to report. So does a member that cannot know yet whether a
- * cluster exists.
- */
+/* Waits for all members' status as long as it is unknown whether a cluster exists. */
 bool member_rule_await_peers(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey_peers(view);
+    struct survey found = summarize_peer_status(view);
     if (found.all_answered || found.with_data != NULL || view->list.current)
         return false;
-    return wait_for_missing(&found, decision);
+    return wait_for_unresponsive_peers(&found, decision);
 }
 
-/* E4: there is PGDATA or a marker file, but no member has etcd data. */
+/* Warns if there is PGDATA or a marker file, but no member has etcd data (E4). */
 bool member_rule_all_data_lost(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey_peers(view);
+    struct survey found = summarize_peer_status(view);
     if (!found.all_answered || found.with_data != NULL || found.with_leftovers == NULL ||
         view->list.current)
         return false;
@@ -368,7 +350,7 @@ bool member_rule_all_data_lost(const struct member_view *view, struct member_dec
 
 bool member_rule_await_add(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = survey_peers(view);
+    struct survey found = summarize_peer_status(view);
     if (!view->list.current && found.with_data == NULL)
         return member_set_decision(decision, MEMBER_WAIT,
                                    "waiting for %s to bootstrap the etcd cluster",

@@ -1,8 +1,6 @@
-/*
- * E6: a member's peer URL in etcd's member list shows whether it uses TLS. To turn TLS on, each
+/* A member's peer URL in etcd's member list shows whether it uses TLS (E6). To turn TLS on, each
  * member in turn changes that URL and restarts its etcd. The list is the only record, so a crash
- * loses no progress.
- */
+ * loses no progress. */
 #include <stdio.h>
 #include <string.h>
 
@@ -37,7 +35,7 @@ static const struct member_listed *find_list_entry(const struct member_view *vie
     return member_entry_of_peer(view, peer);
 }
 
-static size_t count_secure(const struct member_list *list)
+static size_t count_https_peer_urls(const struct member_list *list)
 {
     size_t n = 0;
     for (size_t at = 0; at < list->n; at++)
@@ -45,11 +43,9 @@ static size_t count_secure(const struct member_list *list)
     return n;
 }
 
-/*
- * Plaintext needs evidence from etcd itself. A new cluster uses TLS, and so does a new member once
- * any other has switched.
- */
-static bool is_secure(const struct member_view *view, size_t at)
+/* Should this member's peer URL be https? It is http only if etcd itself shows that. A new cluster
+ * uses TLS, and so does a new member once any other has switched. */
+static bool peer_should_use_tls(const struct member_view *view, size_t at)
 {
     const struct member_listed *entry = find_list_entry(view, &view->peers[at]);
     if ((at == view->self && view->tls.established) ||
@@ -58,13 +54,13 @@ static bool is_secure(const struct member_view *view, size_t at)
     if (at == view->self && member_own_peer(view)->status.data &&
         (entry == NULL || !view->list.current))
         return !view->tls.data_plain;
-    return entry == NULL && (view->list.n == 0 || count_secure(&view->list) > 0);
+    return entry == NULL && (view->list.n == 0 || count_https_peer_urls(&view->list) > 0);
 }
 
 void member_tls_set_schemes(struct member_view *view)
 {
     for (size_t at = 0; view->tls.negotiates && at < view->n; at++)
-        member_url_set_scheme(view->peers[at].peer_url, is_secure(view, at));
+        member_url_set_scheme(view->peers[at].peer_url, peer_should_use_tls(view, at));
 }
 
 bool member_tls_accepts_plaintext(const struct member_view *view)
@@ -83,14 +79,12 @@ static bool any_accepts_plaintext(const struct member_view *view)
 bool member_tls_is_complete(const struct member_view *view)
 {
     return !any_accepts_plaintext(view) && view->list.current &&
-           count_secure(&view->list) == view->list.n;
+           count_https_peer_urls(&view->list) == view->list.n;
 }
 
-/*
- * Every member votes, and those before us in the configuration have finished: one restart at a
- * time.
- */
-static bool is_our_turn(const struct member_view *view)
+/* May this member restart etcd for TLS now? Members restart one at a time, in the order of the
+ * configuration, and only while all are voters. */
+static bool is_our_turn_to_restart(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
@@ -100,11 +94,9 @@ static bool is_our_turn(const struct member_view *view)
     return view->list.current && view->list.n == view->n;
 }
 
-/*
- * Followers forward lease renewals to the raft leader's peer URL, which is wrong between the change
- * and the restart. Leadership therefore moves to the previous configured member, which has
- * finished. The first member moves it to the last one, which switches last.
- */
+/* Moves raft leadership away before the switch to TLS, because followers forward lease renewals to
+ * the raft leader's peer URL, which is wrong until the restart. It goes to the previous configured
+ * member, which has finished, or from the first member to the last. */
 static bool move_raft_leader_first(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_is_raft_leader(view) || view->n == 1)
@@ -116,16 +108,15 @@ static bool move_raft_leader_first(const struct member_view *view, struct member
                                successor->name);
 }
 
-/*
- * Until the restart the others cannot connect to us, but raft's messages use the connections that
- * we open. A graceful stop would wait seconds for the clients' watches, and serve no requests
- * meanwhile.
- */
+/* Restarts etcd once its peer URL is https. Until then raft works over the connections that this
+ * member opens. etcd is killed, because a graceful stop would wait seconds for the clients' watches
+ * and serve no requests meanwhile. */
 bool member_rule_tls_restart(const struct member_view *view, struct member_decision *decision)
 {
     bool open =
         view->tls.listens == MEMBER_LISTENS_PLAIN || view->tls.listens == MEMBER_LISTENS_BOTH;
-    if (!open || !member_url_is_secure(member_own_peer(view)->peer_url) || !is_our_turn(view))
+    if (!open || !member_url_is_secure(member_own_peer(view)->peer_url) ||
+        !is_our_turn_to_restart(view))
         return false;
     decision->at_once = true;
     return move_raft_leader_first(view, decision) ||
@@ -134,7 +125,8 @@ bool member_rule_tls_restart(const struct member_view *view, struct member_decis
 
 bool member_rule_tls_url(const struct member_view *view, struct member_decision *decision)
 {
-    if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH || !is_our_turn(view))
+    if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH ||
+        !is_our_turn_to_restart(view))
         return false;
     return move_raft_leader_first(view, decision) ||
            member_set_decision(decision, MEMBER_SECURE, "all members are ready for TLS");

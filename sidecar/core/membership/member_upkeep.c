@@ -29,7 +29,7 @@ enum member_vote_need member_vote_need(const struct member_view *view)
                                                                       : MEMBER_VOTE_IDLE;
 }
 
-/* The witness is preferred to a standby. */
+/* Returns a healthy voter to become raft leader, preferably the witness, or NULL. */
 static const struct member_listed *choose_raft_successor(const struct member_view *view)
 {
     const struct member_listed *best = NULL;
@@ -45,7 +45,7 @@ static const struct member_listed *choose_raft_successor(const struct member_vie
     return best;
 }
 
-/* A witness whose etcd runs is about to become a voter. Wait, to move leadership only once. */
+/* Is a witness about to become a voter? Waiting for it avoids moving raft leadership twice. */
 static bool witness_is_joining(const struct member_view *view)
 {
     for (size_t at = 0; at < view->n; at++) {
@@ -56,7 +56,7 @@ static bool witness_is_joining(const struct member_view *view)
     return false;
 }
 
-/* Losing one node must not take down both the primary and the raft leader. */
+/* Moves raft leadership off the primary's node, so that one failure cannot take down both. */
 bool member_rule_move_raft_leader(const struct member_view *view, struct member_decision *decision)
 {
     if (!view->we_lead_postgres || !view->may_move || !member_is_raft_leader(view) ||
@@ -71,11 +71,10 @@ bool member_rule_move_raft_leader(const struct member_view *view, struct member_
                                to->name);
 }
 
-/*
- * E1: etcd adds a member only if the raft leader counts a quorum of voters as connected. One failed
- * dial, such as to an outdated address, marks a voter inactive until it next connects, even while
- * raft messages flow. Each member keeps its own record, so another raft leader can add the member.
- */
+/* Moves raft leadership if etcd keeps refusing to add a member. etcd adds a member only if the raft
+ * leader counts a quorum of voters as connected (E1). One failed dial, such as to an outdated
+ * address, marks a voter inactive until it next connects, even while raft messages flow. Each
+ * member keeps its own record, so another raft leader can add the member. */
 bool member_rule_move_after_refusals(const struct member_view *view,
                                      struct member_decision *decision)
 {
@@ -110,7 +109,7 @@ static bool all_healthy(const struct member_view *view)
  * figures are unreliable: it counts the space that a compaction freed only at its next write, and
  * the alarm forbids writes.
  */
-static bool is_bloated(const struct member_view *view, const struct member_listed *listed)
+static bool needs_defrag(const struct member_view *view, const struct member_listed *listed)
 {
     int64_t idle_bytes = listed->db_bytes - listed->db_used_bytes;
     if (view->me.no_space)
@@ -129,7 +128,7 @@ static bool decide_defrag(const struct member_view *view, struct member_decision
         return false;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
-        if (listed->id == view->me.id || !is_bloated(view, listed))
+        if (listed->id == view->me.id || !needs_defrag(view, listed))
             continue;
         decision->target = listed->id;
         return member_set_decision(decision, MEMBER_DEFRAG, "%s uses %lld of %lld kB", listed->name,
@@ -138,7 +137,7 @@ static bool decide_defrag(const struct member_view *view, struct member_decision
     }
     const struct member_listed *us = member_entry_by_id(view, view->me.id);
     const struct member_listed *to = choose_raft_successor(view);
-    if (us == NULL || to == NULL || !is_bloated(view, us) || !view->may_move)
+    if (us == NULL || to == NULL || !needs_defrag(view, us) || !view->may_move)
         return false;
     decision->target = to->id;
     return member_set_decision(decision, MEMBER_MOVE,

@@ -11,7 +11,7 @@
 struct member_marker {
     uint64_t cluster_id;
     uint64_t member_id;
-    int64_t generation; /* E4: increases each time an administrator rebuilds the quorum */
+    int64_t generation; /* increases each time an administrator rebuilds the quorum (E4) */
     /* Generation of a rebuild that was requested here and is unconfirmed; 0: none. */
     int64_t requested;
 };
@@ -21,7 +21,7 @@ struct member_marker {
  * status has the same form.
  */
 struct member_peer_status {
-    bool data; /* it has etcd data; the next two are for PGDATA and a marker file (E1) */
+    bool data; /* it has etcd data */
     bool pgdata;
     bool marker;
     uint64_t cluster_id; /* from the marker; 0: none, or not readable */
@@ -36,7 +36,7 @@ struct member_peer_status {
     uint64_t leader;     /* member ID of that raft leader */
     bool witness;
     bool plaintext; /* its etcd has certificates to use but may still accept plaintext */
-    /* E3: when its etcd last heard from each member; only while a member asks to join. */
+    /* When its etcd last heard from each member; only while a member asks to join (E3). */
     size_t n_contacts;
     struct member_contact {
         uint64_t id;
@@ -111,7 +111,7 @@ enum member_listens {
 /* The state of turning TLS on (E6). */
 struct member_tls {
     bool negotiates;  /* pgvigil.tls is set: the scheme of the peer URLs follows the cluster */
-    bool may_switch;  /* every member verifies the others */
+    bool may_switch;  /* every member verifies the others' certificates */
     bool established; /* this node has seen the cluster on TLS */
     bool data_plain;  /* our etcd data lists us with an http peer URL */
     enum member_listens listens;
@@ -147,7 +147,7 @@ struct member_view {
     /* Raft leader placement. */
     /* this node is a running primary with over half its lease left and no plan in progress */
     bool we_lead_postgres;
-    bool may_move;          /* no move in the last MEMBER_MOVE_MS */
+    bool may_move;          /* raft leadership was not moved in the last MEMBER_MOVE_MS */
     int unhealthy_refusals; /* consecutive operations that etcd refused with "unhealthy cluster" */
     /* Maintenance (E5). */
     int64_t quota_bytes;

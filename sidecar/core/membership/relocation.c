@@ -11,37 +11,35 @@ static size_t host_length(const char *address)
     return colon != NULL ? (size_t)(colon - address) : strlen(address);
 }
 
-static bool is_numeric(const char *address)
+static bool is_ip_address(const char *address)
 {
     return address[0] == '[' || strspn(address, "0123456789.") >= host_length(address);
 }
 
 static bool is_loopback(const char *address)
 {
-    return (is_numeric(address) && text_starts_with(address, "127.")) ||
+    return (is_ip_address(address) && text_starts_with(address, "127.")) ||
            text_starts_with(address, "[::1]:") || text_starts_with(address, "localhost:");
 }
 
-static bool has_changed(const char *former, const char *now, bool in_pod)
+static bool address_has_changed(const char *former, const char *now, bool in_pod)
 {
     if (former[0] == '\0' || now[0] == '\0' || strcasecmp(former, now) == 0)
         return false;
-    return !(in_pod && is_numeric(former) && is_numeric(now));
+    return !(in_pod && is_ip_address(former) && is_ip_address(now));
 }
 
-/* Only a change of its own address identifies a copy. The original also sees other members move. */
+/* Compares only this member's own address, because the original also sees other members move. */
 bool relocation_is_needed(const struct addresses *former, const struct addresses *now, bool in_pod)
 {
     bool peer_identifies =
         former->peer[0] != '\0' && now->peer[0] != '\0' && !is_loopback(now->peer);
-    return has_changed(former->peer, now->peer, false) ||
-           (!peer_identifies && has_changed(former->rest, now->rest, in_pod));
+    return address_has_changed(former->peer, now->peer, false) ||
+           (!peer_identifies && address_has_changed(former->rest, now->rest, in_pod));
 }
 
-/*
- * A loopback address is a different managed member on each machine, so a copy shares it only if it
- * runs on the original's machine.
- */
+/* Is this a loopback address of managed etcd on another machine than the original's? A copy then
+ * does not share that etcd member with the original. */
 static bool is_separate_loopback(const struct addresses *former, const struct addresses *now,
                                  size_t at)
 {
@@ -85,7 +83,7 @@ static bool host_is_prefix_of(const char *name, const char *full)
 
 bool relocation_clearly_differs(const char *one, const char *other)
 {
-    if (is_numeric(one) != is_numeric(other))
+    if (is_ip_address(one) != is_ip_address(other))
         return false;
     return strcmp(one + host_length(one), other + host_length(other)) != 0 ||
            !(host_is_prefix_of(one, other) || host_is_prefix_of(other, one));

@@ -1,8 +1,6 @@
 #pragma once
-/*
- * E7: whether a member's volumes were last used at another address, and what an administrator may
- * then declare. Addresses are "host:port", so that turning TLS on changes none. Pure.
- */
+/* Detects that a member's volumes were moved or copied from another address, and decides what that
+ * means for etcd (E7). Addresses are "host:port", so that turning TLS on changes none. No I/O. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -13,7 +11,7 @@ struct addresses {
     char peer[LIMIT_URL];  /* peer address of its etcd member; "": it has none */
     char local[LIMIT_URL]; /* the local IP address that its host resolved to; "": none */
     bool external;
-    char prefix[LIMIT_PATH]; /* of the cluster's keys */
+    char prefix[LIMIT_PATH]; /* the cluster's key prefix in etcd */
     size_t n; /* managed etcd: the members' peer addresses; external: the endpoints */
     char etcd[LIMIT_MEMBERS + LIMIT_ENDPOINTS][LIMIT_URL];
 };
@@ -23,7 +21,7 @@ enum relocation {
     RELOCATION_COPY,  /* the original may still run, and must not be contacted */
 };
 
-/* `in_pod`: IP addresses change with every pod, so only a changed name counts. */
+/* Were the volumes last used at another address? In a pod, only a changed host name counts. */
 bool relocation_is_needed(const struct addresses *former, const struct addresses *now, bool in_pod);
 
 /* An etcd address that a copy would share with the original; NULL: none. */
