@@ -1,5 +1,5 @@
 #pragma once
-/* I2: finds out whether a WAL archive has WAL beyond a position, using only restore_command.
+/* Finds out whether a WAL archive has WAL beyond a position, using only restore_command (I2).
  *
  * That command reports a missing file and a failure in the same way. The end of the archive is
  * therefore accepted only if all of these hold: the next segment and the one after it are missing,

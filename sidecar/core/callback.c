@@ -27,7 +27,6 @@ const char *callback_phase_name(enum callback_phase phase)
     return names[phase];
 }
 
-/* The primary, or the leader of a standby cluster. */
 static bool is_leader_role(enum member_role role)
 {
     return role != MEMBER_ROLE_REPLICA && role != MEMBER_ROLE_DEMOTED;

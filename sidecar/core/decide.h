@@ -14,10 +14,10 @@
     /* create the leader key again for a running primary that lost it (L6, L8) */                  \
     X(REACQUIRE, "reacquire leader key")                                                           \
     X(SUSPEND_FENCING, "suspend fencing") /* PostgreSQL keeps running even if etcd is lost (L8) */ \
-    X(RESUME_FENCING, "resume fencing")   /* the leader has seen that the pause is over (L8) */    \
-    X(ABANDON, "abandon")                 /* give up a lease whose key is lost (L7) */             \
-    X(CLAIM, "claim the cluster")         /* initialize an empty etcd from this member's data */   \
-    X(BOOTSTRAP, "bootstrap")             /* initdb and first start */                             \
+    X(RESUME_FENCING, "resume fencing") /* the pause is over: restore the guard's deadline (L8) */ \
+    X(ABANDON, "abandon")               /* revoke our lease after losing the leader key (L7) */    \
+    X(CLAIM, "claim the cluster")       /* initialize an empty etcd from this member's data */     \
+    X(BOOTSTRAP, "bootstrap")           /* initdb and first start */                               \
     X(FINISH_BOOTSTRAP, "finish bootstrap")                                                        \
     X(CLONE, "clone") /* base backup of the cluster */                                             \
     X(START_STANDBY, "start standby")                                                              \
@@ -31,7 +31,7 @@
     X(LEAVE, "leave")                   /* stop a standby */                                       \
     X(STOPPED, "stopped")               /* tell the guard that the requested stop may proceed */   \
     X(FOLLOW, "follow")                 /* stream from another upstream */                         \
-    X(TRIM_WAL, "trim WAL")             /* discard what a standby has received past the fork */    \
+    X(TRIM_WAL, "trim WAL")             /* remove unreplayed WAL that the leader lacks */          \
     X(REWIND, "rewind")                                                                            \
     X(RECLONE, "clone again") /* remove the data, if the configuration allows it, and clone */     \
     /* changes /sync first, then synchronous_standby_names; also repairs a mismatch (S2) */        \
@@ -61,7 +61,7 @@ struct decision {
     char peer[LIMIT_NAME];
     bool poll_peers;   /* the leader race needs the peers' WAL positions from their REST API */
     bool accepts_loss; /* an administrator requested a failover that may lose commits */
-    bool preempts;     /* the running plan waits for a stalled server (H1) */
+    bool preempts;     /* interrupt the running plan, which waits for a stalled server (H1) */
     bool keeps_data;   /* reclone: move the old data aside instead of removing it */
     bool needs_reinit; /* this member cannot rejoin without an administrator */
     /* There is no leader, and waiting will not remove what keeps this member from leading. */

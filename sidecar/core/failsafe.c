@@ -79,7 +79,8 @@ bool failsafe_blocks_race(const struct view *view, char ret_why[LIMIT_REASON])
     const struct dcs_view *dcs = &view->dcs;
     if (dcs->holder.released)
         return false;
-    /* Also without a holder record: a Patroni leader writes none. */
+    /* An acknowledgement binds even without a holder record, because a Patroni leader writes
+     * none. */
     if (mono_before(view->now, view->memory.failsafe_ack_until)) {
         (void)snprintf(
             ret_why, LIMIT_REASON,

@@ -1,10 +1,10 @@
 #pragma once
-/* L6: failsafe mode, which keeps the primary running without lease renewals while etcd is down.
+/* Failsafe mode (L6) keeps the primary running without lease renewals while etcd is down.
  * This module decides which members /failsafe lists, which of them a primary asks, how a member
  * replies, and what its acknowledgement forbids. It does no I/O: act/failsafe_round.h sends the
  * requests, and lease_extend_by_failsafe (cluster/lease.h) extends the lease.
  *
- * I1 holds because a member that /failsafe does not list does not race (acquiring the leader key
+ * No second primary can arise (I1): a member missing from /failsafe cannot lead (acquiring the key
  * compares /failsafe), and a round is valid only if every listed member has acknowledged it. */
 #include <stdbool.h>
 #include <stdint.h>

@@ -18,7 +18,7 @@ struct follower {
 
 /* Starts tracking a standby, which counts as having made progress at `now`. */
 void follower_init(struct follower *follower, const char *member, struct mono now);
-/* Updates the follower from the probe of the primary that was answered at `at`. */
+/* Updates one standby's progress from the primary's pg_stat_replication, as read at `at`. */
 void follower_update(struct follower *follower, const struct pg_view *primary, struct mono at);
 
 /* Updates all followers. The array has one entry for each peer in the view, and starts zeroed. */

@@ -45,7 +45,7 @@ static bool standby_leader_is_behind(const struct view *view, const struct timel
 bool history_key_is_outdated(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    if (own->n == 0) /* a rewind can lead back to the first timeline */
+    if (own->n == 0) /* timeline 1, possibly after a rewind: /history must be empty */
         return view->dcs.history_end.tli != 0;
     const struct timeline_entry *last = &own->entries[own->n - 1],
                                 *published = &view->dcs.history_end;
@@ -128,7 +128,7 @@ static bool can_search_wal(const struct view *view)
     return leader != NULL && leader->tli > view->pg.timeline.tli && history_fork(view) != LSN_NONE;
 }
 
-/* A WAL search that had no result, after a read error or a timeout, is repeated later (I2). */
+/* Is it time to repeat a search for WAL past the fork that failed or timed out (I2)? */
 static bool wal_search_retry_is_due(const struct view *view)
 {
     struct mono last = view->memory.wal_searched_at;

@@ -10,8 +10,9 @@ void holder_expiry_note_renewal(struct holder_expiry *expiry, int64_t revision, 
     expiry->renewed_ttl_ms = ttl_ms;
 }
 
-/* Trust "lease not found" only from an etcd member that is in the current raft term and has applied
- * the holder record. The lease was granted before that record, so such a member would know it. */
+/* Trusts "lease not found" only from an etcd member that is in the current raft term and has
+ * applied the holder record. The lease was granted before that record, so such a member would know
+ * it. */
 bool holder_expiry_note_lease_reply(struct holder_expiry *expiry,
                                     const struct holder_lease_reply *reply)
 {

@@ -84,7 +84,8 @@ static void update_requests(struct view *view, struct effects *effects)
         requests->claim = false;
     if (requests->start_timeout_ms != 0)
         view->policy.primary_start_timeout_ms = requests->start_timeout_ms;
-    if (!requests->restart && view->pg.state == PG_UP) /* the timeout applies to one start only */
+    /* start_timeout_ms applies to one start only */
+    if (!requests->restart && view->pg.state == PG_UP)
         requests->start_timeout_ms = 0;
 }
 

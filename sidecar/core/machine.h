@@ -2,8 +2,11 @@
 /* The state machine of a data member: events in, effects out, no I/O and no clock. The sidecar and
  * the simulation both run it. A cycle is:
  *
- * observe the caller fills the view decide MACHINE_OBSERVED publish the caller writes the member
- * key (machine_fill_member) plan MACHINE_PLAN act MACHINE_ACT
+ *   observe  the caller fills the view
+ *   decide   MACHINE_OBSERVED
+ *   publish  the caller writes the member key (machine_fill_member)
+ *   plan     MACHINE_PLAN
+ *   act      MACHINE_ACT
  *
  * The other events may come at any time between these. Callers read the machine but never write it.
  * The same holds for the parts of the view that last from cycle to cycle: memory, requests and

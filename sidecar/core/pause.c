@@ -188,8 +188,8 @@ bool rule_pause(const struct view *view, struct decision *decision)
                         view->self);
 }
 
-/* A leader stops its server before it releases the key, and the guard kills the server when the
- * lease ends. A server that still streams to this member was therefore started by hand. */
+/* A leader stops its server before it releases the leader key, and the guard kills the server when
+ * the lease ends. A server that still streams to this member was therefore started by hand. */
 bool pause_last_leader_runs(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;

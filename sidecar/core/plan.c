@@ -23,7 +23,7 @@ const char *step_name(enum step_kind kind)
 
 /* --- leading --- */
 
-/* The server is a standby, and stays one while this member leads. */
+/* Is this a standby cluster's server, which stays in recovery even while its member leads? */
 static bool leads_in_recovery(const struct view *view)
 {
     return view->pg.in_recovery && !cluster_kind(view)->leader_is_primary;
@@ -138,7 +138,7 @@ static void plan_bootstrap(struct plan_builder *plan)
     const struct names no_standbys = { .n = 0 };
     if (view->dcs.initialize == 0) {
         add_step(plan, STEP_CREATE_INITIALIZE, QUICK_MS);
-        if (cluster_kind(view)->data_is_copy) { /* rule_claim continues after the backup */
+        if (cluster_kind(view)->data_is_copy) { /* the next plan writes /initialize */
             add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, cluster_kind(view)->leader_upstream);
             return;
         }

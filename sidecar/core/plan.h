@@ -23,13 +23,14 @@
     X(WRITE_CONFIG, "write config") /* CAS on absence: creates /config */                          \
     /* CAS that creates the leader key and writes the holder record (L6 to L8) */                  \
     X(ACQUIRE_KEY, "acquire key")                                                                  \
-    X(ADOPT_KEY, "adopt key") /* CAS on the create_revision in the guard's cookie (L7) */          \
+    /* CAS: takes over the leader key from this member's previous sidecar (L7) */                  \
+    X(ADOPT_KEY, "adopt key")                                                                      \
     /* CAS on the leader key, the holder record and /config: sets the suspension flag (L8) */      \
     X(RECORD_SUSPENSION, "record fencing suspension")                                              \
     /* CAS on the leader key and the holder record: clears the flag (L8) */                        \
     X(CLEAR_SUSPENSION, "clear fencing suspension")                                                \
-    /* L7: CAS that deletes the leader key, marks the holder record as released, and */            \
-    /* names step.name, if set, in /failover. Leadership ends when it is sent. */                  \
+    /* CAS that deletes the leader key, marks the holder record as released, and */                \
+    /* names step.name, if set, in /failover. Leadership ends when it is sent (L7). */             \
     X(RELEASE_KEY, "release key")                                                                  \
     X(REVOKE_LEASE, "revoke lease") /* gives up the lease; a new one is requested */               \
     /* CAS: sets the standbys in /sync to step.names; also compares their data IDs */              \
@@ -51,30 +52,30 @@
     /* --- guard --- */                                                                            \
     /* waits until the guard acknowledges a live deadline for this leader key (L4) */              \
     X(GUARD_DEADLINE, "guard deadline")                                                            \
-    /* sends this key's cookie, and waits until the guard confirms the suspension (L8) */          \
+    /* tells the guard to drop its fencing deadline, and waits for its confirmation (L8) */        \
     X(SUSPEND_FENCING, "suspend guard deadline")                                                   \
     /* requests a fast shutdown, and waits until all processes have exited (G1) */                 \
     X(STOP_FAST, "fast stop")                                                                      \
     X(KILL_TREE, "kill") /* kills all of PostgreSQL's processes, and waits until they exit (G1) */ \
-    X(STOP_UNMANAGED, "stop unmanaged server") /* succeeds if none runs (core/pause.h) */          \
-    X(HANDED_OVER, "handed over") /* tells the guard that it need not wait any longer (G2) */      \
+    /* stops a server that was started by hand, if there is one (core/pause.h) */                  \
+    X(STOP_UNMANAGED, "stop unmanaged server")                                                     \
+    X(HANDED_OVER, "handed over") /* tells the guard that the shutdown may finish (G2) */          \
     /* writes the configuration and standby.signal, and starts the server */                       \
     X(START_STANDBY, "start standby")                                                              \
-    /* writes the step's synchronous standbys to disk, and starts under this key's cookie */       \
+    /* writes synchronous_standby_names to disk, and starts the server under a fencing deadline */ \
     X(START_PRIMARY, "start primary")                                                              \
     /* --- PostgreSQL --- */                                                                       \
     X(READ_WAL, "read local WAL") /* from the latest checkpoint to the confirmed position */       \
     X(CHECK_WAL_PAST_FORK, "find end of WAL") /* searches for a record at or after step.lsn */     \
     X(TRIM_WAL, "trim WAL")                   /* removes all records at or after step.lsn */       \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \
-    X(INSTALL_NEW_CLUSTER,                                                                         \
-      "move initdb into place") /* by a rename, or by removing the marker file */                  \
+    X(INSTALL_NEW_CLUSTER, "move initdb into place") /* renames it, or removes its marker file */  \
     X(CREATE_ROLES, "create roles")                                                                \
     X(POST_BOOTSTRAP, "post_bootstrap") /* runs the user's command once, after initdb */           \
     /* checks that step.name responds as a primary, because its keys may outlive it */             \
     X(REACH_LEADER, "reach the leader")                                                            \
     X(BASE_BACKUP, "base backup") /* from step.name; "": with a no_leader method */                \
-    X(REMOVE_DATA, "remove data") /* only if a setting or an administrator allows it */            \
+    X(REMOVE_DATA, "remove data") /* deletes the data directory before a new clone */              \
     /* checks that a clone of step.name fits beside the old data */                                \
     X(CHECK_DISK_SPACE, "check free space")                                                        \
     X(SET_ASIDE, "move data aside")                                                                \
@@ -92,14 +93,14 @@
     X(PROMOTE, "pg_promote")                        /* only sends the request */                   \
     X(AWAIT_PRIMARY, "await primary")               /* waits until the server has left recovery */ \
     X(CHECKPOINT, "checkpoint")                                                                    \
-    /* a probe commit at synchronous_commit = on returns (S2) */                                   \
+    /* checks that a test commit at synchronous_commit = on returns (S2) */                        \
     X(VERIFY_COMMIT_COMPLETES, "verify commits do not wait")                                       \
     /* writes and fsyncs the step's synchronous_standby_names, and sends a reload */               \
     X(SET_SYNC_NAMES, "set synchronous names")                                                     \
-    X(AWAIT_SYNC_NAMES, "await synchronous names") /* a new session shows the value */             \
-    /* a probe commit waits for SyncRep, and every WAL sender has sync_priority 0 (S2) */          \
+    X(AWAIT_SYNC_NAMES, "await synchronous names") /* waits until a session sees them */           \
+    /* checks that a test commit waits for SyncRep and all WAL senders have priority 0 (S2) */     \
     X(VERIFY_COMMIT_WAITS, "verify commits wait")                                                  \
-    X(READ_FLUSH, "read flush position") /* the LSN is saved for this plan's AWAIT_SYNC */         \
+    X(READ_FLUSH, "read flush position") /* saves the primary's flush LSN for AWAIT_SYNC */        \
     /* waits until the named standbys are synchronous and have flushed that position (S2) */       \
     X(AWAIT_SYNC, "await sync")                                                                    \
     /* writes a WAL record, so that the standbys reply and waiting commits are released */         \

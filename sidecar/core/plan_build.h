@@ -14,9 +14,11 @@ enum {
     KILL_MS = 60000,
     RECEIVED_MS = 1000,
     REPLAY_MS = 5000,
-    REPLAY_IN_GRACE_MS = 1000, /* the checkpoint needs the rest of the grace period (G2) */
+    /* wait for replay while the node stops; the checkpoint needs the remaining time (G2) */
+    REPLAY_IN_GRACE_MS = 1000,
     SYNC_REMOVAL_MS = 2000,
-    /* Longer than the tool's connection timeout of 5 s, so that its error message is reported. */
+    /* Limit for reaching the leader. Exceeds the 5 s connection timeout, so that error is
+     * reported. */
     REACH_MS = 8000,
     SYNC_MS = 3000, /* commits wait while a synchronous standby is added */
     PROBE_MS = 2000,
@@ -24,7 +26,7 @@ enum {
     MEASURE_MS = 300000,
     READ_WAL_MS = 60000,     /* reading takes about as long as the recovery that follows */
     PRE_PROMOTE_MS = 300000, /* no other member can take over meanwhile */
-    BEFORE_STOP_MS = 10000,  /* half of the default time for a handover (G2) */
+    BEFORE_STOP_MS = 10000,  /* limit for before_stop: half of the default handover time (G2) */
     UNBOUNDED = 0,           /* no deadline: base backup, rewind, restore or a user's command */
 };
 
@@ -36,7 +38,7 @@ struct plan_builder {
 
 typedef void plan_fn(struct plan_builder *plan);
 
-/* plan_sync.c */
+/* Defined in plan_sync.c. */
 plan_fn plan_sync_remove, plan_sync_add, plan_sync_wake, plan_sync_off;
 
 static inline struct step *add_step(struct plan_builder *plan, enum step_kind kind,

@@ -42,7 +42,7 @@ static void plan_quorum_change(struct plan_builder *plan)
         add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
 }
 
-/* S2: a standby is removed from /sync first, and then from synchronous_standby_names. The parameter
+/* Removes a standby from /sync first, and then from synchronous_standby_names (S2). The parameter
  * is emptied only after a /sync write of this same plan has succeeded.
  *
  * Each WAL sender reloads on its own. One that has reloaded needs fewer standbys, and may count a

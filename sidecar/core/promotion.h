@@ -1,6 +1,6 @@
 #pragma once
-/* I2: a promotion gives up no WAL that is still available, unless an administrator accepts the
- * loss.
+/* A promotion gives up no WAL that is still available, unless an administrator accepts the
+ * loss (I2).
  *
  * When standby_cluster is removed from /config, its copy in pgvigil/remote stays in force
  * (policy.promoting). The standby leader stops using that copy, and is promoted, once it has all

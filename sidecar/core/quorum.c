@@ -22,9 +22,9 @@ static bool can_lead(const struct peer *peer)
     return peer->has_key && !peer->member.tags.nofailover;
 }
 
-/* Can this standby lead and take part in a failover, and does it keep up? Any voter can be the only
- * one with a commit, and any voter's vote can be needed in a leader race. A member that cannot lead
- * or does not vote would therefore block a failover, unless commits wait for all voters. */
+/* Can this standby lead and vote, and does it keep up? Any voter can be the only one with a commit,
+ * or be needed for its vote. One that cannot lead or does not vote would therefore block a
+ * failover, unless commits wait for all voters. */
 static bool is_preferred_voter(const struct view *view, const struct peer *peer)
 {
     return can_lead(peer) && peer->member.votes && !sync_lags(view, peer);

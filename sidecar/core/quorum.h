@@ -20,14 +20,12 @@ int quorum_any_for(const struct view *view, const struct names *kept);
 /* The k of "ANY k" that matches the current /sync, or 0 if a plain list of names matches it. */
 int quorum_size_in_sync_key(const struct view *view);
 
-/*
- * Computes the rule after adding the standbys that may join now, with k raised as far as voters
- * have caught up. Returns false if /sync has that rule already, or there are no voters.
- */
+/* Computes the "ANY k (names)" rule after adding the standbys that may join now, with k raised as
+ * far as voters have caught up. Returns false if /sync has that rule already, or there are no
+ * voters. */
 bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule);
 
-/*
- * Returns the rule for /sync while synchronous_standby_names changes to `target`. Every commit that
- * is acknowledged before, during or after the change meets this rule.
- */
+/* Returns the "k of these standbys" rule for /sync while synchronous_standby_names changes to
+ * `target`. Every commit that is acknowledged before, during or after the change meets this
+ * rule. */
 struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target);

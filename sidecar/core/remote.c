@@ -22,7 +22,7 @@ bool remote_self_leads(const struct view *view)
     return view->policy.standby_cluster && is_standby_up(view) && view_self_leads(view);
 }
 
-/* Once the guard has a deadline, it lasts until the server exits and must be renewed. */
+/* Once the guard has a fencing deadline, it lasts until the server exits and must be renewed. */
 bool remote_needs_no_deadline(const struct view *view)
 {
     return view->policy.standby_cluster && !view->guard.has_deadline &&

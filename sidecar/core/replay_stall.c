@@ -49,10 +49,8 @@ static bool wal_is_overdue(struct replay_memory *memory, const struct view *view
     const struct pg_view *pg = &view->pg;
     if (remote_self_leads(view))
         return view->policy.remote_streams && for_ms >= STALL_MS;
-    /*
-     * This member is ahead of the standby leader and waits for it to catch up. Its position must
-     * stay visible for a promotion.
-     */
+    /* A member that is ahead of the standby leader is not stalled. It must keep publishing its
+     * position, so that the leader's promotion waits for it. */
     if (!cluster_kind(view)->leader_is_primary && pg->position > view->dcs.optime)
         return false;
     if (view->tags.nostream)

@@ -332,10 +332,7 @@ bool rule_empty_data_wait(const struct view *view, struct decision *decision)
         "has the cluster's data");
 }
 
-/*
- * An administrator requested reinit. The plan removes the data only after this member has left
- * /sync.
- */
+/* Clones again after "pgvigilctl reinit". The data is removed only after the member left /sync. */
 bool rule_reinit(const struct view *view, struct decision *decision)
 {
     if (!view->requests.reinit || view->lease.owns_key || !view_leader_is_primary(view))
@@ -382,10 +379,8 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
     return history_decide_repair(view, decision, verdict);
 }
 
-/*
- * A successor is about to be promoted. Wait for it, so that the histories are compared before this
- * former primary starts, and so that the start does not slow the takeover.
- */
+/* Keeps a former primary down while a successor is about to be promoted, so that the timelines can
+ * be compared before it starts, and so that the start does not slow the takeover. */
 bool rule_await_successor(const struct view *view, struct decision *decision)
 {
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||

@@ -27,7 +27,8 @@ bool rule_promote(const struct view *view, struct decision *decision)
 bool rule_not_eligible(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
-    /* A standby leader is checked only against the commits acknowledged before the demotion. */
+    /* A standby leader must be eligible only while the former primary's /sync or confirmed position
+     * is still in etcd. */
     bool exempt = !cluster_kind(view)->leader_is_primary && !view->dcs.sync.exists &&
                   !view->dcs.confirmed_exists;
     if (!standby_up(view) || !view->lease.owns_key || exempt || candidate_is_eligible(view, why))

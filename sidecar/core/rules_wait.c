@@ -281,7 +281,7 @@ static bool report_primary_status(const struct view *view, struct decision *deci
     return set_decision(decision, ACT_WAIT, "leading");
 }
 
-/* The last rule always applies. */
+/* Waits and reports the member's status. This is the last rule, and always applies. */
 bool rule_idle(const struct view *view, struct decision *decision)
 {
     if (view_is_primary(view))

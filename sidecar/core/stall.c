@@ -33,7 +33,8 @@ static void keep_worse_disk_stall(struct stall_verdict *found, const struct view
                                   struct mono since, int64_t after_ms, int syncs)
 {
     const struct pg_view *pg = &view->pg;
-    bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0; /* it has never answered */
+    /* no query has succeeded yet */
+    bool starts = pg->state == PG_STARTING && pg->timeline.tli == 0;
     keep_worse_stall(found, view,
                      (struct stall_verdict){ STALL_DISK, since, pg->in_recovery || starts },
                      after_ms);
@@ -53,7 +54,7 @@ static int64_t fsync_limit_ms(const struct view *view)
     return is_next ? view->policy.ttl_ms / 2 : stall_replace_after_ms(view, STALL_WAL);
 }
 
-/* Each threshold is one ttl minus the time that it takes to notice that cause. */
+/* Each threshold is about one ttl, minus the time that it takes to notice that kind of stall. */
 struct stall_verdict stall_find(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;

@@ -36,9 +36,10 @@ struct stall_verdict stall_find(const struct view *view);
 /* Are there early signs of a local stall? Waiting commits are then not blamed on the standbys. */
 bool stall_is_suspected(const struct view *view);
 
-/* This member leads and is stalled. Its member key reports it, so the standbys test themselves. */
+/* This member leads and is stalled. Its member key reports it, so the standbys test whether they
+ * can take over. */
 bool stall_leader_is_stalled(const struct view *view);
-/* This member is a standby, and the stalled leader asks for a self-test. */
+/* Is the leader stalled, so that this standby must test that it can connect and write to disk? */
 bool stall_wants_verification(const struct view *view);
 /* This standby has just passed the self-test, and has not been stalled itself recently. */
 bool stall_is_verified(const struct view *view);

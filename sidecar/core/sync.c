@@ -324,11 +324,9 @@ bool sync_expects_joiner(const struct view *view)
     return false;
 }
 
-/*
- * A member with a higher sync_priority joins a full set, and sync_standbys_to_keep then removes the
- * lowest ranked. In that order, no commit is acknowledged with fewer copies than
- * synchronous_node_count.
- */
+/* Adds a member with a higher sync_priority to a full set, and sync_standbys_to_keep then removes
+ * the lowest ranked. In that order, no commit is acknowledged with fewer copies than
+ * synchronous_node_count. */
 static void add_higher_priority_standby(const struct view *view, struct names *expanded)
 {
     char why[LIMIT_REASON];
@@ -440,7 +438,7 @@ const struct peer *sync_stalled(const struct view *view)
     return NULL;
 }
 
-/* A standby that shuts down also asks to leave, but it is still connected then. */
+/* A standby that shuts down also sets nosync, but is still connected then, so it does not count. */
 bool sync_awaits_clone(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {

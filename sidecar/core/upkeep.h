@@ -1,6 +1,6 @@
 #pragma once
-/* Decides this member's role in each background task (postgres/upkeep.h). docs/architecture.md
- * lists where the other decisions of those tasks are, including the role for replication slots. */
+/* Decides this member's role in each background task (docs/architecture.md, "Background
+ * upkeep"). */
 #include "sidecar/core/view.h"
 
 enum upkeep_duty {

@@ -11,7 +11,7 @@ void memory_forget_leader(struct memory *memory)
     memory->rewind_failed = memory->rewind_checked = memory->clone_unproven = false;
     memory->n_backoffs = memory->n_failed = 0;
     memory->rewinds = 0;
-    /* Keep a known stall, but time a new one from now. */
+    /* Keep a known replay stall, but time a new one from now. */
     memory->replay.since = (struct mono){ 0 };
 }
 
@@ -251,9 +251,9 @@ const struct peer *view_ready_successor(const struct view *view)
     return best;
 }
 
-/* This member is known to have every commit in three cases: as a standby leader it has waited for
- * all WAL (core/promotion.h), /sync named it (S1, S7), or the leader handed over to it in a
- * switchover. A request that the leader never carried out proves nothing. */
+/* Is this member known to have every commit? It is in three cases: as a standby leader it has
+ * waited for all WAL (core/promotion.h), /sync named it (S1, S7), or the leader handed over to it
+ * in a switchover. A request that the leader never carried out proves nothing. */
 static bool has_all_commits(const struct view *view)
 {
     const struct promotion_memory *memory = &view->memory.promotion;

@@ -31,7 +31,8 @@
     FIELD(struct mono, deadline)                                                                   \
     /* the deadline is suspended until the sidecar sets a new one (L8) */                          \
     FIELD(bool, fencing_suspended, "lifted")                                                       \
-    FIELD(int64_t, lease_id) /* with create_revision, the guard's cookie (L7); 0: none */          \
+    /* with create_revision, identifies the leader key that the guard runs under (L7); 0: none */  \
+    FIELD(int64_t, lease_id)                                                                       \
     FIELD(int64_t, create_revision)                                                                \
     FIELD(bool, stop_requested)   /* G2, or SIGTERM to a sidecar that started its own guards */    \
     FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
@@ -178,7 +179,7 @@ struct replay_memory {
     FIELD(bool, rewind_failed) /* pg_rewind has failed since the leader changed */                 \
     /* pg_rewind succeeded or found nothing to do, with the current leader */                      \
     FIELD(bool, rewind_checked)                                                                    \
-    FIELD(bool, clone_unproven)    /* a clone was put in place here, and has not streamed yet */   \
+    FIELD(bool, clone_unproven)    /* this member was cloned and has not streamed since */         \
     FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
     FIELD(struct mono, started_at) /* start time of this process */                                \
     /* after a failsafe acknowledgement, do not acquire the leader key until then (L6) */          \
@@ -275,7 +276,7 @@ bool view_pre_promote_failed(const struct view *view);
 bool view_just_promoted(const struct view *view);
 /* Milliseconds until view_just_promoted() turns false; 0 if it is false already. */
 int64_t view_just_promoted_left_ms(const struct view *view);
-/* The peer appears able to take over at once. In synchronous mode, it must be in /sync. */
+/* Is the peer a running, eligible standby that is in /sync or, without /sync, has little lag? */
 bool view_peer_is_ready(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
 /* This member may be promoted next, and the archive may have commits that it lacks (I2). */

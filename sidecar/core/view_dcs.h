@@ -88,7 +88,7 @@ struct failover_request {
     /* this process has no write of /failsafe with an unknown outcome */                           \
     FIELD(bool, failsafe_committed)                                                                \
     FIELD(int64_t, renewed_ttl_ms)       /* the ttl in the renewal record (L7); 0: no record */    \
-    FIELD(int64_t, renewed_mod_revision) /* of the renewal record */                               \
+    FIELD(int64_t, renewed_mod_revision) /* of the key that the leader rewrites at each renewal */ \
     FIELD(bool, self_paused)             /* this member's own key shows `pause` (L8) */            \
     FIELD(struct failover_request, failover)                                                       \
     FIELD(lsn_t, optime) /* /status: the last flush position that the leader published */          \

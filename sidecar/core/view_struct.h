@@ -12,7 +12,7 @@
  */
 #include <stddef.h>
 
-/* As a key: the fields of this struct appear in the JSON object of its parent. */
+/* Use this as a struct field's JSON key to put its fields directly into the parent's object. */
 #define VIEW_FLAT ""
 
 #define VIEW_FIELD(type, name, ...) type name;

@@ -102,7 +102,7 @@ const struct member_peer *member_with_newer_generation(const struct member_view 
         const struct member_peer *peer = &view->peers[at];
         if (at == view->self || !peer->answered ||
             peer->status.generation <= our_generation(view) ||
-            (!peer->status.data && !peer->status.running)) /* a marker alone forms no quorum */
+            (!peer->status.data && !peer->status.running)) /* a marker file alone forms no quorum */
             continue;
         if (peer->status.voter)
             return peer;

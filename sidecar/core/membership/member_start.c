@@ -159,7 +159,7 @@ bool member_rule_removed(const struct member_view *view, struct member_decision 
                                (unsigned long long)us->member_id);
 }
 
-/* Data on which etcd keeps exiting is treated as lost, if all other members are healthy (E3). */
+/* Data on which etcd keeps exiting is moved aside, if all other members are healthy (E3). */
 bool member_rule_corrupt_data(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
@@ -190,7 +190,7 @@ bool member_rule_restart_delay(const struct member_view *view, struct member_dec
                        view->guard.last_error);
 }
 
-struct survey {
+struct peer_summary {
     bool all_answered;
     const struct member_peer *first_missing;
     const struct member_peer *second_missing;
@@ -198,9 +198,9 @@ struct survey {
     const struct member_peer *with_leftovers; /* the first member with PGDATA or a marker file */
 };
 
-static struct survey summarize_peer_status(const struct member_view *view)
+static struct peer_summary summarize_peer_status(const struct member_view *view)
 {
-    struct survey found = { .all_answered = true };
+    struct peer_summary found = { .all_answered = true };
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         bool us = at == view->self;
@@ -220,7 +220,7 @@ static struct survey summarize_peer_status(const struct member_view *view)
     return found;
 }
 
-static bool wait_for_unresponsive_peers(const struct survey *found,
+static bool wait_for_unresponsive_peers(const struct peer_summary *found,
                                         struct member_decision *decision)
 {
     const struct member_peer *second = found->second_missing;
@@ -236,7 +236,7 @@ static bool wait_for_unresponsive_peers(const struct survey *found,
 bool member_rule_interrupted_bootstrap(const struct member_view *view,
                                        struct member_decision *decision)
 {
-    struct survey found = summarize_peer_status(view);
+    struct peer_summary found = summarize_peer_status(view);
     if (view->self != 0 || !member_own_peer(view)->status.data || view->list.current ||
         found.with_data != NULL || found.with_leftovers != NULL)
         return false;
@@ -317,7 +317,7 @@ bool member_rule_join(const struct member_view *view, struct member_decision *de
 /* The first configured member bootstraps the cluster, alone and only once (E1). */
 bool member_rule_bootstrap(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = summarize_peer_status(view);
+    struct peer_summary found = summarize_peer_status(view);
     if (view->self != 0 || view->list.current || !found.all_answered || found.with_data != NULL ||
         found.with_leftovers != NULL)
         return false;
@@ -328,7 +328,7 @@ bool member_rule_bootstrap(const struct member_view *view, struct member_decisio
 /* Waits for all members' status as long as it is unknown whether a cluster exists. */
 bool member_rule_await_peers(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = summarize_peer_status(view);
+    struct peer_summary found = summarize_peer_status(view);
     if (found.all_answered || found.with_data != NULL || view->list.current)
         return false;
     return wait_for_unresponsive_peers(&found, decision);
@@ -337,7 +337,7 @@ bool member_rule_await_peers(const struct member_view *view, struct member_decis
 /* Warns if there is PGDATA or a marker file, but no member has etcd data (E4). */
 bool member_rule_all_data_lost(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = summarize_peer_status(view);
+    struct peer_summary found = summarize_peer_status(view);
     if (!found.all_answered || found.with_data != NULL || found.with_leftovers == NULL ||
         view->list.current)
         return false;
@@ -350,7 +350,7 @@ bool member_rule_all_data_lost(const struct member_view *view, struct member_dec
 
 bool member_rule_await_add(const struct member_view *view, struct member_decision *decision)
 {
-    struct survey found = summarize_peer_status(view);
+    struct peer_summary found = summarize_peer_status(view);
     if (!view->list.current && found.with_data == NULL)
         return member_set_decision(decision, MEMBER_WAIT,
                                    "waiting for %s to bootstrap the etcd cluster",

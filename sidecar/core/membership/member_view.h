@@ -59,7 +59,7 @@ struct member_listed {
     char name[LIMIT_NAME]; /* "": added, never started */
     char peer_url[LIMIT_URL];
     bool learner;
-    /* For maintenance: as its own endpoint reported to the raft leader's sidecar. */
+    /* The member's health and database size, as reported by its own endpoint. */
     bool healthy;
     int64_t db_bytes;
     int64_t db_used_bytes;
