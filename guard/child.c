@@ -21,8 +21,8 @@ void child_init(struct child *child)
     *child = (struct child){ .exec_result_fd = -1, .lock_fd = -1, .directory_fd = -1 };
 }
 
-/* Records the holder in the lock file for administrators; in a pod, the host name is the pod name.
- * A failed write does not prevent the start. */
+/* Writes this guard's pid and host name (in a pod, the pod name) to the lock file, for
+ * administrators. A failed write does not prevent the start. */
 static void lock_write_holder(int fd)
 {
     char host[HOLDER_MAX / 2] = "";
@@ -33,7 +33,7 @@ static void lock_write_holder(int fd)
         os_log("could not record the holder in the lock file: %s", strerror(errno));
 }
 
-/* Reads the holder's description from the lock file, up to the first unprintable character. */
+/* Returns the pid and host name in the lock file, up to the first unprintable character. */
 static const char *lock_read_holder(int fd, char holder_text[HOLDER_MAX])
 {
     ssize_t got = pread(fd, holder_text, HOLDER_MAX - 1, 0);
@@ -78,11 +78,12 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
     return PROTO_OK;
 }
 
-/* If the directory is missing or its file system lacks flock, only the lock file protects it. */
 enum proto_code child_lock_directory(struct child *child, const char *path, char *text, size_t size)
 {
     if (child->directory_fd >= 0 || path == NULL)
         return PROTO_OK;
+    /* If the directory is missing or its file system lacks flock, only the lock file protects
+     * it. */
     int fd = open(path, O_RDONLY | O_DIRECTORY); /* NOLINT(android-cloexec-open) */
     if (fd >= 0 && flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
         (void)snprintf(text, size,
@@ -118,7 +119,7 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
     return PROTO_OK;
 }
 
-static void child_kill_pass(struct child *child, struct mono now)
+static void child_send_sigkills(struct child *child, struct mono now)
 {
     /* Kill the child first, so that the postmaster starts no more backends. */
     if (child->pid > 0) {
@@ -138,7 +139,7 @@ void child_kill(struct child *child, struct mono now)
         return;
     child->state = PROTO_CHILD_DYING;
     child->sweep_wait_ms = SWEEP_FIRST_MS;
-    child_kill_pass(child, now);
+    child_send_sigkills(child, now);
 }
 
 void child_sweep(struct child *child, struct mono now)
@@ -146,7 +147,7 @@ void child_sweep(struct child *child, struct mono now)
     if (child->state != PROTO_CHILD_DYING)
         return;
     if (!mono_before(now, child->sweep_at))
-        child_kill_pass(child, now);
+        child_send_sigkills(child, now);
     if (!child->exiting && exiting_all_descendants()) {
         child->exiting = true;
         os_log("all remaining child processes are exiting");

@@ -19,9 +19,9 @@ struct child {
     uint32_t start_id;       /* id of that start request */
     int lock_fd;             /* the locked lock file (G3), or -1 */
     int directory_fd;        /* the locked --lock-dir directory, or -1 */
-    struct mono sweep_at;    /* when to send the next round of SIGKILLs to a dying tree */
+    struct mono sweep_at;    /* when to repeat the SIGKILLs while processes remain */
     int64_t sweep_wait_ms;
-    bool exiting; /* DYING, and no process of the tree can run code any more */
+    bool exiting; /* dying, and neither the child nor a descendant can run code any more */
 };
 
 void child_init(struct child *child);
@@ -53,8 +53,8 @@ enum proto_code child_start(struct child *child, const struct child_program *pro
 
 /* Kills all descendants, including a running tool. The state is DYING until child_all_gone. */
 void child_kill(struct child *child, struct mono now);
-/* For a dying tree, repeats the SIGKILLs if that is due, and checks whether all processes are
- * exiting. */
+/* While the child and its descendants are being killed, repeats the SIGKILLs when due, and checks
+ * whether all of them are exiting. */
 void child_sweep(struct child *child, struct mono now);
 /* Call after reaping `pid`. Returns true if it was the child; the state is then DYING. */
 bool child_reaped(struct child *child, int pid, int status, struct mono now);

@@ -28,8 +28,9 @@ static bool child_has_cookie(const struct deadline *deadline)
     return deadline->child && !guard_cookie_none(deadline->cookie);
 }
 
-/* L7: a restarted sidecar takes a running child over only if its cookie agrees. */
-static bool is_foreign_cookie(const struct deadline *deadline, struct guard_cookie cookie)
+/* True if the child runs under another lease than `cookie` names, and the connected sidecar has not
+ * presented that lease. Such a sidecar may not take over the child (L7). */
+static bool is_for_another_lease(const struct deadline *deadline, struct guard_cookie cookie)
 {
     return child_has_cookie(deadline) && !guard_cookie_equal(cookie, deadline->cookie) &&
            !deadline->cookie_presented && !deadline->fencing_suspended;
@@ -42,12 +43,11 @@ enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now,
         return DEADLINE_PASSED;
     if (guard_cookie_none(cookie))
         return DEADLINE_NO_COOKIE;
-    if (is_foreign_cookie(deadline, cookie))
+    if (is_for_another_lease(deadline, cookie))
         return DEADLINE_FOREIGN;
     bool same = guard_cookie_equal(cookie, deadline->cookie);
     bool bound = child_has_cookie(deadline);
-    /* The deadline never moves back, even with a new cookie: the current one was set for this
-     * child. */
+    /* A running child's deadline never moves back, even if the lease has changed. */
     deadline->at = deadline->is_set && (same || bound) ? mono_max(deadline->at, at) : at;
     deadline->is_set = true;
     deadline->fencing_suspended = false;
@@ -62,7 +62,7 @@ enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono no
     if (deadline_check(deadline, now))
         return DEADLINE_PASSED;
     bool named = !guard_cookie_none(cookie);
-    if (named && is_foreign_cookie(deadline, cookie))
+    if (named && is_for_another_lease(deadline, cookie))
         return DEADLINE_FOREIGN;
     deadline->is_set = false;
     if (!deadline->child) {

@@ -2,11 +2,11 @@
 /* The fencing deadline (L3, L7, L8). This module reads no clock and does no I/O, so the guard and
  * the simulation run the same code.
  *
- * The deadline is the instant at which the guard kills its child. The sidecar has already
- * subtracted the margin of L3 from the end of the lease. The deadline applies to one child and only
- * moves forward. It is removed only when the child's whole process tree is gone, or by a suspension
- * (L8). If it passes while a child exists, that is final until the tree is gone. Every function
- * that takes `now` checks for expiry first, so a delayed message cannot revive an expired
+ * The deadline is the instant at which the guard kills its child: the end of the lease, less a
+ * safety margin. A cookie names that lease and the leader key. The deadline applies to one child
+ * and only moves forward. It is removed only when the child's whole process tree is gone, or by a
+ * suspension (L8). If it passes while a child exists, that is final until the tree is gone. Every
+ * function that takes `now` checks for expiry first, so a delayed message cannot revive an expired
  * deadline. */
 #include <stdbool.h>
 
@@ -18,7 +18,7 @@ struct deadline {
     bool is_set;            /* a deadline is set, and `at` is valid */
     bool fencing_suspended; /* the child runs without a deadline until a new one is set (L8) */
     bool passed;            /* expired with a child running; its tree must be killed */
-    bool cookie_presented;  /* the connected sidecar has presented `cookie` (L7) */
+    bool cookie_presented;  /* the connected sidecar has named the child's lease (L7) */
     struct mono at;
     struct guard_cookie cookie;
 };

@@ -32,7 +32,7 @@ static bool merge_path(struct env_merge *merge, char *own)
     return true;
 }
 
-static bool inherit_variables(struct env_merge *merge, char *const *own, bool tool)
+static bool add_inherited_variables(struct env_merge *merge, char *const *own, bool tool)
 {
     size_t defaults = merge->n;
     bool fits = true;
@@ -52,7 +52,7 @@ bool env_merge(char *const *requested, char *const *own, struct env_merge *ret_m
     for (; *requested != NULL; requested++) {
         bool tool = strcmp(*requested, ENV_INHERIT_TOOL) == 0;
         if (tool || strcmp(*requested, ENV_INHERIT_SERVER) == 0)
-            fits = inherit_variables(ret_merge, own, tool);
+            fits = add_inherited_variables(ret_merge, own, tool);
         else
             *find_or_add_entry(ret_merge, ret_merge->n, *requested) = *requested;
     }

@@ -48,8 +48,8 @@ static unsigned long stat_field(const char *stat, int field)
     return at != NULL ? strtoul(at, NULL, 10) : 0;
 }
 
-/* The flags describe only the main thread, so there must be no other. The list of children is read
- * last, when the process can no longer fork. */
+/* True if the process is exiting, has no thread besides the one that its flags describe, and has no
+ * children. The children are read last, when the process can no longer fork. */
 static bool exits_without_children(long pid)
 {
     char path[64];
@@ -61,8 +61,6 @@ static bool exits_without_children(long pid)
     return read_children(pid, text, sizeof(text)) && text[0] == 0;
 }
 
-/* Nothing is reaped meanwhile, so our list of children can only grow. A process that lost its
- * parent during the pass appears in the second reading. */
 bool exiting_all_descendants(void)
 {
     char before[LIST_MAX];
@@ -74,5 +72,7 @@ bool exiting_all_descendants(void)
     for (long pid = strtol(at, &at, 10); pid > 0; pid = strtol(at, &at, 10))
         if (!exits_without_children(pid))
             return false;
+    /* Read our children again, to detect a process that was reparented to us during the check.
+     * Nothing is reaped meanwhile, so the list can only grow. */
     return read_children(getpid(), after, sizeof(after)) && strcmp(before, after) == 0;
 }

@@ -15,7 +15,6 @@
 #include "guard/proc.h"
 #include "guard/spawn.h"
 
-/* Maximum number of requests handled in one iteration of the main loop. */
 enum { REQUESTS_PER_ITERATION = 16 };
 
 enum { LOG_FLUSH_MS = 100 };
@@ -152,7 +151,7 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
 
 /* Enforces the fencing deadline (L3), reaps and kills processes (G1), and advances a stop (G2).
  * Call before handling each message. */
-static void guard_enforce(struct guard *guard)
+static void guard_enforce_deadlines(struct guard *guard)
 {
     struct mono now = os_now();
     if (deadline_check(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {
@@ -205,7 +204,7 @@ static void guard_set_timer(const struct guard *guard)
     (void)timerfd_settime(guard->timer_fd, TFD_TIMER_ABSTIME, &at, NULL);
 }
 
-static void guard_wait(struct guard *guard, struct pollfd wakes[WAKE_MAX])
+static void guard_wait_for_events(struct guard *guard, struct pollfd wakes[WAKE_MAX])
 {
     const struct server *server = &guard->server;
     const struct tool *tool = &guard->tool;
@@ -241,8 +240,7 @@ static void guard_handle_signals(struct guard *guard)
     }
 }
 
-/* Replies to a start or run request once the result of exec is known and the reply buffer is
- * free. */
+/* Replies to a start or run request once exec's result is known and the reply buffer is free. */
 static void guard_reply_to_start(struct guard *guard, int *verdict_fd, uint32_t id,
                                  const char *what)
 {
@@ -263,8 +261,7 @@ static void guard_reply_to_start(struct guard *guard, int *verdict_fd, uint32_t 
         server_reply(&guard->server, id, verdict == SPAWN_RUNS ? PROTO_OK : PROTO_SYSTEM, text);
 }
 
-/* Returns true if the sidecar that started the tool is still connected. */
-static bool guard_tool_has_caller(const struct guard *guard)
+static bool tool_caller_is_connected(const struct guard *guard)
 {
     return guard->server.sidecar_fd >= 0 && guard->tool.id != 0;
 }
@@ -272,7 +269,7 @@ static bool guard_tool_has_caller(const struct guard *guard)
 static void guard_relay_tool_output(struct guard *guard)
 {
     struct server *server = &guard->server;
-    bool has_caller = guard_tool_has_caller(guard);
+    bool has_caller = tool_caller_is_connected(guard);
     if (!guard->tool.active || (has_caller && server->chunk_len > 0))
         return;
     size_t len = tool_read(&guard->tool, server_chunk_buffer(server), PROTO_CHUNK_MAX);
@@ -285,7 +282,7 @@ static void guard_report_tool_exit(struct guard *guard)
 {
     struct server *server = &guard->server;
     struct tool *tool = &guard->tool;
-    bool has_caller = guard_tool_has_caller(guard);
+    bool has_caller = tool_caller_is_connected(guard);
     if (!tool_finished(tool) || (has_caller && (server->chunk_len > 0 || server->exit_queued)))
         return;
     const struct proto_exit end = { .wait_status = tool->wait_status, .end = (int32_t)tool->end };
@@ -305,7 +302,8 @@ static void guard_sidecar_changed(struct guard *guard)
     tool_kill(&guard->tool, PROTO_END_CANCELLED, os_now());
 }
 
-/* After a clean exit or a kill, the last FATAL message in the log is not the cause. */
+/* True if the child has failed and logged a cause. After a clean exit or a kill, the last FATAL
+ * message in the log is not the cause. */
 static bool guard_has_failure_message(const struct guard *guard)
 {
     const struct child *child = &guard->child;
@@ -336,8 +334,8 @@ static void guard_handle_requests(struct guard *guard)
                 guard_sidecar_changed(guard);
             return;
         }
-        /* Check the deadline first, however long the message was queued (L3). */
-        guard_enforce(guard);
+        /* Check the fencing deadline first: the message may have been queued for long (L3). */
+        guard_enforce_deadlines(guard);
         guard_request(guard, &request);
         guard_send_updates(guard);
     }
@@ -347,8 +345,8 @@ static void guard_run_iteration(struct guard *guard)
 {
     struct pollfd wakes[WAKE_MAX];
     struct server *server = &guard->server;
-    guard_wait(guard, wakes);
-    guard_enforce(guard);
+    guard_wait_for_events(guard, wakes);
+    guard_enforce_deadlines(guard);
     if (wakes[WAKE_SIGNAL].revents != 0)
         guard_handle_signals(guard);
     if (wakes[WAKE_LOG].revents != 0)
@@ -362,7 +360,7 @@ static void guard_run_iteration(struct guard *guard)
     guard_reply_to_start(guard, &guard->tool.exec_result_fd, guard->tool.id, "tool");
     guard_handle_requests(guard);
     guard_relay_tool_output(guard);
-    guard_enforce(guard);
+    guard_enforce_deadlines(guard);
     guard_send_updates(guard);
     guard_report_tool_exit(guard);
     guard_send_updates(guard);

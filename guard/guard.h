@@ -1,7 +1,8 @@
 #pragma once
 /* The guard owns one child and all its descendants, and kills them at the fencing deadline without
- * depending on any other process (L3). It runs one poll loop and checks the clock on every wake-up
- * before it reads any message. Its only other policies are G1 to G4. It allocates no memory. */
+ * depending on any other process (L3). It runs one poll loop, checks the clock before it reads any
+ * message, and allocates no memory. It also reports when all processes are gone (G1), handles stop
+ * signals (G2), locks the data directory (G3) and drives the watchdog (G4). */
 #include <stdbool.h>
 #include <stdint.h>
 

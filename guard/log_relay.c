@@ -14,7 +14,7 @@
 #include "guard/log_scan.h"
 #include "guard/os.h"
 
-/* The buffer holds a whole pipe, so a read ends where one of the server's writes ended. */
+/* BUFFER_BYTES is the capacity of a pipe, so a read never splits one of the server's writes. */
 enum { BUFFER_BYTES = 65536, PENDING_MAX = 2, DRAIN_MS = 250 };
 
 struct job {
@@ -25,8 +25,7 @@ struct job {
 };
 _Static_assert(sizeof(struct job) <= PIPE_BUF, "a job is written atomically");
 
-/* Writes whole lines of up to PIPE_BUF bytes, so that other writers to the log do not split
- * them. */
+/* Writes whole lines of up to PIPE_BUF bytes, so that other writers do not split them. */
 static void write_to_stderr(const char *bytes, size_t len)
 {
     while (len > 0) {
@@ -40,7 +39,7 @@ static void write_to_stderr(const char *bytes, size_t len)
     }
 }
 
-static bool written_since(int fd, struct timespec since)
+static bool is_modified_since(int fd, struct timespec since)
 {
     struct stat info;
     if (fstat(fd, &info) != 0)
@@ -57,7 +56,7 @@ static size_t read_tail(const struct job *job, const char *name, char buffer[BUF
     int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
     if (fd < 0)
         return 0;
-    off_t size = written_since(fd, job->started) ? lseek(fd, 0, SEEK_END) : 0;
+    off_t size = is_modified_since(fd, job->started) ? lseek(fd, 0, SEEK_END) : 0;
     off_t from = size < BUFFER_BYTES ? 0 : size - BUFFER_BYTES + 1;
     ssize_t got = size > 0 ? pread(fd, buffer, BUFFER_BYTES - 1, from) : 0;
     close(fd);
@@ -66,7 +65,7 @@ static size_t read_tail(const struct job *job, const char *name, char buffer[BUF
     return len;
 }
 
-/* With logging_collector on, the log continues in the file that current_logfiles names first. */
+/* Scans the end of the logging collector's file, the first one that current_logfiles names. */
 static void scan_collector_log(const struct job *job, struct log_scan *scan,
                                char buffer[BUFFER_BYTES])
 {
@@ -78,7 +77,7 @@ static void scan_collector_log(const struct job *job, struct log_scan *scan,
         log_scan_feed(scan, buffer, read_tail(job, blank + 1, buffer));
 }
 
-static void run_job(const struct job *job, struct proto_failure *ret_result)
+static void relay_child_log(const struct job *job, struct proto_failure *ret_result)
 {
     char buffer[BUFFER_BYTES];
     struct log_scan scan = { .len = 0 };
@@ -94,14 +93,14 @@ static void run_job(const struct job *job, struct proto_failure *ret_result)
     (void)snprintf(ret_result->text, sizeof(ret_result->text), "%s", log_scan_finish(&scan));
 }
 
-/* The guard has no signal handlers, so no call here fails with EINTR. */
 static void *relay_thread(void *arg)
 {
     const struct log_relay *relay = arg;
     struct job job;
     struct proto_failure result;
+    /* The guard has no signal handlers, so no call here fails with EINTR. */
     while (read(relay->jobs[0], &job, sizeof(job)) == (ssize_t)sizeof(job)) {
-        run_job(&job, &result);
+        relay_child_log(&job, &result);
         if (write(relay->results[1], &result, sizeof(result)) < 0)
             os_log("could not report why PostgreSQL exited: %s", strerror(errno));
     }

@@ -17,14 +17,14 @@ struct log_relay {
     struct proto_failure last;
 };
 
-/* Call once, with signals blocked. If it fails, children write to the guard's stderr directly. */
+/* Starts the thread; call with signals blocked. On failure, children use the guard's stderr. */
 void log_relay_start(struct log_relay *relay);
 /* Returns the descriptor to use as stderr for child number `child`; the caller closes it. Returns
  * -1 if the child should inherit the guard's stderr. */
 int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv);
-/* Readable when log_relay_collect has work; -1 if no result is expected. */
+/* Returns the descriptor to poll before log_relay_collect, or -1 if no result is expected. */
 int log_relay_fd(const struct log_relay *relay);
-/* Updates `last`. Never blocks. */
+/* Reads the thread's results (why a postmaster exited) into `last`. Never blocks. */
 void log_relay_collect(struct log_relay *relay);
 /* Before the guard exits: waits a bounded time for the last lines to be written. */
 void log_relay_drain(struct log_relay *relay);

@@ -32,7 +32,7 @@ static bool contains_any(const char *text, const char *const *parts)
     return false;
 }
 
-static void append(char to[PROTO_FAILURE_MAX], const char *text)
+static void append_printable(char to[PROTO_FAILURE_MAX], const char *text)
 {
     size_t len = strlen(to);
     for (; *text != 0 && len < PROTO_FAILURE_MAX - 1; text++)
@@ -42,10 +42,10 @@ static void append(char to[PROTO_FAILURE_MAX], const char *text)
 
 static void append_message(char to[PROTO_FAILURE_MAX], const struct message *message)
 {
-    append(to, to[0] != 0 ? "; " : "");
-    append(to, message->severity);
-    append(to, ": ");
-    append(to, message->text);
+    append_printable(to, to[0] != 0 ? "; " : "");
+    append_printable(to, message->severity);
+    append_printable(to, ": ");
+    append_printable(to, message->text);
 }
 
 /* Cuts a quoted field at its closing quote and removes the escapes, in place. */
@@ -63,7 +63,7 @@ static char *unquote(char *field, char escape)
     return field;
 }
 
-/* The upper-case word that ends at `end`. */
+/* Returns the upper-case word that ends at `end`, and terminates it there. */
 static const char *word_before(const char *line, char *end)
 {
     *end = 0;
@@ -84,8 +84,8 @@ static bool parse_json(char *line, struct message *ret_message)
     return true;
 }
 
-/* `SEVERITY:  text` or `,SEVERITY,SQLSTATE,"text"`. The first match counts: a logged statement may
- * contain either. */
+/* Parses a stderr line (`SEVERITY:  text`) or a csvlog line (`,SEVERITY,SQLSTATE,"text"`). Uses the
+ * first match, because a logged statement may contain either pattern. */
 static bool parse_text(char *line, struct message *ret_message)
 {
     static const char sqlstate[] = "0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZ";
@@ -108,21 +108,21 @@ static bool has_severity(const struct message *message, const char *severity)
     return strcmp(message->severity, severity) == 0;
 }
 
-static void record_failure(struct log_scan *scan, const struct message *message)
+static void handle_fatal_message(struct log_scan *scan, const struct message *message)
 {
     if (scan->final || contains_any(message->text, session_errors))
         return;
     scan->failure[0] = 0;
     append_message(scan->failure, message);
     if (scan->previous[0] != 0 && contains_any(message->text, summaries)) {
-        append(scan->failure, "; ");
-        append(scan->failure, scan->previous);
+        append_printable(scan->failure, "; ");
+        append_printable(scan->failure, scan->previous);
     }
     scan->final = has_severity(message, "PANIC");
     scan->continued = scan->failure;
 }
 
-static void record_log_message(struct log_scan *scan, const struct message *message)
+static void handle_log_message(struct log_scan *scan, const struct message *message)
 {
     static const char *const startup_messages[] = { "starting PostgreSQL ", "is ready to accept",
                                                     NULL };
@@ -141,8 +141,9 @@ static void record_log_message(struct log_scan *scan, const struct message *mess
     scan->continued = scan->previous;
 }
 
-/* A backend's CONTEXT can quote SQL, and the result is shown to anonymous REST clients. */
-static bool is_explanation(const struct message *message)
+/* True for a DETAIL, a HINT, or a CONTEXT that names a configuration line. Other CONTEXT messages
+ * can quote SQL, which anonymous REST clients must not see. */
+static bool is_detail_message(const struct message *message)
 {
     return has_severity(message, "DETAIL") || has_severity(message, "HINT") ||
            (has_severity(message, "CONTEXT") && strncmp(message->text, "line ", 5) == 0);
@@ -158,20 +159,20 @@ static void process_line(struct log_scan *scan)
     if (!parse_json(scan->line, &message) && !parse_text(scan->line, &message)) {
         if (strchr(scan->line, ':') != NULL) {
             scan->plain[0] = 0;
-            append(scan->plain, scan->line);
+            append_printable(scan->plain, scan->line);
         }
         return;
     }
     scan->logging = true;
-    if (scan->continued != NULL && is_explanation(&message)) {
+    if (scan->continued != NULL && is_detail_message(&message)) {
         append_message(scan->continued, &message);
         return;
     }
     scan->continued = NULL;
     if (has_severity(&message, "FATAL") || has_severity(&message, "PANIC"))
-        record_failure(scan, &message);
+        handle_fatal_message(scan, &message);
     else if (has_severity(&message, "LOG"))
-        record_log_message(scan, &message);
+        handle_log_message(scan, &message);
 }
 
 void log_scan_feed(struct log_scan *scan, const char *bytes, size_t len)

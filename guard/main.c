@@ -17,7 +17,7 @@
 
 enum { USAGE_ERROR = 2, GRACE_S = 30, GRACE_S_MAX = 86400 };
 
-/* Passes the supervisor's grace period to the guards below it, which stop when it does. */
+/* The variable through which --supervise passes its grace period to the guards below it. */
 static const char grace_variable[] = "PGVIGIL_GRACE";
 
 static const char usage[] =

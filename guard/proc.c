@@ -57,9 +57,8 @@ static bool proc_is_descendant(int pid, int root)
     return true;
 }
 
-/* Calls `visit` for every process. Returns how often it returned true, or -1 if /proc is
- * unreadable. */
-static int proc_each(proc_visit_fn *visit, const void *arg)
+/* Calls `visit` for every process and counts its true results; -1 if /proc is unreadable. */
+static int proc_for_each(proc_visit_fn *visit, const void *arg)
 {
     int fd = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
@@ -136,7 +135,7 @@ void proc_kill_children_fast(int child)
 int proc_kill_descendants(void)
 {
     int self = (int)getpid();
-    int killed = proc_in_own_pid_namespace() ? proc_each(proc_kill_if_descendant, &self) : -1;
+    int killed = proc_in_own_pid_namespace() ? proc_for_each(proc_kill_if_descendant, &self) : -1;
     if (killed < 0 && self == 1)
         (void)kill(-1, SIGKILL);
     return killed;
@@ -145,7 +144,7 @@ int proc_kill_descendants(void)
 void proc_kill_tree(int root)
 {
     if (proc_in_own_pid_namespace())
-        (void)proc_each(proc_kill_if_descendant, &root);
+        (void)proc_for_each(proc_kill_if_descendant, &root);
     (void)kill(-root, SIGKILL);
     (void)kill(root, SIGKILL);
 }
@@ -164,5 +163,5 @@ static bool proc_signal_child(int pid, const void *arg)
 int proc_signal_children(int signum)
 {
     struct proc_signal request = { .parent = (int)getpid(), .signum = signum };
-    return proc_in_own_pid_namespace() ? proc_each(proc_signal_child, &request) : -1;
+    return proc_in_own_pid_namespace() ? proc_for_each(proc_signal_child, &request) : -1;
 }

@@ -36,7 +36,8 @@ static void update_and_feed_watchdog(struct guard *guard)
         watchdog_feed(&guard->watchdog, &guard->deadline, os_now());
 }
 
-static void request_watchdog(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_watchdog_request(struct guard *guard, struct frame *request,
+                                    struct answer *answer)
 {
     struct proto_watchdog settings;
     if (!frame_read(request, &settings, sizeof(settings)) ||
@@ -56,7 +57,7 @@ static void request_watchdog(struct guard *guard, struct frame *request, struct 
 
 /* Arms the watchdog before the server starts (G4). Returns false and refuses the start if a
  * required watchdog cannot be armed. */
-static bool arm_for_start(struct guard *guard, struct answer *answer)
+static bool arm_watchdog_for_start(struct guard *guard, struct answer *answer)
 {
     struct watchdog *watchdog = &guard->watchdog;
     watchdog_update(watchdog, &guard->deadline, true, os_now());
@@ -68,7 +69,8 @@ static bool arm_for_start(struct guard *guard, struct answer *answer)
     return false;
 }
 
-static void request_deadline(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_deadline_request(struct guard *guard, struct frame *request,
+                                    struct answer *answer)
 {
     struct proto_deadline offer;
     if (!frame_read(request, &offer, sizeof(offer))) {
@@ -82,14 +84,14 @@ static void request_deadline(struct guard *guard, struct frame *request, struct 
     struct guard_cookie cookie = { offer.lease_id, offer.create_revision };
     answer_set_verdict(
         answer, deadline_offer(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
-    /* Turn the watchdog off if this sidecar has not configured it, because it would never ping
-     * it. */
+    /* Turn the watchdog off if this sidecar has not configured it and so would never ping it. */
     if (!guard->watchdog.configured)
         guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;
     update_and_feed_watchdog(guard);
 }
 
-static void request_suspend(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_suspend_request(struct guard *guard, struct frame *request,
+                                   struct answer *answer)
 {
     struct proto_suspend body = { 0 };
     (void)frame_read(request, &body, sizeof(body)); /* older sidecars send no cookie */
@@ -124,19 +126,19 @@ static bool parse_program(struct frame *request, uint32_t argc, uint32_t envc,
     return answer->code == PROTO_OK;
 }
 
-/* The lock file is locked last, because PROTO_LOCK_HELD reflects only that lock. */
 static enum proto_code acquire_locks(struct guard *guard, struct answer *answer)
 {
     const struct guard_options *options = guard->options;
     enum proto_code code =
         child_lock_directory(&guard->child, options->lock_dir, answer->text, sizeof(answer->text));
+    /* Lock the lock file last, so that PROTO_LOCK_HELD in the status implies both locks. */
     return code == PROTO_OK
                ? child_lock(&guard->child, options->lock_path, answer->text, sizeof(answer->text))
                : code;
 }
 
-/* Preconditions of both start and run: the guard holds the locks (G3), and no tool is running. */
-static bool request_may_start(struct guard *guard, struct answer *answer)
+/* Acquires the data directory's locks (G3); returns false if that fails or a tool is running. */
+static bool prepare_to_spawn(struct guard *guard, struct answer *answer)
 {
     answer->code = acquire_locks(guard, answer);
     if (answer->code == PROTO_OK && guard->tool.active)
@@ -144,7 +146,7 @@ static bool request_may_start(struct guard *guard, struct answer *answer)
     return answer->code == PROTO_OK;
 }
 
-static void request_start(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_start_request(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_start start;
     struct request_program command;
@@ -163,11 +165,11 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
         answer_set_verdict(answer, DEADLINE_CHILD_RUNS);
         return;
     }
-    if (!request_may_start(guard, answer))
+    if (!prepare_to_spawn(guard, answer))
         return;
     answer_set_verdict(answer,
                        deadline_start(&guard->deadline, os_now(), start.primary != 0, cookie));
-    if (answer->code != PROTO_OK || !arm_for_start(guard, answer))
+    if (answer->code != PROTO_OK || !arm_watchdog_for_start(guard, answer))
         return;
     const struct child_program program = { command.argv, command.merged.item, command.cwd };
     guard->fast_stop_sent = false;
@@ -186,7 +188,7 @@ static void request_start(struct guard *guard, struct frame *request, struct ans
                start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
 }
 
-static void request_signal(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_signal_request(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_signal body;
     if (!frame_read(request, &body, sizeof(body)) || body.signum < 1 || body.signum >= NSIG)
@@ -197,7 +199,7 @@ static void request_signal(struct guard *guard, struct frame *request, struct an
         answer_set(answer, PROTO_SYSTEM, "the signal could not be sent");
 }
 
-static void request_kill(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_kill_request(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
     (void)answer;
@@ -207,21 +209,21 @@ static void request_kill(struct guard *guard, struct frame *request, struct answ
     os_log("killing all child processes at the sidecar's request");
 }
 
-static void request_handed_over(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_handover_done(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
     (void)answer;
     guard->stop.handed_over = true;
 }
 
-static void request_stop(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_stop_request(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
     (void)answer;
     guard_stop_requested(guard, "the sidecar");
 }
 
-static void request_run(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_run_request(struct guard *guard, struct frame *request, struct answer *answer)
 {
     struct proto_run run;
     struct request_program command;
@@ -240,7 +242,7 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
         answer_set(answer, PROTO_REFUSED, "the command's deadline has passed");
         return;
     }
-    if (!request_may_start(guard, answer))
+    if (!prepare_to_spawn(guard, answer))
         return;
     const struct child_program program = { command.argv, command.merged.item, command.cwd };
     answer->code = tool_start(&guard->tool, &program, deadline, request->header.id, answer->text,
@@ -248,14 +250,14 @@ static void request_run(struct guard *guard, struct frame *request, struct answe
     answer->deferred = answer->code == PROTO_OK;
 }
 
-/* G3: the sidecar is about to change something in PGDATA itself. */
-static void request_lock(struct guard *guard, struct frame *request, struct answer *answer)
+/* Acquires the data directory's locks, because the sidecar is about to change PGDATA (G3). */
+static void handle_lock_request(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
     answer->code = acquire_locks(guard, answer);
 }
 
-static void request_run_cancel(struct guard *guard, struct frame *request, struct answer *answer)
+static void handle_cancel_run(struct guard *guard, struct frame *request, struct answer *answer)
 {
     (void)request;
     (void)answer;
@@ -265,17 +267,12 @@ static void request_run_cancel(struct guard *guard, struct frame *request, struc
 void guard_request(struct guard *guard, struct frame *request)
 {
     static request_fn *const handlers[PROTO_TYPE_MAX] = {
-        [PROTO_DEADLINE] = request_deadline,
-        [PROTO_SUSPEND] = request_suspend,
-        [PROTO_START] = request_start,
-        [PROTO_SIGNAL] = request_signal,
-        [PROTO_KILL] = request_kill,
-        [PROTO_HANDED_OVER] = request_handed_over,
-        [PROTO_STOP] = request_stop,
-        [PROTO_RUN] = request_run,
-        [PROTO_RUN_CANCEL] = request_run_cancel,
-        [PROTO_LOCK] = request_lock,
-        [PROTO_WATCHDOG] = request_watchdog,
+        [PROTO_DEADLINE] = handle_deadline_request, [PROTO_SUSPEND] = handle_suspend_request,
+        [PROTO_START] = handle_start_request,       [PROTO_SIGNAL] = handle_signal_request,
+        [PROTO_KILL] = handle_kill_request,         [PROTO_HANDED_OVER] = handle_handover_done,
+        [PROTO_STOP] = handle_stop_request,         [PROTO_RUN] = handle_run_request,
+        [PROTO_RUN_CANCEL] = handle_cancel_run,     [PROTO_LOCK] = handle_lock_request,
+        [PROTO_WATCHDOG] = handle_watchdog_request,
     };
     struct answer answer = { .code = PROTO_OK };
     unsigned type = request->header.type;

@@ -83,7 +83,7 @@ void server_accept(struct server *server, struct mono now)
     server->handshake_deadline = mono_add(now, SERVER_HANDSHAKE_MS);
 }
 
-/* Sends a frame at once or not at all. */
+/* Sends a frame without blocking. Returns false if it was not sent. */
 static bool server_send_now(int fd, const void *frame, size_t len)
 {
     return len > 0 && send(fd, frame, len, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)len;
@@ -99,7 +99,7 @@ static size_t server_build_frame(char *buffer, size_t size, uint16_t version, en
 
 /* Sends PROTO_FENCED to a sidecar that has been replaced, and disconnects it. Its pending requests
  * are read and discarded first, because closing with unread data would reset the connection. */
-static void server_fence(struct server *server)
+static void server_fence_old_sidecar(struct server *server)
 {
     char frame[SERVER_SMALL_FRAME];
     size_t len = server_build_frame(frame, sizeof(frame), server->version, PROTO_FENCED, NULL, 0);
@@ -111,7 +111,7 @@ static void server_fence(struct server *server)
     os_log("another sidecar has connected; the previous sidecar is fenced");
 }
 
-static void server_refuse(struct server *server, enum proto_code code, const char *why)
+static void server_refuse_handshake(struct server *server, enum proto_code code, const char *why)
 {
     char frame[SERVER_SMALL_FRAME];
     struct frame_out out = frame_begin(frame, sizeof(frame), PROTO_VERSION, PROTO_REPLY, 0);
@@ -129,19 +129,20 @@ static bool server_check_identity(struct server *server, const struct proto_iden
     if (!server->bound || memcmp(identity, &server->identity, sizeof(*identity)) == 0)
         return true;
     if (memcmp(identity->data_dir, server->identity.data_dir, sizeof(identity->data_dir)) != 0)
-        server_refuse(server, PROTO_OTHER_DATA, "this guard serves another data directory");
+        server_refuse_handshake(server, PROTO_OTHER_DATA,
+                                "this guard serves another data directory");
     else
-        server_refuse(server, PROTO_OTHER_SCOPE, "this guard serves another scope");
+        server_refuse_handshake(server, PROTO_OTHER_SCOPE, "this guard serves another scope");
     return false;
 }
 
-/* `identity` is NULL for an older sidecar. It may connect after a newer one has left (a downgrade),
- * but may not fence a connected one, because it cannot prove that it manages the same instance. */
+/* Makes the new connection the sidecar's, and disconnects the previous sidecar. An older version
+ * sends no `identity`, so it may not displace a connected sidecar that sent one. */
 static bool server_admit_sidecar(struct server *server, uint16_t version,
                                  const struct proto_identity *identity)
 {
     if (identity == NULL && server->sidecar_fd >= 0 && server->sidecar_identified) {
-        server_refuse(server, PROTO_REFUSED, "a sidecar of a newer version is connected");
+        server_refuse_handshake(server, PROTO_REFUSED, "a sidecar of a newer version is connected");
         return false;
     }
     char frame[SERVER_SMALL_FRAME];
@@ -153,7 +154,7 @@ static bool server_admit_sidecar(struct server *server, uint16_t version,
         return false;
     }
     if (server->sidecar_fd >= 0)
-        server_fence(server);
+        server_fence_old_sidecar(server);
     server->sidecar_fd = server->handshake_fd;
     server->handshake_fd = -1;
     server->sidecar_identified = identity != NULL;
@@ -179,7 +180,7 @@ bool server_handshake(struct server *server, const struct proto_status *status, 
     ssize_t got = recv(server->handshake_fd, buffer, sizeof(buffer), MSG_DONTWAIT | MSG_TRUNC);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         if (!mono_before(now, server->handshake_deadline))
-            server_refuse(server, PROTO_REFUSED, "handshake timed out");
+            server_refuse_handshake(server, PROTO_REFUSED, "handshake timed out");
         return false;
     }
     struct frame hello;
@@ -188,12 +189,12 @@ bool server_handshake(struct server *server, const struct proto_status *status, 
         return false;
     }
     if (got > (ssize_t)sizeof(buffer) || !frame_parse(buffer, (size_t)got, &hello)) {
-        server_refuse(server, PROTO_REFUSED, "invalid protocol message");
+        server_refuse_handshake(server, PROTO_REFUSED, "invalid protocol message");
         return false;
     }
     uint16_t version = proto_negotiate_version(PROTO_VERSION, hello.header.version);
     if (version == 0) {
-        server_refuse(server, PROTO_REFUSED, "unsupported protocol version");
+        server_refuse_handshake(server, PROTO_REFUSED, "unsupported protocol version");
         return false;
     }
     struct proto_identity identity;
@@ -209,7 +210,7 @@ bool server_handshake(struct server *server, const struct proto_status *status, 
         server_close_fd(&server->handshake_fd);
         return false;
     }
-    server_refuse(server, PROTO_REFUSED, "the first message was not a handshake");
+    server_refuse_handshake(server, PROTO_REFUSED, "the first message was not a handshake");
     return false;
 }
 
@@ -278,7 +279,7 @@ void server_put_exit(struct server *server, uint32_t id, const struct proto_exit
     server->exit_queued = true;
 }
 
-/* Returns false if the socket buffer is full or the connection is lost. */
+/* Sends a frame to the sidecar. False if the socket buffer is full or the connection is lost. */
 static bool server_send(struct server *server, const char *frame, size_t len, struct mono now)
 {
     if (server->sidecar_fd < 0 || server->full)

@@ -19,7 +19,7 @@ struct server {
     struct mono disconnected_at;
     uint16_t version; /* protocol version negotiated with the sidecar */
     int64_t started_ms;
-    bool bound; /* `identity` was set by a sidecar and is fixed for the guard's lifetime */
+    bool bound; /* a sidecar has set `identity`, which is then fixed for the guard's lifetime */
     bool sidecar_identified;
     struct proto_identity identity;
     bool full; /* the socket buffer is full; wait for POLLOUT */
@@ -62,7 +62,7 @@ void server_put_exit(struct server *server, uint32_t id, const struct proto_exit
 /* Sends the queued frames. A changed status is sent first, so that the sidecar sees the effect of a
  * request before its reply. */
 void server_flush(struct server *server, const struct proto_status *status, struct mono now);
-/* Call after server_flush. Sends each failure once per connection. */
+/* Tells the sidecar, once per connection, why the child failed. Call after server_flush. */
 void server_send_failure(struct server *server, const struct proto_failure *failure,
                          struct mono now);
 /* Returns true if a frame is waiting for the socket to become writable. */

@@ -14,8 +14,7 @@ void stop_request(struct stop *stop, struct mono now, int64_t grace_ms)
     stop->kill_at = mono_add(now, grace_ms - min_ms(STOP_KILL_MS, grace_ms / 4));
 }
 
-/* Returns when the guard stops waiting for a sidecar to connect; MONO_NEVER while one is
- * connected. */
+/* Returns when to stop waiting for a sidecar to connect; MONO_NEVER while one is connected. */
 static struct mono stop_sidecar_timeout_at(const struct stop_facts *facts)
 {
     if (facts->connected)

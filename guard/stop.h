@@ -32,10 +32,8 @@ enum stop_step { STOP_WAIT, STOP_FAST, STOP_KILL, STOP_EXIT };
 /* Starts the grace period. Later calls have no effect. */
 void stop_request(struct stop *stop, struct mono now, int64_t grace_ms);
 
-/* Returns the step that is due at facts->now. The same step is returned until it has taken
- * effect. */
+/* Returns the step that is due at facts->now, repeatedly until it has taken effect. */
 enum stop_step stop_step(const struct stop *stop, const struct stop_facts *facts);
 
-/* Returns the next time at which the result of stop_step can change without an event, or
- * MONO_NEVER. */
+/* Returns when the result of stop_step can next change without an event, or MONO_NEVER. */
 struct mono stop_next_wakeup(const struct stop *stop, const struct stop_facts *facts);

@@ -88,8 +88,8 @@ static void supervise_start(struct supervisor *supervisor, struct mono now)
     supervisor->no_children = false;
 }
 
-/* Restarts immediately, so that the lease and PostgreSQL survive, unless the sidecar has been
- * started ten times within a minute. */
+/* Returns when to restart the sidecar: at once, so that the lease and PostgreSQL survive, or after
+ * a delay if it has been started ten times within a minute. */
 static struct mono supervise_next_start(const struct supervisor *supervisor, struct mono now)
 {
     if (supervisor->starts < RESTARTS_PER_MINUTE)

@@ -15,5 +15,5 @@ struct supervise_options {
     int64_t grace_ms; /* time from the stop until all remaining processes are killed */
 };
 
-/* Returns the exit status. */
+/* Supervises the command until a stop is complete, and returns the exit status. */
 int supervise_main(const struct supervise_options *options);

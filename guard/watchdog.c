@@ -8,8 +8,8 @@
 
 enum {
     RETRY_MS = 1000,
-    /* Some faults appear only when the device is armed. They are reported for this long, which
-     * keeps a member that requires the watchdog out of the leader race. */
+    /* How long a failure to arm the device is reported. Meanwhile, a member that requires the
+     * watchdog does not try to become the leader. */
     FAILURE_MS = 30000,
 };
 
@@ -46,7 +46,7 @@ static void record_arm_failure(struct watchdog *watchdog, struct mono now, const
         disarm(watchdog);
 }
 
-/* Whole seconds until the machine must be down. */
+/* Returns the whole seconds until the lease ends, by when the watchdog must have fired. */
 static int64_t seconds_left(const struct watchdog *watchdog, const struct deadline *deadline,
                             struct mono now)
 {
@@ -54,8 +54,8 @@ static int64_t seconds_left(const struct watchdog *watchdog, const struct deadli
                             : 0;
 }
 
-/* If little of the lease remains when the device is armed, it starts with a shorter timeout, which
- * is raised after the next renewal. */
+/* Sets the device's timeout to the configured one, or to what remains of the lease if that is less;
+ * it is then raised after the next renewal. Returns false if the device was disarmed. */
 static bool adjust_timeout(struct watchdog *watchdog, int64_t left_s, struct mono now)
 {
     int full_s = watchdog->settings.timeout_s;

@@ -22,7 +22,7 @@ struct watchdog {
     char failure[PROTO_TEXT_MAX];
 };
 
-/* Takes effect with the next watchdog_update. */
+/* Stores new settings, which take effect with the next watchdog_update. */
 void watchdog_configure(struct watchdog *watchdog, const struct proto_watchdog *settings);
 /* Arms or disarms the device; call on every wake-up. `runs` is true if the child or one of its
  * descendants can run code. */

@@ -10,8 +10,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-/* Uses the system call directly, because glibc and musl declare ioctl's request with different
- * types. */
+/* Calls ioctl through syscall(), because glibc and musl declare its request differently. */
 static bool device_ioctl(int fd, unsigned long request, void *argument)
 {
     return syscall(SYS_ioctl, fd, request, argument) == 0;

@@ -19,8 +19,7 @@ enum { RETRY_MS = 100, HANDSHAKE_MS = 2000 };
 static void client_connect(void *arg);
 static void client_readable(void *arg, int events);
 
-/* Runs at most one callback per invocation, and as the last step, because it may free the
- * client. */
+/* Runs one pending callback, as its last step because the callback may free the client. */
 static void client_run_callback(void *arg)
 {
     struct guard_client *client = arg;
@@ -37,7 +36,7 @@ static void client_run_callback(void *arg)
     request_run_callback(ended);
 }
 
-static void client_changed(struct guard_client *client)
+static void client_notify_change(struct guard_client *client)
 {
     client->change_pending = true;
     source_trigger(client->dispatch);
@@ -48,8 +47,7 @@ static void client_fail_pending_requests(struct guard_client *client)
     for (struct request *request = client->requests.first; request; request = request->next) {
         if (request->ended)
             continue;
-        /* The guard kills a tool whose sidecar disconnects. Other requests may have taken
-         * effect. */
+        /* The guard kills a tool on disconnection. Other requests may have taken effect. */
         if (request->is_run)
             request_end(request, ERR_CANCELLED,
                         "lost the connection to the guard while the command was running");
@@ -73,13 +71,13 @@ static void client_disconnect(struct guard_client *client, const char *why)
     client->status.dead = client->guard_exited;
     client->status.disconnect_count++;
     client_fail_pending_requests(client);
-    client_changed(client);
+    client_notify_change(client);
     client_arm_timeout(client);
     if (!client->status.fenced)
         source_arm_in(client->retry, RETRY_MS);
 }
 
-static void client_timeout(void *arg)
+static void client_on_timeout(void *arg)
 {
     struct guard_client *client = arg;
     struct mono now = loop_now(client->loop);
@@ -91,8 +89,7 @@ static void client_timeout(void *arg)
     client_arm_timeout(client);
 }
 
-/* Called when the pidfd reports that the guard has exited. Unlike a pid, a pidfd is never
- * reused. */
+/* Called when the pidfd reports that the guard has exited. */
 static void client_guard_exited(void *arg, int events)
 {
     struct guard_client *client = arg;
@@ -101,10 +98,10 @@ static void client_guard_exited(void *arg, int events)
     client->process = source_free(client->process);
     client->pidfd = (close(client->pidfd), -1);
     client->status.dead = client->fd < 0;
-    client_changed(client);
+    client_notify_change(client);
 }
 
-static void client_forget_process(struct guard_client *client)
+static void client_close_pidfd(struct guard_client *client)
 {
     client->process = source_free(client->process);
     if (client->pidfd >= 0)
@@ -124,7 +121,7 @@ static bool client_verify_peer(struct guard_client *client, int fd)
                   (unsigned)peer.uid);
         return false;
     }
-    client_forget_process(client);
+    client_close_pidfd(client);
     client->status.guard_pid = (int)peer.pid;
     if (peer.pid > 0)
         client->pidfd = (int)syscall(SYS_pidfd_open, peer.pid, 0U);
@@ -201,7 +198,7 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
     status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
     status->fencing_suspended = (reported.flags & PROTO_FENCING_SUSPENDED) != 0;
     status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;
-    client_changed(client);
+    client_notify_change(client);
     client_arm_timeout(client);
     return true;
 }
@@ -213,7 +210,7 @@ static bool handle_failure(struct guard_client *client, struct frame *frame)
         return false;
     (void)snprintf(client->status.failure, GUARD_FAILURE_MAX, "%.*s", PROTO_FAILURE_MAX - 1,
                    failure.text);
-    client_changed(client);
+    client_notify_change(client);
     return true;
 }
 
@@ -226,7 +223,7 @@ static bool handle_reply(struct guard_client *client, struct frame *frame)
     if (reply.code == PROTO_OTHER_DATA || reply.code == PROTO_OTHER_SCOPE) {
         log_error("guard: %s: %s; give each instance its own guard socket", client->path, text);
         client->status.fenced = true;
-        client_forget_process(client);
+        client_close_pidfd(client);
         return false;
     }
     struct request *request = requests_find(&client->requests, frame->header.id);
@@ -265,7 +262,7 @@ static bool handle_exit(struct guard_client *client, struct frame *frame)
     return true;
 }
 
-/* Returns false if the frame violates the protocol. May invoke the output callback. */
+/* Handles a frame, perhaps by calling the output callback. False if it violates the protocol. */
 static bool client_handle_frame(struct guard_client *client, struct frame *frame)
 {
     if (client->version != 0 && frame->header.version != client->version)
@@ -331,7 +328,7 @@ struct guard_client *guard_client_new(struct loop *loop, const char *socket_path
     client->status.child = GUARD_CHILD_DYING;
     client->dispatch = loop_defer(loop, client_run_callback, client);
     client->retry = loop_timer(loop, client_connect, client);
-    client->timeout = loop_timer(loop, client_timeout, client);
+    client->timeout = loop_timer(loop, client_on_timeout, client);
     source_arm_in(client->retry, 0);
     return client;
 }
@@ -344,7 +341,7 @@ struct guard_client *guard_client_free(struct guard_client *client)
     client->retry = source_free(client->retry);
     client->timeout = source_free(client->timeout);
     client->socket = source_free(client->socket);
-    client_forget_process(client);
+    client_close_pidfd(client);
     if (client->fd >= 0)
         close(client->fd);
     requests_free_all(&client->requests);
@@ -380,5 +377,5 @@ void guard_client_set_gone(struct guard_client *client, unsigned losses)
     status->gone = true;
     status->child = GUARD_CHILD_NONE;
     status->has_deadline = status->fencing_suspended = status->lock_held = false;
-    client_changed(client);
+    client_notify_change(client);
 }

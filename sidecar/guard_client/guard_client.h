@@ -30,7 +30,7 @@ enum guard_child {
 struct guard_status {
     bool connected; /* the handshake is complete; if false, the fields keep their last values */
     enum guard_child child;
-    bool exiting;      /* DYING, and no remaining process can run code any more (G1) */
+    bool exiting;      /* the remaining processes are exiting and cannot run code (G1) */
     int pid;           /* the child's pid in the guard's PID namespace, while RUNNING */
     int exit_status;   /* wait status of the last child that exited; 0 if none has */
     uint64_t children; /* number of children that this guard has started; reveals restarts */
@@ -46,7 +46,7 @@ struct guard_status {
     struct mono guard_since;   /* the guard's start time; a new value means a new guard */
     int guard_pid;             /* 0 if the guard is in another PID namespace (another container) */
     unsigned disconnect_count; /* number of times that the connection was lost */
-    bool gone; /* disconnected, and proven to have no processes left (guard_client_set_gone) */
+    bool gone; /* disconnected, and a free lock proved that all its processes exited */
     /* Disconnected, and the guard has exited, so the sidecar must kill its descendants
      * (guard_client_spawn.h). Never set if guard_pid is 0. */
     bool dead;
@@ -70,10 +70,9 @@ const struct guard_status *guard_client_status(const struct guard_client *client
 /* Why the last postmaster exited, for alarms: the captured FATAL or PANIC message, else the exit
  * status or signal. "" while a postmaster runs and after a clean exit. Returns `ret_text`. */
 const char *guard_failure_text(const struct guard_status *status, char ret_text[GUARD_FAILURE_MAX]);
-/* Records that neither the guard nor any process that it started is running, as proven by
- * guard_client_tree_gone. The status shows this until a guard connects again. `losses` is the
- * status's count of lost connections from before the proof; the call is ignored if a guard has
- * connected since. */
+/* Marks the guard and all its processes as exited, until a guard connects again. Call it once
+ * guard_client_tree_gone has proven that. `losses` is disconnect_count from before the proof; the
+ * call is ignored if a guard has connected since. */
 void guard_client_set_gone(struct guard_client *client, unsigned losses);
 
 /* Each request times out after 2 s unless stated otherwise. `done` then receives ERR_TIMEOUT, as it
@@ -83,9 +82,9 @@ void guard_client_set_gone(struct guard_client *client, unsigned losses);
  * frame. */
 
 /* Sets the instant at which the guard kills its child, and ends a suspension. The caller has
- * subtracted the margin of L3 from the end of the lease. An earlier deadline than the current one
- * is accepted but ignored. The deadline applies to the current child, or to the next one that is
- * started with `cookie`.
+ * subtracted the safety margin from the end of the lease (L3). An earlier deadline than the current
+ * one is accepted but ignored. The deadline applies to the current child, or to the next one that
+ * is started with `cookie`, which names the lease and the leader key.
  *
  * Fails with ERR_REFUSED if the deadline has passed, or if the child runs under another cookie that
  * this connection has not presented. A new sidecar must first present the cookie from the status,
@@ -121,7 +120,7 @@ void guard_signal(struct guard_client *client, int signum, guard_done_fn *done, 
 void guard_kill(struct guard_client *client, guard_done_fn *done, void *arg);
 /* Tells the guard that the handover is complete, so that a requested stop may proceed. */
 void guard_handed_over(struct guard_client *client, guard_done_fn *done, void *arg);
-/* Has the effect of a stop signal (G2). The sidecar uses it to stop a guard that it started. */
+/* Asks the guard to shut down, as a stop signal does (G2). For a guard that we started. */
 void guard_stop(struct guard_client *client, guard_done_fn *done, void *arg);
 
 /* Runs a one-shot tool in PostgreSQL's image and streams its output back. The tool is killed at its

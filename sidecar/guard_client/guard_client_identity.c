@@ -25,7 +25,7 @@ void guard_canonical_path(const char *path, char ret_path[LIMIT_PATH])
             break;
         (void)text_copy(ret_path, LIMIT_PATH, path);
     }
-    /* The result must not change when the missing part is created. */
+    /* Remove "." and redundant slashes, so that the result is the same once the path exists. */
     char *to = ret_path;
     for (const char *from = ret_path; *from != '\0'; from++) {
         if (text_starts_with(from, "/./"))
@@ -64,7 +64,7 @@ static bool has_other_scope(int pid, const char *scope)
     return found != NULL && strcmp(found + strlen(option), scope) != 0;
 }
 
-/* A postmaster's working directory is its data directory. */
+/* Compares a postmaster's working directory (its PGDATA) and cluster_name with `instance`. */
 static enum guard_serves inspect_postmaster(int pid, const struct guard_instance *instance)
 {
     char path[LIMIT_PATH];
@@ -121,7 +121,6 @@ enum guard_serves guard_serves(const char *socket_path, const struct guard_insta
     return inspect_postmaster(status.pid, instance);
 }
 
-/* The kernel lists the listening socket and each accepted connection under the same path. */
 bool guard_has_sidecar(const char *socket_path)
 {
     auto_text struct text table = text_new(SOCKET_TABLE_MAX);
@@ -129,5 +128,6 @@ bool guard_has_sidecar(const char *socket_path)
     (void)file_read("/proc/net/unix", &table, NULL);
     text_addf(&entry, " %s\n", socket_path);
     const char *first = strstr(text_str(&table), text_str(&entry));
+    /* The listening socket is listed once; a second entry is an accepted connection. */
     return first != NULL && strstr(first + 1, text_str(&entry)) != NULL;
 }

@@ -22,9 +22,10 @@ enum guard_serves {
 
 /* Resolves symbolic links in the existing part of an absolute path. */
 void guard_canonical_path(const char *path, char ret_path[LIMIT_PATH]);
-/* Call right after guard_client_new. If the guard refuses the client, its status is `fenced`. */
+/* Sets the data directory and scope that the handshake names. Call right after guard_client_new. If
+ * the guard serves another instance, the client's status becomes `fenced`. */
 void guard_client_identify(struct guard_client *client, const char *data_dir, const char *prefix);
-/* Queries the guard without fencing its sidecar. Older guards store no identity, so their
- * postmaster is inspected instead. */
+/* Returns whether the guard serves `instance`, without displacing its sidecar. Older guards do not
+ * know their instance, so their postmaster is inspected instead. */
 enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance);
 bool guard_has_sidecar(const char *socket_path);

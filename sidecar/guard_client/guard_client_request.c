@@ -124,7 +124,7 @@ static struct frame_out request_frame(struct guard_client *client, enum proto_ty
                        request->id);
 }
 
-/* send() fails if the guard is suspended or starved; the request then has had no effect. */
+/* Sends the request without blocking, or fails it. A stalled guard can make send() fail. */
 static void request_send(struct guard_client *client, struct request *request,
                          struct frame_out *frame)
 {
@@ -174,7 +174,7 @@ void request_send_watchdog_settings(struct guard_client *client,
     send_simple_request(client, PROTO_WATCHDOG, settings, sizeof(*settings), done, arg);
 }
 
-/* Too many arguments or environment variables are treated like a frame overflow. */
+/* Appends argv, env and cwd to the frame. Too many entries count as a frame overflow. */
 static void put_program(struct frame_out *frame, const char *const *argv, const char *const *env,
                         const char *cwd)
 {

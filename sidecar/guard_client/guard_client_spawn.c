@@ -89,8 +89,8 @@ static _Noreturn void spawn_exec(char *const *argv, const char *cgroup, int exec
     _exit(SPAWN_FAILED);
 }
 
-/* --grace is not passed, because the guard inherits PGVIGIL_GRACE from the environment (G2). */
-static void spawn_arguments(const struct guard_spawn *spawn, const char **argv)
+/* Builds the guard's command line, without --grace since it inherits PGVIGIL_GRACE (G2). */
+static void build_guard_argv(const struct guard_spawn *spawn, const char **argv)
 {
     int count = 0;
     argv[count++] = spawn->program;
@@ -137,7 +137,7 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     if (guard_client_listens(spawn->socket_path))
         return ERR_OK;
     make_own_cgroup(cgroup, sizeof(cgroup));
-    spawn_arguments(spawn, argv);
+    build_guard_argv(spawn, argv);
     if (pipe2(ends, O_CLOEXEC) != 0)
         return err_errno(err, errno, "could not create a pipe for the guard");
     auto_close int exec_result_fd = ends[0];
@@ -179,7 +179,7 @@ static bool process_has_lock_open(const char *pid, const struct stat *lock)
     return holds;
 }
 
-static int kill_holders(const struct stat *lock)
+static int kill_lock_holders(const struct stat *lock)
 {
     DIR *folder = opendir("/proc");
     if (folder == NULL)
@@ -224,7 +224,7 @@ enum err_code guard_client_kill_tree(const char *lock_path, struct mono give_up,
         enum err_code code = lock_is_free(lock_path, &lock, err);
         if (code != ERR_CONFLICT)
             return code == ERR_NOT_FOUND ? ERR_OK : code;
-        int killed = kill_holders(&lock);
+        int killed = kill_lock_holders(&lock);
         if (killed > 0)
             log_debug("guard: killed %d processes left by the previous guard", killed);
         if (!mono_before(clock_mono(), give_up))

@@ -35,8 +35,7 @@ struct supervisor {
     bool lock_seen_held; /* the sidecar has found the lock file locked */
 };
 
-/* Starts a guard if none is listening, after killing the processes of the previous one (G1).
- * Blocks. */
+/* Starts a guard if none is listening, after killing the last one's processes (G1). Blocks. */
 static enum err_code ensure_guard(const struct supervisor *supervisor, struct err *err)
 {
     const struct guard_spawn guard = { .program = supervisor->spec.program,
@@ -162,10 +161,10 @@ static void poll_lock_done(void *arg)
     }
 }
 
-/* A guard in another container cannot be killed or started by the sidecar. But the guard and all
- * its descendants hold the lock until they exit (G3). If the guard last reported holding it, a free
- * lock therefore substitutes for its report that all processes are gone (G1). This is trusted only
- * after the sidecar has seen the lock held, which proves that both use the same file. */
+/* Starts polling the lock file of a guard in another container. That guard and its descendants hold
+ * the lock until they exit (G3), so after a disconnection a free lock proves that they are gone
+ * (G1). This is trusted only if the guard last reported holding the lock, and the sidecar has seen
+ * it held, which proves that both use the same file. */
 static void start_lock_poll(struct supervisor *supervisor, const struct guard_status *status)
 {
     if (!status->lock_held || status->connected == supervisor->lock_seen_held ||

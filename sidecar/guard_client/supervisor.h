@@ -19,16 +19,15 @@ struct supervisor_spec {
     void *arg;               /* passed to both callbacks */
 };
 
-/* Blocks if it has to start a guard. `config` is read only during the call. */
+/* Connects to the guard, and blocks if it has to start one. `config` is not kept. */
 enum err_code supervisor_new(const struct supervisor_spec *spec, const struct config *config,
                              struct supervisor **ret_supervisor, struct err *err);
-/* Frees the client, too. */
 struct supervisor *supervisor_free(struct supervisor *supervisor);
 struct guard_client *supervisor_client(const struct supervisor *supervisor);
 
 /* Fills in the guard's part of the view. Call in every cycle. */
 void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_view);
 struct guard_facts supervisor_facts(const struct supervisor *supervisor);
-/* These carry out effects.guard_silent and effects.replace_guard. */
+/* Log that PostgreSQL's exit is still unconfirmed, and replace a dead guard, respectively. */
 void supervisor_warn_silent(const struct supervisor *supervisor);
 void supervisor_replace(struct supervisor *supervisor);

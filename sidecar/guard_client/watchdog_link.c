@@ -10,8 +10,8 @@
 #include "sidecar/guard_client/guard_client_internal.h"
 
 enum {
-    /* Ping interval while armed. The last ping that the lease allows is at most this early, so the
-     * device expires only after the demotion of L2, which disarms it. */
+    /* Ping interval while armed. It is short so that the device does not expire before a leader
+     * that cannot renew its lease has demoted itself (L2), which disarms the device. */
     ARMED_MS = 200,
     CHECK_MS = 2000,
 };

@@ -14,7 +14,7 @@ struct watchdog_link *watchdog_link_new(struct loop *loop, struct guard_client *
                                         loop_fn *changed, void *arg);
 struct watchdog_link *watchdog_link_free(struct watchdog_link *link);
 
-/* Call in every cycle. Reads view->policy, and sets the watchdog's fields of view->guard. */
+/* Sends changed settings, and sets the watchdog's fields of view->guard. Call in every cycle. */
 void watchdog_link_observe(struct watchdog_link *link, const struct config_watchdog *config,
                            struct view *view);
 /* Returns why the device does not work, or "" if it works or is off. */
