@@ -11,7 +11,7 @@
 
 enum {
     READ_PRIMARY_S = 60,
-    READ_STANDBY_S = 300, /* so that it can list the backups while there is no primary */
+    READ_STANDBY_S = 300, /* lets a standby list the backups while there is no primary */
     READ_RETRY_S = 10,
 };
 
@@ -25,7 +25,7 @@ static void set_number(json_t *object, const char *key, int64_t value)
     json_object_set_new(object, key, json_integer(value));
 }
 
-/* True also if the clock was set back. */
+/* True if `time_s` is at least `age_s` ago, or as far ahead because the clock was set back. */
 static bool is_older(int64_t time_s, int64_t age_s)
 {
     return llabs(agent_now_s() - time_s) >= age_s;
@@ -76,7 +76,7 @@ static bool refresh_is_due(const struct agent *agent)
                     is_primary(agent) ? period_s : READ_STANDBY_S);
 }
 
-/* An invalid schedule is reported and never fires; the other schedules still apply. */
+/* Parses the cron schedules. An invalid one is reported in the status and never fires. */
 static void read_schedules(struct agent *agent, struct due_input *input)
 {
     static const char *const keys[BACKUP_TYPES] = { "", "incremental", "differential", "full" };
@@ -166,9 +166,9 @@ static json_t *find_backup(const struct agent *agent, enum backup_type type, int
     return found;
 }
 
-/* A request that is repeated after a failover may have been served by the retry of the interrupted
- * backup. */
-static enum err_code serve_request(struct agent *agent, json_t *request, struct err *err)
+/* Takes the requested backup unless it already exists, and puts the result in the status. After a
+ * failover, the retry of the interrupted backup may have satisfied the request. */
+static enum err_code serve_backup_request(struct agent *agent, json_t *request, struct err *err)
 {
     enum backup_type type = backup_type_parse(json_text_at_path(request, "type"));
     int64_t since_s = json_int_at_path(request, "since");
@@ -190,7 +190,7 @@ static enum err_code serve_request(struct agent *agent, json_t *request, struct 
     return code;
 }
 
-static bool may_start(const struct agent *agent, struct due due)
+static bool may_start_backup(const struct agent *agent, struct due due)
 {
     int64_t attempts = json_int_at_path(agent->status, "failure.attempts");
     return due.at_s <= agent_now_s() && json_at_path(agent->status, "repository_error") == NULL &&
@@ -203,14 +203,14 @@ static enum err_code do_due_work(struct agent *agent, struct err *err)
     json_t *request = json_at_path(agent->instructions, "request");
     if (is_primary(agent) && request != NULL &&
         !json_equal(json_at_path(request, "id"), json_at_path(agent->status, "request.id")))
-        return serve_request(agent, request, err);
+        return serve_backup_request(agent, request, err);
     enum err_code code = refresh_is_due(agent) ? refresh_catalog(agent, err) : ERR_OK;
     if (!is_primary(agent))
         return ERR_OK;
     if (code == ERR_CANCELLED)
         return code;
     struct due due = update_next_backup(agent);
-    return may_start(agent, due) ? run_backup(agent, due.type, due.reason, err) : code;
+    return may_start_backup(agent, due) ? run_backup(agent, due.type, due.reason, err) : code;
 }
 
 enum err_code agent_pass(struct agent *agent, struct err *err)

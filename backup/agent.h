@@ -22,14 +22,14 @@ struct agent {
 enum err_code agent_pass(struct agent *agent, struct err *err);
 void agent_done(struct agent *agent);
 
-/* agent_files.c */
+/* Defined in agent_files.c. */
 int64_t agent_now_s(void);
 /* Reads a JSON file in the state directory. New reference; NULL if it cannot be read. */
 json_t *agent_read(const struct agent *agent, const char *name);
-/* Writes the status if it has changed, or to show that the program is alive. */
+/* Writes the status file if the status has changed, and every 10 s as a heartbeat. */
 void agent_publish(struct agent *agent);
 
-/* agent_repository.c. ERR_CANCELLED: the program is stopping, or the member's role has changed. */
+/* Defined in agent_repository.c. ERR_CANCELLED: the program is stopping or the role changed. */
 enum err_code agent_read_repository(struct agent *agent, struct err *err);
 /* Updates the result of the last backup verification in the status. If it cannot be read, the
  * previous result is kept. */

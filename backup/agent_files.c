@@ -28,7 +28,7 @@ json_t *agent_read(const struct agent *agent, const char *name)
     return take(json);
 }
 
-/* No fsync: everything in the status can be read from the repository again. */
+/* Writes the status file without fsync, since it can be rebuilt from the repository. */
 static enum err_code write_status(const struct agent *agent, struct err *err)
 {
     auto_text struct text text = json_to_text(agent->status, BACKUP_STATUS_MAX);

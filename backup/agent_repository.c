@@ -14,7 +14,7 @@
 #include "json/json.h"
 
 enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26 };
-/* pgBackRest retries an unreachable server for about nine times as long. */
+/* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 
 /* Returns false if the program is stopping or the member's role has changed. The repository has no
@@ -29,8 +29,8 @@ static bool may_continue(void *arg)
                                                json_at_path(agent->instructions, "role")));
 }
 
-static enum err_code query_text(struct agent *agent, const char *const *args, struct text *result,
-                                struct err *err)
+static enum err_code pgbackrest_query_text(struct agent *agent, const char *const *args,
+                                           struct text *result, struct err *err)
 {
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
@@ -42,16 +42,16 @@ static enum err_code query_text(struct agent *agent, const char *const *args, st
                           err);
 }
 
-static enum err_code query_json(struct agent *agent, const char *const *args, json_t **ret_json,
-                                struct err *err)
+static enum err_code pgbackrest_query_json(struct agent *agent, const char *const *args,
+                                           json_t **ret_json, struct err *err)
 {
     auto_text struct text result = text_new(INFO_MAX);
-    enum err_code code = query_text(agent, args, &result, err);
+    enum err_code code = pgbackrest_query_text(agent, args, &result, err);
     return code == ERR_OK ? json_parse(text_str(&result), result.len, args[0], ret_json, err)
                           : code;
 }
 
-static void on_line(void *arg, const char *line)
+static void on_log_line(void *arg, const char *line)
 {
     struct agent *agent = arg;
     int percent = output_percent(line);
@@ -65,15 +65,16 @@ static void on_line(void *arg, const char *line)
         log_info("pgbackrest: %s", info + strlen("INFO: "));
 }
 
-static void set_variable(const char *name, const char *value)
+static void setenv_unless_null(const char *name, const char *value)
 {
     if (value != NULL)
         (void)setenv(name, value, 1);
 }
 
-/* Sets PGHOST because pg1-socket-path cannot be a TCP address. `extra_option` may be NULL. */
-static enum err_code run_on_server(struct agent *agent, const char *command, const char *option,
-                                   const char *extra_option, int64_t timeout_ms, struct err *err)
+/* Runs a pgBackRest command that connects to the local server. `extra_option` may be NULL. */
+static enum err_code run_with_connection(struct agent *agent, const char *command,
+                                         const char *option, const char *extra_option,
+                                         int64_t timeout_ms, struct err *err)
 {
     const struct config_login *login = &agent->config->postgresql.superuser;
     char path[2 * LIMIT_PATH], port[LIMIT_NAME], user[2 * LIMIT_NAME];
@@ -83,23 +84,21 @@ static enum err_code run_on_server(struct agent *agent, const char *command, con
                    (int)json_int_at_path(agent->instructions, "port"));
     (void)snprintf(user, sizeof(user), "--pg1-user=%s",
                    json_text_at_path(agent->instructions, "user"));
-    set_variable("PGHOST", json_text_at_path(agent->instructions, "host"));
-    set_variable("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
-    set_variable("PGSSLCERT", login->sslcert);
-    set_variable("PGSSLKEY", login->sslkey);
+    setenv_unless_null("PGHOST", json_text_at_path(agent->instructions, "host"));
+    setenv_unless_null("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
+    setenv_unless_null("PGSSLCERT", login->sslcert);
+    setenv_unless_null("PGSSLKEY", login->sslkey);
     const char *const args[] = { command, option, path, port, user, extra_option, NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
                                                      .timeout_ms = timeout_ms,
-                                                     .line = on_line,
+                                                     .line = on_log_line,
                                                      .proceed = may_continue,
                                                      .arg = agent },
                           err);
 }
 
-/* pgBackRest can notice a lost server before the sidecar has reported it. After an error, wait
- * briefly for a role change, which makes it an interruption instead of a failure. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
 {
     char option[LIMIT_NAME];
@@ -110,10 +109,12 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
     if (verification != NULL)
         json_write(&annotation, verification);
-    enum err_code code = run_on_server(agent, "backup", option,
-                                       verification != NULL ? text_str(&annotation) : NULL, 0, err);
+    enum err_code code = run_with_connection(
+        agent, "backup", option, verification != NULL ? text_str(&annotation) : NULL, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
+    /* pgBackRest can notice a lost server before the sidecar has reported it. Wait briefly for a
+     * role change, which makes the error an interruption instead of a failure. */
     if (may_continue(agent))
         loop_run_for(agent->loop, ROLE_CHANGE_WAIT_MS);
     return may_continue(agent) ? code : ERR_CANCELLED;
@@ -123,7 +124,7 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
 {
     static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
     auto_json json_t *info = NULL;
-    enum err_code code = query_json(agent, args, &info, err);
+    enum err_code code = pgbackrest_query_json(agent, args, &info, err);
     if (code != ERR_OK)
         return code;
     return output_catalog(
@@ -132,8 +133,9 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
         json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
-/* A backup that a former primary did not finish has a directory, but is not in the catalog. */
-static enum err_code find_interrupted(struct agent *agent, json_t *catalog, struct err *err)
+/* Sets "interrupted" in the status to the type of a backup that was begun but not finished. Such a
+ * backup has a directory in the repository, but is not in the catalog. */
+static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalog, struct err *err)
 {
     char path[2 * LIMIT_NAME];
     (void)snprintf(path, sizeof(path), "backup/%s", agent->config->backup.stanza);
@@ -143,7 +145,7 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
         json_text_at_path(json_array_get(backups, json_array_size(backups) - 1), "label");
     enum backup_type found = BACKUP_NONE;
     auto_json json_t *listing = NULL;
-    enum err_code code = query_json(agent, args, &listing, err);
+    enum err_code code = pgbackrest_query_json(agent, args, &listing, err);
     if (code != ERR_OK)
         return code;
     const char *name;
@@ -156,8 +158,6 @@ static enum err_code find_interrupted(struct agent *agent, json_t *catalog, stru
     return ERR_OK;
 }
 
-/* Release 0.2.0 stored the result in a file instead of an annotation. The newer of the two is
- * used. */
 void agent_read_verification(struct agent *agent)
 {
     char name[2 * LIMIT_NAME];
@@ -165,9 +165,10 @@ void agent_read_verification(struct agent *agent)
     (void)snprintf(name, sizeof(name), "%s.verify.json", agent->config->backup.stanza);
     const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
     auto_json json_t *file = NULL;
-    enum err_code code = query_json(agent, args, &file, &err);
+    enum err_code code = pgbackrest_query_json(agent, args, &file, &err);
     auto_json json_t *from_file = output_verification(file);
     json_t *result = json_at_path(agent->status, "catalog.verification");
+    /* Release 0.2.0 stored the result in a file instead of an annotation. Use the newer one. */
     if (from_file != NULL &&
         json_int_at_path(from_file, "time") >= json_int_at_path(result, "time"))
         result = from_file;
@@ -177,8 +178,8 @@ void agent_read_verification(struct agent *agent)
         json_object_del(agent->status, "verification");
 }
 
-/* A restored copy that archives adds a timeline above the primary's. If the cluster is then
- * promoted to that number, the archive has another history file under the same name. */
+/* Detects timelines that another server, such as a restored copy, has archived: one above the
+ * primary's, or one with the primary's ID but a different history file. */
 static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog, struct err *err)
 {
     char directory[4 * LIMIT_NAME], file[5 * LIMIT_NAME];
@@ -190,9 +191,9 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     const char *const get[] = { "repo-get", IO_TIMEOUT, file, NULL };
     auto_json json_t *listing = NULL;
     auto_text struct text history = text_new(TIMELINE_FILE_MAX);
-    enum err_code code = query_json(agent, list, &listing, err);
+    enum err_code code = pgbackrest_query_json(agent, list, &listing, err);
     if (code == ERR_OK && json_object_get(listing, file + strlen(directory) + 1) != NULL)
-        code = query_text(agent, get, &history, err);
+        code = pgbackrest_query_text(agent, get, &history, err);
     if (code != ERR_OK)
         return code;
     uint32_t newest = output_newest_timeline(listing);
@@ -204,7 +205,7 @@ static enum err_code find_foreign_timeline(struct agent *agent, json_t *catalog,
     return ERR_OK;
 }
 
-static int64_t last_stop(json_t *catalog)
+static int64_t last_backup_stop_time(json_t *catalog)
 {
     const json_t *backups = json_at_path(catalog, "backups");
     return json_int_at_path(json_array_get(backups, json_array_size(backups) - 1), "stop");
@@ -218,20 +219,22 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
         json_object_del(agent->status, "catalog");
     if (code == ERR_NOT_FOUND && primary) {
-        code = run_on_server(agent, "stanza-create", IO_TIMEOUT, NULL, READ_MS, err);
+        code = run_with_connection(agent, "stanza-create", IO_TIMEOUT, NULL, READ_MS, err);
         if (code == ERR_OK)
             code = read_catalog(agent, &catalog, err);
     }
     if (code == ERR_OK && primary && json_at_path(agent->status, "interrupted") == NULL)
-        code = find_interrupted(agent, catalog, err);
-    /* A failure of this check alone does not stop backups; its previous result is kept. */
+        code = find_interrupted_backup(agent, catalog, err);
+    /* A failed timeline check does not stop backups; its previous result is kept. */
     if (code == ERR_OK && primary && find_foreign_timeline(agent, catalog, err) == ERR_CANCELLED)
         code = ERR_CANCELLED;
     if (code != ERR_OK)
         return code;
     /* The configuration has returned to an earlier repository, which lacks the WAL written since
      * then. Make a new backup due. */
-    if (primary && last_stop(catalog) < last_stop(json_at_path(agent->status, "catalog")) &&
+    if (primary &&
+        last_backup_stop_time(catalog) <
+            last_backup_stop_time(json_at_path(agent->status, "catalog")) &&
         backup_type_parse(json_text_at_path(agent->status, "interrupted")) == BACKUP_NONE)
         json_object_set_new(agent->status, "interrupted", json_string("incr"));
     json_object_set_new(catalog, "time", json_integer(agent_now_s()));

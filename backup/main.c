@@ -38,7 +38,7 @@ struct watch {
     int fd;
 };
 
-static void on_renamed(void *arg, int events)
+static void on_state_dir_event(void *arg, int events)
 {
     const struct watch *watch = arg;
     char buffer[4096];
@@ -55,11 +55,12 @@ static void on_renamed(void *arg, int events)
 static void wait_for_instructions(struct watch *watch)
 {
     auto_source struct source *renamed =
-        watch->fd >= 0 ? loop_fd(watch->loop, watch->fd, LOOP_READ, on_renamed, watch) : NULL;
+        watch->fd >= 0 ? loop_fd(watch->loop, watch->fd, LOOP_READ, on_state_dir_event, watch)
+                       : NULL;
     loop_run_for(watch->loop, PAUSE_MS);
 }
 
-/* The configuration file is read for each pass, so a change needs no signal. */
+/* Reloads the configuration, so that a change needs no signal, and runs the agent once. */
 static enum err_code run_pass(struct agent *agent, const char *path, int inotify, struct err *err)
 {
     static char name[LIMIT_NAME];
@@ -82,8 +83,9 @@ static enum err_code run_pass(struct agent *agent, const char *path, int inotify
     return code;
 }
 
-/* The agent logs its own failures, which it returns as ERR_REFUSED. */
-static int serve(const char *path, bool once)
+/* Runs the agent once or until a stop signal, and returns the exit status. ERR_REFUSED is not
+ * logged here, because the agent has already logged it. */
+static int run_agent(const char *path, bool once)
 {
     struct agent agent = { .loop = loop_new() };
     struct source *term = loop_signal(agent.loop, SIGTERM, on_signal, &agent);
@@ -116,7 +118,7 @@ int main(int argc, char **argv)
     log_open("backup", LOG_LEVEL_INFO, false);
     (void)signal(SIGPIPE, SIG_IGN);
     if (argc == 3 && (strcmp(subcommand, "run") == 0 || strcmp(subcommand, "once") == 0))
-        return serve(argv[2], strcmp(subcommand, "once") == 0);
+        return run_agent(argv[2], strcmp(subcommand, "once") == 0);
     if (strcmp(subcommand, "--version") == 0) {
         puts("pgvigil-backup " PGVIGIL_VERSION);
         return EXIT_SUCCESS;

@@ -33,7 +33,7 @@ static bool is_end_of_message(const char *line)
            text_starts_with(line, "P0") || line[0] == '[' || text_starts_with(line, "---");
 }
 
-/* pgBackRest quotes a configuration line that it cannot parse, and that may hold a credential. */
+/* Removes a configuration line that pgBackRest quotes in its error; it may hold a credential. */
 static void cut_quoted_line(struct text *cause)
 {
     const char *location = strstr(text_str(cause), " at line ");
@@ -86,9 +86,9 @@ static json_t *catalog_entry(const json_t *backup)
                      truncated_string(json_text_at_path(backup, "lsn.stop"), LSN_TEXT_MAX));
 }
 
-/* After a failover to a standby that lagged, a backup can end past the point where the cluster left
- * that timeline. */
-static bool is_abandoned(const json_t *backup, lsn_t stop, json_t *history)
+/* True if the backup ends past the LSN at which the cluster left the backup's timeline, as can
+ * happen after a failover to a lagging standby. */
+static bool ends_past_switch_point(const json_t *backup, lsn_t stop, json_t *history)
 {
     char timeline[sizeof("00000001")];
     const char *oldest = json_object_iter_key(json_object_iter(history));
@@ -106,13 +106,13 @@ static bool starts_recovery_window(const json_t *backup, const json_t *archive,
     lsn_t stop;
     const char *oldest = json_string_or_empty(archive, "min");
     return lsn_parse(json_text_at_path(backup, "lsn.stop"), &stop) && stop >= archived_since &&
-           !is_abandoned(backup, stop, history) && oldest[0] != '\0' &&
+           !ends_past_switch_point(backup, stop, history) && oldest[0] != '\0' &&
            strcmp(oldest, json_text_at_path(backup, "archive.start")) <= 0;
 }
 
-/* Keeps the newest verification result. Backups are listed oldest first, and a later one may carry
- * a copy of an earlier result. */
-static void record_verification(json_t *catalog, const json_t *backup)
+/* Copies the backup's verification result to the catalog, unless the catalog's is newer. A later
+ * backup may carry a copy of an earlier result. */
+static void keep_newest_verification(json_t *catalog, const json_t *backup)
 {
     const char *text =
         json_string_or_empty(json_object_get(backup, "annotation"), BACKUP_VERIFY_ANNOTATION);
@@ -139,7 +139,7 @@ static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t
     json_array_foreach (json_object_get(stanza, "backup"), i, item) {
         if (!json_equal(json_at_path(item, "database.id"), id))
             continue; /* from before a major upgrade */
-        record_verification(catalog, item);
+        keep_newest_verification(catalog, item);
         json_t *entry = catalog_entry(item);
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&

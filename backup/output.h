@@ -7,7 +7,7 @@
 #include "base/err.h"
 #include "cluster/lsn.h"
 
-/* The percentage in a line of a backup's log, or -1. */
+/* Returns the progress percentage in a line of pgBackRest's log, or -1. */
 int output_percent(const char *line);
 /* Sets `err` to the cause given in a log or an error message. HTTP headers and bodies are omitted,
  * because they can contain credentials and the text appears in unauthenticated REST replies. */

@@ -48,8 +48,8 @@ static void on_tick(void *arg)
     loop_stop(running->call->loop);
 }
 
-static enum err_code run(const struct pgbackrest_call *call, const char *const *argv,
-                         struct err *err)
+static enum err_code run_and_wait(const struct pgbackrest_call *call, const char *const *argv,
+                                  struct err *err)
 {
     struct running running = { .call = call };
     struct process *process;
@@ -98,12 +98,12 @@ enum err_code pgbackrest_run(const struct pgbackrest_call *call, struct err *err
         argv[n++] = call->args[i];
     argv[n] = NULL;
     if (call->result == NULL)
-        return run(call, argv, err);
+        return run_and_wait(call, argv, err);
 
     auto_close int fd = mkstemp(file);
     if (fd < 0)
         return err_errno(err, errno, "could not create a file in /tmp");
-    enum err_code code = run(call, argv, err);
+    enum err_code code = run_and_wait(call, argv, err);
     if (code == ERR_OK)
         code = file_read(file, call->result, err);
     (void)unlink(file);

@@ -35,17 +35,17 @@ uint64_t segment_position(const char *name)
     return hex_part(name, 8, 16);
 }
 
-static json_int_t number_in(const json_t *object, const char *part, const char *key)
+static json_int_t nested_int(const json_t *object, const char *part, const char *key)
 {
     return json_int_at(json_object_get(object, part), key);
 }
 
-/* False for an offline backup, which has no WAL. */
-static bool read_backup(const json_t *json, struct backup *backup)
+/* Parses one backup of `pgbackrest info`. False for an offline backup, which has no WAL. */
+static bool parse_backup(const json_t *json, struct backup *backup)
 {
     *backup = (struct backup){ .damaged = json_true_at(json, "error"),
-                               .began = { number_in(json, "timestamp", "start") * 1000 },
-                               .ended = { (number_in(json, "timestamp", "stop") + 1) * 1000 } };
+                               .began = { nested_int(json, "timestamp", "start") * 1000 },
+                               .ended = { (nested_int(json, "timestamp", "stop") + 1) * 1000 } };
     (void)text_copy(backup->last_segment, sizeof(backup->last_segment),
                     json_string_or_empty(json_object_get(json, "archive"), "stop"));
     backup->tli = segment_timeline(backup->last_segment);
@@ -54,7 +54,7 @@ static bool read_backup(const json_t *json, struct backup *backup)
            lsn_parse(json_string_or_empty(json_object_get(json, "lsn"), "stop"), &backup->end);
 }
 
-static void read_stanza(const json_t *stanza, struct catalog *catalog)
+static void parse_stanza(const json_t *stanza, struct catalog *catalog)
 {
     size_t i;
     const json_t *item;
@@ -67,7 +67,7 @@ static void read_stanza(const json_t *stanza, struct catalog *catalog)
                         json_string_or_empty(item, "version"));
     }
     json_array_foreach (json_object_get(stanza, "archive"), i, item) {
-        if (number_in(item, "database", "id") != id)
+        if (nested_int(item, "database", "id") != id)
             continue;
         (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id),
                         json_string_or_empty(item, "id"));
@@ -77,14 +77,14 @@ static void read_stanza(const json_t *stanza, struct catalog *catalog)
     const json_t *backups = json_object_get(stanza, "backup");
     catalog->backups = mem_array(json_array_size(backups) + 1, sizeof(struct backup));
     json_array_foreach (backups, i, item) {
-        if (number_in(item, "database", "id") == id &&
-            read_backup(item, &catalog->backups[catalog->n]))
+        if (nested_int(item, "database", "id") == id &&
+            parse_backup(item, &catalog->backups[catalog->n]))
             catalog->n++;
     }
 }
 
-/* Keeps one line of pgBackRest's message, because later lines list HTTP headers and hints. */
-static enum err_code report_unreadable(const json_t *repo, struct err *err)
+/* Sets `err` to one line of pgBackRest's message; the later ones list HTTP headers and hints. */
+static enum err_code report_unreadable_repo(const json_t *repo, struct err *err)
 {
     const char *message = json_string_or_empty(json_object_get(repo, "status"), "message");
     const char *cause = strstr(message, "CryptoError");
@@ -111,12 +111,12 @@ enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struc
     if (json_array_size(json_object_get(stanza, "repo")) == 0)
         return err_set(err, ERR_PROTOCOL, "pgbackrest info did not report a repository");
     json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
-        json_int_t status = number_in(repo, "status", "code");
+        json_int_t status = nested_int(repo, "status", "code");
         if (status == UNREADABLE)
-            return report_unreadable(repo, err);
+            return report_unreadable_repo(repo, err);
         catalog.exists |= status != NO_STANZA_PATH && status != NO_STANZA_DATA;
     }
-    read_stanza(stanza, &catalog);
+    parse_stanza(stanza, &catalog);
     *ret_catalog = catalog;
     return ERR_OK;
 }
@@ -150,8 +150,8 @@ uint64_t catalog_segment_size(const struct catalog *catalog)
 
 bool backup_leads_to_timeline(const struct backup *backup, const struct timeline *timeline)
 {
-    /* The backup's timeline predates the history entries that were kept. PostgreSQL checks the
-     * whole history file before it replays anything. */
+    /* The backup's timeline is older than the truncated history, so compare with the oldest entry.
+     * PostgreSQL checks the whole history file before it replays anything. */
     if (timeline->n == LIMIT_TIMELINES && backup->tli < timeline->entries[0].tli)
         return backup->end <= timeline->entries[0].switch_at;
     for (uint32_t i = 0; i < timeline->n; i++)
@@ -176,8 +176,9 @@ static bool ends_before_target(const struct backup *backup, const struct target 
     return target->kind != TARGET_LSN || backup->end <= target->lsn;
 }
 
-static enum err_code find_label(const struct catalog *catalog, const struct target *target,
-                                size_t *ret_index, struct err *err)
+static enum err_code find_backup_by_label(const struct catalog *catalog,
+                                          const struct target *target, size_t *ret_index,
+                                          struct err *err)
 {
     for (size_t i = 0; i < catalog->n; i++) {
         if (strcmp(catalog->backups[i].label, target->backup) != 0)
@@ -201,7 +202,7 @@ enum err_code catalog_choose(const struct catalog *catalog, const struct target 
         return err_set(err, ERR_INVALID, "the target time %s is after the last archived WAL",
                        target->text);
     if (target->backup != NULL)
-        return find_label(catalog, target, ret_index, err);
+        return find_backup_by_label(catalog, target, ret_index, err);
     for (size_t i = catalog->n; i-- > 0;)
         if (ends_before_target(&catalog->backups[i], target)) {
             *ret_index = i;

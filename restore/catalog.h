@@ -17,7 +17,7 @@ struct backup {
     bool damaged;      /* pgBackRest saw page checksum errors while it took the backup */
 };
 
-/* After a major upgrade a stanza has several databases. This describes the newest. */
+/* The backups and WAL of a stanza's newest database; each major upgrade adds a database. */
 struct catalog {
     bool exists; /* the stanza exists */
     char version[16];

@@ -97,12 +97,12 @@ static _Noreturn void exec_child(const struct child *child, pid_t parent)
     _exit(NOT_EXECUTED);
 }
 
-/* Standard input and output are in-memory files, so only one pipe has to be polled. */
 static bool spawn_child(struct child *child)
 {
     const char *input = child->spec->input != NULL ? child->spec->input : "";
     pid_t parent = getpid();
     sigset_t set = handled_signals();
+    /* Standard input and output are in-memory files, so only one pipe has to be polled. */
     child->input = memfd_create("input", MFD_CLOEXEC);
     child->output = memfd_create("output", MFD_CLOEXEC);
     child->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
@@ -152,8 +152,8 @@ static bool read_lines(struct child *child)
     return got > 0;
 }
 
-/* As process 1 of a container, this also reaps orphans. */
-static void reap(struct child *child)
+/* Reaps all exited children, including the orphans that process 1 of a container inherits. */
+static void reap_children(struct child *child)
 {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
@@ -178,7 +178,7 @@ static void poll_child(struct child *child)
     if (read(child->signals, &info, sizeof(info)) != sizeof(info))
         return;
     if (info.ssi_signo == SIGCHLD) {
-        reap(child);
+        reap_children(child);
         return;
     }
     restore_child_signal(child, child->cancelled ? SIGKILL : stop_signal(child->spec));
@@ -195,13 +195,12 @@ static void collect_output(const struct child *child)
         text_add_bytes(output, bytes, (size_t)got);
 }
 
-/* Waits for the exit and not for the end of the output: pgBackRest may leave a process behind that
- * prefetches WAL. */
 enum err_code restore_child_await(struct child *child, const bool *until, int *ret_status,
                                   struct err *err)
 {
     const struct child_spec *spec = child->spec;
     const char *program = spec->command->args[0];
+    /* Wait for the exit and not for EOF: pgBackRest may leave a process that prefetches WAL. */
     while (child->pid != 0 && (until == NULL || !*until || child->cancelled))
         poll_child(child);
     if (child->pid != 0) {

@@ -18,7 +18,7 @@ void command_done(struct command_line *command);
 
 struct child;
 
-/* Returns a signal to send to the child, or 0. */
+/* Handles a line of the child's output. Returns a signal to send to the child, or 0. */
 typedef int restore_child_line_fn(void *arg, const char *line);
 
 struct child_spec {
@@ -36,8 +36,8 @@ struct child_spec {
  * ERR_CANCELLED. */
 void restore_child_catch_signals(void);
 
-/* `ret_status` is the exit status, or 128 plus the signal.
- * Errors: ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
+/* Runs a program and waits for it. `ret_status` is the exit status, or 128 plus the signal. Errors:
+ * ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
 enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, struct err *err);
 
 /* The steps of restore_child_run() as separate calls. `spec` is borrowed. restore_child_await()
@@ -47,5 +47,5 @@ enum err_code restore_child_start(const struct child_spec *spec, struct child **
 enum err_code restore_child_await(struct child *child, const bool *until, int *ret_status,
                                   struct err *err);
 void restore_child_signal(const struct child *child, int signum);
-/* The child must have exited. */
+/* Frees a child that has exited. Returns NULL. */
 struct child *restore_child_free(struct child *child);

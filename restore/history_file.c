@@ -10,7 +10,7 @@ static const char *next_line(const char *line)
     return line + (*line == '\n');
 }
 
-/* NULL if there is no entry. */
+/* Parses the last entry of a history file, and returns its line; NULL if there is no entry. */
 static const char *last_entry(const char *text, struct timeline_entry *ret_entry)
 {
     const char *last = NULL;

@@ -4,7 +4,7 @@
 
 #include "base/text.h"
 
-/* PostgreSQL names the timeline that recovery was to follow as the new one's parent, even if it
- * reached its target before that timeline began. If so, this writes the history that a recovery
- * along the target's own timeline would have written, and returns true. */
+/* Corrects the parent in a new timeline's history file; returns false if it is already right.
+ * PostgreSQL names recovery_target_timeline as the parent, even if recovery reached its target
+ * before that timeline began. `to` receives the history with the timeline actually reached. */
 bool history_file_fix_parent(const char *text, struct text *to);

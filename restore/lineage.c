@@ -45,7 +45,7 @@ static struct wall last_backup_time(const struct lineage *lineage, const struct 
 
 /* True if the timeline has a segment that starts at or after `lsn`. After a failover, the former
  * primary may still archive the segment that contains the switch point, but no later one. */
-static bool continues_past(const struct branch *branch, lsn_t lsn, uint64_t segment_size)
+static bool has_segment_past(const struct branch *branch, lsn_t lsn, uint64_t segment_size)
 {
     struct wal_file file;
     return wal_file_parse(branch->last_segment, segment_size, &file) &&
@@ -54,8 +54,8 @@ static bool continues_past(const struct branch *branch, lsn_t lsn, uint64_t segm
 
 /* Returns when WAL that continues `parent` past `fork` was last archived, including WAL on
  * timelines that forked from `parent` later. */
-static struct wall continued_until(const struct lineage *lineage, const struct branch *parent,
-                                   lsn_t fork)
+static struct wall parent_last_archived(const struct lineage *lineage, const struct branch *parent,
+                                        lsn_t fork)
 {
     struct wall until = parent->last_archived;
     for (size_t i = 0; i < lineage->n; i++) {
@@ -73,7 +73,7 @@ static uint64_t last_segment(const struct branch *branch, uint64_t segment_size)
     return wal_file_parse(branch->last_segment, segment_size, &file) ? file.segment : 0;
 }
 
-/* The parent has later WAL than the branch and all its descendants. This needs no file times. */
+/* True if the parent timeline has later WAL segments than `branch` and all its descendants. */
 static bool parent_has_later_wal(const struct lineage *lineage, const struct branch *branch,
                                  const struct branch *parent, uint64_t segment_size)
 {
@@ -86,10 +86,11 @@ static bool parent_has_later_wal(const struct lineage *lineage, const struct bra
     return true;
 }
 
-/* Looks for evidence that a timeline belongs to a copy. `suspicions` holds the results for the
- * timelines before `index`. */
-static struct suspicion assess_branch(const struct lineage *lineage, const struct catalog *catalog,
-                                      const struct suspicion *suspicions, size_t index)
+/* Looks for evidence that timeline `index` belongs to a restored copy of the cluster. `suspicions`
+ * holds the results for the timelines before it. */
+static struct suspicion find_copy_evidence(const struct lineage *lineage,
+                                           const struct catalog *catalog,
+                                           const struct suspicion *suspicions, size_t index)
 {
     const struct branch *branch = &lineage->branches[index];
     struct wall backed_up_at = last_backup_time(lineage, catalog, branch->history.tli);
@@ -102,12 +103,12 @@ static struct suspicion assess_branch(const struct lineage *lineage, const struc
         if (fork != NULL && suspicions[i].branch != NULL)
             return suspicions[i];
         bool concurrent =
-            fork != NULL ? continues_past(other, fork->switch_at, catalog_segment_size(catalog))
+            fork != NULL ? has_segment_past(other, fork->switch_at, catalog_segment_size(catalog))
                          : suspicions[i].branch == NULL && backed_up_at.ms == 0 &&
                                other->history.tli >= branch->history.entries[0].tli;
         struct wall until = other->last_archived;
         if (fork != NULL && until.ms >= branch->created.ms)
-            until = continued_until(lineage, other, fork->switch_at);
+            until = parent_last_archived(lineage, other, fork->switch_at);
         bool outrun = fork != NULL && backed_up_at.ms == 0 &&
                       parent_has_later_wal(lineage, branch, other, catalog_segment_size(catalog));
         if (concurrent && (until.ms >= since_ms || outrun))
@@ -117,19 +118,19 @@ static struct suspicion assess_branch(const struct lineage *lineage, const struc
                                NULL };
 }
 
-static struct suspicion *assess_branches(const struct lineage *lineage,
-                                         const struct catalog *catalog)
+static struct suspicion *find_all_copy_evidence(const struct lineage *lineage,
+                                                const struct catalog *catalog)
 {
     struct suspicion *suspicions = mem_array(lineage->n + 1, sizeof(*suspicions));
     for (size_t i = 0; i < lineage->n; i++)
-        suspicions[i] = assess_branch(lineage, catalog, suspicions, i);
+        suspicions[i] = find_copy_evidence(lineage, catalog, suspicions, i);
     return suspicions;
 }
 
-/* The timeline belongs to a copy if the cluster took its latest backup on another branch of the
- * history after this one was created. */
-static bool is_foreign(const struct branch *branch, struct suspicion suspicion,
-                       const struct catalog *catalog)
+/* True if the timeline is known to be a restored copy's: after it was created, the cluster took its
+ * latest backup on another branch of the history. */
+static bool is_restored_copy(const struct branch *branch, struct suspicion suspicion,
+                             const struct catalog *catalog)
 {
     const struct backup *latest = &catalog->backups[catalog->n - 1];
     return suspicion.rival != NULL && !backup_leads_to_timeline(latest, &branch->history) &&
@@ -157,15 +158,15 @@ static enum err_code report_ambiguous_timeline(const struct branch *branch,
 enum err_code lineage_choose(const struct lineage *lineage, const struct catalog *catalog,
                              uint32_t *ret_tli, struct err *err)
 {
-    auto_free struct suspicion *suspicions = assess_branches(lineage, catalog);
+    auto_free struct suspicion *suspicions = find_all_copy_evidence(lineage, catalog);
     const struct backup *latest = &catalog->backups[catalog->n - 1];
     for (size_t i = lineage->n; i-- > 0;) {
         const struct branch *branch = &lineage->branches[i];
-        if (is_foreign(branch, suspicions[i], catalog))
+        if (is_restored_copy(branch, suspicions[i], catalog))
             continue;
         if (suspicions[i].branch != NULL)
             return report_ambiguous_timeline(branch, suspicions[i], err);
-        /* File times prove nothing if the repository itself was copied. */
+        /* Check the history too, because file times prove nothing in a copied repository. */
         if (!backup_leads_to_timeline(latest, &branch->history))
             return err_set(
                 err, ERR_CONFLICT,
@@ -182,7 +183,7 @@ enum err_code lineage_choose(const struct lineage *lineage, const struct catalog
 enum err_code lineage_check(const struct lineage *lineage, const struct catalog *catalog,
                             uint32_t tli, struct err *err)
 {
-    auto_free struct suspicion *suspicions = assess_branches(lineage, catalog);
+    auto_free struct suspicion *suspicions = find_all_copy_evidence(lineage, catalog);
     const struct branch *branch = lineage_find(lineage, tli);
     if (branch == NULL || suspicions[branch - lineage->branches].branch == NULL)
         return ERR_OK;

@@ -93,7 +93,7 @@ static enum err_code parse_option(const char *argument, struct raw_options *raw_
                    (int)strcspn(argument, "="), argument);
 }
 
-static bool is_count(const char *text)
+static bool is_from_1_to_999(const char *text)
 {
     return text[0] != '0' && strlen(text) <= 3 && text[strspn(text, "0123456789")] == '\0';
 }
@@ -107,7 +107,7 @@ static enum err_code validate_options(struct raw_options *raw_options, struct er
         return err_set(err, ERR_INVALID, "--stanza is required");
     if ((verify ? options->scratch : options->datadir) == NULL)
         return err_set(err, ERR_INVALID, "--%s is required", verify ? "scratch" : "datadir");
-    if (!is_count(options->jobs) || !is_count(options->source.number))
+    if (!is_from_1_to_999(options->jobs) || !is_from_1_to_999(options->source.number))
         return err_set(err, ERR_INVALID, "--jobs and --repo must be numbers from 1 to 999");
     if (!verify)
         return target_parse(&raw_options->target, &options->target, err);

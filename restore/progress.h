@@ -6,6 +6,5 @@
 #include "base/instant.h"
 
 void progress_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
-/* Rate limit for progress lines: returns true at most once every few seconds, and updates
- * `last`. */
+/* Rate-limits progress lines: returns true at most every 5 s, and then updates `last`. */
 bool progress_is_due(struct mono *last);

@@ -18,80 +18,78 @@
 
 /* ---- the timelines in the archive ---- */
 
-/* Lists the timelines of a repository's WAL archive. */
-
-/* A directory is named by the first 16 digits of its WAL files. */
+/* pgBackRest names each archive directory after the first 16 digits of its WAL files. */
 enum { DIRECTORY_DIGITS = 16, SEGMENT_DIGITS = 24 };
 
-struct survey {
+struct archive_listing {
     const struct repository *repository;
     const struct catalog *catalog;
     json_t *top; /* history files and directories */
 };
 
-static struct wall time_of(const json_t *file)
+static struct wall file_time(const json_t *file)
 {
     return (struct wall){ json_int_at(file, "time") * 1000 };
 }
 
-static bool is_directory(const char *name)
+static bool is_wal_directory(const char *name)
 {
     return strlen(name) == DIRECTORY_DIGITS && strspn(name, "0123456789ABCDEF") == DIRECTORY_DIGITS;
 }
 
-/* The highest directory whose name is below `limit`; NULL: none. */
-static const char *directory_before(const struct survey *survey, const char *limit)
+/* Returns the last WAL directory of the archive that sorts before `limit`, or NULL. */
+static const char *directory_before(const struct archive_listing *listing, const char *limit)
 {
     const char *name, *found = NULL;
     json_t *entry;
-    json_object_foreach (survey->top, name, entry)
-        if (is_directory(name) && strcmp(name, limit) < 0 &&
+    json_object_foreach (listing->top, name, entry)
+        if (is_wal_directory(name) && strcmp(name, limit) < 0 &&
             (found == NULL || strcmp(name, found) > 0))
             found = name;
     return found;
 }
 
-static enum err_code find_last_segment(const struct survey *survey, const char *directory,
+static enum err_code find_last_segment(const struct archive_listing *listing, const char *directory,
                                        struct branch *branch, struct err *err)
 {
     auto_json json_t *files = NULL;
     const char *name;
     json_t *file;
-    enum err_code code = repository_list_archive(survey->repository, survey->catalog, directory,
+    enum err_code code = repository_list_archive(listing->repository, listing->catalog, directory,
                                                  "^[0-9A-F]{24}-", &files, err);
     json_object_foreach (files, name, file) {
         if (segment_position(name) <= segment_position(branch->last_segment))
             continue;
         (void)text_copy(branch->last_segment, SEGMENT_DIGITS + 1, name);
-        branch->last_archived = time_of(file);
+        branch->last_archived = file_time(file);
     }
     return code;
 }
 
-static enum err_code read_history(const struct survey *survey, struct branch *branch,
+static enum err_code read_history(const struct archive_listing *listing, struct branch *branch,
                                   struct err *err)
 {
     char name[WAL_NAME_MAX];
     auto_text struct text text = text_new(TIMELINE_FILE_MAX);
     uint32_t tli = segment_timeline(branch->last_segment);
     (void)snprintf(name, sizeof(name), "%08X.history", tli);
-    branch->created = time_of(json_object_get(survey->top, name));
-    enum err_code code = repository_history(survey->repository, survey->catalog, tli, &text, err);
+    branch->created = file_time(json_object_get(listing->top, name));
+    enum err_code code = repository_history(listing->repository, listing->catalog, tli, &text, err);
     return code == ERR_OK ? timeline_parse(tli, text_str(&text), &branch->history, err) : code;
 }
 
-/* Goes back from the end, and reads only the last directory of each timeline that has WAL. */
-static enum err_code read_branches(const struct survey *survey, struct lineage *lineage,
-                                   struct err *err)
+/* Adds each timeline that has archived WAL to `lineage`, reading only its last directory. */
+static enum err_code read_timelines(const struct archive_listing *listing, struct lineage *lineage,
+                                    struct err *err)
 {
     char limit[DIRECTORY_DIGITS + 1] = "G";
     const char *directory;
-    while ((directory = directory_before(survey, limit)) != NULL) {
+    while ((directory = directory_before(listing, limit)) != NULL) {
         struct branch branch = { .last_segment = "" };
-        enum err_code code = find_last_segment(survey, directory, &branch, err);
+        enum err_code code = find_last_segment(listing, directory, &branch, err);
         bool found = branch.last_segment[0] != '\0';
         if (code == ERR_OK && found)
-            code = read_history(survey, &branch, err);
+            code = read_history(listing, &branch, err);
         if (code != ERR_OK)
             return code;
         (void)snprintf(limit, sizeof(limit), "%.*s", found ? 8 : DIRECTORY_DIGITS, directory);
@@ -108,18 +106,18 @@ static int compare_timelines(const void *a, const void *b)
     return (first > second) - (first < second);
 }
 
-/* The caller frees `branches`, whatever the outcome. */
-static enum err_code survey_archive(const struct repository *repository,
-                                    const struct catalog *catalog, struct lineage *lineage,
-                                    struct err *err)
+/* Lists the archive's timelines in order. The caller frees `branches`, even after a failure. */
+static enum err_code list_archive_timelines(const struct repository *repository,
+                                            const struct catalog *catalog, struct lineage *lineage,
+                                            struct err *err)
 {
     auto_json json_t *top = NULL;
     enum err_code code = repository_list_archive(repository, catalog, NULL, NULL, &top, err);
     if (code != ERR_OK)
         return code;
-    const struct survey survey = { repository, catalog, top };
+    const struct archive_listing listing = { repository, catalog, top };
     lineage->branches = mem_array(json_object_size(top) + 1, sizeof(struct branch));
-    code = read_branches(&survey, lineage, err);
+    code = read_timelines(&listing, lineage, err);
     qsort(lineage->branches, lineage->n, sizeof(struct branch), compare_timelines);
     return code;
 }
@@ -133,8 +131,8 @@ enum err_code recovery_add_window(const struct recovery *recovery, const char *e
     return err_set(err, ERR_INVALID, "%s", text_str(&text));
 }
 
-/* PostgreSQL's own search for the latest timeline stops at the first missing history file, and
- * would mistake a restored copy's timeline for the cluster's. */
+/* Sets the timeline to recover along. recovery_target_timeline = 'latest' would stop at the first
+ * missing history file, and would mistake a restored copy's timeline for the cluster's. */
 static enum err_code choose_timeline(struct recovery *recovery, const struct lineage *lineage,
                                      struct err *err)
 {
@@ -157,8 +155,8 @@ static enum err_code choose_timeline(struct recovery *recovery, const struct lin
     return code;
 }
 
-static enum err_code follow_timeline(struct recovery *recovery, const struct lineage *lineage,
-                                     struct err *err)
+static enum err_code restrict_to_timeline(struct recovery *recovery, const struct lineage *lineage,
+                                          struct err *err)
 {
     struct catalog *catalog = &recovery->catalog;
     const struct branch *branch = lineage_find(lineage, recovery->timeline);
@@ -191,11 +189,11 @@ static enum err_code find_timeline(struct recovery *recovery, struct err *err)
     if (segment_timeline(recovery->catalog.last_segment) == 0)
         return err_set(err, ERR_INVALID, "the repository has backups but no archived WAL");
     enum err_code code =
-        survey_archive(&recovery->options->source, &recovery->catalog, &lineage, err);
+        list_archive_timelines(&recovery->options->source, &recovery->catalog, &lineage, err);
     if (code == ERR_OK)
         code = choose_timeline(recovery, &lineage, err);
     if (code == ERR_OK && recovery->options->target.kind != TARGET_CONSISTENT)
-        code = follow_timeline(recovery, &lineage, err);
+        code = restrict_to_timeline(recovery, &lineage, err);
     free(lineage.branches);
     return code;
 }
@@ -219,16 +217,15 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
     return code == ERR_OK ? code : recovery_add_window(recovery, NULL, err);
 }
 
-/* The work directory is not below the data directory, because a socket path is limited to 107
- * bytes. */
+/* Creates the work directory in /tmp, where the socket's path stays within 107 bytes. */
 static enum err_code make_work_dir(struct recovery *recovery, struct err *err)
 {
     char path[] = "/tmp/pgvigil-restore.XXXXXX";
     if (mkdtemp(path) == NULL)
         return err_errno(err, errno, "could not create a directory in /tmp");
     (void)text_copy(recovery->work, sizeof(recovery->work), path);
-    /* "restore" empties the spool of asynchronous archiving, which may be a live server's. On the
-     * command line, this option is refused unless archive-async is set. */
+    /* Use a private spool, because "pgbackrest restore" empties it and the configured one may be a
+     * live server's. The command-line option would be refused unless archive-async is set. */
     (void)setenv("PGBACKREST_SPOOL_PATH", path, 1);
     return ERR_OK;
 }

@@ -1,6 +1,5 @@
 #pragma once
-/* The steps shared by restore and verify, from reading the repository to running a private
- * server. */
+/* The steps shared by restore and verify, from reading the repository to running a server. */
 #include "restore/server.h"
 
 struct recovery {
@@ -22,6 +21,6 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
 enum err_code recovery_run(struct recovery *recovery, struct err *err);
 void recovery_done(struct recovery *recovery);
 
-/* Appends the recoverable window to the error. `end` as in catalog_describe_window(). */
+/* Appends the recoverable time range to `err`. `end` is where recovery ended, or NULL. */
 enum err_code recovery_add_window(const struct recovery *recovery, const char *end,
                                   struct err *err);

@@ -43,7 +43,7 @@ static void print_percent(struct output_state *output_state, const char *line)
     progress_print("restoring files (%.*s%%)", (int)strcspn(begin, ".%"), begin);
 }
 
-/* pgBackRest quotes a configuration line that it cannot parse, which may hold a credential. */
+/* Removes a configuration line that pgBackRest quotes in its error; it may hold a credential. */
 static void cut_quoted_line(char *line)
 {
     char *at_line = strstr(line, " at line ");
@@ -162,8 +162,6 @@ static void add_destination(const struct destination *destination, struct comman
     command_add(command, "--log-level-file=off");
 }
 
-/* The recovery settings that pgBackRest writes are replaced. With the type "immediate" it does not
- * compare the backup with the newest timeline, which need not be the one that is followed. */
 enum err_code repository_restore(const struct repository *repository, const char *label,
                                  const struct destination *destination, struct err *err)
 {
@@ -171,6 +169,8 @@ enum err_code repository_restore(const struct repository *repository, const char
     begin_command(repository, "restore", &command);
     add_destination(destination, &command);
     command_add(&command, "--set=%s", label);
+    /* With this type, pgBackRest does not compare the backup with the newest timeline, which need
+     * not be the one to follow. The recovery settings that it writes are replaced later. */
     command_add(&command, "--type=immediate");
     command_add(&command, "--%sdelta", destination->is_retry ? "" : "no-");
     command_add(&command, "--no-link-all");
@@ -185,8 +185,6 @@ enum err_code repository_restore(const struct repository *repository, const char
     return run_pgbackrest(&command, NULL, err);
 }
 
-/* PostgreSQL treats any exit status up to 125 as the end of the archive and would promote, so real
- * errors are mapped to 255. */
 void repository_restore_command(const struct repository *repository,
                                 const struct destination *destination, struct text *to)
 {
@@ -204,6 +202,8 @@ void repository_restore_command(const struct repository *repository,
                 text_add_bytes(to, at, 1);
         text_add(to, "' ");
     }
+    /* Map real errors to 255: PostgreSQL takes any exit status up to 125 for the end of the
+     * archive, and would promote. */
     text_add(to, "%f \"%p\" || exit $(($? == 1 ? 1 : 255))");
 }
 

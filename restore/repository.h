@@ -13,7 +13,7 @@ enum err_code repository_catalog(const struct repository *repository, struct cat
 enum err_code repository_list_archive(const struct repository *repository,
                                       const struct catalog *catalog, const char *directory,
                                       const char *filter, json_t **ret_files, struct err *err);
-/* Lists the labels of backups in the same format, including unfinished backups. */
+/* Lists the backup directories, including unfinished ones, as an object keyed by label. */
 enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
                                       struct err *err);
 /* Appends a timeline's history file; nothing if that is not archived. */
@@ -31,7 +31,7 @@ struct destination {
 enum err_code repository_restore(const struct repository *repository, const char *label,
                                  const struct destination *destination, struct err *err);
 
-/* A restore_command that aborts recovery on every error except a missing file. */
+/* Appends a restore_command that aborts recovery on every error except a missing file. */
 void repository_restore_command(const struct repository *repository,
                                 const struct destination *destination, struct text *to);
 

@@ -25,9 +25,9 @@ static enum err_code check_empty(const char *directory, struct err *err)
     return code;
 }
 
-/* The restored cluster has its source's system identifier, so pgBackRest would accept its WAL into
- * the source's stanza. Querying the repository also detects two names for the same location. */
-static enum err_code check_own_repository(const struct repository *own, struct err *err)
+/* Fails if the stanza that the new cluster will archive into exists. It might be the source's under
+ * another name, and pgBackRest would accept the WAL since the system identifier matches. */
+static enum err_code check_new_stanza_unused(const struct repository *own, struct err *err)
 {
     struct catalog catalog;
     if (own->stanza == NULL)
@@ -55,7 +55,7 @@ static int keep_first_line(void *arg, const char *line)
     return 0;
 }
 
-/* The sidecar must be able to log in before it can set the other passwords. */
+/* Sets the superuser's password, which the sidecar needs to log in and set the other ones. */
 static enum err_code set_password(const struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
@@ -91,15 +91,15 @@ static enum err_code set_password(const struct server *server, struct err *err)
     return code;
 }
 
-/* PostgreSQL treats the first missing or damaged WAL file as the end of the archive. */
-static bool stopped_early(const struct recovery *recovery)
+/* True if recovery ended before the last archived segment, at a missing or damaged WAL file. */
+static bool stopped_at_wal_gap(const struct recovery *recovery)
 {
     const char *last = recovery->catalog.last_segment;
     return segment_timeline(last) == recovery->timeline &&
            segment_position(recovery->server.log.segment) < segment_position(last);
 }
 
-static enum err_code report_gap(const struct recovery *recovery, struct err *err)
+static enum err_code report_wal_gap(const struct recovery *recovery, struct err *err)
 {
     const struct server_log *log = &recovery->server.log;
     return err_set(err, ERR_INVALID,
@@ -108,16 +108,16 @@ static enum err_code report_gap(const struct recovery *recovery, struct err *err
                    log->segment, recovery->catalog.last_segment, log->end);
 }
 
-static enum err_code finish_on_server(const struct server *server, struct err *err)
+static enum err_code finish_after_promotion(const struct server *server, struct err *err)
 {
-    if (server->options->target.kind == TARGET_LATEST && stopped_early(server->arg))
-        return report_gap(server->arg, err);
+    if (server->options->target.kind == TARGET_LATEST && stopped_at_wal_gap(server->arg))
+        return report_wal_gap(server->arg, err);
     return set_password(server, err);
 }
 
 /* ---- recovery ---- */
 
-static enum err_code report_missed(struct recovery *recovery, struct err *err)
+static enum err_code report_missed_target(struct recovery *recovery, struct err *err)
 {
     const struct target *target = &recovery->options->target;
     const struct server_log *log = &recovery->server.log;
@@ -130,7 +130,7 @@ static enum err_code report_missed(struct recovery *recovery, struct err *err)
                 recovery->catalog.backups[recovery->chosen].label);
     else if (target->kind == TARGET_NAME)
         err_set(err, ERR_INVALID, "restore point \"%s\" was not found", target->text);
-    else if (stopped_early(recovery))
+    else if (stopped_at_wal_gap(recovery))
         err_set(err, ERR_INVALID, "the target %s %s is not reachable: WAL is missing after %s",
                 target_noun(target), target->text, log->segment);
     else
@@ -168,13 +168,13 @@ static enum err_code recover_to_target(struct recovery *recovery, struct err *er
         return code;
     if (!server->log.too_early && !newest.too_early)
         server->log = newest; /* the first attempt reached the end of the archive */
-    return report_missed(recovery, err);
+    return report_missed_target(recovery, err);
 }
 
 /* ---- after recovery -------------------------------------------------------------------------- */
 
-/* The history file can still be changed, because it has not been archived or streamed. pg_rewind
- * misjudges a history whose switch points decrease, and pgvigil 0.2.0 rejects it. */
+/* Corrects the new timeline's history file, before it is archived or streamed. pg_rewind misjudges
+ * a history whose switch points decrease, and pgvigil 0.2.0 rejects it. */
 static enum err_code fix_history_file(const char *data, uint32_t tli, struct err *err)
 {
     char name[WAL_NAME_MAX], path[LIMIT_PATH];
@@ -215,13 +215,13 @@ enum err_code command_restore(const struct options *options, struct err *err)
     if (code == ERR_OK)
         code = check_empty(options->waldir, err);
     if (code == ERR_OK)
-        code = check_own_repository(&options->own, err);
+        code = check_new_stanza_unused(&options->own, err);
     if (code != ERR_OK)
         return code;
     code = recovery_prepare(&recovery, options, err);
     recovery.destination.data = options->datadir;
     recovery.destination.wal = options->waldir;
-    recovery.server.use = finish_on_server;
+    recovery.server.use = finish_after_promotion;
     if (code == ERR_OK)
         code = recover_to_target(&recovery, err);
     if (code == ERR_OK)

@@ -12,9 +12,9 @@
 #include "postgres/session_settings.h"
 #include "restore/progress.h"
 
-enum { SPARE_PREPARED = 100 }; /* the source may have raised its limit after the backup */
+enum { SPARE_PREPARED = 100 }; /* the source may have raised max_prepared_transactions since */
 
-static int show_line(void *arg, const char *line)
+static int print_line(void *arg, const char *line)
 {
     (void)arg;
     progress_print("%s", line);
@@ -25,7 +25,7 @@ static enum err_code capture_output(const struct server *server, const char *pro
                                     const char *argument, struct text *output, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    const struct child_spec spec = { &command, NULL, output, show_line };
+    const struct child_spec spec = { &command, NULL, output, print_line };
     int status;
     command_add(&command, "%s%s", server->bin_dir, program);
     command_add(&command, "%s", argument);
@@ -68,7 +68,8 @@ enum err_code server_find(struct server *server, const char *version, struct err
 
 /* ---- server configuration -------------------------------------------------------------------- */
 
-/* Without hot standby, recovery does not need the source's max_connections and the like. */
+/* Settings that isolate the private server. With hot_standby off, recovery does not need the
+ * source's max_connections and similar limits. */
 static const char isolation[] = "listen_addresses = ''\n"
                                 "port = 5432\n"
                                 "archive_mode = off\n"
@@ -94,7 +95,7 @@ static void add_setting(struct text *conf, const char *name, const char *value)
     text_add(conf, "'\n");
 }
 
-static void add_target(const struct server *server, struct text *conf)
+static void add_recovery_target(const struct server *server, struct text *conf)
 {
     static const char *const names[] = { [TARGET_TIME] = "recovery_target_time",
                                          [TARGET_LSN] = "recovery_target_lsn",
@@ -143,7 +144,7 @@ static enum err_code write_file(const char *directory, const char *name, const c
                                  err);
 }
 
-/* The socket's directory is private, so connections through it are trusted. */
+/* Writes the private server's configuration. It trusts its socket, whose directory is private. */
 static enum err_code write_server_config(const struct server *server, struct err *err)
 {
     const struct destination *destination = server->destination;
@@ -155,7 +156,7 @@ static enum err_code write_server_config(const struct server *server, struct err
     add_setting(&conf, "unix_socket_directories", destination->work);
     add_setting(&conf, "shared_preload_libraries", server->options->preload);
     add_setting(&conf, "restore_command", text_str(&restore_command));
-    add_target(server, &conf);
+    add_recovery_target(server, &conf);
     enum err_code code = add_controldata_settings(server, &conf, err);
     if (code == ERR_OK)
         code = write_file(destination->work, "postgresql.conf", text_str(&conf), err);
@@ -202,7 +203,7 @@ static enum err_code report_failure(const struct run *run, int status, struct er
     return err_set(err, ERR_SYSTEM, "PostgreSQL exited with status %d", status);
 }
 
-static enum err_code use_and_stop(struct server *server, struct err *err)
+static enum err_code run_callback_and_stop(struct server *server, struct err *err)
 {
     int status = 0;
     enum err_code code = server->use(server, err);
@@ -233,7 +234,7 @@ enum err_code server_run(struct server *server, struct err *err)
         return code;
     code = restore_child_await(server->postmaster, &server->log.ready, &status, err);
     if (code == ERR_OK)
-        code = status < 0 ? use_and_stop(server, err) : report_failure(&run, status, err);
+        code = status < 0 ? run_callback_and_stop(server, err) : report_failure(&run, status, err);
     server->postmaster = restore_child_free(server->postmaster);
     return code;
 }

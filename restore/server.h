@@ -22,7 +22,7 @@ struct server {
         give_up_after;
     server_use_fn *use; /* called once recovery has ended */
     void *arg;
-    struct child *postmaster; /* passed as child_spec.beside when a client program runs */
+    struct child *postmaster; /* passed as child_spec.background_child to client programs */
     struct server_log log;
 };
 

@@ -12,7 +12,7 @@ static const char *strip_prefix(const char *line, const char *prefix)
     return line != NULL && text_starts_with(line, prefix) ? line + strlen(prefix) : NULL;
 }
 
-static void read_failure(struct server_log *log, const char *message)
+static void parse_fatal_message(struct server_log *log, const char *message)
 {
     log->not_reached |= text_starts_with(message, "recovery ended before configured recovery");
     log->too_early |= text_starts_with(message, "requested recovery stop point is before");
@@ -20,7 +20,7 @@ static void read_failure(struct server_log *log, const char *message)
         (void)text_copy(log->error, sizeof(log->error), message);
 }
 
-static bool read_notice(struct server_log *log, const char *message)
+static bool parse_log_message(struct server_log *log, const char *message)
 {
     const char *rest = strip_prefix(message, "restored log file \"");
     if (rest != NULL) {
@@ -44,11 +44,11 @@ bool server_log_read(struct server_log *log, const char *line)
     const char *own = strip_prefix(line, SERVER_LOG_PREFIX);
     const char *message = strip_prefix(own, "LOG:  ");
     if (message != NULL)
-        return read_notice(log, message);
+        return parse_log_message(log, message);
     /* Before its configuration is read, the server uses the default prefix. */
     if ((message = strstr(line, "FATAL:  ")) != NULL ||
         (message = strstr(line, "PANIC:  ")) != NULL)
-        read_failure(log, message + strlen("FATAL:  "));
+        parse_fatal_message(log, message + strlen("FATAL:  "));
     else if (own == NULL && log->external[0] == '\0' && (message = strstr(line, "ERROR: ")) != NULL)
         (void)text_copy(log->external, sizeof(log->external), message + strlen("ERROR: "));
     return strstr(line, "skipping missing configuration file") == NULL;

@@ -1,6 +1,5 @@
 #pragma once
-/* Parses the log of a recovering server, which must be in English and use SERVER_LOG_PREFIX. Does
- * no I/O. */
+/* Parses a recovering server's log, which must be in English and use SERVER_LOG_PREFIX. */
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -22,5 +21,5 @@ struct server_log {
     char external[ERR_TEXT_MAX]; /* the first error of restore_command */
 };
 
-/* True if the line is worth showing. */
+/* Updates `log` from one line of the server log. Returns true if the line is worth printing. */
 bool server_log_read(struct server_log *log, const char *line);

@@ -21,8 +21,8 @@ static enum err_code parse_time(const char *text, struct target *target, struct 
     return ERR_OK;
 }
 
-static enum err_code parse_point(const struct target_args *args, struct target *target,
-                                 struct err *err)
+static enum err_code parse_time_lsn_or_name(const struct target_args *args, struct target *target,
+                                            struct err *err)
 {
     if (args->time != NULL)
         return parse_time(args->time, target, err);
@@ -41,7 +41,7 @@ static enum err_code parse_point(const struct target_args *args, struct target *
     return ERR_OK;
 }
 
-static bool is_flag(const char *text)
+static bool is_boolean_or_null(const char *text)
 {
     return text == NULL || text_equal(text, "true") || text_equal(text, "false");
 }
@@ -66,13 +66,13 @@ enum err_code target_parse(const struct target_args *args, struct target *ret_ta
                              .backup = args->backup };
     int given = text_equal(args->latest, "true") + (args->time != NULL) + (args->lsn != NULL) +
                 (args->name != NULL);
-    if (!is_flag(args->latest) || !is_flag(args->exclusive))
+    if (!is_boolean_or_null(args->latest) || !is_boolean_or_null(args->exclusive))
         return err_set(err, ERR_INVALID, "latest and exclusive must be true or false");
     if (given != 1)
         return err_set(err, ERR_INVALID, "set exactly one target: latest, time, lsn or name");
     if (target.exclusive && args->time == NULL && args->lsn == NULL)
         return err_set(err, ERR_INVALID, "exclusive applies only to a time or an LSN; remove it");
-    enum err_code code = parse_point(args, &target, err);
+    enum err_code code = parse_time_lsn_or_name(args, &target, err);
     if (code == ERR_OK)
         code = parse_timeline(args->timeline, &target, err);
     if (code == ERR_OK)

@@ -31,9 +31,9 @@ struct target {
     const char *backup; /* borrowed; NULL: chosen by the target */
 };
 
-/* Errors: ERR_INVALID. */
+/* Parses and validates the target options. Errors: ERR_INVALID. */
 enum err_code target_parse(const struct target_args *args, struct target *ret_target,
                            struct err *err);
 
-/* "time", "LSN" or "restore point"; "" for the other kinds. */
+/* Returns "time", "LSN" or "restore point" for messages; "" for the other kinds of target. */
 const char *target_noun(const struct target *target);

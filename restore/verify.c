@@ -23,8 +23,8 @@ struct scan_result {
     struct text first;
 };
 
-/* A finding is a line that names the relation, followed by indented ones. */
-static int on_finding(void *arg, const char *line)
+/* Prints pg_amcheck's output, and keeps its first two lines: the relation and the problem. */
+static int on_amcheck_line(void *arg, const char *line)
 {
     struct scan_result *findings = arg;
     if (strstr(line, "warning: ") != NULL) {
@@ -43,9 +43,9 @@ static enum err_code run_amcheck(const struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     struct scan_result findings = { .first = text_new(LIMIT_REASON) };
-    const struct child_spec spec = {
-        &command, NULL, NULL, on_finding, &findings, .background_child = server->postmaster
-    };
+    const struct child_spec spec = { &command,  NULL,
+                                     NULL,      on_amcheck_line,
+                                     &findings, .background_child = server->postmaster };
     int status = 0;
     progress_print("running pg_amcheck");
     server_client(server, "pg_amcheck", &command);
@@ -61,7 +61,7 @@ static enum err_code run_amcheck(const struct server *server, struct err *err)
     return code;
 }
 
-/* `directory` is emptied before and after. */
+/* Restores the backup into `directory`, which is emptied before and after; runs pg_amcheck. */
 static enum err_code restore_and_check(struct recovery *recovery, const char *directory,
                                        struct err *err)
 {
@@ -85,13 +85,11 @@ static enum err_code restore_and_check(struct recovery *recovery, const char *di
 
 /* ---- storing the result ---- */
 
-/* Stores the result of a verification as an annotation of the repository's latest backup. */
-
 enum { WAIT_MS = 3600000, ATTEMPTS = 3 };
 #define PAUSE_S "5"
 
-static enum err_code find_latest(const struct repository *repository, char ret_label[LIMIT_NAME],
-                                 struct err *err)
+static enum err_code find_latest_backup(const struct repository *repository,
+                                        char ret_label[LIMIT_NAME], struct err *err)
 {
     struct catalog catalog;
     enum err_code code = repository_catalog(repository, &catalog, err);
@@ -105,7 +103,7 @@ static enum err_code find_latest(const struct repository *repository, char ret_l
     return code;
 }
 
-/* Labels sort chronologically, and a running backup already has its directory. */
+/* True if the repository has a backup after `label`, even one that is still running. */
 static bool has_later_backup(const struct repository *repository, const char *label)
 {
     auto_json json_t *labels = NULL;
@@ -136,16 +134,16 @@ static enum err_code pause_briefly(struct err *err)
     return restore_child_run(&spec, &status, err);
 }
 
-/* A running backup on this machine holds the lock, so the annotation fails. One on another machine
- * overwrites the annotation with the backup.info that it read at its start. In both cases the
- * annotation is repeated after that backup has finished. */
-static enum err_code result_store(const struct repository *repository, const char *result,
-                                  struct err *err)
+/* Stores the verification result as an annotation of the latest backup. Repeats that after a
+ * concurrent backup has finished: one on this machine holds pgBackRest's lock, and one on another
+ * machine overwrites the annotation with the backup.info that it read at its start. */
+static enum err_code annotate_latest_backup(const struct repository *repository, const char *result,
+                                            struct err *err)
 {
     char label[LIMIT_NAME], annotated[LIMIT_NAME] = "";
     struct mono deadline = mono_add(clock_mono(), WAIT_MS);
     for (int failures = 0, round = 0;; round++) {
-        enum err_code code = find_latest(repository, label, err);
+        enum err_code code = find_latest_backup(repository, label, err);
         if (code != ERR_OK)
             return code;
         if (strcmp(label, annotated) != 0)
@@ -173,20 +171,21 @@ static enum err_code publish_result(const struct repository *repository, const c
                   failure == NULL, "backup", label, "duration_seconds", (json_int_t)duration_s,
                   "message", failure != NULL ? failure : "");
     auto_text struct text content = json_to_text(result, LIMIT_FILE);
-    if (result_store(repository, text_str(&content), err) != ERR_OK)
+    if (annotate_latest_backup(repository, text_str(&content), err) != ERR_OK)
         return err_wrap(err, "could not store the result");
     return ERR_OK;
 }
 
 /* ---- the command ---- */
 
-static enum err_code verify(const struct options *options, const char *directory, struct err *err)
+static enum err_code verify_latest_backup(const struct options *options, const char *directory,
+                                          struct err *err)
 {
     struct recovery recovery;
     struct err other;
     struct mono began = clock_mono();
     enum err_code code = recovery_prepare(&recovery, options, err);
-    /* Without a backup there is no result; the members raise their own alarm for that. */
+    /* Without a backup there is no result to store; the sidecars raise an alarm for that. */
     if (recovery.catalog.n == 0) {
         recovery_done(&recovery);
         return code;
@@ -216,5 +215,6 @@ enum err_code command_verify(const struct options *options, struct err *err)
         return err_errno(err, errno, "cannot open the scratch directory %s", options->scratch);
     if (flock(lock, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
         return err_set(err, ERR_CONFLICT, "another verification is using %s", options->scratch);
-    return verify(options, path_join(directory, options->scratch, "pgvigil-verify"), err);
+    return verify_latest_backup(options, path_join(directory, options->scratch, "pgvigil-verify"),
+                                err);
 }

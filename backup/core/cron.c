@@ -4,7 +4,7 @@
 #include <string.h>
 #include <strings.h>
 
-/* Long enough for 29 February on a given weekday. */
+/* SEARCH_DAYS is long enough to find a 29 February that falls on a given weekday. */
 enum { DAY_MINUTES = 24 * 60, SEARCH_DAYS = 41 * 366 };
 
 struct field {
@@ -33,7 +33,7 @@ static bool skip_char(const char **at, char c)
     return found;
 }
 
-/* "*", "5" or "1-5", each with an optional "/step". */
+/* Parses one list item into `bits`: "*", "5" or "1-5", each with an optional "/step". */
 static bool read_item(const char **at, struct field field, uint64_t *bits)
 {
     long from = field.min, to = field.max, step = 1;
@@ -108,9 +108,9 @@ static bool has_bit(uint64_t bits, int64_t value)
     return (bits >> value & 1) != 0;
 }
 
-/* `day` is the number of days since 1970. Years begin in March here, which puts the leap day
- * last. */
-static bool fires_on(const struct cron *cron, int64_t day)
+/* True if the schedule includes `day`, counted in days since 1970. The date conversion lets years
+ * begin in March, which puts the leap day last. */
+static bool fires_on_day(const struct cron *cron, int64_t day)
 {
     int64_t of_era = (day + 719468) % 146097;
     int64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
@@ -128,7 +128,7 @@ int64_t cron_next(const struct cron *cron, int64_t after_s)
     if (cron->minutes == 0 || after_s < 0)
         return CRON_NEVER;
     for (int64_t day = first / DAY_MINUTES; day < first / DAY_MINUTES + SEARCH_DAYS; day++) {
-        for (bool fires = fires_on(cron, day); fires && minute < DAY_MINUTES; minute++)
+        for (bool fires = fires_on_day(cron, day); fires && minute < DAY_MINUTES; minute++)
             if (has_bit(cron->hours, minute / 60) && has_bit(cron->minutes, minute % 60))
                 return (day * DAY_MINUTES + minute) * 60;
         minute = 0;

@@ -11,8 +11,8 @@ struct cron {
     bool either_day; /* both day fields are restricted, so one match is enough */
 };
 
-/* NULL and "" give a schedule that never fires. False for bad syntax and for a date that does not
- * exist. */
+/* Parses a schedule; NULL and "" give one that never fires. Returns false for bad syntax and for a
+ * date that does not exist. */
 bool cron_parse(const char *text, struct cron *ret_cron);
-/* The first time later than `after_s`, or CRON_NEVER. */
+/* Returns the first scheduled time after `after_s`, or CRON_NEVER. */
 int64_t cron_next(const struct cron *cron, int64_t after_s);

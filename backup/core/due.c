@@ -3,7 +3,7 @@
 enum { RETRY_FIRST_S = 10, RETRY_MAX_S = 1800, STAMP_LEN = sizeof("20300105-030000") - 1 };
 
 /* The start time of the newest backup of this type or a more complete one; 0: none. */
-static int64_t due_last_start(const struct due_input *input, enum backup_type type)
+static int64_t last_backup_start(const struct due_input *input, enum backup_type type)
 {
     int64_t last = 0;
     for (; type < BACKUP_TYPES; type++)
@@ -12,9 +12,9 @@ static int64_t due_last_start(const struct due_input *input, enum backup_type ty
     return last;
 }
 
-static struct due next_of_type(const struct due_input *input, enum backup_type type)
+static struct due next_backup_of_type(const struct due_input *input, enum backup_type type)
 {
-    int64_t at_s = cron_next(&input->schedule[type], due_last_start(input, type));
+    int64_t at_s = cron_next(&input->schedule[type], last_backup_start(input, type));
     if (at_s <= input->now_s)
         return (struct due){ type, at_s, "it is scheduled" };
     if (type == input->interrupted)
@@ -31,7 +31,7 @@ struct due due_next(const struct due_input *input)
         return (struct due){ BACKUP_FULL, input->now_s, "the repository has none" };
     for (enum backup_type type = BACKUP_FULL; type > BACKUP_NONE && next.at_s > input->now_s;
          type--) {
-        struct due due = next_of_type(input, type);
+        struct due due = next_backup_of_type(input, type);
         if (due.at_s < next.at_s)
             next = due;
     }
@@ -46,9 +46,9 @@ int64_t due_retry_s(int64_t failures)
     return wait_s < RETRY_MAX_S ? wait_s : RETRY_MAX_S;
 }
 
-/* A label ends in its own start time and a letter: 20300105-030000F,
- * 20300105-030000F_20300106-030000I. */
-static const char *stamp_of(const char *label)
+/* Returns the last part of a backup label, which is the backup's start time and type letter:
+ * 20300106-030000I in 20300105-030000F_20300106-030000I. */
+static const char *label_timestamp(const char *label)
 {
     const char *last = strrchr(label, '_');
     return last != NULL ? last + 1 : label;
@@ -56,9 +56,9 @@ static const char *stamp_of(const char *label)
 
 enum backup_type due_unfinished_type(const char *name, const char *newest)
 {
-    const char *stamp = stamp_of(name);
+    const char *stamp = label_timestamp(name);
     if (strspn(stamp, "0123456789-") != STAMP_LEN || strlen(stamp) != STAMP_LEN + 1 ||
-        strncmp(stamp, stamp_of(newest), STAMP_LEN) <= 0)
+        strncmp(stamp, label_timestamp(newest), STAMP_LEN) <= 0)
         return BACKUP_NONE;
     char letter = stamp[STAMP_LEN];
     return letter == 'F' ? BACKUP_FULL : letter == 'D' ? BACKUP_DIFF : BACKUP_INCR;

@@ -13,7 +13,7 @@
 #include "sidecar/core/archive_clock.h"
 #include "json/json.h"
 
-enum { STUCK_S = 10 }; /* archive lag from which pgvigil-backup checks the repository more often */
+enum { STUCK_S = 10 }; /* at this archive lag, pgvigil-backup checks the repository more often */
 
 struct backups {
     struct loop *loop;
@@ -127,7 +127,7 @@ json_t *backups_report(const struct backups *backups)
     return backups->report;
 }
 
-static void add_isolation_alarm(const struct backups *backups, struct alarms *alarms)
+static void add_isolated_copy_alarm(const struct backups *backups, struct alarms *alarms)
 {
     const struct settings *settings = backups->server->settings;
     bool archives = parameters_find(settings->parameters, "archive_command") != NULL ||
@@ -168,7 +168,7 @@ void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
     add_timeline_alarm(backups, alarms);
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
-    add_isolation_alarm(backups, alarms);
+    add_isolated_copy_alarm(backups, alarms);
     if (is_primary(backups) && json_is_false(json_object_get(verification, "ok")))
         alarm_raise(alarms, ALARM_BACKUP_VERIFY_FAILED,
                     "the test restore of backup %s failed: %s. Run \"pgvigilctl backup --type "
@@ -195,8 +195,8 @@ static void publish_completion(struct backups *backups)
 
 /* ---- instructions for pgvigil-backup ---- */
 
-/* The timeline history in the format of output_catalog(); NULL if it is not known. */
-static json_t *history_of(const struct backups *backups)
+/* Returns a JSON object that maps each timeline to its end LSN; NULL if that is not known. */
+static json_t *timeline_history_json(const struct backups *backups)
 {
     const struct timeline *timeline = &backups->view->pg.timeline;
     char name[sizeof("00000001")];
@@ -226,10 +226,10 @@ static void send_instructions(struct backups *backups)
                   "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
                   "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
                   backups->server->config->postgresql.superuser.username, "request",
-                  backups->request, "history", history_of(backups)));
+                  backups->request, "history", timeline_history_json(backups)));
 }
 
-static void on_polled(void *arg)
+static void on_status_polled(void *arg)
 {
     struct backups *backups = arg;
     json_t *answered = json_at_path(mailbox_status(backups->mailbox), "request.id");
@@ -276,9 +276,9 @@ static void set_role(struct backups *backups, bool primary)
     make_report(backups);
 }
 
-/* With archive_ignore_before, the administrator accepts that earlier WAL is lost. A backup from
- * before that point cannot be recovered to the present. */
-static lsn_t accepted_gap_end(const struct backups *backups, uint64_t segment_size)
+/* Returns the LSN before which archive_ignore_before declares WAL as lost, or LSN_NONE. A backup
+ * from before that LSN cannot be recovered to the present. */
+static lsn_t ignored_wal_end(const struct backups *backups, uint64_t segment_size)
 {
     const struct pg_view *pg = &backups->view->pg;
     const char *name = backups->server->settings->archive_ignore_before;
@@ -302,14 +302,14 @@ static void update_archive_progress(struct backups *backups, const struct archiv
         return;
     const struct wal_moment now = { view->pg.position / size, (clock_wall().ms - age_ms) / 1000 };
     lsn_t began = ledger->since <= now.segment ? ledger->since * size : LSN_NONE;
-    lsn_t gap_end = accepted_gap_end(backups, size);
+    lsn_t gap_end = ignored_wal_end(backups, size);
     backups->archived_since = gap_end > began ? gap_end : began;
     archive_clock_update(&backups->clock, now, ledger_oldest_needed(ledger));
 }
 
-/* The role is left unchanged while it is uncertain, as after a restart of the sidecar or while etcd
- * is unreachable, so that a backup that can succeed is not stopped. A stanza is created only once
- * the bootstrap is final: after a second initdb, the repository would belong to another cluster. */
+/* Tells pgvigil-backup whether this member is the primary. While that is uncertain, as after a
+ * restart of the sidecar, the role stays, so that a running backup is not stopped. No role is sent
+ * before the bootstrap is final: a second initdb would leave a stanza of another cluster. */
 void backups_update(struct backups *backups)
 {
     const struct view *view = backups->view;
@@ -321,12 +321,12 @@ void backups_update(struct backups *backups)
         return;
     }
     if (backups->mailbox == NULL) {
-        backups->mailbox = mailbox_new(backups->loop, config->state_dir, on_polled, backups);
+        backups->mailbox = mailbox_new(backups->loop, config->state_dir, on_status_polled, backups);
         make_report(backups);
     }
     if (!view->dcs.loaded || view->dcs.initialize == 0)
         return;
-    /* E7: without a role, pgvigil-backup does not even read the repository. */
+    /* An isolated copy must not use the repository, so send pgvigil-backup no role (E7). */
     if (backups->role == NULL && (backups->server->settings->isolated || !view->dcs.config_exists))
         return;
     const struct archive_ledger *ledger = archiver_ledger(postgres_archiver(backups->pg));
@@ -349,7 +349,7 @@ void backups_update(struct backups *backups)
 
 /* ---- POST /pgvigil/backup ---- */
 
-static void accept_request(struct backups *backups, json_t *body, struct api_pending *pending)
+static void queue_backup_request(struct backups *backups, json_t *body, struct api_pending *pending)
 {
     enum backup_type type = backup_type_parse(text_at(body, "type"));
     int64_t since_s = json_int_at_path(body, "since");
@@ -379,7 +379,7 @@ static void on_request(void *arg, const struct api_control_request *request,
     else if (backups->request != NULL)
         api_pending_reply(pending, 409, "another requested backup has not finished");
     else
-        accept_request(backups, body, pending);
+        queue_backup_request(backups, body, pending);
 }
 
 void backups_install(struct backups *backups, struct api_control *control)

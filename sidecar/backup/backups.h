@@ -14,7 +14,7 @@ struct backups *backups_new(struct loop *loop, struct postgres *postgres, struct
 struct backups *backups_free(struct backups *backups);
 void backups_install(struct backups *backups, struct api_control *control);
 
-/* In every cycle, after the archiver's update. */
+/* Call in every cycle, after archiver_update. */
 void backups_update(struct backups *backups);
 /* The body of GET /pgvigil/backup, valid until control returns to the event loop. NULL if backups
  * are not enabled. */

@@ -59,7 +59,7 @@ static void exchange_files(void *arg)
         job->modified = info.st_mtim;
 }
 
-static void on_exchanged(void *arg)
+static void on_files_exchanged(void *arg)
 {
     struct job *job = arg;
     struct mailbox *mailbox = job->mailbox;
@@ -90,7 +90,7 @@ static void on_timer(void *arg)
     memcpy(job->directory, mailbox->directory, sizeof(job->directory));
     job->instructions = mem_strdup(mailbox->instructions);
     job->modified = mailbox->modified;
-    mailbox->work = loop_work(mailbox->loop, exchange_files, on_exchanged, job_free, job);
+    mailbox->work = loop_work(mailbox->loop, exchange_files, on_files_exchanged, job_free, job);
 }
 
 struct mailbox *mailbox_new(struct loop *loop, const char *directory, loop_fn *polled, void *arg)

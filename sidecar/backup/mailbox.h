@@ -7,12 +7,12 @@
 
 struct mailbox;
 
-/* `polled` runs about once a second. */
+/* Starts polling the status file. `polled` is called after each poll, about once a second. */
 struct mailbox *mailbox_new(struct loop *loop, const char *directory, loop_fn *polled, void *arg);
 struct mailbox *mailbox_free(struct mailbox *mailbox);
 
-/* Steals the reference to `instructions`. The file is written asynchronously, and again if it
- * disappears. */
+/* Sets the instructions for pgvigil-backup, and steals the reference. The file is written
+ * asynchronously, and again if it disappears. */
 void mailbox_set_instructions(struct mailbox *mailbox, json_t *instructions);
 /* The last status of pgvigil-backup, borrowed until the next poll; NULL if there is none. */
 json_t *mailbox_status(const struct mailbox *mailbox);
