@@ -45,10 +45,10 @@ struct declared_file {
     struct err err;
 };
 
-enum { FINGERPRINT_ROUNDS = 4096 }; /* as costly to guess as a SCRAM verifier */
+enum { FINGERPRINT_ROUNDS = 4096 }; /* PBKDF2 rounds for a password's fingerprint, as in SCRAM */
 
-/* Copies `stamps`, which come from the previous load. If it is NULL, the files are read even if
- * unchanged. */
+/* Prepares a load of the roles file. `stamps` (copied) describes the files at the previous load; if
+ * it is NULL, they are read even if unchanged. */
 static struct declared_file *declared_file_new(const struct config *config, const char *marker,
                                                const json_t *stamps)
 {
@@ -80,8 +80,8 @@ static void declared_file_free(void *arg)
     free(file);
 }
 
-/* New reference; JSON null for a missing file. */
-static json_t *stamp_of(const char *path)
+/* Returns the file's inode, size and ctime as a new JSON string; JSON null if it is missing. */
+static json_t *file_stamp(const char *path)
 {
     struct stat status;
     if (stat(path, &status) != 0)
@@ -90,22 +90,22 @@ static json_t *stamp_of(const char *path)
                         (intmax_t)status.st_ctim.tv_sec, status.st_ctim.tv_nsec);
 }
 
-/* Records the file's stamp. Call it before reading the file, so that a write in between is seen as
- * a change. False if the file is missing. */
-static bool record_stamp(struct declared_file *file, const char *path)
+/* Saves the file's inode, size and ctime; returns false if it is missing. Call it before reading
+ * the file, so that a write in between is seen as a change. */
+static bool save_file_stamp(struct declared_file *file, const char *path)
 {
-    json_t *stamp = stamp_of(path);
+    json_t *stamp = file_stamp(path);
     bool exists = !json_is_null(stamp);
     json_object_set_new_nocheck(file->stamps, path, stamp);
     return exists;
 }
 
-static bool is_unchanged(const struct declared_file *file)
+static bool files_are_unchanged(const struct declared_file *file)
 {
     const char *path;
     const json_t *stamp;
     json_object_foreach (file->stamps, path, stamp) {
-        auto_json json_t *now = stamp_of(path);
+        auto_json json_t *now = file_stamp(path);
         if (!json_equal(now, stamp))
             return false;
     }
@@ -116,7 +116,7 @@ static enum err_code read_password(struct declared_file *file, struct task *task
 {
     const char *path = task_text(task, "password_file");
     if (path != NULL)
-        (void)record_stamp(file, path);
+        (void)save_file_stamp(file, path);
     enum err_code code = path != NULL
                              ? password_read_file(path, &task->password, err)
                              : password_clean(task_text(task, "password"), &task->password, err);
@@ -132,7 +132,7 @@ static enum err_code read_password(struct declared_file *file, struct task *task
     return ERR_OK;
 }
 
-static enum err_code read_spec(struct declared_file *file, struct err *err)
+static enum err_code parse_roles_file(struct declared_file *file, struct err *err)
 {
     auto_text struct text text = text_new(LIMIT_FILE);
     auto_json json_t *tree = NULL;
@@ -150,14 +150,14 @@ static enum err_code read_spec(struct declared_file *file, struct err *err)
 static void declared_file_load(void *arg)
 {
     struct declared_file *file = arg;
-    if (is_unchanged(file))
+    if (files_are_unchanged(file))
         return;
     json_decref(file->stamps);
     file->stamps = json_object();
     file->loaded = true;
-    file->bootstrap = record_stamp(file, file->bootstrap_marker);
-    (void)record_stamp(file, file->path);
-    if (read_spec(file, &file->err) != ERR_OK)
+    file->bootstrap = save_file_stamp(file, file->bootstrap_marker);
+    (void)save_file_stamp(file, file->path);
+    if (parse_roles_file(file, &file->err) != ERR_OK)
         return;
     for (size_t i = 0; i < file->spec->n; i++) {
         struct task *task = &file->spec->tasks[i];
@@ -174,11 +174,11 @@ struct declared {
     struct upkeep upkeep;
     bool finished;
     bool forced;       /* the next load reads the files even if they are unchanged */
-    unsigned attempts; /* passes begun since the last success or change */
+    unsigned attempts; /* reconciliations begun since the last success or file change */
     struct source *timer;
     struct declared_file *file; /* as last loaded */
     struct pass *pass;
-    char revision[LIMIT_NAME]; /* of the last pass that ended */
+    char revision[LIMIT_NAME]; /* the roles file's revision in the last finished pass */
 };
 
 static int64_t retry_delay_ms(const struct declared *declared)
@@ -223,7 +223,7 @@ static void on_pass_done(void *arg, size_t failures, const char *first)
     finish_pass(declared, declared->file->spec->revision);
 }
 
-static void report_unreadable(struct declared *declared)
+static void report_unusable_file(struct declared *declared)
 {
     const struct err *err = &declared->file->err;
     retry_later(declared);
@@ -245,7 +245,7 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
     declared->attempts++;
     declared->upkeep.due = MONO_NEVER;
     if (file->spec == NULL) {
-        report_unreadable(declared);
+        report_unusable_file(declared);
         return;
     }
     declared->pass = pass_new(&(struct pass_spec){
@@ -258,7 +258,7 @@ static void begin_pass(struct declared *declared, struct declared_file *file)
     });
 }
 
-static void on_loaded(void *arg)
+static void on_file_loaded(void *arg)
 {
     struct declared_file *file = arg;
     struct declared *declared = file->declared;
@@ -282,7 +282,7 @@ static void on_timer(void *arg)
                                                    due ? NULL : declared->file->stamps);
     file->declared = declared;
     declared->upkeep.work =
-        loop_work(server->loop, declared_file_load, on_loaded, declared_file_free, file);
+        loop_work(server->loop, declared_file_load, on_file_loaded, declared_file_free, file);
 }
 
 static void deactivate(struct declared *declared)
@@ -296,14 +296,14 @@ static void deactivate(struct declared *declared)
     alarm_clear(declared->upkeep.server->alarms, ALARM_RECONCILE_FAILED);
 }
 
-static bool is_configured(const struct declared *declared)
+static bool has_roles_file(const struct declared *declared)
 {
     return declared->upkeep.server->config->roles_file != NULL;
 }
 
 void declared_update(struct declared *declared, const struct view *view)
 {
-    enum upkeep_duty duty = is_configured(declared) ? declared_duty(view) : DUTY_NONE;
+    enum upkeep_duty duty = has_roles_file(declared) ? declared_duty(view) : DUTY_NONE;
     if (!upkeep_assign(&declared->upkeep, duty))
         return;
     if (duty == DUTY_NONE) {
@@ -318,7 +318,7 @@ void declared_update(struct declared *declared, const struct view *view)
 void declared_reload(struct declared *declared)
 {
     declared->forced = true;
-    if (!is_configured(declared))
+    if (!has_roles_file(declared))
         deactivate(declared);
     else if (source_armed(declared->timer))
         source_arm_in(declared->timer, 0);
@@ -326,7 +326,7 @@ void declared_reload(struct declared *declared)
 
 bool declared_pending(const struct declared *declared)
 {
-    return is_configured(declared) && !declared->finished;
+    return has_roles_file(declared) && !declared->finished;
 }
 
 void declared_fill_facts(const struct declared *declared, struct pg_facts *facts)

@@ -19,5 +19,5 @@ void declared_reload(struct declared *declared);
 /* True if roles_file is set and no pass has ended, with or without failures, since this member
  * became the primary. */
 bool declared_pending(const struct declared *declared);
-/* Sets roles_revision and roles_error. */
+/* Copies the last reconciled revision of the roles file, and the last error, into `facts`. */
 void declared_fill_facts(const struct declared *declared, struct pg_facts *facts);

@@ -12,7 +12,7 @@
 enum {
     OBSERVE_MS = 10000,
     CHANGE_MS = 610000, /* a little more than statement_timeout */
-    MAX_CHANGES = 3,    /* of one object in one pass */
+    MAX_CHANGES = 3,    /* attempts to change one object in one pass */
     SQL_MAX = 65000,    /* below the limit of session_query */
 };
 
@@ -28,7 +28,7 @@ struct pass {
     const char *database; /* of the session; NULL: postgresql.database */
     size_t task_index;
     unsigned changes; /* of the current task */
-    size_t granted;   /* number of recorded memberships at the last query */
+    size_t granted;   /* memberships that pgvigil had granted, as of the last query */
     bool present;     /* the task's object existed at the last query */
     bool no_ledger;
     bool *skipped; /* by task */
@@ -48,7 +48,7 @@ static bool is_about_role(const struct task *task)
     return task->kind != TASK_DATABASE && task->kind != TASK_EXTENSION;
 }
 
-/* The later tasks of a role or database that does not exist would only repeat its failure. */
+/* Skips the later tasks of a role or database that does not exist; they would only fail too. */
 static void skip_dependents(struct pass *pass)
 {
     const struct task *task = current_task(pass);
@@ -93,7 +93,7 @@ static void fail_task_with_error(struct pass *pass, const struct session_answer 
     fail_task(pass, cause, declared_sql_remedy(current_task(pass), answer->sqlstate));
 }
 
-static void on_changed(void *arg, const struct session_answer *answer)
+static void on_change_applied(void *arg, const struct session_answer *answer)
 {
     struct pass *pass = arg;
     if (answer->code == ERR_OK)
@@ -136,10 +136,10 @@ static void apply_change(struct pass *pass, const json_t *state)
     else if (pass->changes++ == MAX_CHANGES)
         fail_task(pass, "the change had no effect", "look for another program that reverts it");
     else
-        session_run(pass->session, text_str(&sql), CHANGE_MS, on_changed, pass);
+        session_run(pass->session, text_str(&sql), CHANGE_MS, on_change_applied, pass);
 }
 
-static void on_state(void *arg, const struct session_answer *answer)
+static void on_state_queried(void *arg, const struct session_answer *answer)
 {
     struct pass *pass = arg;
     auto_json json_t *state = NULL;
@@ -163,12 +163,12 @@ static void query_state(struct pass *pass)
                       .sql = text_str(&sql),
                       .columns = 1,
                       .deadline = mono_add(loop_now(pass->spec.server->loop), OBSERVE_MS),
-                      .done = on_state,
+                      .done = on_state_queried,
                       .arg = pass,
                   });
 }
 
-/* One connection at a time: an open one would keep its database from serving as a template. */
+/* Switches the only connection to `database`; an open one blocks its use as a template. */
 static void use_database(struct pass *pass, const char *database)
 {
     if (pass->session != NULL && text_equal(pass->database, database))
@@ -181,7 +181,7 @@ static void use_database(struct pass *pass, const char *database)
     pass->database = database;
 }
 
-static void on_next(void *arg)
+static void start_current_task(void *arg)
 {
     struct pass *pass = arg;
     if (pass->task_index == pass->spec.declared->n) {
@@ -211,7 +211,7 @@ struct pass *pass_new(const struct pass_spec *spec)
     pass->spec = *spec;
     pass->skipped = mem_array(spec->declared->n + 1, sizeof(bool));
     pass->first_failures = text_new(ALARM_TEXT_MAX - 128);
-    pass->next = loop_defer(spec->server->loop, on_next, pass);
+    pass->next = loop_defer(spec->server->loop, start_current_task, pass);
     source_trigger(pass->next);
     return pass;
 }

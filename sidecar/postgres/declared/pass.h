@@ -7,16 +7,16 @@
 
 struct pass;
 
-/* `first` describes the first failures, with cause and remedy. May free the pass. */
+/* Ends a pass, and may free it. `first` describes the first failures, with cause and remedy. */
 typedef void pass_done_fn(void *arg, size_t failures, const char *first);
 
-/* Everything is borrowed. */
+/* The arguments of pass_new. All pointers are borrowed. */
 struct pass_spec {
     const struct pg_server *server;
     const struct declared_spec *declared;
     bool bootstrap;
     bool log_failures;
-    pass_done_fn *done; /* once, from the loop */
+    pass_done_fn *done; /* called once, from the event loop */
     void *arg;
 };
 

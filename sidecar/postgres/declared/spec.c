@@ -79,8 +79,8 @@ static bool is_one_of(const char *name, const char *const *names)
 
 /* ---- checks ---- */
 
-/* PostgreSQL would truncate a longer name, and so address another object. */
-static bool is_name(const json_t *value)
+/* True for a string of 1 to 63 bytes. PostgreSQL would truncate a longer identifier. */
+static bool is_valid_identifier(const json_t *value)
 {
     size_t len = json_string_length(value);
     return len > 0 && len < LIMIT_NAME && strlen(json_string_value(value)) == len;
@@ -88,16 +88,15 @@ static bool is_name(const json_t *value)
 
 _Static_assert(LIMIT_DECLARED == 4096, "the message below names it");
 
-/* Returns a description of the expected value for an error message, or NULL if the value is
- * valid. */
-static const char *expected_value(const json_t *value, enum value_type type)
+/* Returns what the value should have been, for an error message; NULL if it is valid. */
+static const char *describe_type_mismatch(const json_t *value, enum value_type type)
 {
     static const char *const policies[] = { "always", "on-change", NULL };
     static const char *const providers[] = { "libc", "icu", "builtin", NULL };
     json_int_t number = json_integer_value(value);
     switch (type) {
     case VALUE_NAME:
-        return is_name(value) ? NULL : "a string of 1 to 63 bytes";
+        return is_valid_identifier(value) ? NULL : "a string of 1 to 63 bytes";
     case VALUE_TEXT:
         return json_is_string(value) ? NULL : "a string";
     case VALUE_BOOL:
@@ -130,9 +129,9 @@ static enum err_code check_keys(json_t *entry, const struct key *keys, struct er
             key++;
         if (key->name == NULL)
             return err_set(err, ERR_INVALID, "unknown key \"%.40s\"; see docs/roles.md", name);
-        if (!json_is_null(value) && expected_value(value, key->type) != NULL)
+        if (!json_is_null(value) && describe_type_mismatch(value, key->type) != NULL)
             return err_set(err, ERR_INVALID, "%s must be %s", name,
-                           expected_value(value, key->type));
+                           describe_type_mismatch(value, key->type));
     }
     return ERR_OK;
 }
@@ -165,7 +164,7 @@ static enum err_code check_role(const json_t *entry, const char *const *reserved
     size_t at;
     const json_t *group;
     json_array_foreach (json_object_get(entry, "in_roles"), at, group) {
-        if (!is_name(group))
+        if (!is_valid_identifier(group))
             return err_set(err, ERR_INVALID, "in_roles must contain names of 1 to 63 bytes");
         if (is_one_of(json_string_value(group), reserved))
             return err_set(err, ERR_INVALID, "in_roles: \"%s\" is reserved; remove it",
@@ -208,8 +207,8 @@ static void add_memberships(struct declared_spec *spec, enum task_kind kind, str
         add_task(spec, kind, role.name, role.entry)->item = json_string_value(group);
 }
 
-/* All roles precede the memberships, so that the order of entries does not matter. Revocations
- * precede grants, so that a membership can be reversed. */
+/* Adds tasks for all roles, then revocations, then grants, so that the order of entries does not
+ * matter and a membership can be reversed. */
 static void add_roles(struct declared_spec *spec, const json_t *roles, const char *const *reserved)
 {
     size_t at;
@@ -250,7 +249,7 @@ static void add_extensions(struct declared_spec *spec, const char *database, jso
     }
 }
 
-/* A database's extensions precede the next database, which may use it as its template. */
+/* Adds each database's task, then its extensions', since it may be the next one's template. */
 static void add_databases(struct declared_spec *spec, const json_t *databases)
 {
     size_t at;

@@ -32,8 +32,8 @@ struct declared_spec {
     struct task *tasks;
 };
 
-/* `reserved` lists pgvigil's own roles, NULL-terminated. Returns ERR_INVALID only if the top level
- * of the file is invalid. */
+/* Turns the parsed roles file into tasks. `reserved` lists pgvigil's own roles, NULL-terminated.
+ * Returns ERR_INVALID only if the top level of the file is invalid. */
 enum err_code declared_spec_new(json_t *tree, const char *const *reserved,
                                 struct declared_spec **ret_spec, struct err *err);
 struct declared_spec *declared_spec_free(struct declared_spec *spec);
@@ -42,5 +42,5 @@ struct declared_spec *declared_spec_free(struct declared_spec *spec);
 const char *task_text(const struct task *task, const char *key);
 bool task_flag(const struct task *task, const char *key, bool fallback);
 bool task_has_password(const struct task *task);
-/* For messages: `role "a"`, `extension "b" in database "c"`. */
+/* Appends the task's object for a message: `role "a"`, `extension "b" in database "c"`. */
 void task_describe(const struct task *task, struct text *to);

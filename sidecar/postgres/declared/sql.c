@@ -42,7 +42,8 @@ static void add_extension_query(const struct task *task, struct text *sql)
             schema != NULL ? schema : "", task->item, task->item);
 }
 
-/* Since PostgreSQL 16 each grantor has a row of its own, and every superuser grants as OID 10. */
+/* Appends the query for one membership. Since PostgreSQL 16 each grantor has a row of its own, and
+ * every superuser grants as OID 10. */
 static void add_grant_query(const struct task *task, struct text *sql)
 {
     add_sql(
@@ -103,9 +104,9 @@ void declared_sql_query_state(const struct task *task, struct text *sql)
 
 /* ---- roles ---- */
 
-/* The owner of the schema could attach triggers, which would run as superuser. */
-static enum err_code create_record_tables(const json_t *state, struct text *sql, struct err *err)
+static enum err_code create_tracking_tables(const json_t *state, struct text *sql, struct err *err)
 {
+    /* Refuse a schema that a non-superuser owns: its triggers would run as superuser. */
     if (json_true_at(state, "present") && !json_true_at(state, "trusted"))
         return err_set(err, ERR_INVALID,
                        "its owner is not a superuser, so passwords and memberships are not "
@@ -156,13 +157,13 @@ static void change_role(const struct task *task, const struct task_facts *facts,
     text_add(sql, text_str(&options));
 }
 
-/* A password that the role already has is only recorded, since a new salt would invalidate the
- * SCRAM keys that a pooler holds. The password and its record change in one transaction. */
+/* Appends SQL that sets the password and notes it in pgvigil.passwords, atomically. A matching
+ * password is not set again, since a new salt would invalidate a pooler's SCRAM keys. */
 static enum err_code change_password(const struct task *task, const struct task_facts *facts,
                                      struct text *sql, struct err *err)
 {
     const json_t *state = facts->state;
-    /* A role that this file created has no password yet, whatever was recorded under its name. */
+    /* Ignore on-change for a role without a password: it may just have been recreated. */
     bool on_change =
         text_equal(task_text(task, "password_policy"), "on-change") &&
         (json_string_at(state, "rolpassword") != NULL || task_flag(task, "password_only", false));
@@ -186,7 +187,7 @@ static enum err_code change_password(const struct task *task, const struct task_
     return ERR_OK;
 }
 
-static bool is_declared_member(const struct task *task, const char *group)
+static bool is_declared_member_of(const struct task *task, const char *group)
 {
     size_t at;
     const json_t *name;
@@ -204,7 +205,7 @@ static void revoke_memberships(const struct task *task, const json_t *state, str
     const json_t *granted;
     json_array_foreach (json_object_get(state, "granted"), at, granted) {
         const char *group = json_string_at(granted, "role");
-        if (group == NULL || is_declared_member(task, group))
+        if (group == NULL || is_declared_member_of(task, group))
             continue;
         if (sql->len > 0 && sql->max - sql->len < ONE_MAX)
             return;
@@ -215,10 +216,10 @@ static void revoke_memberships(const struct task *task, const json_t *state, str
     }
 }
 
-/* Since PostgreSQL 16 the role's INHERIT attribute does not affect existing memberships. */
 static void change_grant(const struct task *task, const json_t *state, struct text *sql)
 {
     const json_t *membership = json_object_get(state, "membership");
+    /* Since PostgreSQL 16 the role's INHERIT attribute does not affect existing memberships. */
     bool inherit = task_flag(task, "inherit", true);
     if (!json_true_at(state, "options")) {
         if (!json_is_object(membership))
@@ -267,7 +268,7 @@ static void change_database(const struct task *task, const json_t *state, struct
         add_locale(sql, task_text(task, "locale_provider"), locale);
 }
 
-/* The schema is always named, because the default would be pg_catalog, the head of search_path. */
+/* Appends SQL to create, update or move an extension. Names the schema, to avoid pg_catalog. */
 static enum err_code change_extension(const struct task *task, const json_t *state,
                                       struct text *sql, struct err *err)
 {
@@ -299,7 +300,7 @@ enum err_code declared_sql_change(const struct task *task, const struct task_fac
 {
     switch (task->kind) {
     case TASK_RECORD_TABLES:
-        return create_record_tables(facts->state, sql, err);
+        return create_tracking_tables(facts->state, sql, err);
     case TASK_ROLE:
         change_role(task, facts, sql);
         break;

@@ -37,7 +37,7 @@ struct slot_fetch {
     struct session_message messages[2];
 };
 
-static const struct pg_facts *facts_of(const struct slot_fetch *fetch)
+static const struct pg_facts *current_pg_facts(const struct slot_fetch *fetch)
 {
     return &probe_state(fetch->server->probe)->facts;
 }
@@ -88,9 +88,9 @@ static bool poll_again(struct slot_fetch *fetch)
 
 /* ---- synchronize ---- */
 
-static void await_ready(struct slot_fetch *fetch)
+static void poll_until_synced(struct slot_fetch *fetch)
 {
-    const struct pg_slot_fact *slot = slots_find(facts_of(fetch), fetch->spec.slot.name);
+    const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), fetch->spec.slot.name);
     if (slot != NULL && slot->synced)
         fetch->spec.done(fetch->spec.arg, NULL, NULL);
     else if (!poll_again(fetch))
@@ -99,13 +99,14 @@ static void await_ready(struct slot_fetch *fetch)
                         : "PostgreSQL has not synchronized it yet; see the server log");
 }
 
-static void synchronize(struct slot_fetch *fetch);
+static void run_slot_sync(struct slot_fetch *fetch);
 
-/* A local slot of the same name is dropped only after the primary has accepted the connection. */
-static void on_synchronized(void *arg, const struct session_answer *answer)
+/* Handles the result of pg_sync_replication_slots(). If a local slot has the same name, retries and
+ * drops it; by then the primary is known to accept the connection. */
+static void on_slot_sync_done(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
-    const struct pg_slot_fact *slot = slots_find(facts_of(fetch), fetch->spec.slot.name);
+    const struct pg_slot_fact *slot = slots_find(current_pg_facts(fetch), fetch->spec.slot.name);
     bool name_taken = slot != NULL && !slot->synced && strcmp(answer->sqlstate, "55000") == 0;
     fetch->err = *answer->err;
     if (text_starts_with(answer->sqlstate, "08")) {
@@ -114,15 +115,15 @@ static void on_synchronized(void *arg, const struct session_answer *answer)
         fail(fetch, fetch->err.text);
     } else if (name_taken && !fetch->replacing && strstr(answer->err->text, "same name") != NULL) {
         fetch->replacing = true;
-        synchronize(fetch);
+        run_slot_sync(fetch);
     } else {
-        begin_wait(fetch, await_ready, READY_MS);
+        begin_wait(fetch, poll_until_synced, READY_MS);
     }
 }
 
-/* Terminates the slot sync worker, whose temporary slot has the old horizon and is dropped with it.
- * Either pg_sync_replication_slots() or a new worker then starts over. */
-static void synchronize(struct slot_fetch *fetch)
+/* Runs pg_sync_replication_slots(). First terminates the slot sync worker, to drop its temporary
+ * slot, whose restart_lsn and catalog_xmin are too new. */
+static void run_slot_sync(struct slot_fetch *fetch)
 {
     auto_text struct text sql = text_new(1024);
     if (fetch->replacing)
@@ -132,28 +133,28 @@ static void synchronize(struct slot_fetch *fetch)
                   fetch->spec.slot.name);
     text_add(&sql, "SELECT pg_terminate_backend(pid, 1000) FROM pg_stat_activity"
                    " WHERE backend_type = 'slotsync worker'; SELECT pg_sync_replication_slots()");
-    query(fetch, fetch->session, text_str(&sql), on_synchronized);
+    query(fetch, fetch->session, text_str(&sql), on_slot_sync_done);
 }
 
-/* ---- the anchor: a temporary physical slot that lowers the horizon ---- */
+/* ---- the anchor: a temporary physical slot at the primary slot's LSN and catalog_xmin ---- */
 
-static void on_anchored(void *arg, const struct session_answer *answer)
+static void on_temp_slot_moved(void *arg, const struct session_answer *answer)
 {
     if (answer->code == ERR_OK)
-        synchronize(arg);
+        run_slot_sync(arg);
     else
         fail(arg, answer->err->text);
 }
 
-static void put_number(unsigned char *to, uint64_t number, size_t bytes)
+static void put_big_endian(unsigned char *to, uint64_t number, size_t bytes)
 {
     for (size_t i = 0; i < bytes; i++)
         to[i] = (unsigned char)(number >> (8 * (bytes - 1 - i)));
 }
 
-/* A physical slot takes its restart_lsn from a status update, and its catalog_xmin from a hot
- * standby feedback message. */
-static void on_anchor_created(void *arg, const struct session_answer *answer)
+/* Moves the new temporary slot to the primary slot's restart_lsn and catalog_xmin, by sending it a
+ * standby status update and a hot standby feedback message. */
+static void on_temp_slot_created(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
     char lsn[LSN_TEXT_MAX];
@@ -162,15 +163,15 @@ static void on_anchor_created(void *arg, const struct session_answer *answer)
         return;
     }
     fetch->reply[0] = 'r';
-    put_number(fetch->reply + 9, fetch->restart_lsn, 8);
+    put_big_endian(fetch->reply + 9, fetch->restart_lsn, 8);
     fetch->feedback[0] = 'h';
-    put_number(fetch->feedback + 17, fetch->catalog_xmin, 4);
-    put_number(fetch->feedback + 21, fetch->catalog_xmin >> 32, 4);
+    put_big_endian(fetch->feedback + 17, fetch->catalog_xmin, 4);
+    put_big_endian(fetch->feedback + 21, fetch->catalog_xmin >> 32, 4);
     fetch->messages[0] = (struct session_message){ fetch->reply, sizeof(fetch->reply) };
     fetch->messages[1] = (struct session_message){ fetch->feedback, sizeof(fetch->feedback) };
     auto_text struct text command = text_newf(256, "START_REPLICATION SLOT " ANCHOR " PHYSICAL %s",
-                                              lsn_format(facts_of(fetch)->replayed, lsn));
-    query(fetch, fetch->anchor, text_str(&command), on_anchored);
+                                              lsn_format(current_pg_facts(fetch)->replayed, lsn));
+    query(fetch, fetch->anchor, text_str(&command), on_temp_slot_moved);
 }
 
 /* ---- the snapshot ---- */
@@ -195,7 +196,7 @@ static void write_snapshot(void *arg)
         job->code = slot_snapshot_stage(job->directory, job->slot, job->bytes, job->len, &job->err);
 }
 
-static void on_snapshot(void *arg)
+static void on_snapshot_written(void *arg)
 {
     auto_free struct snapshot_job *job = arg;
     struct slot_fetch *fetch = job->fetch;
@@ -204,14 +205,14 @@ static void on_snapshot(void *arg)
         fail(fetch, job->err.text);
     else if (job->seed)
         query(fetch, fetch->anchor, "CREATE_REPLICATION_SLOT " ANCHOR " TEMPORARY PHYSICAL",
-              on_anchor_created);
+              on_temp_slot_created);
     else
         fetch->spec.done(fetch->spec.arg, NULL, &fetch->file);
 }
 
-/* Without the primary's snapshot, decoding may not become consistent before the confirmed position.
- * PostgreSQL then does not synchronize the slot, and a copy of it skips changes without an
- * error. */
+/* Writes the primary's decoding snapshot to disk. Without it, decoding may become consistent too
+ * late: PostgreSQL would not synchronize the slot, and a copy of the slot would silently skip
+ * changes. */
 static void save_snapshot(struct slot_fetch *fetch)
 {
     struct snapshot_job *job = mem_struct(struct snapshot_job);
@@ -223,14 +224,14 @@ static void save_snapshot(struct slot_fetch *fetch)
     text_copy(job->slot, sizeof(job->slot), fetch->spec.slot.name);
     text_copy(job->directory, sizeof(job->directory),
               job->seed ? fetch->server->paths.data : fetch->server->paths.state_dir);
-    fetch->work = loop_work(fetch->server->loop, write_snapshot, on_snapshot, free, job);
+    fetch->work = loop_work(fetch->server->loop, write_snapshot, on_snapshot_written, free, job);
 }
 
 /* ---- the copy ---- */
 
 /* Returns why the slot cannot be copied, or NULL if the state file and the snapshot give a slot
  * that decodes every change. */
-static const char *check_copy(struct slot_fetch *fetch)
+static const char *why_not_copyable(struct slot_fetch *fetch)
 {
     struct slot_file *file = &fetch->file;
     if (!slot_file_is_intact(file) ||
@@ -246,7 +247,7 @@ static const char *check_copy(struct slot_fetch *fetch)
 
 static void begin_copy(struct slot_fetch *fetch)
 {
-    const char *error = check_copy(fetch);
+    const char *error = why_not_copyable(fetch);
     text_copy(fetch->file.name, sizeof(fetch->file.name), fetch->spec.slot.name);
     fetch->file.has_snapshot = fetch->len > 0;
     if (error != NULL)
@@ -257,7 +258,7 @@ static void begin_copy(struct slot_fetch *fetch)
 
 /* ---- preconditions on the standby ---- */
 
-static void on_checked(void *arg, const struct session_answer *answer)
+static void on_standby_checked(void *arg, const struct session_answer *answer)
 {
     struct slot_fetch *fetch = arg;
     if (answer->code != ERR_OK)
@@ -274,7 +275,7 @@ static void on_checked(void *arg, const struct session_answer *answer)
         begin_copy(fetch);
 }
 
-/* A server with more slots on disk than max_replication_slots does not start. */
+/* Checks that this standby has the slot's WAL, and room for it within max_replication_slots. */
 static void check_standby(struct slot_fetch *fetch)
 {
     auto_text struct text sql = text_new(2048);
@@ -288,13 +289,13 @@ static void check_standby(struct slot_fetch *fetch)
         " FROM (SELECT ('%s'::pg_lsn - '0/0')::bigint AS at, setting::bigint AS segment"
         " FROM pg_settings WHERE name = 'wal_segment_size') AS s",
         fetch->spec.slot.name, fetch->spec.reserved, lsn_format(fetch->restart_lsn, lsn));
-    query(fetch, fetch->session, text_str(&sql), on_checked);
+    query(fetch, fetch->session, text_str(&sql), on_standby_checked);
 }
 
-/* A slot that is ahead of the WAL would skip the first changes after a promotion. */
-static void await_replay(struct slot_fetch *fetch)
+/* Waits for replay to reach the slot, which would otherwise skip changes after a promotion. */
+static void poll_until_replayed(struct slot_fetch *fetch)
 {
-    if (facts_of(fetch)->replayed >= fetch->confirmed_lsn)
+    if (current_pg_facts(fetch)->replayed >= fetch->confirmed_lsn)
         check_standby(fetch);
     else if (!poll_again(fetch))
         fail(fetch, "this standby's replay is behind the slot's consumer");
@@ -308,7 +309,7 @@ static bool read_lsn(const json_t *row, const char *key, lsn_t *ret_lsn)
     return text != NULL && lsn_parse(text, ret_lsn);
 }
 
-/* Leaves the length at 0 if the file does not exist. False: it does not fit. */
+/* Decodes a hex-encoded file from the row, if it exists. Returns false if it does not fit. */
 static bool decode_hex_file(const json_t *row, const char *key, unsigned char *to, size_t size,
                             size_t *ret_len)
 {
@@ -343,13 +344,13 @@ static void on_primary_result(void *arg, const struct tool_result *result)
         err_set(&err, ERR_NOT_FOUND, "the primary has no usable slot of this name; see its alarms");
     fetch->tool = tool_call_free(fetch->tool);
     if (err.code == ERR_OK)
-        begin_wait(fetch, await_replay, REPLAY_MS);
+        begin_wait(fetch, poll_until_replayed, REPLAY_MS);
     else
         fail(fetch, err.text);
 }
 
-/* The rewind role may call pg_read_binary_file. A slot that has never moved has no snapshot, and
- * needs none. */
+/* Builds the query for the slot's LSNs, state file and snapshot (absent if the slot has never
+ * moved). It runs as the rewind role, which may call pg_read_binary_file. */
 static void build_primary_query(const struct slot_fetch *fetch, struct text *sql)
 {
     const struct slot_spec *slot = &fetch->spec.slot;

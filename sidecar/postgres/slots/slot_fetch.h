@@ -2,12 +2,13 @@
 /* Transfers a logical slot from the primary to this standby, at the primary's position.
  *
  * The fetch queries the primary, waits for replay, checks that this standby has the slot's WAL, and
- * saves the decoding snapshot. A copy then returns the slot's state file. A seed instead creates a
- * temporary physical slot, the anchor, and has PostgreSQL synchronize the logical slot.
+ * saves the decoding snapshot. It then returns the slot's state file, or with `seed` has PostgreSQL
+ * synchronize the slot.
  *
- * PostgreSQL by itself synchronizes a new slot only once its consumer has passed the standby's own
- * horizon, which an idle consumer never does. The anchor lowers that horizon. This is safe because
- * the primary's slot has protected the older catalog rows all along. */
+ * PostgreSQL synchronizes a new slot only once its consumer has passed the standby's own WAL and
+ * catalog_xmin horizon, which an idle consumer never does. A temporary physical slot, the anchor,
+ * lowers that horizon. This is safe because the primary's slot has protected those rows all
+ * along. */
 #include "settings/slots.h"
 #include "sidecar/postgres/server.h"
 #include "sidecar/postgres/slots/slot_files.h"

@@ -26,7 +26,7 @@ static uint32_t read_uint32(const struct slot_file *file, size_t offset)
     return value;
 }
 
-/* CRC-32C */
+/* Computes the state file's CRC-32C, as PostgreSQL does. */
 static uint32_t checksum_of(const struct slot_file *file)
 {
     uint32_t crc = UINT32_MAX;
@@ -63,7 +63,7 @@ bool slot_file_clear_synced(struct slot_file *file, const char *plugin)
     return true;
 }
 
-/* The server removes directories named *.tmp when it starts. */
+/* Replaces or removes pg_replslot/<name> via <name>.tmp, which the server deletes at startup. */
 static enum err_code write_slot_dir(const char *data_dir, const struct slot_file *file,
                                     struct err *err)
 {
@@ -84,7 +84,8 @@ static enum err_code write_slot_dir(const char *data_dir, const struct slot_file
     return code == ERR_OK ? dir_rename(temporary, path, err) : code;
 }
 
-static const char *staged_path(char buffer[LIMIT_PATH], const char *state_dir, const char *slot)
+static const char *staged_snapshot_path(char buffer[LIMIT_PATH], const char *state_dir,
+                                        const char *slot)
 {
     char name[LIMIT_NAME + 16];
     snprintf(name, sizeof(name), "slot-%s.snap", slot);
@@ -95,7 +96,8 @@ enum err_code slot_snapshot_stage(const char *state_dir, const char *slot,
                                   const unsigned char *bytes, size_t len, struct err *err)
 {
     char path[LIMIT_PATH];
-    return file_replace(staged_path(path, state_dir, slot), (const char *)bytes, len, 0600, err);
+    return file_replace(staged_snapshot_path(path, state_dir, slot), (const char *)bytes, len, 0600,
+                        err);
 }
 
 static enum err_code install_snapshot(const char *data_dir, const char *state_dir,
@@ -103,7 +105,8 @@ static enum err_code install_snapshot(const char *data_dir, const char *state_di
 {
     char path[LIMIT_PATH];
     auto_text struct text snapshot = text_new(LIMIT_SLOT_SNAPSHOT);
-    enum err_code code = file_read(staged_path(path, state_dir, file->name), &snapshot, err);
+    enum err_code code =
+        file_read(staged_snapshot_path(path, state_dir, file->name), &snapshot, err);
     if (code == ERR_OK)
         code = slot_snapshot_write(data_dir, slot_file_restart_lsn(file),
                                    (const unsigned char *)snapshot.data, snapshot.len, err);

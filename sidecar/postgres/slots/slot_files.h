@@ -1,6 +1,5 @@
 #pragma once
-/* Files of logical slots that a standby copies from the primary. The functions that write may
- * block. */
+/* Files of logical slots that a standby copies from the primary. Writing them may block. */
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -8,7 +7,7 @@
 #include "base/limits.h"
 #include "cluster/lsn.h"
 
-/* pg_replslot/<name>/state */
+/* The content of a slot's file pg_replslot/<name>/state. */
 struct slot_file {
     char name[LIMIT_NAME];
     size_t len; /* 0: the slot is to be removed */
@@ -24,14 +23,15 @@ struct slot_files {
 
 void slot_files_done(struct slot_files *files);
 
-/* A damaged state file would keep the server from starting. */
+/* Checks magic, length and checksum. A damaged state file would keep the server from starting. */
 bool slot_file_is_intact(const struct slot_file *file);
 lsn_t slot_file_restart_lsn(const struct slot_file *file);
 /* Clears the `synced` flag: a promoted standby's slots keep it, and a standby cannot advance such a
  * slot. Returns false and changes nothing if the format is not that of PostgreSQL 17 and 18. */
 bool slot_file_clear_synced(struct slot_file *file, const char *plugin);
 
-/* Only while no server runs. A crash leaves the old slot, the new one or none. */
+/* Installs or removes the slots; the server must be stopped. Each is old, new or absent after a
+ * crash. */
 enum err_code slot_files_write(const char *data_dir, const char *state_dir,
                                const struct slot_files *files, struct err *err);
 /* Saves a slot's decoding snapshot in the state directory for slot_files_write(). In the data

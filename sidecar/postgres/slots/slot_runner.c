@@ -14,15 +14,15 @@
 enum {
     QUICK_MS = 3000,
     SLOW_MS = 600000,   /* a new logical slot waits for all running transactions */
-    INTERVAL_MS = 2000, /* between two tasks of one kind for one slot */
+    INTERVAL_MS = 2000, /* minimum time between two tasks of one kind for one slot */
     RETRY_MS = 1000,
     RETRY_MAX_MS = 10000,
     WAKE_AFTER_MS = 3000,
     ALARM_AFTER_MS = 5000,
-    IDLE_MS = 15000,      /* until the physical lane closes its connection */
-    COLLECT_MS = 30000,   /* from the first state file until the restart, if more are due */
-    FILES_MS = 60000,     /* a state file is loaded within this time or discarded */
-    RESTART_MS = 300000,  /* between two restarts for one slot */
+    IDLE_MS = 15000,      /* idle time until the connection for physical slots is closed */
+    COLLECT_MS = 30000,   /* longest wait for more slot copies to share one restart */
+    FILES_MS = 60000,     /* a copied state file is discarded unless installed in this time */
+    RESTART_MS = 300000,  /* minimum time between two restarts for one slot */
     PHYSICAL_BATCH = 512, /* slots that one statement advances; a query is limited to 64 kB */
     LOGICAL_BATCH = 32,
     BATCH_BYTES = 1024 + PHYSICAL_BATCH * (LIMIT_NAME + 48),
@@ -32,7 +32,7 @@ enum {
 struct task_state {
     char name[LIMIT_NAME];
     enum slot_action act;
-    bool planned; /* in this cycle */
+    bool planned; /* the task was planned in this cycle */
     bool permanent;
     bool unbatched; /* its batch failed, possibly because of this slot, so it runs unbatched */
     lsn_t stuck_at; /* SLOT_WAKE_SYNC: the position at which synchronization is stuck */
@@ -49,7 +49,7 @@ struct task_states {
 };
 
 struct lane {
-    struct upkeep upkeep; /* always due: each slot has its own schedule */
+    struct upkeep upkeep; /* connection and job; never delays, as each slot has its own schedule */
     struct slot_runner *runner;
     struct slot_tasks batch; /* the batch last started: tasks of one kind, in one database */
     bool backlog;            /* more tasks are due */
@@ -59,15 +59,15 @@ struct lane {
 struct slot_runner {
     const struct pg_server *server;
     struct lane physical, logical;
-    struct slot_fetch *fetch; /* in the logical lane */
+    struct slot_fetch *fetch; /* running transfer of a logical slot, or NULL */
     struct slot_files files;
     struct mono files_at; /* when the first file was staged */
-    bool collecting;      /* more files are due, and may share the restart */
-    /* A slot may be advanced while another task for it is retried. */
+    bool collecting;      /* the restart is delayed, so that more slot copies can share it */
+    /* Two lists, because a slot may be advanced while another task for it is retried. */
     struct task_states advances, others;
 };
 
-static struct mono now_of(const struct slot_runner *runner)
+static struct mono runner_now(const struct slot_runner *runner)
 {
     return loop_now(runner->server->loop);
 }
@@ -80,7 +80,7 @@ static const struct slot_task *first_task(const struct lane *lane)
 }
 
 /* Finds or adds the task's state. The pointer is valid until the next call. */
-static struct task_state *state_of(struct slot_runner *runner, const struct slot_task *task)
+static struct task_state *get_task_state(struct slot_runner *runner, const struct slot_task *task)
 {
     struct task_states *states = task->action == SLOT_ADVANCE ? &runner->advances : &runner->others;
     size_t before = states->n;
@@ -104,14 +104,14 @@ static void back_off(struct task_state *state, struct mono now)
     state->not_before = mono_add(now, state->retry_ms);
 }
 
-/* `error` is NULL on success. The advances of a failed batch are repeated one by one, so that an
- * error is attributed to its slot and delays no other. */
+/* Updates each task's retry state after its batch; `error` is NULL on success. The advances of a
+ * failed batch are retried one by one, so that an error is attributed to its slot. */
 static void end_batch(struct lane *lane, const char *error)
 {
     struct slot_runner *runner = lane->runner;
     bool advances = first_task(lane)->action == SLOT_ADVANCE;
     for (size_t i = 0; i < lane->batch.n; i++) {
-        struct task_state *state = state_of(runner, &lane->batch.item[i]);
+        struct task_state *state = get_task_state(runner, &lane->batch.item[i]);
         state->unbatched = advances && error != NULL;
         if (error == NULL) {
             state->error_since = (struct mono){ 0 };
@@ -119,8 +119,8 @@ static void end_batch(struct lane *lane, const char *error)
         } else if (!advances || lane->batch.n == 1) {
             if (i == 0 && !text_equal_ignoring_numbers(state->error, error))
                 log_warn("replication slot %s: %s", state->name, error);
-            set_error(state, error, now_of(runner));
-            back_off(state, now_of(runner));
+            set_error(state, error, runner_now(runner));
+            back_off(state, runner_now(runner));
         }
     }
     if (!advances)
@@ -129,7 +129,7 @@ static void end_batch(struct lane *lane, const char *error)
         pg_server_changed(runner->server);
 }
 
-static void forget_finished(struct task_states *states, struct mono now)
+static void prune_task_states(struct task_states *states, struct mono now)
 {
     size_t kept = 0;
     for (size_t i = 0; i < states->n; i++) {
@@ -145,10 +145,9 @@ static void forget_finished(struct task_states *states, struct mono now)
     states->n = kept;
 }
 
-/* Counts the permanent slots whose task keeps failing, and sets *first to the first one if it is
- * NULL. */
-static size_t count_failing(const struct task_states *states, struct mono now,
-                            const struct task_state **first)
+/* Counts the permanent slots whose task keeps failing; sets *first, if NULL, to the first. */
+static size_t count_failing_slots(const struct task_states *states, struct mono now,
+                                  const struct task_state **first)
 {
     size_t n = 0;
     for (size_t i = 0; i < states->n; i++) {
@@ -167,8 +166,8 @@ static void update_alarm_and_prune(struct slot_runner *runner, struct mono now)
 {
     struct alarms *alarms = runner->server->alarms;
     const struct task_state *first = NULL;
-    size_t n = count_failing(&runner->others, now, &first);
-    n += count_failing(&runner->advances, now, &first);
+    size_t n = count_failing_slots(&runner->others, now, &first);
+    n += count_failing_slots(&runner->advances, now, &first);
     if (first == NULL)
         alarm_clear(alarms, ALARM_SLOT_FAILING);
     else if (n == 1)
@@ -177,11 +176,11 @@ static void update_alarm_and_prune(struct slot_runner *runner, struct mono now)
     else
         alarm_raise(alarms, ALARM_SLOT_FAILING, "replication slot %s (and %zu more): %s",
                     first->name, n - 1, first->error);
-    forget_finished(&runner->others, now);
-    forget_finished(&runner->advances, now);
+    prune_task_states(&runner->others, now);
+    prune_task_states(&runner->advances, now);
 }
 
-static void retry_now(struct task_states *states)
+static void reset_backoff(struct task_states *states)
 {
     for (size_t i = 0; i < states->n; i++) {
         states->item[i].retry_ms = 0;
@@ -191,8 +190,8 @@ static void retry_now(struct task_states *states)
 
 void slot_runner_retry(struct slot_runner *runner)
 {
-    retry_now(&runner->others);
-    retry_now(&runner->advances);
+    reset_backoff(&runner->others);
+    reset_backoff(&runner->advances);
 }
 
 /* ---- statements ---- */
@@ -205,29 +204,29 @@ static bool needs_decoding(const struct slot_task *task)
 static void send_sql(struct lane *lane, const char *sql, session_done_fn *done)
 {
     bool slow = lane == &lane->runner->logical && needs_decoding(first_task(lane));
-    lane->used_at = now_of(lane->runner);
+    lane->used_at = runner_now(lane->runner);
     session_run(lane->upkeep.session, sql, slow ? SLOW_MS + QUICK_MS : QUICK_MS, done, lane);
 }
 
-/* A connection that stays in a slot's database would block DROP DATABASE. */
-static void on_answered(void *arg, const struct session_answer *answer)
+static void on_batch_result(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
     end_batch(lane, answer->code == ERR_OK ? NULL : answer->err->text);
+    /* Disconnect, because a connection to the slot's database would block DROP DATABASE. */
     if (lane == &lane->runner->logical)
         lane->upkeep.session = session_free(lane->upkeep.session);
 }
 
-static void on_disconnected(void *arg, const struct session_answer *answer)
+static void on_consumer_terminated(void *arg, const struct session_answer *answer)
 {
     struct lane *lane = arg;
     auto_text struct text sql = text_new(256);
     slot_sql_enable_failover(&sql, first_task(lane)->slot.name);
     if (answer->code != ERR_OK || PQntuples(answer->result) == 0) {
-        on_answered(lane, answer);
+        on_batch_result(lane, answer);
         return;
     }
-    send_sql(lane, text_str(&sql), on_answered);
+    send_sql(lane, text_str(&sql), on_batch_result);
 }
 
 static void log_task(const struct slot_task *task)
@@ -255,7 +254,7 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     if (task->slot.logical)
         lane->upkeep.session = pg_server_session_with(lane->runner->server, options);
     send_sql(lane, text_str(&sql),
-             task->action == SLOT_ENABLE_FAILOVER ? on_disconnected : on_answered);
+             task->action == SLOT_ENABLE_FAILOVER ? on_consumer_terminated : on_batch_result);
 }
 
 static void on_sync_ended(void *arg, const struct session_answer *answer)
@@ -273,16 +272,16 @@ void slot_runner_stop_sync(struct slot_runner *runner)
 
 /* ---- files ---- */
 
-static void stage_file(struct slot_runner *runner, const struct slot_task *task,
-                       const struct slot_file *file)
+static void stage_slot_file(struct slot_runner *runner, const struct slot_task *task,
+                            const struct slot_file *file)
 {
     struct slot_files *files = &runner->files;
     log_info("replication slot %s is %s at the next start of PostgreSQL", file->name,
              file->len > 0 ? "copied from the primary" : "removed");
     if (files->n == 0)
-        runner->files_at = now_of(runner);
+        runner->files_at = runner_now(runner);
     *list_append(files->item, files->n, files->capacity) = *file;
-    state_of(runner, task)->restart_not_before = mono_add(now_of(runner), RESTART_MS);
+    get_task_state(runner, task)->restart_not_before = mono_add(runner_now(runner), RESTART_MS);
 }
 
 static void stage_removals(struct slot_runner *runner, const struct slot_tasks *batch)
@@ -290,16 +289,16 @@ static void stage_removals(struct slot_runner *runner, const struct slot_tasks *
     for (size_t i = 0; i < batch->n; i++) {
         struct slot_file removal = { .len = 0 };
         text_copy(removal.name, sizeof(removal.name), batch->item[i].slot.name);
-        stage_file(runner, &batch->item[i], &removal);
+        stage_slot_file(runner, &batch->item[i], &removal);
     }
 }
 
-static void on_fetched(void *arg, const struct err *err, const struct slot_file *file)
+static void on_slot_fetched(void *arg, const struct err *err, const struct slot_file *file)
 {
     struct slot_runner *runner = arg;
     const struct slot_task *task = first_task(&runner->logical);
     if (file != NULL)
-        stage_file(runner, task, file);
+        stage_slot_file(runner, task, file);
     else if (err == NULL)
         log_info("replication slot %s is synchronized", task->slot.name);
     end_batch(&runner->logical, err != NULL ? err->text : NULL);
@@ -314,7 +313,7 @@ static void begin_fetch(struct slot_runner *runner, const struct view *view)
         .seed = first_task(&runner->logical)->action == SLOT_SEED,
         .conn_url = leader != NULL ? leader->member.conn_url : "",
         .reserved = runner->files.n,
-        .done = on_fetched,
+        .done = on_slot_fetched,
         .arg = runner,
     };
     runner->fetch = slot_fetch_start(runner->server, &spec);
@@ -364,7 +363,7 @@ static bool is_due(const struct task_state *state, const struct slot_task *task,
            !(needs_restart(task) && mono_before(now, state->restart_not_before));
 }
 
-static bool is_in_lane(const struct lane *lane, const struct slot_task *task)
+static bool uses_connection_of(const struct lane *lane, const struct slot_task *task)
 {
     return task->slot.logical == (lane == &lane->runner->logical);
 }
@@ -379,9 +378,9 @@ static const struct slot_task *next_task(struct lane *lane, const struct slot_ta
     struct mono since = MONO_NEVER;
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
-        if (!is_in_lane(lane, task) || (runner->collecting && !needs_restart(task)))
+        if (!uses_connection_of(lane, task) || (runner->collecting && !needs_restart(task)))
             continue;
-        const struct task_state *state = state_of(runner, task);
+        const struct task_state *state = get_task_state(runner, task);
         if (is_due(state, task, now) && mono_before(state->not_before, since)) {
             next = task;
             since = state->not_before;
@@ -390,8 +389,8 @@ static const struct slot_task *next_task(struct lane *lane, const struct slot_ta
     return next;
 }
 
-/* Only advances, wake-ups and removals are batched. Other tasks run alone, so that an error is
- * attributed to its slot. */
+/* True if the task can run with the current batch. Only advances, sync worker wake-ups and file
+ * removals are batched; other tasks run alone, so that an error is attributed to its slot. */
 static bool can_join_batch(struct lane *lane, const struct slot_task *task)
 {
     const struct slot_task *first = first_task(lane);
@@ -401,12 +400,13 @@ static bool can_join_batch(struct lane *lane, const struct slot_task *task)
         return task->action == SLOT_WAKE_SYNC || task->action == SLOT_REMOVE_FILES;
     return lane->batch.n < (task->slot.logical ? LOGICAL_BATCH : PHYSICAL_BATCH) &&
            strcmp(task->slot.database, first->slot.database) == 0 &&
-           !state_of(lane->runner, first)->unbatched && !state_of(lane->runner, task)->unbatched;
+           !get_task_state(lane->runner, first)->unbatched &&
+           !get_task_state(lane->runner, task)->unbatched;
 }
 
 static void add_to_batch(struct lane *lane, const struct slot_task *task, struct mono now)
 {
-    struct task_state *state = state_of(lane->runner, task);
+    struct task_state *state = get_task_state(lane->runner, task);
     state->not_before = mono_add(now, task->action == SLOT_WAKE_SYNC ? RETRY_MAX_MS : INTERVAL_MS);
     if (state->error_since.ms == 0)
         log_task(task);
@@ -426,7 +426,7 @@ static void begin_batch(struct lane *lane, const struct slot_input *input,
     add_to_batch(lane, first, now);
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
-        if (!is_in_lane(lane, task) || !is_due(state_of(runner, task), task, now))
+        if (!uses_connection_of(lane, task) || !is_due(get_task_state(runner, task), task, now))
             continue;
         if (can_join_batch(lane, task))
             add_to_batch(lane, task, now);
@@ -462,13 +462,14 @@ void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
     drop_outdated_work(runner, input);
     for (size_t i = 0; i < tasks->n; i++) {
         const struct slot_task *task = &tasks->item[i];
-        struct task_state *state = state_of(runner, task);
+        struct task_state *state = get_task_state(runner, task);
         update_task_state(state, task, now, runner->files.n > 0);
         file_due |= needs_restart(task) && is_due(state, task, now);
     }
     bool staged = runner->files.n > 0;
     runner->collecting = staged && file_due && mono_diff(now, runner->files_at) < COLLECT_MS;
-    if (upkeep_is_due(&runner->physical.upkeep, now) && !staged) /* a copy needs its free slot */
+    /* staged copies need the free slots */
+    if (upkeep_is_due(&runner->physical.upkeep, now) && !staged)
         begin_batch(&runner->physical, input, tasks);
     if (upkeep_is_due(&runner->logical.upkeep, now) && runner->fetch == NULL &&
         (!staged || runner->collecting))

@@ -12,7 +12,7 @@ struct slot_runner;
 struct slot_runner *slot_runner_new(const struct pg_server *server);
 struct slot_runner *slot_runner_free(struct slot_runner *runner);
 
-/* Call in every cycle, with all tasks that remain to be done. */
+/* Starts the tasks that are due. Call in every cycle, with all tasks that remain to be done. */
 void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
                      const struct slot_tasks *tasks);
 /* Retries failed tasks without delay. Call it after a change that may have removed their cause. */

@@ -8,7 +8,8 @@ const char *const slot_sql_stop_sync =
     " WHERE wait_event ILIKE 'libpqwalreceiver%' AND pg_is_in_recovery()"
     " AND (backend_type = 'slotsync worker' OR application_name = 'pgvigil_sweep')";
 
-static void add_create(struct text *sql, const struct slot_spec *slot, const struct pg_facts *facts)
+static void add_create_slot_sql(struct text *sql, const struct slot_spec *slot,
+                                const struct pg_facts *facts)
 {
     auto_free char *plugin = session_quote_literal(slot->plugin);
     if (slot->logical)
@@ -20,8 +21,8 @@ static void add_create(struct text *sql, const struct slot_spec *slot, const str
               slot->name);
 }
 
-/* One statement, because each reading of pg_replication_slots visits every slot. */
-static void add_advance(struct text *sql, const struct slot_tasks *tasks)
+/* Advances all slots in one statement, as each scan of pg_replication_slots visits every slot. */
+static void add_advance_slots_sql(struct text *sql, const struct slot_tasks *tasks)
 {
     char lsn[LSN_TEXT_MAX];
     text_add(sql, "SELECT pg_replication_slot_advance(slot_name, target) FROM (VALUES ");
@@ -40,7 +41,7 @@ void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct
     const char *name = task->slot.name;
     switch (task->action) {
     case SLOT_CREATE:
-        add_create(sql, &task->slot, facts);
+        add_create_slot_sql(sql, &task->slot, facts);
         break;
     case SLOT_DROP:
         text_addf(sql,
@@ -49,7 +50,7 @@ void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct
                   name);
         break;
     case SLOT_ADVANCE:
-        add_advance(sql, tasks);
+        add_advance_slots_sql(sql, tasks);
         break;
     case SLOT_ENABLE_FAILOVER:
         text_addf(sql,

@@ -11,6 +11,5 @@ void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct
 /* Appends the replication command that enables `failover`. It waits until the slot is inactive. */
 void slot_sql_enable_failover(struct text *sql, const char *name);
 
-/* Terminates slot synchronization. A promotion waits for it, and it may be waiting for the lost
- * primary. */
+/* SQL that terminates slot synchronization, which delays a promotion if the primary is lost. */
 extern const char *const slot_sql_stop_sync;

@@ -8,8 +8,7 @@
 #include "sidecar/postgres/slots/rules/slot_tracking.h"
 #include "sidecar/postgres/slots/slot_runner.h"
 
-/* After PostgreSQL starts, a new logical slot waits at most this long for members that are being
- * cloned. */
+/* How long after PostgreSQL's start a new logical slot waits for members that are being cloned. */
 enum { AWAIT_CLONES_MS = 30000 };
 
 struct slot_upkeep {
@@ -73,9 +72,9 @@ void slot_upkeep_set_status(struct slot_upkeep *upkeep, const char *value, int64
         upkeep->status_revision = revision;
 }
 
-/* Earlier versions send no positions. */
 void slot_upkeep_set_failsafe_slots(struct slot_upkeep *upkeep, const json_t *slots)
 {
+    /* Leaders of earlier pgvigil versions send no slot positions. */
     if (json_object_size(slots) > 0)
         status_slots_from_json(slots, &upkeep->status);
 }
@@ -149,7 +148,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     if (slots_duty(&input) == DUTY_LEAD && settings->config != NULL)
         slot_rules_status(&input, &upkeep->published);
     else if (view_self_leads(view))
-        status_copy(&upkeep->published, &upkeep->status); /* nothing is known to have changed */
+        status_copy(&upkeep->published, &upkeep->status); /* republish /status unchanged */
     view->pg.standby.slot_files_due = slot_runner_wants_restart(upkeep->runner);
 }
 

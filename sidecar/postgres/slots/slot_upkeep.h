@@ -10,7 +10,6 @@
 
 struct slot_upkeep;
 
-/* `members` are the member slots. */
 struct slot_upkeep *slot_upkeep_new(const struct pg_server *server, struct pg_conf *conf,
                                     struct slots *members);
 struct slot_upkeep *slot_upkeep_free(struct slot_upkeep *upkeep);
@@ -18,17 +17,15 @@ void slot_upkeep_settings_changed(struct slot_upkeep *upkeep);
 
 /* Passes the value of the /status key. Call before slot_upkeep_run(). */
 void slot_upkeep_set_status(struct slot_upkeep *upkeep, const char *value, int64_t revision);
-/* Passes `slots` from an accepted POST /failsafe, which replaces /status while etcd is
- * unreachable. */
+/* Passes the leader's slot LSNs from POST /failsafe, used while etcd is unreachable. */
 void slot_upkeep_set_failsafe_slots(struct slot_upkeep *upkeep, const json_t *slots);
-/* The positions that members report to this leader in failsafe mode; borrowed. */
+/* Passes the WAL positions that members report to this leader in failsafe mode; borrowed. */
 void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct status *positions);
 
-/* In every cycle, after slots_update_members. Sets view->pg.slot_files_due. */
+/* Plans and runs slot tasks. Call in every cycle, after slots_update_members. */
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view);
 
-/* The slots to publish in /status if this member is the leader; each cycle updates them in
- * place. */
+/* Returns the slots to publish in /status as the leader; each cycle updates them in place. */
 const struct status *slot_upkeep_status(const struct slot_upkeep *upkeep);
 /* Transfers the staged slot files to the step that starts a standby. */
 void slot_upkeep_take_files(struct slot_upkeep *upkeep, struct slot_files *ret_files);

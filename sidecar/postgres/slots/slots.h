@@ -24,7 +24,7 @@ struct slot_plan {
     char drop[LIMIT_MEMBERS][LIMIT_NAME];
 };
 
-/* `path` is the file of slot names, and is copied. Reading the file starts at once, in the thread
+/* Starts reading the names of the managed slots from `path`, which is copied, in the thread
  * pool. */
 struct slots *slots_new(struct loop *loop, const char *path);
 struct slots *slots_free(struct slots *slots);
@@ -38,7 +38,7 @@ void slots_update_members(struct slots *slots, const struct view *view, int64_t 
 /* On a standby, after slots_update_members(): adds the absent members in the leader's retain_slots,
  * which this process may never have seen. */
 void slots_add_retained(struct slots *slots, const struct view *view, const struct status *status);
-/* The slot does not expire until the next slots_update_members. */
+/* Keeps a member's slot from expiring, until the next slots_update_members. */
 void slots_pin(struct slots *slots, const char *name);
 
 struct slot_member {
@@ -46,7 +46,7 @@ struct slot_member {
     bool managed;          /* pgvigil manages the slot, and may drop it */
     bool expected;         /* present, or absent for less than member_slots_ttl */
 };
-/* Returns false if `index` is past the last member, or if the file has not been read yet. */
+/* Fetches member number `index`. False past the last one, or until the slot list has been read. */
 bool slots_member_at(const struct slots *slots, size_t index, struct mono now, int64_t ttl_s,
                      struct slot_member *ret_member);
 
@@ -63,9 +63,9 @@ void slots_manage_streamed(struct slots *slots, const struct pg_facts *facts);
 void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
                 int64_t ttl_s, struct slot_plan *ret_plan);
 
-/* An administrator has declared the slot's member permanently lost. The primary's next plan drops
- * the slot without waiting for `ttl_s`, unless the member has returned or the slot is active.
- * Returns false if pgvigil manages no slot of this name. */
+/* Makes the primary's next plan drop the slot without waiting for member_slots_ttl, unless the
+ * member has returned or the slot is active. For a member that an administrator has declared
+ * permanently lost. Returns false if pgvigil manages no slot of this name. */
 bool slots_expire_now(struct slots *slots, const char *name);
 
 /* Durably records the slots that `plan` creates as managed. Call it before creating them. `done`
@@ -74,16 +74,14 @@ bool slots_expire_now(struct slots *slots, const char *name);
 typedef void slots_done_fn(void *arg, enum err_code code, const struct err *err);
 void slots_save_plan(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
                      void *arg);
-/* `done` of the last slots_save_plan will not be called. */
 void slots_cancel(struct slots *slots);
 /* Stop managing slots that no longer exist. The file is updated with the next write. */
 void slots_forget(struct slots *slots, const char *name);
 void slots_forget_absent(struct slots *slots, const struct pg_facts *facts);
-/* Starts managing an existing slot. */
 void slots_mark_managed(struct slots *slots, const char *name);
 /* Writes the file if the set of managed slots has changed, unless a write is in progress. */
 void slots_save(struct slots *slots);
 
 bool slots_is_managed(const struct slots *slots, const char *name);
-/* NULL if the server has no such slot. */
+/* Returns the server's slot of this name, or NULL. */
 const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *name);

@@ -27,7 +27,7 @@ struct locate_job {
     bool present, queued; /* queued: PostgreSQL's archiver will archive the file */
 };
 
-static void finish(struct archive_push *push, enum push_result result)
+static void finish_push(struct archive_push *push, enum push_result result)
 {
     session_close(push->session);
     free(take(push->archive_command));
@@ -45,16 +45,16 @@ static void query(struct archive_push *push, const char *sql, int columns, sessi
                                      .arg = push });
 }
 
-/* The server's error quotes the command, which may contain a secret, so it is not passed on. */
+/* Reports the command's result, without the server's error text, which may quote a secret. */
 static void on_command_done(void *arg, const struct session_answer *answer)
 {
     struct archive_push *push = arg;
     if (answer->code == ERR_OK)
-        finish(push, PUSH_DONE);
+        finish_push(push, PUSH_DONE);
     else if (answer->code == ERR_UNREACHABLE || text_starts_with(answer->sqlstate, "57P"))
-        finish(push, PUSH_INTERRUPTED);
+        finish_push(push, PUSH_INTERRUPTED);
     else
-        finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
+        finish_push(push, push->present ? PUSH_FAILED : PUSH_MISSING);
 }
 
 /* Appends shell code that checks with restore_command whether the file is already archived. The
@@ -87,7 +87,7 @@ static void run_archive_command(struct archive_push *push)
     if (push->restore_command[0] != '\0')
         add_archive_check(push, text_str(&path), &script);
     if (script.len == 0 || script.overflow) {
-        finish(push, push->present ? PUSH_FAILED : PUSH_MISSING);
+        finish_push(push, push->present ? PUSH_FAILED : PUSH_MISSING);
         return;
     }
     auto_text struct text sql =
@@ -98,7 +98,7 @@ static void run_archive_command(struct archive_push *push)
     query(push, text_str(&sql), 0, on_command_done);
 }
 
-static void locate_file(void *arg)
+static void check_file_in_pg_wal(void *arg)
 {
     struct locate_job *job = arg;
     char path[LIMIT_PATH];
@@ -108,23 +108,23 @@ static void locate_file(void *arg)
                          (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
 }
 
-static void on_located(void *arg)
+static void on_pg_wal_checked(void *arg)
 {
     auto_free struct locate_job *job = arg;
     struct archive_push *push = job->push;
     push->work = source_free(push->work);
     push->present = job->present;
     if (job->queued)
-        finish(push, PUSH_DONE);
+        finish_push(push, PUSH_DONE);
     else
         run_archive_command(push);
 }
 
-static void on_settings(void *arg, const struct session_answer *answer)
+static void on_settings_queried(void *arg, const struct session_answer *answer)
 {
     struct archive_push *push = arg;
     if (answer->code != ERR_OK) {
-        finish(push, PUSH_INTERRUPTED);
+        finish_push(push, PUSH_INTERRUPTED);
         return;
     }
     push->archive_command = mem_strdup(PQgetvalue(answer->result, 0, 0));
@@ -139,7 +139,7 @@ static void on_settings(void *arg, const struct session_answer *answer)
     job->always = probe_state(push->server->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
     path_join(job->wal, push->server->paths.data, "pg_wal");
     memcpy(job->name, push->name, sizeof(job->name));
-    push->work = loop_work(push->server->loop, locate_file, on_located, free, job);
+    push->work = loop_work(push->server->loop, check_file_in_pg_wal, on_pg_wal_checked, free, job);
 }
 
 void archive_push(struct archive_push *push, const char *name, bool spooled)
@@ -149,7 +149,7 @@ void archive_push(struct archive_push *push, const char *name, bool spooled)
     query(push,
           "SELECT nullif(current_setting('archive_command'), '(disabled)'),"
           " current_setting('restore_command'), current_setting('archive_library', true)",
-          3, on_settings);
+          3, on_settings_queried);
 }
 
 struct archive_push *archive_push_new(const struct pg_server *server, push_done_fn *done, void *arg)

@@ -22,6 +22,6 @@ typedef void push_done_fn(void *arg, enum push_result result);
 struct archive_push *archive_push_new(const struct pg_server *server, push_done_fn *done,
                                       void *arg);
 void archive_push_free(struct archive_push *push);
-/* Starts archiving a file from the spool, or from pg_wal if `spooled` is false. Only one push may
+/* Starts archiving a file from <data>.unarchived if `spooled`, else from pg_wal. Only one push may
  * run at a time. */
 void archive_push(struct archive_push *push, const char *name, bool spooled);

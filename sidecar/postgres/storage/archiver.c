@@ -14,29 +14,30 @@
 
 enum {
     SCAN_MS = 500,
-    SCAN_IDLE_MS = 10000,  /* without archive_mode, only a leftover spool can be found */
-    REPORT_WAIT_MS = 2000, /* after a promotion, for the former primary's report */
+    SCAN_IDLE_MS = 10000,  /* scan interval with archive_mode off, when only old files can remain */
+    REPORT_WAIT_MS = 2000, /* wait after a promotion for the former primary's progress report */
     RETRY_MS = 2000,
     FAILING_S = 5, /* alarm when the oldest .ready file is this old and archiving has failed */
-    SLOW_S = 60,   /* the same, if archiving has not failed */
+    SLOW_S = 60,   /* alarm at this age even if archiving has not failed */
     PROGRESS_TIMEOUT_MS =
-        15000, /* a former primary without progress for this long leaves its files to the leader */
+        15000, /* a former primary stuck this long leaves its files to the leader */
 };
 
-/* An optional change on disk, followed by a scan. */
+/* A thread pool job: optionally saves or removes a WAL file, then scans for unarchived ones. */
 struct scan_job {
     struct archiver *archiver;
     struct pg_paths paths;
     char save[WAL_NAME_MAX], redo[WAL_NAME_MAX], remove[WAL_NAME_MAX];
-    uint64_t received; /* for wal_mark_received; 0: not due */
+    uint64_t received; /* mark segments before this one as .done; 0 to skip that */
     struct err err;
     struct spool_query query;
-    struct wal_file writing; /* the leader's current segment before the scan; tli 0: not leading */
+    /* The segment that this primary was writing when the job began; tli is 0 on a non-leader. */
+    struct wal_file writing;
     struct spool_scan scan;
 };
 
 struct archiver {
-    struct upkeep upkeep; /* a round is a scan; `push` has its own session */
+    struct upkeep upkeep; /* schedules the scans for unarchived WAL */
     const struct scan_result *found;
     struct archive_push *push;
     struct spool_scan scan;
@@ -45,12 +46,12 @@ struct archiver {
 
     struct archive_keys keys;
     bool keys_known;
-    /* Leads a standby cluster; the remote primary archives its WAL. */
+    /* This member leads a standby cluster, so the remote primary archives its WAL. */
     bool leads_standby_cluster;
-    bool received_marked; /* wal_mark_received has run since this standby began to stream */
+    bool received_marked; /* received WAL was marked .done since this standby began to stream */
     int64_t leader_key;   /* create_revision of the leader key while we own `ledger`; 0: none */
-    struct archive_ledger ledger; /* our own as the leader, otherwise a copy of keys.ledger */
-    /* end of this member's complete segments when it last was primary */
+    struct archive_ledger ledger; /* the cluster's archiving progress; the leader writes it */
+    /* The first segment that this member had not completed when it last was the primary. */
     struct wal_file written_to;
     struct archive_report report;
 
@@ -62,28 +63,28 @@ struct archiver {
     struct err disk_error;
 };
 
-static bool leads(const struct archiver *archiver)
+static bool acts_as_leader(const struct archiver *archiver)
 {
     return archiver->upkeep.duty == DUTY_LEAD;
 }
 
-static bool follows(const struct archiver *archiver)
+static bool acts_as_standby(const struct archiver *archiver)
 {
     return archiver->upkeep.duty == DUTY_FOLLOW;
 }
 
-static const struct probe_state *probe_of(const struct archiver *archiver)
+static const struct probe_state *last_probe(const struct archiver *archiver)
 {
     return probe_state(archiver->upkeep.server->probe);
 }
 
-static struct mono now_of(const struct archiver *archiver)
+static struct mono archiver_now(const struct archiver *archiver)
 {
     return loop_now(archiver->upkeep.server->loop);
 }
 
-/* archive_ignore_before, as a file. Timeline 0 if it is not set. */
-static struct wal_file ignored_before(const struct archiver *archiver)
+/* Returns the WAL file that archive_ignore_before names; its timeline is 0 if that is not set. */
+static struct wal_file ignore_before_file(const struct archiver *archiver)
 {
     struct wal_file file = { .tli = 0 };
     const char *name = archiver->upkeep.server->settings->archive_ignore_before;
@@ -98,9 +99,9 @@ static void update_gap_alarm(struct archiver *archiver)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
     char first[WAL_NAME_MAX];
-    if (!leads(archiver) || ledger->n == 0)
+    if (!acts_as_leader(archiver) || ledger->n == 0)
         archiver->inherited_failure = PUSH_DONE;
-    if (leads(archiver) && ledger->untracked != 0) {
+    if (acts_as_leader(archiver) && ledger->untracked != 0) {
         alarm_raise(archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP,
                     "too many primaries have left WAL unarchived to keep track of it, so "
                     "point-in-time recovery may stop on timeline %u or earlier. Repair archiving, "
@@ -130,7 +131,7 @@ static void update_gap_alarm(struct archiver *archiver)
 static void update_backlog_alarm(struct archiver *archiver)
 {
     const struct spool_scan *scan = &archiver->scan;
-    const struct pg_facts *facts = &probe_of(archiver)->facts;
+    const struct pg_facts *facts = &last_probe(archiver)->facts;
     struct alarms *alarms = archiver->upkeep.server->alarms;
     char spool[LIMIT_PATH];
     if (scan->spooled == 0)
@@ -157,22 +158,22 @@ static void update_backlog_alarm(struct archiver *archiver)
 
 /* ---- archiving ---- */
 
-static bool spooled_is_obsolete(const struct archiver *archiver)
+static bool spooled_file_is_unneeded(const struct archiver *archiver)
 {
     struct wal_file file;
     char limit[WAL_NAME_MAX];
-    wal_file_name(ignored_before(archiver), archiver->segment_size, limit);
+    wal_file_name(ignore_before_file(archiver), archiver->segment_size, limit);
     return strcmp(archiver->spooled, limit) < 0 ||
            (wal_file_parse(archiver->spooled, archiver->segment_size, &file) &&
-            ledger_covers(&archiver->ledger, &probe_of(archiver)->view.timeline,
+            ledger_covers(&archiver->ledger, &last_probe(archiver)->view.timeline,
                           archiver->segment_size, file));
 }
 
 /* True if the segment lies past the point where this server's history leaves its timeline. A rewind
  * or clone has discarded that WAL. */
-static bool is_discarded(const struct archiver *archiver, const char *name)
+static bool is_past_switch_point(const struct archiver *archiver, const char *name)
 {
-    const struct timeline *timeline = &probe_of(archiver)->view.timeline;
+    const struct timeline *timeline = &last_probe(archiver)->view.timeline;
     struct wal_file file;
     if (!wal_file_parse(name, archiver->segment_size, &file) || file.segment == WAL_HISTORY)
         return false;
@@ -182,7 +183,7 @@ static bool is_discarded(const struct archiver *archiver, const char *name)
     return false;
 }
 
-static void on_pushed(void *arg, enum push_result result)
+static void on_archive_result(void *arg, enum push_result result)
 {
     struct archiver *archiver = arg;
     struct wal_file file = archiver->inherited;
@@ -194,7 +195,7 @@ static void on_pushed(void *arg, enum push_result result)
                                       : wal_file_name(file, archiver->segment_size, name));
     if (archiver->from_spool) {
         archiver->spooled_done =
-            result == PUSH_DONE || (result == PUSH_FAILED && spooled_is_obsolete(archiver));
+            result == PUSH_DONE || (result == PUSH_FAILED && spooled_file_is_unneeded(archiver));
         archiver->spool_fails |= result == PUSH_FAILED && !archiver->spooled_done;
     } else if (result == PUSH_DONE) {
         ledger_remove(&archiver->ledger,
@@ -203,14 +204,14 @@ static void on_pushed(void *arg, enum push_result result)
         archiver->inherited_failure = result;
     }
     if (result == PUSH_DONE || archiver->spooled_done)
-        archiver->progress_at = now_of(archiver);
+        archiver->progress_at = archiver_now(archiver);
     else
-        archiver->retry_at = mono_add(now_of(archiver), RETRY_MS);
-    archiver->upkeep.due = now_of(archiver);
+        archiver->retry_at = mono_add(archiver_now(archiver), RETRY_MS);
+    archiver->upkeep.due = archiver_now(archiver);
     pg_server_changed(archiver->upkeep.server);
 }
 
-static bool former_primary_is_busy(const struct archiver *archiver)
+static bool former_primary_is_archiving(const struct archiver *archiver)
 {
     for (size_t i = 0; i < archiver->keys.n_reports; i++)
         if (archiver->keys.reports[i].busy)
@@ -218,21 +219,22 @@ static bool former_primary_is_busy(const struct archiver *archiver)
     return false;
 }
 
-/* Rotates through the files, and alternates between the spool and the ledger, so that one file that
- * always fails does not block the rest. */
-static void push_next(struct archiver *archiver)
+/* Starts archiving the next file that a former primary left. Rotates through this member's spool
+ * and the pending files listed in etcd, so that one failing file does not block the rest. */
+static void archive_next_file(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
-    bool inherits = leads(archiver) && archiver->ledger.n > 0 && !former_primary_is_busy(archiver);
+    bool inherits = acts_as_leader(archiver) && archiver->ledger.n > 0 &&
+                    !former_primary_is_archiving(archiver);
     if (archiver->pushing || archiver->spooled_done || archiver->upkeep.server->state != PG_UP ||
-        mono_before(now_of(archiver), archiver->retry_at) ||
+        mono_before(archiver_now(archiver), archiver->retry_at) ||
         (!inherits && archiver->scan.spooled == 0))
         return;
-    if (archiver->scan.spooled > 0 && is_discarded(archiver, archiver->scan.next_spooled)) {
+    if (archiver->scan.spooled > 0 && is_past_switch_point(archiver, archiver->scan.next_spooled)) {
         memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
         log_info("archive: dropping %s, which lies past the fork", archiver->spooled);
         archiver->spooled_done = true;
-        archiver->upkeep.due = now_of(archiver);
+        archiver->upkeep.due = archiver_now(archiver);
         return;
     }
     archiver->pushing = true;
@@ -269,11 +271,11 @@ static uint64_t min_u64(uint64_t a, uint64_t b)
     return a < b ? a : b;
 }
 
-static void record_progress(struct archiver *archiver, const struct scan_job *job)
+static void update_leader_progress(struct archiver *archiver, const struct scan_job *job)
 {
     struct archive_ledger *ledger = &archiver->ledger;
-    if (job->writing.tli == 0 || job->writing.tli != probe_of(archiver)->view.timeline.tli ||
-        !leads(archiver))
+    if (job->writing.tli == 0 || job->writing.tli != last_probe(archiver)->view.timeline.tli ||
+        !acts_as_leader(archiver))
         return;
     ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
     ledger->history_pending = job->scan.history_ready;
@@ -282,7 +284,7 @@ static void record_progress(struct archiver *archiver, const struct scan_job *jo
     ledger->tli = job->writing.tli;
 }
 
-static void update_report(struct archiver *archiver, const struct scan_job *job)
+static void update_former_primary_report(struct archiver *archiver, const struct scan_job *job)
 {
     uint64_t oldest = job->scan.oldest_of_timeline;
     if (job->query.tli != archiver->written_to.tli)
@@ -301,20 +303,20 @@ static void on_scanned(void *arg)
     archiver->scan = job->scan;
     archiver->disk_error = job->err;
     if (job->scan.readable) {
-        record_progress(archiver, job);
-        update_report(archiver, job);
+        update_leader_progress(archiver, job);
+        update_former_primary_report(archiver, job);
     }
-    push_next(archiver);
+    archive_next_file(archiver);
     if (job->save[0] != '\0' && job->err.code == ERR_OK)
-        archiver->upkeep.due = now_of(archiver);
+        archiver->upkeep.due = archiver_now(archiver);
     if (before != archiver->ledger.next + archiver->report.next ||
-        !mono_before(now_of(archiver), archiver->upkeep.due))
+        !mono_before(archiver_now(archiver), archiver->upkeep.due))
         pg_server_changed(archiver->upkeep.server);
 }
 
 static void start_scan(struct archiver *archiver, const struct view *view)
 {
-    enum archive_mode mode = probe_of(archiver)->facts.archive_mode;
+    enum archive_mode mode = last_probe(archiver)->facts.archive_mode;
     bool idle = view->pg.state == PG_UP && mode == ARCHIVE_OFF;
     struct scan_job *job = mem_struct(struct scan_job);
     job->archiver = archiver;
@@ -324,14 +326,14 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     if (archiver->spooled_done)
         memcpy(job->remove, archiver->spooled, WAL_NAME_MAX);
     archiver->spooled_done = false;
-    if (follows(archiver) && mode == ARCHIVE_ON)
+    if (acts_as_standby(archiver) && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
-    bool streams = follows(archiver) && mode == ARCHIVE_ON && view->pg.standby.streaming;
+    bool streams = acts_as_standby(archiver) && mode == ARCHIVE_ON && view->pg.standby.streaming;
     if (streams && !archiver->received_marked)
         job->received = view->pg.position / archiver->segment_size;
     archiver->received_marked = streams;
     controldata_redo_file(&archiver->found->control, job->redo);
-    if (leads(archiver) && mode != ARCHIVE_OFF)
+    if (acts_as_leader(archiver) && mode != ARCHIVE_OFF)
         job->writing =
             (struct wal_file){ view->pg.timeline.tli, view->pg.position / archiver->segment_size };
     archiver->upkeep.due = mono_add(view->now, idle ? SCAN_IDLE_MS : SCAN_MS);
@@ -341,9 +343,9 @@ static void start_scan(struct archiver *archiver, const struct view *view)
 
 /* ---- the cycle ---- */
 
-/* Records the last complete segment of a stopped former primary. Only then do its .done files prove
- * archiving: a standby marks everything .done. */
-static void record_demotion(struct archiver *archiver, const struct view *view)
+/* Notes the last complete segment of this former primary while it is stopped. Only then do its
+ * .done files prove archiving, because a standby marks everything .done. */
+static void note_end_of_own_wal(struct archiver *archiver, const struct view *view)
 {
     struct wal_file end;
     const struct pg_view *pg = &view->pg;
@@ -362,9 +364,9 @@ static void record_demotion(struct archiver *archiver, const struct view *view)
 static void update_leader_ledger(struct archiver *archiver, const struct view *view)
 {
     struct archive_ledger *ledger = &archiver->ledger;
-    struct wal_file ignored = ignored_before(archiver);
+    struct wal_file ignored = ignore_before_file(archiver);
     archiver->leader_key = view->dcs.leader_create_revision;
-    if (probe_of(archiver)->facts.archive_mode == ARCHIVE_OFF)
+    if (last_probe(archiver)->facts.archive_mode == ARCHIVE_OFF)
         *ledger = (struct archive_ledger){ .tli = 0 };
     if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
         ledger_take_over(ledger, &view->pg.timeline, archiver->segment_size);
@@ -398,9 +400,9 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         archiver->ledger = keys->ledger;
     if (archiver->leads_standby_cluster)
         archiver->ledger = (struct archive_ledger){ .tli = 0 };
-    if (leads(archiver))
+    if (acts_as_leader(archiver))
         update_leader_ledger(archiver, view);
-    record_demotion(archiver, view);
+    note_end_of_own_wal(archiver, view);
     if (archiver->spool_fails || mono_diff(view->now, archiver->progress_at) > PROGRESS_TIMEOUT_MS)
         archiver->report.busy = false;
     update_gap_alarm(archiver);
@@ -408,7 +410,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     if (!up)
         archiver->upkeep.due = mono_min(archiver->upkeep.due, mono_add(view->now, SCAN_MS));
     if (view->pg.standby.streaming && !archiver->received_marked &&
-        probe_of(archiver)->facts.archive_mode == ARCHIVE_ON && follows(archiver))
+        last_probe(archiver)->facts.archive_mode == ARCHIVE_ON && acts_as_standby(archiver))
         archiver->upkeep.due = view->now;
     if (upkeep_is_due(&archiver->upkeep, view->now))
         start_scan(archiver, view);
@@ -417,8 +419,9 @@ void archiver_update(struct archiver *archiver, const struct view *view,
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
 {
     bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
-    return (leads(archiver) || archiver->leads_standby_cluster) && in_use ? &archiver->ledger
-                                                                          : NULL;
+    return (acts_as_leader(archiver) || archiver->leads_standby_cluster) && in_use
+               ? &archiver->ledger
+               : NULL;
 }
 
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver)
@@ -428,7 +431,7 @@ const struct archive_ledger *archiver_known_ledger(const struct archiver *archiv
 
 void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
 {
-    if (!leads(archiver) || archiver->ledger.foreign == tli)
+    if (!acts_as_leader(archiver) || archiver->ledger.foreign == tli)
         return;
     archiver->ledger.foreign = tli;
     pg_server_changed(archiver->upkeep.server);
@@ -442,7 +445,7 @@ const struct archive_report *archiver_report(const struct archiver *archiver)
 uint64_t archiver_backlog(const struct archiver *archiver)
 {
     return archiver->scan.ready + archiver->scan.spooled +
-           (leads(archiver) ? ledger_count_pending(&archiver->ledger) : 0);
+           (acts_as_leader(archiver) ? ledger_count_pending(&archiver->ledger) : 0);
 }
 
 uint64_t archiver_lag_s(const struct archiver *archiver)
@@ -454,7 +457,7 @@ uint64_t archiver_lag_s(const struct archiver *archiver)
 bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
-    bool needs = ledger->tli != 0 && (!leads(archiver) || ledger->n > 0);
+    bool needs = ledger->tli != 0 && (!acts_as_leader(archiver) || ledger->n > 0);
     *ret_lsn = needs ? ledger_oldest_needed(ledger) * archiver->segment_size : LSN_NONE;
     return archiver->keys_known && archiver->upkeep.duty != DUTY_NONE;
 }
@@ -464,7 +467,7 @@ struct archiver *archiver_new(const struct pg_server *server, const struct scan_
     struct archiver *archiver = mem_struct(struct archiver);
     archiver->upkeep.server = server;
     archiver->found = found;
-    archiver->push = archive_push_new(server, on_pushed, archiver);
+    archiver->push = archive_push_new(server, on_archive_result, archiver);
     return archiver;
 }
 

@@ -19,18 +19,16 @@ struct archive_keys {
 struct archiver *archiver_new(const struct pg_server *server, const struct scan_result *found);
 void archiver_free(struct archiver *archiver);
 
-/* Once per cycle. */
+/* Call once per cycle. Updates the archiving progress and alarms, and starts a scan if due. */
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys);
-/* The values that this member should write to etcd; NULL: none. */
+/* Return the archiving progress that this member should write to etcd, or NULL if none. */
 const struct archive_ledger *archiver_ledger(const struct archiver *archiver);
 const struct archive_report *archiver_report(const struct archiver *archiver);
 
-/* The ledger as this member knows it, on the leader or a standby. NULL if it has not been read
- * yet. */
+/* Returns the cluster's archiving progress as this member knows it; NULL until it is read. */
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);
-/* On the leader, records the newest timeline that another server has archived; see struct
- * archive_ledger. */
+/* On the leader, publishes the newest timeline that another server has archived. */
 void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli);
 
 /* The number of files that this member is responsible for and has not archived. */

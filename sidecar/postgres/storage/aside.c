@@ -16,7 +16,7 @@
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 
-static const char *aside_name(char buffer[LIMIT_PATH], const char *path)
+static const char *timestamped_old_path(char buffer[LIMIT_PATH], const char *path)
 {
     char at[CLOCK_ISO_MAX];
     clock_iso(clock_wall(), at);
@@ -25,8 +25,7 @@ static const char *aside_name(char buffer[LIMIT_PATH], const char *path)
     return buffer;
 }
 
-/* Returns the path of the data directory, resolving the configured path if it is a symbolic
- * link. */
+/* Returns the path of the data directory, resolved if it is a symbolic link. */
 static char *real_data_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     auto_free char *real = paths->fixed ? realpath(paths->data, NULL) : NULL;
@@ -59,8 +58,8 @@ static bool can_create_sibling_dir(const char *directory)
     return same_volume(directory, path_join(parent, directory, "..")) && access(parent, W_OK) == 0;
 }
 
-/* The old data must go beside the data directory. Inside it, backups would copy the old data and
- * pg_rewind would delete it. */
+/* Fails unless the old data can be kept beside the data directory. Inside it, backups would copy
+ * the old data and pg_rewind would delete it. */
 static enum err_code check_can_move_aside(const struct pg_paths *paths, struct err *err)
 {
     if (!paths->fixed || (can_create_sibling_dir(paths->data) && !path_is_mount_point(paths->data)))
@@ -89,7 +88,7 @@ struct linked {
     const struct pg_paths *paths;
     char link[LIMIT_PATH];
     char prefix[32]; /* name prefix of our entries; another major version may share a tablespace */
-    uint64_t bytes;  /* check_linked() adds the bytes that the data volume must take */
+    uint64_t bytes;  /* total size of the linked directories that need space on the data volume */
 };
 typedef enum err_code linked_fn(struct linked *linked, const char *directory, struct err *err);
 
@@ -132,7 +131,8 @@ static enum err_code require_space(const char *path, uint64_t bytes, struct err 
                    required >> 20, path, volume.free >> 20);
 }
 
-static enum err_code check_linked(struct linked *linked, const char *directory, struct err *err)
+static enum err_code check_linked_dir_space(struct linked *linked, const char *directory,
+                                            struct err *err)
 {
     if (can_create_sibling_dir(directory) &&
         !same_volume(directory, pg_paths_data_volume(linked->paths)))
@@ -150,18 +150,20 @@ enum err_code aside_check_space(const struct pg_paths *paths, uint64_t source_by
         source_bytes != 0 ? source_bytes : tree_size(path_join(path, paths->data, "base"));
     enum err_code code = check_can_move_aside(paths, err);
     if (code == ERR_OK)
-        code = for_each_linked_dir(&linked, check_linked, err);
+        code = for_each_linked_dir(&linked, check_linked_dir_space, err);
     return code == ERR_OK ? require_space(pg_paths_data_volume(paths), bytes + linked.bytes, err)
                           : code;
 }
 
-/* Afterwards the old data directory no longer refers to the directory that the clone will use. */
-static enum err_code move_linked(struct linked *linked, const char *directory, struct err *err)
+/* Moves a linked WAL directory or tablespace aside, and repoints the old data directory to it. */
+static enum err_code move_linked_dir_aside(struct linked *linked, const char *directory,
+                                           struct err *err)
 {
     char to[LIMIT_PATH];
     bool sibling = can_create_sibling_dir(directory);
-    enum err_code code = move_entries(directory, linked->prefix,
-                                      aside_name(to, sibling ? directory : linked->link), err);
+    enum err_code code =
+        move_entries(directory, linked->prefix,
+                     timestamped_old_path(to, sibling ? directory : linked->link), err);
     if (code == ERR_OK)
         code = file_remove(linked->link, err);
     if (code != ERR_OK)
@@ -174,17 +176,17 @@ static enum err_code move_linked(struct linked *linked, const char *directory, s
                : err_errno(err, errno, "could not create %s", linked->link);
 }
 
-/* The marker file of a rewind keeps PostgreSQL from being started on a partly moved directory. */
 enum err_code aside_move(const struct pg_paths *paths, struct err *err)
 {
     char to[LIMIT_PATH], real[LIMIT_PATH];
     struct linked linked = { .paths = paths };
     enum err_code code = check_can_move_aside(paths, err);
-    aside_name(to, real_data_path(real, paths));
+    timestamped_old_path(to, real_data_path(real, paths));
+    /* Create the rewind marker, so that PostgreSQL is not started on a partly moved directory. */
     if (code == ERR_OK)
         code = file_replace(paths->rewinding, "", 0, 0600, err);
     if (code == ERR_OK)
-        code = for_each_linked_dir(&linked, move_linked, err);
+        code = for_each_linked_dir(&linked, move_linked_dir_aside, err);
     if (code == ERR_OK)
         code = paths->fixed ? move_entries(real, "", to, err) : dir_rename(paths->data, to, err);
     if (code != ERR_OK)
@@ -213,7 +215,8 @@ static enum err_code check_unused(const char *directory, const char *pattern, st
                 : ERR_OK;
 }
 
-/* A segment starts with XLogLongPageHeaderData, or with zeros if it was never used. */
+/* True if the file belongs in this cluster's pg_wal. A segment must have the cluster's system
+ * identifier in its XLogLongPageHeaderData, or zeros if it was never used. */
 static bool belongs_to_wal(const char *path, const char *name, uint64_t system_id)
 {
     enum { XLP_SYSID_OFFSET = 24 };
@@ -264,14 +267,14 @@ enum err_code orphan_move_tablespace(const struct pg_paths *paths, const char *d
     if (code != ERR_OK)
         return code;
     if (can_create_sibling_dir(directory)) {
-        aside_name(to, directory);
+        timestamped_old_path(to, directory);
     } else {
         char real[LIMIT_PATH];
         code = check_can_move_aside(paths, err);
         if (code == ERR_OK)
             code = require_space(pg_paths_data_volume(paths), tree_size(directory), err);
         if (code == ERR_OK)
-            code = dir_make(aside_name(inside, real_data_path(real, paths)), 0700, err);
+            code = dir_make(timestamped_old_path(inside, real_data_path(real, paths)), 0700, err);
         if (code != ERR_OK)
             return code;
         (void)snprintf(to, sizeof(to), "%.*s/tablespace.XXXXXX", LIMIT_PATH - 32, inside);

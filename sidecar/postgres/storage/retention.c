@@ -17,7 +17,7 @@ static const uint64_t low_space_bytes = UINT64_C(4)
                                         << 30; /* WAL can fill this much between two idle checks */
 
 struct retention {
-    /* Its `due` applies to changes of the archive slot; `timer` to measurements. */
+    /* Schedules changes of the pgvigil_archive slot; `timer` schedules the free space checks. */
     struct upkeep upkeep;
     const struct pg_conf *conf;
     const struct slots *members;
@@ -35,7 +35,7 @@ struct measure_job {
     unsigned set_aside;
 };
 
-static void on_executed(void *arg, const struct session_answer *answer)
+static void on_slot_sql_done(void *arg, const struct session_answer *answer)
 {
     struct retention *retention = arg;
     if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57P")) {
@@ -46,15 +46,15 @@ static void on_executed(void *arg, const struct session_answer *answer)
     probe_run_now(retention->upkeep.server->probe);
 }
 
-static void execute(struct retention *retention, const char *sql)
+static void run_slot_sql(struct retention *retention, const char *sql)
 {
     upkeep_due_in(&retention->upkeep, RETRY_MS);
-    session_run(retention->upkeep.session, sql, QUERY_MS, on_executed, retention);
+    session_run(retention->upkeep.session, sql, QUERY_MS, on_slot_sql_done, retention);
 }
 
 /* Drops and recreates the slot, so that it stops retaining WAL; the checkpoint then frees the
  * space. A new member slot reserves no WAL until its member streams again. */
-static void release_slot(struct retention *retention, const struct slot_usage *slot)
+static void release_slot_wal(struct retention *retention, const struct slot_usage *slot)
 {
     auto_free char *name = session_quote_literal(slot->name);
     bool archive = strcmp(slot->name, ARCHIVE_SLOT) == 0;
@@ -70,7 +70,7 @@ static void release_slot(struct retention *retention, const struct slot_usage *s
                   "SELECT pg_drop_replication_slot(%s);"
                   "SELECT pg_create_physical_replication_slot(%s, %s); CHECKPOINT",
                   name, name, name, archive ? "true" : "false");
-    execute(retention, text_str(&sql));
+    run_slot_sql(retention, text_str(&sql));
 }
 
 static void maintain_archive_slot(struct retention *retention, const struct pg_facts *facts)
@@ -93,7 +93,7 @@ static void maintain_archive_slot(struct retention *retention, const struct pg_f
         text_addf(&sql, "SELECT pg_replication_slot_advance('" ARCHIVE_SLOT "', '%s')",
                   lsn_format(found.needed, position));
     if (sql.len > 0)
-        execute(retention, text_str(&sql));
+        run_slot_sql(retention, text_str(&sql));
 }
 
 static uint64_t wal_keep_size(const struct pg_conf *conf)
@@ -105,9 +105,10 @@ static uint64_t wal_keep_size(const struct pg_conf *conf)
     return (uint64_t)mb << 20;
 }
 
-/* `keep_size` caches wal_keep_size; it is UINT64_MAX until it is first needed. */
-static void check_slot(struct retention *retention, const struct slot_usage *slot, bool ours,
-                       uint64_t *keep_size)
+/* Raises an alarm if the slot retains too much WAL, and releases one of pgvigil's own before the
+ * volume fills. `keep_size` caches wal_keep_size; it is UINT64_MAX until first needed. */
+static void check_slot_retention(struct retention *retention, const struct slot_usage *slot,
+                                 bool ours, uint64_t *keep_size)
 {
     struct volume wal = retention->usage.wal;
     if (space_slot_pressure(wal, slot->retained, 0) == SLOT_FINE) /* avoids reading wal_keep_size */
@@ -126,7 +127,7 @@ static void check_slot(struct retention *retention, const struct slot_usage *slo
                 ? "It will be released before the volume fills; repair WAL archiving"
                 : "It will be released before the volume fills; start its member to avoid a new clone");
     if (pressure == SLOT_RELEASE && ours && !session_busy(retention->upkeep.session))
-        release_slot(retention, slot);
+        release_slot_wal(retention, slot);
 }
 
 /* Returns true if one of our slots retains WAL: an inactive member slot on a primary, or any that
@@ -148,7 +149,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
         usage->retained = reserves && slot->restart_lsn < end ? end - slot->restart_lsn : 0;
         retains |= (member && reserves && !slot->active && !facts->in_recovery) ||
                    (ours && usage->retained > retention->usage.wal.free / 8);
-        check_slot(retention, usage, ours, &keep_size);
+        check_slot_retention(retention, usage, ours, &keep_size);
     }
     return retains;
 }
@@ -182,7 +183,7 @@ static void measure_volumes(void *arg)
     job->set_aside = aside_count(&job->paths);
 }
 
-static void on_measured(void *arg)
+static void on_volumes_measured(void *arg)
 {
     auto_free struct measure_job *job = arg;
     struct retention *retention = job->retention;
@@ -214,7 +215,7 @@ static void on_timer(void *arg)
     job->retention = retention;
     job->paths = retention->upkeep.server->paths;
     retention->upkeep.work =
-        loop_work(retention->upkeep.server->loop, measure_volumes, on_measured, free, job);
+        loop_work(retention->upkeep.server->loop, measure_volumes, on_volumes_measured, free, job);
 }
 
 struct retention *retention_new(const struct pg_server *server, const struct pg_conf *conf,

@@ -6,7 +6,7 @@
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/archiver.h"
 
-/* On a standby, retains the WAL that the primary has not archived. */
+/* The slot with which a standby retains the WAL that the primary has not archived. */
 #define ARCHIVE_SLOT "pgvigil_archive"
 
 struct retention;
@@ -14,5 +14,5 @@ struct retention;
 struct retention *retention_new(const struct pg_server *server, const struct pg_conf *conf,
                                 const struct slots *members, const struct archiver *archiver);
 void retention_free(struct retention *retention);
-/* The last measurement. The field archive_pending is not set. */
+/* Returns the last measured disk and slot usage. Its field archive_pending is not set. */
 const struct storage_usage *retention_usage(const struct retention *retention);

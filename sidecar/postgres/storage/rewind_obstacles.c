@@ -9,7 +9,7 @@
 #include "base/text.h"
 #include "sidecar/postgres/storage/tree.h"
 
-static const char *kept_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
+static const char *originals_dir_path(char buffer[LIMIT_PATH], const struct pg_paths *paths)
 {
     (void)snprintf(buffer, LIMIT_PATH, "%.512s%.256s.rewind-kept", pg_paths_outside_data(paths),
                    strrchr(paths->data, '/'));
@@ -36,7 +36,7 @@ static enum err_code replace_by_copy(const char *path, const char *kept, struct 
     return code == ERR_OK && copied ? dir_rename(copy, path, err) : code;
 }
 
-/* LIMIT_PATH bounds the recursion, here and in restore_originals(). */
+/* Moves symbolic links and unwritable files to `kept`. LIMIT_PATH bounds the recursion. */
 static enum err_code move_obstacles(const char *directory, const char *kept, struct err *err)
 {
     char path[LIMIT_PATH], to[LIMIT_PATH];
@@ -81,11 +81,11 @@ static enum err_code restore_originals(const char *kept, const char *directory, 
 enum err_code rewind_obstacles_remove(const struct pg_paths *paths, struct err *err)
 {
     char kept[LIMIT_PATH];
-    return move_obstacles(paths->data, kept_path(kept, paths), err);
+    return move_obstacles(paths->data, originals_dir_path(kept, paths), err);
 }
 
 enum err_code rewind_obstacles_restore(const struct pg_paths *paths, struct err *err)
 {
     char kept[LIMIT_PATH];
-    return restore_originals(kept_path(kept, paths), paths->data, err);
+    return restore_originals(originals_dir_path(kept, paths), paths->data, err);
 }

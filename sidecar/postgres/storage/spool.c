@@ -26,13 +26,12 @@ const char *spool_name(const struct pg_paths *paths, char ret_name[LIMIT_PATH])
     return ret_name;
 }
 
-/* %p is not quoted, so a directory with special characters in its path is opened as descriptor 9
- * and reached through /proc. */
 void spool_shell_path(const struct pg_paths *paths, const char *name, struct text *script,
                       struct text *path)
 {
     char spool[LIMIT_PATH];
     const char *directory = paths->fixed ? paths->state_dir : "..";
+    /* %p is not quoted, so reach a directory with special characters through /proc/self/fd/9. */
     const char *c = directory;
     while (*c != '\0' && (isalnum((unsigned char)*c) || strchr("/._-", *c) != NULL))
         c++;
@@ -62,11 +61,10 @@ void archive_expand_command(const char *command, const char *path, const char *n
     }
 }
 
-/* The command runs in a subshell, so that its signal traps do not apply to the shell that
- * PostgreSQL waits for. pgBackRest's asynchronous mode is turned off, because it only pushes files
- * that are marked .ready. */
 void archive_shell_command(const char *command, const char *path, const char *name, struct text *to)
 {
+    /* Use a subshell, so that the command's signal traps do not affect the shell that PostgreSQL
+     * waits for. pgBackRest's asynchronous mode would push only files that are marked .ready. */
     text_add(to, "(export PGBACKREST_ARCHIVE_ASYNC=n\n");
     archive_expand_command(command, path, name, to);
     text_add(to, "\n)");
@@ -78,8 +76,8 @@ static const char *spool_path(char buffer[LIMIT_PATH], const struct pg_paths *pa
     return path_join(buffer, pg_paths_outside_data(paths), spool_name(paths, name));
 }
 
-static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const char *name,
-                               const char *suffix)
+static const char *archive_status_path(char buffer[LIMIT_PATH], const char *wal, const char *name,
+                                       const char *suffix)
 {
     char relative[WAL_NAME_MAX + 32];
     (void)snprintf(relative, sizeof(relative), "archive_status/%s%s", name, suffix);
@@ -89,10 +87,10 @@ static const char *status_path(char buffer[LIMIT_PATH], const char *wal, const c
 static DIR *open_archive_status(const char *wal)
 {
     char path[LIMIT_PATH];
-    return opendir(status_path(path, wal, "", ""));
+    return opendir(archive_status_path(path, wal, "", ""));
 }
 
-/* The next file with this suffix whose name PostgreSQL's archiver would accept. */
+/* Reads the next name with this suffix that PostgreSQL's archiver accepts; false at the end. */
 static bool next_file(DIR *dir, const char *suffix, char ret_name[WAL_NAME_MAX])
 {
     for (const char *entry; (entry = dir_next(dir)) != NULL;) {
@@ -112,8 +110,8 @@ static void keep_lowest_name(char first[WAL_NAME_MAX], const char *name)
         (void)text_copy(first, WAL_NAME_MAX, name);
 }
 
-static void record_file(const struct spool_query *query, const char *name, bool ready,
-                        struct spool_scan *scan)
+static void update_oldest_segments(const struct spool_query *query, const char *name, bool ready,
+                                   struct spool_scan *scan)
 {
     struct wal_file file;
     if (query->segment_size == 0 || !wal_file_parse(name, query->segment_size, &file))
@@ -126,7 +124,6 @@ static void record_file(const struct spool_query *query, const char *name, bool 
         scan->oldest_ready_segment = file.segment;
 }
 
-/* pg_wal is scanned before the spool, so that a file that is being saved is seen at least once. */
 void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
                 struct spool_scan *ret_scan)
 {
@@ -134,19 +131,21 @@ void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
     struct spool_scan scan = { .oldest_ready_segment = UINT64_MAX,
                                .oldest_of_timeline = UINT64_MAX };
     struct stat st;
+    /* Scan pg_wal before the spool, so that a file that is being saved is seen at least once. */
     auto_dir DIR *status = open_archive_status(path_join(wal, paths->data, "pg_wal"));
     scan.readable = status != NULL;
     for (; next_file(status, ".ready", name); scan.ready++) {
         keep_lowest_name(scan.oldest_ready, name);
-        record_file(query, name, true, &scan);
+        update_oldest_segments(query, name, true, &scan);
     }
-    if (scan.ready > 0 && stat(status_path(path, wal, scan.oldest_ready, ".ready"), &st) == 0)
+    if (scan.ready > 0 &&
+        stat(archive_status_path(path, wal, scan.oldest_ready, ".ready"), &st) == 0)
         scan.oldest_ready_age_s = clock_wall().ms / 1000 - st.st_mtime;
     auto_dir DIR *spool = opendir(spool_path(path, paths));
     scan.readable &= spool != NULL || file_is_absent(path);
     for (; next_file(spool, "", name); scan.spooled++) {
         keep_lowest_name(strcmp(name, query->after) > 0 ? scan.next_spooled : first, name);
-        record_file(query, name, false, &scan);
+        update_oldest_segments(query, name, false, &scan);
     }
     if (scan.next_spooled[0] == '\0')
         memcpy(scan.next_spooled, first, sizeof(first));
@@ -169,7 +168,7 @@ void spool_newest_complete(const struct pg_paths *paths, char ret_name[WAL_NAME_
 bool wal_is_ready(const char *wal, const char *name)
 {
     char path[LIMIT_PATH];
-    return file_exists(status_path(path, wal, name, ".ready"));
+    return file_exists(archive_status_path(path, wal, name, ".ready"));
 }
 
 static enum err_code mark_done(const char *wal, const char *name, struct err *err)
@@ -177,8 +176,8 @@ static enum err_code mark_done(const char *wal, const char *name, struct err *er
     char ready[LIMIT_PATH], done[LIMIT_PATH];
     if (!wal_is_ready(wal, name))
         return ERR_OK;
-    return dir_rename(status_path(ready, wal, name, ".ready"),
-                      status_path(done, wal, name, ".done"), err);
+    return dir_rename(archive_status_path(ready, wal, name, ".ready"),
+                      archive_status_path(done, wal, name, ".done"), err);
 }
 
 enum err_code wal_mark_done(const char *wal, const char *name, struct err *err)
@@ -196,9 +195,10 @@ enum err_code wal_mark_done(const char *wal, const char *name, struct err *err)
 enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err)
 {
     char path[LIMIT_PATH];
-    enum err_code code = file_remove(status_path(path, wal, name, ".done"), err);
-    return code == ERR_OK ? file_replace(status_path(path, wal, name, ".ready"), "", 0, 0600, err)
-                          : code;
+    enum err_code code = file_remove(archive_status_path(path, wal, name, ".done"), err);
+    return code == ERR_OK
+               ? file_replace(archive_status_path(path, wal, name, ".ready"), "", 0, 0600, err)
+               : code;
 }
 
 void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end)
@@ -208,14 +208,14 @@ void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end)
     auto_dir DIR *dir = opendir(wal);
     for (const char *name; (name = dir_next(dir)) != NULL;)
         if (wal_file_parse(name, segment_size, &file) && file.segment < end &&
-            !wal_is_ready(wal, name) && !file_exists(status_path(done, wal, name, ".done")))
+            !wal_is_ready(wal, name) && !file_exists(archive_status_path(done, wal, name, ".done")))
             (void)file_replace_unsynced(done, "", 0, 0600, NULL);
 }
 
-/* A copy is preferred because pg_rewind may read segments before the redo point. A hard link would
- * be overwritten when PostgreSQL recycles the segment. */
-static enum err_code save_file(const struct pg_paths *paths, const char *wal, const char *name,
-                               const char *redo, struct err *err)
+/* Copies a WAL file to the spool and marks it .done. Moves it only if space is short, because
+ * pg_rewind may read it. A hard link would be overwritten when PostgreSQL recycles the segment. */
+static enum err_code save_to_spool(const struct pg_paths *paths, const char *wal, const char *name,
+                                   const char *redo, struct err *err)
 {
     char spool[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
     if (file_is_absent(path_join(from, wal, name)))
@@ -244,13 +244,13 @@ enum err_code spool_save(const struct pg_paths *paths, const char *wal, const ch
     char next[WAL_NAME_MAX];
     /* The name may come from a scan during pg_rewind, which copies the source's .ready files. */
     if (name != NULL)
-        return wal_is_ready(wal, name) ? save_file(paths, wal, name, redo, err) : ERR_OK;
+        return wal_is_ready(wal, name) ? save_to_spool(paths, wal, name, redo, err) : ERR_OK;
     enum err_code code = ERR_OK;
     auto_dir DIR *status = open_archive_status(wal);
     if (status == NULL && errno != ENOENT && errno != ENOTDIR)
         return err_errno(err, errno, "cannot look for unarchived WAL in %s/archive_status", wal);
     while (code == ERR_OK && next_file(status, ".ready", next))
-        code = save_file(paths, wal, next, redo, err);
+        code = save_to_spool(paths, wal, next, redo, err);
     return code;
 }
 

@@ -16,14 +16,14 @@ void spool_shell_path(const struct pg_paths *paths, const char *name, struct tex
 /* Appends archive_command or restore_command with its placeholders substituted. */
 void archive_expand_command(const char *command, const char *path, const char *name,
                             struct text *to);
-/* The same as a command of a shell script that runs in PGDATA. */
+/* Like archive_expand_command, but as a subshell command for a script that runs in PGDATA. */
 void archive_shell_command(const char *command, const char *path, const char *name,
                            struct text *to);
 
 struct spool_query {
     uint64_t segment_size;
-    uint32_t tli;             /* for oldest_of_timeline */
-    char after[WAL_NAME_MAX]; /* for next_spooled */
+    uint32_t tli;             /* the timeline whose oldest unarchived segment is wanted */
+    char after[WAL_NAME_MAX]; /* the scan returns the spooled file that follows this name */
 };
 
 struct spool_scan {
@@ -47,7 +47,7 @@ void spool_newest_complete(const struct pg_paths *paths, char ret_name[WAL_NAME_
 /* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short,
  * a segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready
  * files. */
-#define SPOOL_MOVE_ANY "G" /* as `redo`: sorts after every segment */
+#define SPOOL_MOVE_ANY "G" /* a `redo` that lets spool_save move any segment */
 enum err_code spool_save(const struct pg_paths *paths, const char *wal, const char *name,
                          const char *redo, struct err *err);
 enum err_code spool_remove(const struct pg_paths *paths, const char *name, struct err *err);

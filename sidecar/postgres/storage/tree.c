@@ -33,7 +33,7 @@ bool file_exists_in(const char *directory, const char *name)
     return file_exists(path_join(path, directory, name));
 }
 
-/* LIMIT_PATH bounds the recursion, here and in tree_move. */
+/* Adds up the allocated bytes recursively. LIMIT_PATH bounds the depth. */
 uint64_t tree_size(const char *path)
 {
     char child[LIMIT_PATH];
@@ -74,8 +74,8 @@ enum err_code file_copy(const char *from, const char *to, struct err *err)
     return code;
 }
 
-/* The copy is owned by this user, and PostgreSQL refuses a key file that it owns if others may read
- * it. A copy of another user's file therefore gets mode 0400. */
+/* Copies a file or symbolic link. A copy of another user's file gets mode 0400, because PostgreSQL
+ * refuses a key file that it owns if others may read it. */
 static enum err_code copy_entry(const char *from, const char *to, struct err *err)
 {
     char target[LIMIT_PATH] = "";

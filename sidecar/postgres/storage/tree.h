@@ -1,6 +1,5 @@
 #pragma once
-/* Measuring, copying and moving files and directory trees. Everything here blocks: thread pool
- * only. */
+/* Measures, copies and moves files and directory trees. All of it blocks: thread pool only. */
 #include <dirent.h>
 #include <stdint.h>
 
@@ -19,9 +18,9 @@ const char *dir_next(DIR *dir);
 
 bool path_is_link(const char *path);
 bool file_exists_in(const char *directory, const char *name);
-/* Allocated bytes. Symbolic links are not followed. */
+/* Returns the bytes allocated to a file or tree. Symbolic links are not followed. */
 uint64_t tree_size(const char *path);
-/* Atomic and durable. Follows a symbolic link; the copy has mode 0600. */
+/* Copies a file atomically and durably, with mode 0600. Follows a symbolic link. */
 enum err_code file_copy(const char *from, const char *to, struct err *err);
 /* Moves a file or tree, also between file systems. A symbolic link stays one. An interrupted move
  * can be repeated. */

@@ -76,8 +76,6 @@ static enum err_code zero_from(const char *path, uint64_t offset, uint64_t size,
     return ERR_OK;
 }
 
-/* The first record past `end` is erased last, so that an interrupted trim is detected and
- * repeated. */
 enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
                        struct err *err)
 {
@@ -94,6 +92,7 @@ enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segm
             code = file_remove(path_join(path, wal, name), err);
     if (code != ERR_OK)
         return code;
+    /* Erase the first record past `end` last, so that an interrupted call is noticed and redone. */
     path_join(path, wal, wal_file_name(first, segment_size, last));
     if (end % segment_size == 0)
         return file_remove(path, err);
@@ -125,12 +124,11 @@ const char *wal_history_path(char path[LIMIT_PATH], const char *data, uint32_t t
     return path_join(path, data, name);
 }
 
-/* Reserves nothing if `foreign` is more than LIMIT_TIMELINES ahead of `own`, because the new
- * timeline ID will be far below it. */
 enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
+    /* If `foreign` is far ahead, the new timeline ID cannot collide with it. */
     if (foreign <= own || foreign - own > LIMIT_TIMELINES)
         return ERR_OK;
     for (uint32_t tli = foreign; tli > own && code == ERR_OK; tli--)
@@ -139,7 +137,7 @@ enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign
     return code;
 }
 
-static uint32_t newest_history(const char *data)
+static uint32_t newest_history_timeline(const char *data)
 {
     char path[LIMIT_PATH];
     struct wal_file file;
@@ -151,7 +149,7 @@ static uint32_t newest_history(const char *data)
     return newest;
 }
 
-static bool is_reserved(const char *path)
+static bool is_reservation_file(const char *path)
 {
     auto_text struct text text = text_new(2 * sizeof(reserved));
     return file_read(path, &text, NULL) == ERR_OK && strcmp(text_str(&text), reserved) == 0;
@@ -161,8 +159,9 @@ enum err_code timelines_release_unused(const char *data, struct err *err)
 {
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
-    uint32_t tli = newest_history(data);
-    for (; code == ERR_OK && tli > 1 && is_reserved(wal_history_path(path, data, tli)); tli--)
+    uint32_t tli = newest_history_timeline(data);
+    for (; code == ERR_OK && tli > 1 && is_reservation_file(wal_history_path(path, data, tli));
+         tli--)
         code = file_remove(path, err);
     return code;
 }

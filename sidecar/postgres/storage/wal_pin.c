@@ -11,8 +11,8 @@
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
-/* Only pg_wal is sure to be on the WAL's file system. pg_rewind removes files there that the source
- * lacks, except paths that contain ".DS_Store". */
+/* The hard links live in pg_wal, to be on the WAL's file system. The suffix keeps pg_rewind from
+ * removing them: it skips paths that contain ".DS_Store". */
 static const char pin_directory[] = "pg_wal/pgvigil_pins.DS_Store";
 
 static bool is_segment_name(const char *name)
@@ -31,9 +31,10 @@ void wal_pin(const struct pg_paths *paths)
             continue; /* pinned already, just removed, or the file system has no links */
 }
 
-/* A checkpoint may have recycled a pinned segment. PostgreSQL would overwrite it under its new
- * name, so remove that name. */
-static enum err_code remove_recycled(const char *wal, uint64_t segment_size, struct err *err)
+/* Removes the new names of hard-linked segments that a checkpoint has recycled, so that PostgreSQL
+ * does not overwrite their content. */
+static enum err_code unlink_recycled_segments(const char *wal, uint64_t segment_size,
+                                              struct err *err)
 {
     char path[LIMIT_PATH];
     struct stat st;
@@ -54,7 +55,8 @@ enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_siz
     auto_dir DIR *dir = opendir(path_join(pins, paths->data, pin_directory));
     if (dir == NULL || segment_size == 0)
         return ERR_OK;
-    enum err_code code = remove_recycled(path_join(wal, paths->data, "pg_wal"), segment_size, err);
+    enum err_code code =
+        unlink_recycled_segments(path_join(wal, paths->data, "pg_wal"), segment_size, err);
     for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;) {
         bool wanted = wal_file_parse(name, segment_size, &file) &&
                       file.segment >= from / segment_size && file.segment < to / segment_size;
@@ -73,7 +75,7 @@ struct pin_job {
     bool pin;
 };
 
-static void run_job(void *arg)
+static void create_or_remove_pins(void *arg)
 {
     const struct pin_job *job = arg;
     char pins[LIMIT_PATH];
@@ -99,7 +101,7 @@ void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_p
         return;
     struct pin_job *job = mem_struct(struct pin_job);
     *job = (struct pin_job){ .pins = pins, .paths = *paths, .pin = action == PIN_CREATE };
-    pins->work = loop_work(loop, run_job, on_job_done, free, job);
+    pins->work = loop_work(loop, create_or_remove_pins, on_job_done, free, job);
 }
 
 void wal_pins_end(struct wal_pins *pins)

@@ -8,8 +8,7 @@
 
 /* ---- thread pool only ---- */
 
-/* Pins every segment in pg_wal. Best effort: without pins, a rewind may have to be followed by a
- * clone. */
+/* Hard-links every segment in pg_wal. On failure, a rewind may have to be followed by a clone. */
 void wal_pin(const struct pg_paths *paths);
 /* With the server stopped: restores the missing segments from the one that contains `from` up to
  * the last that ends at or before `to`, and removes all pins. */
@@ -25,7 +24,7 @@ struct wal_pins {
     struct pin_tracker tracker;
 };
 
-/* Call once per cycle. Carries out the action of pin_tracker_update. */
+/* Call once per cycle. Creates or removes the hard links, as pin_tracker_update decides. */
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
                      const struct view *view, struct mono probed_at, bool needs_space);
 void wal_pins_end(struct wal_pins *pins);

@@ -8,7 +8,7 @@
 
 /* ---- members ---- */
 
-/* Names from etcd and from the file end up in SQL. */
+/* True for a valid slot name. Names from etcd and from disk are used unquoted in SQL. */
 static bool is_slot_name(const char *name)
 {
     return name[0] != '\0' && name[strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789_")] == '\0';
@@ -19,7 +19,6 @@ static struct owner *find_owner(const struct slots *slots, const char *name)
     return named_find(slots->owners, slots->n, name);
 }
 
-/* Returns the entry for this slot name, and adds it if necessary. */
 static struct owner *find_or_add_owner(struct slots *slots, const char *name, struct mono now)
 {
     struct owner *owner = find_owner(slots, name);
@@ -36,12 +35,12 @@ static void remove_owner(struct slots *slots, struct owner *owner)
     memmove(owner, owner + 1, after * sizeof(*owner));
 }
 
-static bool is_expected(const struct owner *owner, struct mono now, int64_t ttl_s)
+static bool is_within_slot_ttl(const struct owner *owner, struct mono now, int64_t ttl_s)
 {
     return !owner->gone && mono_diff(now, owner->known_at) <= ttl_s * 1000;
 }
 
-static void record_present(struct slots *slots, const char *member, struct mono now)
+static void set_member_present(struct slots *slots, const char *member, struct mono now)
 {
     char name[LIMIT_NAME];
     member_slot_name(member, name);
@@ -51,7 +50,7 @@ static void record_present(struct slots *slots, const char *member, struct mono 
     owner->gone = false;
 }
 
-static void record_no_slot_needed(struct slots *slots, const char *member)
+static void set_no_slot_needed(struct slots *slots, const char *member)
 {
     char name[LIMIT_NAME];
     member_slot_name(member, name);
@@ -60,8 +59,8 @@ static void record_no_slot_needed(struct slots *slots, const char *member)
         owner->gone = true;
 }
 
-/* After a power failure the new leader may never have seen the former leader's member key, but
- * /sync still names it. A name with a slash stands for a /sync that could not be parsed. */
+/* True if /sync names another member as leader. After a power failure, that may be the only sign of
+ * the former leader. A name with a slash stands for a /sync that could not be parsed. */
 static bool sync_key_has_other_leader(const struct view *view)
 {
     const char *leader = view->dcs.sync.leader;
@@ -70,20 +69,20 @@ static bool sync_key_has_other_leader(const struct view *view)
 }
 
 /* True if the view's member list is full, so that a member missing from it may still be present. */
-static bool may_lack_members(const struct dcs_view *dcs)
+static bool member_list_is_full(const struct dcs_view *dcs)
 {
     return dcs->n_peers == LIMIT_MEMBERS && dcs->peers[LIMIT_MEMBERS - 1].has_key;
 }
 
-/* Resets the per-cycle flags. member_slots_ttl does not elapse while the cluster is paused, or
- * while absence cannot be established. */
-static void begin_cycle(struct slots *slots, const struct view *view, int64_t ttl_s)
+/* Resets the per-cycle flags. Restarts the member_slots_ttl timers while the cluster is paused, or
+ * while the member list may be incomplete. */
+static void reset_cycle_flags(struct slots *slots, const struct view *view, int64_t ttl_s)
 {
     for (size_t i = 0; i < slots->n; i++) {
         struct owner *owner = &slots->owners[i];
         owner->present = owner->pinned = false;
-        if ((view->policy.pause && is_expected(owner, view->now, ttl_s)) ||
-            (may_lack_members(&view->dcs) && owner->managed && !owner->gone))
+        if ((view->policy.pause && is_within_slot_ttl(owner, view->now, ttl_s)) ||
+            (member_list_is_full(&view->dcs) && owner->managed && !owner->gone))
             owner->known_at = view->now;
     }
 }
@@ -92,18 +91,18 @@ void slots_update_members(struct slots *slots, const struct view *view, int64_t 
 {
     const struct dcs_view *dcs = &view->dcs;
     slots->now = view->now;
-    begin_cycle(slots, view, ttl_s);
+    reset_cycle_flags(slots, view, ttl_s);
     if (sync_key_has_other_leader(view))
-        record_present(slots, dcs->sync.leader, view->now);
+        set_member_present(slots, dcs->sync.leader, view->now);
     for (size_t i = 0; i < dcs->n_peers; i++) {
         const struct member *member = &dcs->peers[i].member;
         if (dcs->peers[i].has_key && member->tags.nostream)
-            record_no_slot_needed(slots, member->name);
+            set_no_slot_needed(slots, member->name);
         else if (dcs->peers[i].has_key)
-            record_present(slots, member->name, view->now);
+            set_member_present(slots, member->name, view->now);
     }
     for (size_t i = slots->n; i-- > 0;)
-        if (!slots->owners[i].managed && !is_expected(&slots->owners[i], view->now, ttl_s))
+        if (!slots->owners[i].managed && !is_within_slot_ttl(&slots->owners[i], view->now, ttl_s))
             remove_owner(slots, &slots->owners[i]);
 }
 
@@ -133,7 +132,7 @@ bool slots_member_at(const struct slots *slots, size_t index, struct mono now, i
     const struct owner *owner = &slots->owners[index];
     memcpy(ret_member->name, owner->name, sizeof(ret_member->name));
     ret_member->managed = owner->managed;
-    ret_member->expected = is_expected(owner, now, ttl_s);
+    ret_member->expected = is_within_slot_ttl(owner, now, ttl_s);
     return true;
 }
 
@@ -209,27 +208,24 @@ void slots_manage_by_member_name(struct slots *slots, const struct pg_facts *fac
     }
 }
 
-static void add_create(struct slot_plan *plan, const char *name)
+static void plan_slot_creation(struct slot_plan *plan, const char *name)
 {
     if (plan->n_create < LIMIT_MEMBERS)
         text_copy(plan->create[plan->n_create++], LIMIT_NAME, name);
 }
 
-static void add_drop(struct slot_plan *plan, const struct pg_slot_fact *slot)
+static void plan_drop_if_inactive(struct slot_plan *plan, const struct pg_slot_fact *slot)
 {
     if (!slot->active && plan->n_drop < LIMIT_MEMBERS)
         text_copy(plan->drop[plan->n_drop++], LIMIT_NAME, slot->name);
 }
 
-static void add_drop_if_physical(struct slot_plan *plan, const struct pg_slot_fact *slot)
+static void plan_drop_if_physical(struct slot_plan *plan, const struct pg_slot_fact *slot)
 {
     if (slot->physical)
-        add_drop(plan, slot);
+        plan_drop_if_inactive(plan, slot);
 }
 
-/* A lost slot retains no WAL and cannot be used, so it is dropped and the next round recreates it.
- * It stays while its member is absent: the WAL that the member needs is gone, and a new slot would
- * fill the disk again. */
 void slots_plan(const struct slots *slots, struct mono now, const struct pg_facts *facts,
                 int64_t ttl_s, struct slot_plan *ret_plan)
 {
@@ -237,12 +233,14 @@ void slots_plan(const struct slots *slots, struct mono now, const struct pg_fact
     for (size_t i = 0; slots->read && i < slots->n; i++) {
         const struct owner *owner = &slots->owners[i];
         const struct pg_slot_fact *slot = slots_find(facts, owner->name);
-        bool expected = is_expected(owner, now, ttl_s);
+        bool expected = is_within_slot_ttl(owner, now, ttl_s);
         if (slot == NULL && expected && owner->seen)
-            add_create(&plan, owner->name);
+            plan_slot_creation(&plan, owner->name);
+        /* Drop an invalidated slot, for the next plan to recreate, only if its member is present.
+         * For an absent member, the new slot would fill the disk again. */
         else if (slot != NULL && owner->managed &&
                  ((!expected && !owner->pinned) || (slot->lost && owner->present)))
-            add_drop_if_physical(&plan, slot);
+            plan_drop_if_physical(&plan, slot);
     }
     *ret_plan = plan;
 }

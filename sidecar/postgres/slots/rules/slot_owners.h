@@ -2,22 +2,22 @@
 /* The state behind slots.h. slot_owners.c decides from it; slots.c reads and writes its file. */
 #include "sidecar/postgres/slots/slots.h"
 
-/* A member, by its slot's name. */
+/* A cluster member that may have a slot here, identified by the slot's name. */
 struct owner {
     char name[LIMIT_NAME];
     bool managed;         /* the slot was created here, or the member streams from it */
     bool present;         /* the member is present in this cycle */
     bool seen;            /* this process has seen the member, or found it in retain_slots */
     struct mono known_at; /* when the member was last present, or else when this entry was added */
-    /* An administrator has declared it permanently lost, or it is tagged nostream. */
+    /* The member is tagged nostream, or an administrator has declared it permanently lost. */
     bool gone;
-    bool pinned; /* its slot is declared or ignored, and does not expire */
+    bool pinned; /* listed in `slots` or ignore_slots, so the slot does not expire */
 };
 
 struct slots {
     struct loop *loop;
     char *path;
-    struct mono now; /* of the last slots_update_members */
+    struct mono now; /* time of the last slots_update_members */
     bool read;
     bool unsaved; /* the set of managed slots differs from the file */
     size_t n, capacity;
@@ -27,5 +27,5 @@ struct slots {
     void *arg;
 };
 
-/* Records the slot as managed. A name that is not valid for a slot is ignored. */
+/* Adds the slot to those that pgvigil manages and may drop. Ignores an invalid slot name. */
 void slot_owners_set_managed(struct slots *slots, const char *name, struct mono now);

@@ -39,7 +39,7 @@ bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot)
            strcmp(spec->plugin, slot->plugin) == 0;
 }
 
-static struct slot_spec spec_of(const struct pg_slot_fact *slot)
+static struct slot_spec spec_from_slot(const struct pg_slot_fact *slot)
 {
     struct slot_spec spec = { .logical = !slot->physical };
     text_copy(spec.name, sizeof(spec.name), slot->name);
@@ -50,22 +50,22 @@ static struct slot_spec spec_of(const struct pg_slot_fact *slot)
 
 bool slot_fact_is_ignored(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
-    const struct slot_spec spec = spec_of(slot);
+    const struct slot_spec spec = spec_from_slot(slot);
     return slot_is_ignored(input->ignored, &spec);
 }
 
-static bool is_slot_of(const char *member, const char *name)
+static bool is_members_slot_name(const char *member, const char *name)
 {
     char slot[LIMIT_NAME];
     member_slot_name(member, slot);
     return strcmp(slot, name) == 0;
 }
 
-static const struct member *member_of(const struct view *view, const char *slot)
+static const struct member *find_member_by_slot(const struct view *view, const char *slot)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (peer->has_key && is_slot_of(peer->member.name, slot))
+        if (peer->has_key && is_members_slot_name(peer->member.name, slot))
             return &peer->member;
     }
     return NULL;
@@ -76,7 +76,7 @@ static bool streams_from_self(const struct view *view, const struct member *memb
     return member != NULL && strcmp(cascade_upstream(view, member->name), view->self) == 0;
 }
 
-static bool is_downstream(const struct view *view, const struct member *member)
+static bool replicates_from_self(const struct view *view, const struct member *member)
 {
     return member != NULL && !member->tags.nostream &&
            strcmp(member->tags.replicatefrom, view->self) == 0 &&
@@ -102,15 +102,16 @@ static bool keeps_logical_slots(const struct slot_input *input)
     return !input->view->tags.nofailover && feedback_reaches_primary(input->view);
 }
 
-/* Decided by the tags, not by the current upstream, because changing the method needs a restart. */
-static bool can_synchronize(const struct slot_input *input)
+/* True if this standby can use PostgreSQL's slot synchronization. The tags decide, not the current
+ * upstream, because switching between synchronizing and copying slots needs a restart. */
+static bool can_use_slot_sync(const struct slot_input *input)
 {
     const struct tags *tags = &input->view->tags;
     return input->use_slots && !input->leader_is_standby && !tags->nostream &&
            tags->replicatefrom[0] == '\0';
 }
 
-static bool declares_logical(const struct slot_input *input)
+static bool has_declared_logical_slot(const struct slot_input *input)
 {
     for (size_t i = 0; input->use_slots && i < input->specs->n; i++)
         if (input->specs->item[i].logical && applies_to_cluster(input, &input->specs->item[i]))
@@ -118,8 +119,8 @@ static bool declares_logical(const struct slot_input *input)
     return false;
 }
 
-/* A new logical slot waits for clones. A member whose WAL begins after the slot's restart_lsn
- * cannot have a copy of it until the consumer advances. */
+/* True if a member is being cloned. A new logical slot waits for that, since a member whose WAL
+ * begins after the slot's restart_lsn cannot copy the slot until the consumer advances. */
 static bool member_is_cloning(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
@@ -159,10 +160,10 @@ static void plan_alarm(struct planning *planning, const struct slot_spec *spec, 
     add_task(planning, (struct slot_task){ .action = SLOT_RAISE_ALARM, .slot = *spec, .why = why });
 }
 
-/* In recovery, only the synchronization itself can drop a synchronized slot. */
+/* Plans to drop an inactive slot. In recovery, SQL cannot drop a synchronized slot. */
 static void plan_drop(struct planning *planning, const struct pg_slot_fact *slot, const char *why)
 {
-    const struct slot_spec spec = spec_of(slot);
+    const struct slot_spec spec = spec_from_slot(slot);
     if (slot->active || planning->view->policy.pause)
         return;
     if (!slot->synced || !planning->view->pg.in_recovery)
@@ -172,14 +173,14 @@ static void plan_drop(struct planning *planning, const struct pg_slot_fact *slot
             planning, &spec,
             "PostgreSQL cannot drop it during recovery, and it retains WAL. Switch over; this "
             "member then removes it");
-    else if (!can_synchronize(planning->input))
+    else if (!can_use_slot_sync(planning->input))
         add_action(planning, SLOT_REMOVE_FILES, &spec, LSN_NONE);
 }
 
 static void plan_advance(struct planning *planning, const struct pg_slot_fact *slot, lsn_t target)
 {
     const struct pg_facts *facts = planning->input->facts;
-    const struct slot_spec spec = spec_of(slot);
+    const struct slot_spec spec = spec_from_slot(slot);
     lsn_t position = slot->physical ? slot->restart_lsn : slot->confirmed_lsn;
     lsn_t end = facts->in_recovery ? facts->replayed : facts->location;
     if (target > end)
@@ -206,9 +207,9 @@ static void plan_physical_advance(struct planning *planning, const struct pg_slo
 
 /* ---- on the leader ---- */
 
-/* Member keys are not updated while etcd is unreachable. */
-static lsn_t member_position(const struct slot_input *input, const struct member *member,
-                             const char *slot)
+/* Returns a member's WAL position, from its failsafe reply if any, else from its member key. */
+static lsn_t member_wal_position(const struct slot_input *input, const struct member *member,
+                                 const char *slot)
 {
     lsn_t acknowledged =
         input->acknowledged != NULL ? status_slot_position(input->acknowledged, slot) : LSN_NONE;
@@ -217,10 +218,11 @@ static lsn_t member_position(const struct slot_input *input, const struct member
 
 static void plan_cascaded_advance(struct planning *planning, const struct pg_slot_fact *slot)
 {
-    const struct member *member = member_of(planning->view, slot->name);
+    const struct member *member = find_member_by_slot(planning->view, slot->name);
     if (member != NULL && member->streaming && member->tags.replicatefrom[0] != '\0' &&
         !streams_from_self(planning->view, member))
-        plan_physical_advance(planning, slot, member_position(planning->input, member, slot->name));
+        plan_physical_advance(planning, slot,
+                              member_wal_position(planning->input, member, slot->name));
 }
 
 static void plan_leader_physical(struct planning *planning, const struct slot_spec *spec,
@@ -265,15 +267,15 @@ static void plan_leader_logical(struct planning *planning, const struct slot_spe
 
 /* ---- on a standby ---- */
 
-/* `wanted`: this member needs the slot in case it is promoted. `ours`: an existing slot may be
- * dropped. */
+/* Plans a physical slot on a standby. `wanted`: this member needs the slot in case it is promoted.
+ * `ours`: pgvigil may drop or advance an existing slot. */
 static void plan_standby_physical(struct planning *planning, const struct slot_spec *spec,
                                   bool wanted, bool ours)
 {
     const struct pg_slot_fact *slot = slots_find(planning->input->facts, spec->name);
-    const struct member *member = member_of(planning->view, spec->name);
+    const struct member *member = find_member_by_slot(planning->view, spec->name);
     lsn_t target = status_slot_position(planning->input->status, spec->name);
-    bool downstream = planning->input->use_slots && is_downstream(planning->view, member);
+    bool downstream = planning->input->use_slots && replicates_from_self(planning->view, member);
     if (downstream && target == LSN_NONE)
         target = member->xlog_location;
     if (slot == NULL) {
@@ -328,7 +330,7 @@ static void plan_standby_logical(struct planning *planning, const struct slot_sp
     if (!keeps_logical_slots(input)) {
         if (slot != NULL && view_leader_is_primary(planning->view))
             plan_drop(planning, slot, "this standby keeps no logical slots");
-    } else if (can_synchronize(input) && (synced || input->status->slot_sync)) {
+    } else if (can_use_slot_sync(input) && (synced || input->status->slot_sync)) {
         plan_slot_sync(planning, spec, slot, target);
     } else {
         plan_slot_copy(planning, spec, slot, target);
@@ -342,13 +344,13 @@ static bool may_drop_undeclared(const struct slot_input *input)
     return input->use_slots && input->config_known && !input->specs->incomplete;
 }
 
-static void plan_declared(struct planning *planning, const struct slot_spec *spec)
+static void plan_declared_slot(struct planning *planning, const struct slot_spec *spec)
 {
     const struct slot_input *input = planning->input;
     const struct pg_slot_fact *slot = slots_find(input->facts, spec->name);
-    if (!spec->logical && is_slot_of(planning->view->self, spec->name))
+    if (!spec->logical && is_members_slot_name(planning->view->self, spec->name))
         return;
-    if (spec->logical && member_of(planning->view, spec->name) != NULL)
+    if (spec->logical && find_member_by_slot(planning->view, spec->name) != NULL)
         plan_alarm(planning, spec,
                    "a member's slot has this name; rename it in the setting \"slots\"");
     else if (slot != NULL && !slot_matches(spec, slot) &&
@@ -369,7 +371,7 @@ static void plan_declared(struct planning *planning, const struct slot_spec *spe
         plan_standby_physical(planning, spec, !planning->view->tags.nofailover, true);
 }
 
-static void plan_member(struct planning *planning, const struct slot_member *member)
+static void plan_member_slot(struct planning *planning, const struct slot_member *member)
 {
     const struct slot_input *input = planning->input;
     const struct pg_slot_fact *slot = slots_find(input->facts, member->name);
@@ -380,7 +382,7 @@ static void plan_member(struct planning *planning, const struct slot_member *mem
             plan_cascaded_advance(planning, slot);
         return;
     }
-    /* The leader decides how long an absent member's slot is kept. */
+    /* Keep the slot as long as the leader lists it in /status. */
     bool wanted = input->use_slots && input->ttl_s > 0 && !planning->view->tags.nofailover &&
                   status_slot_position(input->status, member->name) != LSN_NONE;
     bool ignored = slot != NULL && slot_fact_is_ignored(input, slot);
@@ -388,7 +390,7 @@ static void plan_member(struct planning *planning, const struct slot_member *mem
                           (member->managed || member->expected) && (wanted || !ignored));
 }
 
-static void plan_undeclared(struct planning *planning, const struct pg_slot_fact *slot)
+static void plan_undeclared_slot(struct planning *planning, const struct pg_slot_fact *slot)
 {
     const struct slot_input *input = planning->input;
     bool managed = slots_is_managed(input->managed, slot->name);
@@ -398,8 +400,8 @@ static void plan_undeclared(struct planning *planning, const struct pg_slot_fact
         if (may_drop_undeclared(input))
             plan_drop(planning, slot, "it is no longer declared");
     } else if (input->facts->streaming && !planning->leads) {
-        /* Until it streams, this member may become primary again, and no other member has the
-         * slot. */
+        /* Drop it only once streaming: until then, this member may become primary again and would
+         * have the only copy of the slot. */
         plan_drop(planning, slot,
                   "it is left from this member's time as primary, and blocks slot "
                   "synchronization");
@@ -418,16 +420,17 @@ void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks)
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)
         if (!input->use_slots || slot_declared(input, member.name) == NULL)
-            plan_member(&planning, &member);
+            plan_member_slot(&planning, &member);
     for (size_t i = 0; input->use_slots && i < input->specs->n; i++)
         if (applies_to_cluster(input, &input->specs->item[i]))
-            plan_declared(&planning, &input->specs->item[i]);
+            plan_declared_slot(&planning, &input->specs->item[i]);
     for (size_t i = 0; i < input->facts->n_slots; i++) {
         const struct pg_slot_fact *slot = &input->facts->slots[i];
-        bool is_member_slot = slot->physical && (member_of(input->view, slot->name) != NULL ||
-                                                 slots_is_managed(input->members, slot->name));
+        bool is_member_slot =
+            slot->physical && (find_member_by_slot(input->view, slot->name) != NULL ||
+                               slots_is_managed(input->members, slot->name));
         if (!is_member_slot && slot_declared(input, slot->name) == NULL)
-            plan_undeclared(&planning, slot);
+            plan_undeclared_slot(&planning, slot);
     }
 }
 
@@ -443,33 +446,32 @@ static bool has_synchronized_slots(const struct slot_input *input)
     return false;
 }
 
-static bool has_downstream(const struct view *view)
+static bool has_cascading_standby(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++)
-        if (view->dcs.peers[i].has_key && is_downstream(view, &view->dcs.peers[i].member))
+        if (view->dcs.peers[i].has_key && replicates_from_self(view, &view->dcs.peers[i].member))
             return true;
     return false;
 }
 
-/* Synchronization stays on after the last declaration is removed, because only it can drop the
- * synchronized slots. */
 struct slot_parameters slot_rules_parameters(const struct slot_input *input)
 {
-    bool declared = input->wal_logical && declares_logical(input);
+    bool declared = input->wal_logical && has_declared_logical_slot(input);
     bool keeps = declared && keeps_logical_slots(input);
-    bool sync = can_synchronize(input) && (keeps || has_synchronized_slots(input));
+    /* Keep synchronization on while synchronized slots exist, because only it can drop them. */
+    bool sync = can_use_slot_sync(input) && (keeps || has_synchronized_slots(input));
     return (struct slot_parameters){
-        .feedback = keeps || sync || (declared && has_downstream(input->view)),
+        .feedback = keeps || sync || (declared && has_cascading_standby(input->view)),
         .sync = sync,
     };
 }
 
 /* ---- /status ---- */
 
-/* The position is not updated until the slot has `failover` set, so that standbys wait for that. A
- * slot that was lost in a failover keeps its last position, as a record of the loss. */
-static lsn_t logical_position(const struct slot_input *input, const struct slot_spec *spec,
-                              const struct pg_slot_fact *slot)
+/* Returns the LSN to publish in /status for a logical slot. The old one is kept until the slot has
+ * `failover` set, so that standbys wait for that, and if a failover has lost the slot. */
+static lsn_t logical_slot_status_lsn(const struct slot_input *input, const struct slot_spec *spec,
+                                     const struct pg_slot_fact *slot)
 {
     lsn_t former = status_slot_position(input->status, spec->name);
     if (slot == NULL)
@@ -480,20 +482,20 @@ static lsn_t logical_position(const struct slot_input *input, const struct slot_
     return awaits_adoption ? former : slot->confirmed_lsn;
 }
 
-static lsn_t physical_position(const struct slot_input *input, const char *name)
+static lsn_t physical_slot_status_lsn(const struct slot_input *input, const char *name)
 {
     const struct pg_slot_fact *slot = slots_find(input->facts, name);
-    if (is_slot_of(input->view->self, name))
+    if (is_members_slot_name(input->view->self, name))
         return input->view->pg.position;
     return slot != NULL && slot->physical ? slot->restart_lsn : LSN_NONE;
 }
 
-static void add_member_status(const struct slot_input *input, const char *name,
-                              struct status *status)
+static void add_member_slot_status(const struct slot_input *input, const char *name,
+                                   struct status *status)
 {
     if (slot_declared(input, name) != NULL)
         return;
-    status_add_slot(status, name, physical_position(input, name));
+    status_add_slot(status, name, physical_slot_status_lsn(input, name));
     if (input->ttl_s > 0)
         status_add_retained(status, name);
 }
@@ -503,22 +505,22 @@ void slot_rules_status(const struct slot_input *input, struct status *status)
     struct slot_member member;
     status->n_slots = status->n_retain = 0;
     status->slot_sync =
-        input->facts->server_version >= SLOT_SYNC_MIN_VERSION && declares_logical(input);
+        input->facts->server_version >= SLOT_SYNC_MIN_VERSION && has_declared_logical_slot(input);
     if (!input->use_slots)
         return;
     for (size_t i = 0; i < input->specs->n; i++) {
         const struct slot_spec *spec = &input->specs->item[i];
         if (applies_to_cluster(input, spec))
-            status_add_slot(
-                status, spec->name,
-                spec->logical ? logical_position(input, spec, slots_find(input->facts, spec->name))
-                              : physical_position(input, spec->name));
+            status_add_slot(status, spec->name,
+                            spec->logical ? logical_slot_status_lsn(
+                                                input, spec, slots_find(input->facts, spec->name))
+                                          : physical_slot_status_lsn(input, spec->name));
     }
     member_slot_name(input->view->self, member.name);
-    add_member_status(input, member.name, status);
+    add_member_slot_status(input, member.name, status);
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)
         if (member.expected && slots_find(input->facts, member.name) != NULL &&
-            !is_slot_of(input->view->self, member.name))
-            add_member_status(input, member.name, status);
+            !is_members_slot_name(input->view->self, member.name))
+            add_member_slot_status(input, member.name, status);
 }

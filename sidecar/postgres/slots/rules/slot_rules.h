@@ -11,9 +11,9 @@ struct slot_input {
     const struct view *view;
     const struct pg_facts *facts;
     const struct slot_specs *specs;
-    const json_t *entries;             /* the setting `slots`, including what `specs` leaves out */
+    const json_t *entries;             /* the raw setting `slots`, including invalid entries */
     const json_t *ignored;             /* ignore_slots */
-    const struct status *status;       /* the leader's positions, or its predecessor's */
+    const struct status *status;       /* slot LSNs from /status, perhaps a former leader's */
     const struct status *seen;         /* logical slots that this primary has had */
     const struct status *acknowledged; /* the members' positions in failsafe mode; may be NULL */
     const struct slots *members;
@@ -33,7 +33,7 @@ enum slot_action {
     SLOT_DROP,
     SLOT_ADVANCE,
     SLOT_ENABLE_FAILOVER, /* primary: set `failover` */
-    SLOT_SEED,            /* standby: have PostgreSQL synchronize a slot that is missing here */
+    SLOT_SEED,            /* standby: make PostgreSQL synchronize a slot that is missing here */
     SLOT_WAKE_SYNC,       /* standby: wake the slot sync worker, which is behind */
     SLOT_COPY,            /* standby: copy the leader's state file, with a restart */
     SLOT_REMOVE_FILES,    /* standby: remove a slot that SQL cannot drop, with a restart */
@@ -44,7 +44,7 @@ struct slot_task {
     enum slot_action action;
     struct slot_spec slot;
     bool permanent;  /* a failure raises an alarm */
-    lsn_t lsn;       /* ADVANCE: the target. WAKE: the local position */
+    lsn_t lsn;       /* SLOT_ADVANCE: the target; SLOT_WAKE_SYNC: the slot's current LSN */
     const char *why; /* reason for a drop or an alarm; a static string */
 };
 
@@ -56,7 +56,7 @@ struct slot_tasks {
 
 enum upkeep_duty slots_duty(const struct slot_input *input);
 
-/* Replaces the content of `tasks`. */
+/* Replaces `tasks` with the slot changes that are needed on this member. */
 void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks);
 
 /* The parameters that this member needs whenever it is a standby. */

@@ -2,20 +2,20 @@
 
 #include "base/list.h"
 
-static bool is_newly_seen(const struct slot_input *input, const struct pg_slot_fact *slot)
+static bool is_new_on_this_leader(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
     return slots_duty(input) == DUTY_LEAD &&
            status_slot_position(input->seen, slot->name) == LSN_NONE;
 }
 
-/* A slot is managed from the time when it exists as declared until it is gone or ignored. */
+/* Starts managing a slot that exists as declared; stops if it is now ignored or a member's. */
 static void track_slot(const struct slot_records *records, const struct slot_input *input,
                        const struct pg_slot_fact *slot)
 {
     const struct slot_spec *spec = slot_declared(input, slot->name);
     if (spec != NULL && input->use_slots && slot_matches(spec, slot)) {
         slots_mark_managed(records->managed, slot->name);
-        if (is_newly_seen(input, slot))
+        if (is_new_on_this_leader(input, slot))
             status_add_slot(records->seen, slot->name, input->view->pg.position);
     } else if (spec == NULL && input->config_known &&
                slots_is_managed(input->managed, slot->name) &&
@@ -25,9 +25,10 @@ static void track_slot(const struct slot_records *records, const struct slot_inp
     }
 }
 
-/* A declaration that `specs` omits (invalid, or over the limit) still keeps a member's slot from
- * expiring. */
-static void pin_member_slots(const struct slot_records *records, const struct slot_input *input)
+/* Keeps member slots from expiring if they are listed in ignore_slots or in the setting `slots`,
+ * even by an invalid entry. */
+static void exempt_slots_from_expiry(const struct slot_records *records,
+                                     const struct slot_input *input)
 {
     struct slot_member member;
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
@@ -41,9 +42,8 @@ static void pin_member_slots(const struct slot_records *records, const struct sl
     }
 }
 
-/* Removes the names that are neither declared nor in /status from the list of slots that this
- * primary has had. */
-static void prune_seen(const struct slot_records *records, const struct slot_input *input)
+/* Forgets that this primary has had a slot, once it is neither declared nor in /status. */
+static void prune_seen_slots(const struct slot_records *records, const struct slot_input *input)
 {
     struct status *seen = records->seen;
     size_t kept = 0;
@@ -63,8 +63,8 @@ void slot_tracking_update(const struct slot_records *records, const struct slot_
         return;
     for (size_t i = 0; i < input->facts->n_slots; i++)
         track_slot(records, input, &input->facts->slots[i]);
-    pin_member_slots(records, input);
-    prune_seen(records, input);
+    exempt_slots_from_expiry(records, input);
+    prune_seen_slots(records, input);
     slots_forget_absent(records->managed, input->facts);
     if (duty == DUTY_FOLLOW) {
         slots_add_retained(records->members, input->view, input->status);
