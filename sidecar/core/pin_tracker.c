@@ -48,7 +48,7 @@ enum pin_action pin_tracker_update(struct pin_tracker *pins, const struct view *
     /* Until the guard and the server have responded, any data directory looks like a primary's. */
     bool observed = view->pg.state == PG_UP || view->lease.owns_key;
     bool pin = primary && observed && view->policy.use_rewind && risk > pins->pinned_for;
-    bool caught_up = pins->compared && risk == WAL_RISK_NONE;
+    bool caught_up = (pins->compared || needs_space) && risk == WAL_RISK_NONE;
     bool healthy = view->pg.state == PG_UP && (primary ? caught_up : replay_streams(view));
     if (risk < pins->pinned_for) /* if the risk rises again, pin the newer segments too */
         pins->pinned_for = risk;
