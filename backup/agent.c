@@ -107,7 +107,7 @@ static struct due update_next_backup(struct agent *agent)
         input.started_s[type] =
             json_int_at_path(json_at_path(newest, backup_type_name(type)), "start");
     read_schedules(agent, &input);
-    struct due due = due_next(&input);
+    struct due due = due_next_backup(&input);
     int64_t before_s = json_int_at_path(agent->status, "next.time");
     if (due.at_s == input.now_s && before_s != 0 && before_s < due.at_s)
         due.at_s = before_s;
@@ -194,8 +194,8 @@ static bool may_start_backup(const struct agent *agent, struct due due)
 {
     int64_t attempts = json_int_at_path(agent->status, "failure.attempts");
     return due.at_s <= agent_now_s() && json_at_path(agent->status, "repository_error") == NULL &&
-           (attempts == 0 ||
-            is_older(json_int_at_path(agent->status, "failure.time"), due_retry_s(attempts)));
+           (attempts == 0 || is_older(json_int_at_path(agent->status, "failure.time"),
+                                      backup_retry_delay_s(attempts)));
 }
 
 static enum err_code do_due_work(struct agent *agent, struct err *err)
@@ -213,10 +213,10 @@ static enum err_code do_due_work(struct agent *agent, struct err *err)
     return may_start_backup(agent, due) ? run_backup(agent, due.type, due.reason, err) : code;
 }
 
-enum err_code agent_pass(struct agent *agent, struct err *err)
+enum err_code agent_run_pass(struct agent *agent, struct err *err)
 {
     json_decref(agent->instructions);
-    agent->instructions = agent_read(agent, BACKUP_INSTRUCTIONS_FILE);
+    agent->instructions = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
     if (json_at_path(agent->instructions, "role") == NULL)
         return err_set(err, ERR_NOT_FOUND,
                        "waiting for the sidecar to write %s/" BACKUP_INSTRUCTIONS_FILE,
@@ -224,7 +224,7 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
     auto_close int lock = open(agent->config->backup.state_dir, O_RDONLY | O_CLOEXEC);
     if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) != 0)
         return err_set(err, ERR_NOT_FOUND, "waiting for another pgvigil-backup on this member");
-    json_t *on_disk = agent->write_failed ? NULL : agent_read(agent, BACKUP_STATUS_FILE);
+    json_t *on_disk = agent->write_failed ? NULL : agent_read_state_file(agent, BACKUP_STATUS_FILE);
     if (on_disk != NULL || agent->status == NULL) {
         json_decref(agent->status);
         agent->status = on_disk != NULL ? on_disk : json_object();
@@ -234,13 +234,13 @@ enum err_code agent_pass(struct agent *agent, struct err *err)
     enum err_code code = do_due_work(agent, err);
     if (is_primary(agent))
         (void)update_next_backup(agent);
-    agent_publish(agent);
+    agent_publish_status(agent);
     /* Read the verification result after each read of the repository. Do it last, so that a request
      * does not wait for it. */
     if (code != ERR_CANCELLED && json_at_path(agent->status, "repository_error") == NULL &&
         json_at_path(agent->status, "catalog") != before) {
         agent_read_verification(agent);
-        agent_publish(agent);
+        agent_publish_status(agent);
     }
     return code == ERR_CANCELLED ? ERR_OK : code == ERR_OK ? code : ERR_REFUSED;
 }

@@ -19,15 +19,15 @@ struct agent {
 
 /* Runs one pass: reads the repository if that is due, and on the primary takes a due or requested
  * backup. */
-enum err_code agent_pass(struct agent *agent, struct err *err);
+enum err_code agent_run_pass(struct agent *agent, struct err *err);
 void agent_done(struct agent *agent);
 
 /* Defined in agent_files.c. */
 int64_t agent_now_s(void);
 /* Reads a JSON file in the state directory. New reference; NULL if it cannot be read. */
-json_t *agent_read(const struct agent *agent, const char *name);
+json_t *agent_read_state_file(const struct agent *agent, const char *name);
 /* Writes the status file if the status has changed, and every 10 s as a heartbeat. */
-void agent_publish(struct agent *agent);
+void agent_publish_status(struct agent *agent);
 
 /* Defined in agent_repository.c. ERR_CANCELLED: the program is stopping or the role changed. */
 enum err_code agent_read_repository(struct agent *agent, struct err *err);

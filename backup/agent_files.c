@@ -16,7 +16,7 @@ int64_t agent_now_s(void)
     return clock_wall().ms / 1000;
 }
 
-json_t *agent_read(const struct agent *agent, const char *name)
+json_t *agent_read_state_file(const struct agent *agent, const char *name)
 {
     char path[2 * LIMIT_PATH];
     auto_text struct text text = text_new(BACKUP_STATUS_MAX);
@@ -32,10 +32,11 @@ json_t *agent_read(const struct agent *agent, const char *name)
 static enum err_code write_status(const struct agent *agent, struct err *err)
 {
     auto_text struct text text = json_to_text(agent->status, BACKUP_STATUS_MAX);
-    return file_publish(agent->config->backup.state_dir, BACKUP_STATUS_FILE, &text, err);
+    return file_replace_in_directory(agent->config->backup.state_dir, BACKUP_STATUS_FILE, &text,
+                                     err);
 }
 
-void agent_publish(struct agent *agent)
+void agent_publish_status(struct agent *agent)
 {
     struct err err;
     int64_t now_s = agent_now_s();

@@ -22,8 +22,8 @@ enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26 };
 static bool may_continue(void *arg)
 {
     struct agent *agent = arg;
-    auto_json json_t *instructions = agent_read(agent, BACKUP_INSTRUCTIONS_FILE);
-    agent_publish(agent);
+    auto_json json_t *instructions = agent_read_state_file(agent, BACKUP_INSTRUCTIONS_FILE);
+    agent_publish_status(agent);
     return !agent->stopping &&
            (instructions == NULL || json_equal(json_at_path(instructions, "role"),
                                                json_at_path(agent->instructions, "role")));
@@ -54,7 +54,7 @@ static enum err_code pgbackrest_query_json(struct agent *agent, const char *cons
 static void on_log_line(void *arg, const char *line)
 {
     struct agent *agent = arg;
-    int percent = output_percent(line);
+    int percent = output_parse_percent(line);
     const char *warning = strstr(line, "WARN: "), *info = strstr(line, "INFO: ");
     if (percent >= 0)
         json_object_set_new(json_at_path(agent->status, "running"), "percent",
@@ -127,7 +127,7 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
     enum err_code code = pgbackrest_query_json(agent, args, &info, err);
     if (code != ERR_OK)
         return code;
-    return output_catalog(
+    return output_parse_catalog(
         info, strtoull(json_text_at_path(agent->instructions, "role.system_id"), NULL, 10),
         (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
         json_at_path(agent->instructions, "history"), ret_catalog, err);
@@ -151,7 +151,7 @@ static enum err_code find_interrupted_backup(struct agent *agent, json_t *catalo
     const char *name;
     json_t *entry;
     json_object_foreach (listing, name, entry) {
-        enum backup_type type = due_unfinished_type(name, newest);
+        enum backup_type type = unfinished_backup_type(name, newest);
         found = type > found ? type : found;
     }
     json_object_set_new(agent->status, "interrupted", json_string(backup_type_name(found)));
@@ -166,7 +166,7 @@ void agent_read_verification(struct agent *agent)
     const char *const args[] = { "repo-get", "--raw", "--ignore-missing", IO_TIMEOUT, name, NULL };
     auto_json json_t *file = NULL;
     enum err_code code = pgbackrest_query_json(agent, args, &file, &err);
-    auto_json json_t *from_file = output_verification(file);
+    auto_json json_t *from_file = output_parse_verification(file);
     json_t *result = json_at_path(agent->status, "catalog.verification");
     /* Release 0.2.0 stored the result in a file instead of an annotation. Use the newer one. */
     if (from_file != NULL &&

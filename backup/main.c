@@ -77,7 +77,7 @@ static enum err_code run_pass(struct agent *agent, const char *path, int inotify
     if (inotify >= 0 && config->backup.enabled)
         (void)inotify_add_watch(inotify, config->backup.state_dir, IN_MOVED_TO);
     enum err_code code = config->backup.enabled
-                             ? agent_pass(agent, err)
+                             ? agent_run_pass(agent, err)
                              : err_set(err, ERR_INVALID, "%s: backup.enabled is not set", path);
     agent->config = config_free(config);
     return code;

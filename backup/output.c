@@ -15,7 +15,7 @@ enum { CAUSE_MAX = 300 };
 /* status.code of `pgbackrest info` */
 enum { INFO_OK, INFO_NO_STANZA, INFO_NO_BACKUP, INFO_NO_STANZA_DATA };
 
-int output_percent(const char *line)
+int output_parse_percent(const char *line)
 {
     const char *end = strstr(line, "%)");
     if (end == NULL || strstr(line, "DETAIL: ") == NULL)
@@ -43,7 +43,7 @@ static void cut_quoted_line(struct text *cause)
     cause->data[cause->len] = '\0';
 }
 
-enum err_code output_error(const char *output, struct err *err)
+enum err_code output_parse_error(const char *output, struct err *err)
 {
     auto_text struct text cause = text_new(LIMIT_PROCESS_OUTPUT);
     const char *line = strstr(output, "ERROR: ");
@@ -117,7 +117,7 @@ static void keep_newest_verification(json_t *catalog, const json_t *backup)
     const char *text =
         json_string_or_empty(json_object_get(backup, "annotation"), BACKUP_VERIFY_ANNOTATION);
     auto_json json_t *stored = json_loads(text, 0, NULL);
-    auto_json json_t *result = output_verification(stored);
+    auto_json json_t *result = output_parse_verification(stored);
     if (strcmp(text, "off") == 0)
         json_object_del(catalog, "verification");
     else if (result != NULL && json_integer_value(json_object_get(result, "time")) >=
@@ -155,8 +155,8 @@ static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t
     return catalog;
 }
 
-enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
-                             json_t *history, json_t **ret_catalog, struct err *err)
+enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
+                                   json_t *history, json_t **ret_catalog, struct err *err)
 {
     const json_t *stanza = json_array_get(info, 0), *repo;
     size_t i;
@@ -168,7 +168,7 @@ enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archi
             return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
         if (code != INFO_OK && code != INFO_NO_BACKUP &&
             json_array_size(json_object_get(stanza, "db")) == 0)
-            return output_error(json_text_at_path(repo, "status.message"), err);
+            return output_parse_error(json_text_at_path(repo, "status.message"), err);
     }
     const json_t *databases = json_object_get(stanza, "db");
     const json_t *database = json_array_get(databases, json_array_size(databases) - 1);
@@ -206,7 +206,7 @@ bool output_history_differs(uint32_t tli, const char *text, json_t *history)
     return (lsn_t)json_integer_value(json_object_get(history, name)) != last->switch_at;
 }
 
-json_t *output_verification(const json_t *result)
+json_t *output_parse_verification(const json_t *result)
 {
     const json_t *ok = json_object_get(result, "ok");
     if (!json_is_boolean(ok))

@@ -8,17 +8,17 @@
 #include "cluster/lsn.h"
 
 /* Returns the progress percentage in a line of pgBackRest's log, or -1. */
-int output_percent(const char *line);
+int output_parse_percent(const char *line);
 /* Sets `err` to the cause given in a log or an error message. HTTP headers and bodies are omitted,
  * because they can contain credentials and the text appears in unauthenticated REST replies. */
-enum err_code output_error(const char *output, struct err *err);
+enum err_code output_parse_error(const char *output, struct err *err);
 
 /* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is
  * where uninterrupted archiving began. `history` maps the primary's timelines, oldest first and
  * named as in WAL files, to the LSN where each ends; it may be NULL. Errors: ERR_NOT_FOUND (no
  * stanza), ERR_CONFLICT (the repository is another cluster's), ERR_REFUSED. */
-enum err_code output_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
-                             json_t *history, json_t **ret_catalog, struct err *err);
+enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
+                                   json_t *history, json_t **ret_catalog, struct err *err);
 /* The highest timeline that has a history file in the JSON of `pgbackrest repo-ls`; 0: none. */
 uint32_t output_newest_timeline(json_t *listing);
 /* True if the history file `text` of timeline `tli` has another fork point than the primary's
@@ -26,4 +26,4 @@ uint32_t output_newest_timeline(json_t *listing);
 bool output_history_differs(uint32_t tli, const char *text, json_t *history);
 /* Copies the known keys of a verification result, with truncated strings. New reference; NULL if
  * `result` is not valid. */
-json_t *output_verification(const json_t *result);
+json_t *output_parse_verification(const json_t *result);

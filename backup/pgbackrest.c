@@ -36,7 +36,7 @@ static void on_done(void *arg, const struct process_result *result)
     else if (result->exit_code == 1 && result->output[0] == '\0')
         err_set(&running->err, ERR_NOT_FOUND, "pgbackrest %s found nothing", command);
     else if (result->exit_code != 0)
-        output_error(result->output, &running->err);
+        output_parse_error(result->output, &running->err);
     running->ended = true;
     loop_stop(running->call->loop);
 }

@@ -70,7 +70,7 @@ static void patch_role_labels(struct controller *controller, const struct cluste
         struct pod *pod = &pods->pod[op->pod];
         log_debug("label: pod %s: %s (label: %s)", pod->name, op->reason,
                   op->value != NULL ? op->value : "none");
-        labeller_send(controller->labeller, pod, op->value);
+        labeller_patch_role_label(controller->labeller, pod, op->value);
     }
 }
 
@@ -79,7 +79,7 @@ static void step_settings_and_rollout(struct controller *controller,
                                       const struct tls_gate *tls)
 {
     if (controller->values != NULL && cluster->known && !tls->holds_settings)
-        values_step(controller->values, cluster);
+        values_apply_to_config(controller->values, cluster);
     if (controller->rollout_runner != NULL)
         rollout_runner_step(controller->rollout_runner, cluster, tls);
 }
@@ -88,7 +88,7 @@ static void step_settings_and_rollout(struct controller *controller,
 static struct wall oldest_member_pod_created_at(const struct controller *controller)
 {
     struct wall oldest = { 0 };
-    if (!kube_watch_current(controller->pods_watch))
+    if (!kube_watch_is_current(controller->pods_watch))
         return oldest;
     for (size_t i = 0; i < controller->pods.pods.n; i++) {
         const struct pod *pod = &controller->pods.pods.pod[i];
@@ -114,7 +114,7 @@ static void on_reconcile(void *arg)
     struct cluster_view *cluster = mem_struct(struct cluster_view);
     cluster->ttl_ms = 10000;
     if (controller->dcs != NULL)
-        dcs_fill(controller->dcs, now, cluster);
+        dcs_fill_cluster_view(controller->dcs, now, cluster);
     controller->dcs_known = cluster->known;
     const struct pod *primary = labels_primary(cluster, &controller->pods.pods);
     note_primary_change(controller, cluster, primary);
@@ -122,21 +122,21 @@ static void on_reconcile(void *arg)
     update_lease_placement(controller, primary);
     bool holds_lease = kube_lease_held(controller->lease, now);
     if (holds_lease != controller->holds_lease)
-        slices_forget(controller->slices);
+        slices_discard_cached_state(controller->slices);
     controller->holds_lease = holds_lease;
-    const struct tls_gate tls = controller_tls_step(controller, holds_lease);
+    const struct tls_gate tls = controller_evaluate_tls_mode(controller, holds_lease);
     secrets_set_oldest_pod(controller->secrets, oldest_member_pod_created_at(controller));
-    if (kube_watch_current(controller->pods_watch))
-        secrets_observe_pods(controller->secrets);
+    if (kube_watch_is_current(controller->pods_watch))
+        secrets_update_rotation_readiness(controller->secrets);
     secrets_set_active(controller->secrets, holds_lease);
     roles_set_active(controller->roles, holds_lease);
     if (controller->rollout_runner != NULL)
         rollout_runner_set_active(controller->rollout_runner, holds_lease);
-    if (holds_lease && kube_watch_current(controller->pods_watch)) {
+    if (holds_lease && kube_watch_is_current(controller->pods_watch)) {
         if (!controller->options->slice)
             slices_remove(controller->slices);
         else if (cluster->known)
-            slices_set(controller->slices, primary);
+            slices_route_to_primary(controller->slices, primary);
         patch_role_labels(controller, cluster);
         step_settings_and_rollout(controller, cluster, &tls);
     }
@@ -197,14 +197,14 @@ static void on_pod_watch_event(void *arg, enum kube_change change, const json_t 
     bool changed = true;
     switch (change) {
     case KUBE_CHANGE_LIST_BEGIN:
-        pod_table_begin(&controller->pods);
+        pod_table_begin_relist(&controller->pods);
         return;
     case KUBE_CHANGE_PUT:
     case KUBE_CHANGE_DELETED:
         changed = apply_pod_change(controller, change, object);
         break;
     case KUBE_CHANGE_LIST_END:
-        (void)pod_table_end(&controller->pods);
+        (void)pod_table_end_relist(&controller->pods);
         break;
     }
     if (changed)
@@ -267,7 +267,7 @@ static const char *resolve_member_host(void *arg, const char *host)
 {
     struct controller *controller = arg;
     const char *address =
-        hosts_address(&controller->pods.pods, text_str(&controller->domain), host);
+        hosts_resolve_from_pods(&controller->pods.pods, text_str(&controller->domain), host);
     if (address == NULL || strchr(address, ':') == NULL)
         return address;
     text_clear(&controller->address);
@@ -304,7 +304,7 @@ static void on_own_credentials_changed(void *arg, const struct secrets_own *own)
 {
     struct controller *controller = arg;
     rest_set_password(controller->rest, own->rest_password);
-    controller_tls_check(controller, own);
+    controller_check_user_certificates(controller, own);
     if (own->cert == NULL)
         return;
     const struct http_tls_pem pem = { .ca = own->ca, .cert = own->cert, .key = own->key };
@@ -332,7 +332,7 @@ static void watch_pods(struct controller *controller)
     auto_text struct text path =
         text_newf(LIMIT_PATH, "/api/v1/namespaces/%s/pods", controller->ns);
     text_add(&query, "labelSelector=");
-    kube_add_query(&query, controller->options->selector);
+    kube_append_url_encoded(&query, controller->options->selector);
     const struct kube_watch_spec spec = { .loop = controller->loop,
                                           .kube = controller->kube,
                                           .what = "pods",
@@ -437,7 +437,7 @@ static enum err_code start_status_server(struct controller *controller, struct e
     const struct status_server_spec spec = { .loop = controller->loop,
                                              .host = controller->options->listen_host,
                                              .port = controller->options->listen_port,
-                                             .fn = controller_status,
+                                             .fn = controller_serve_status,
                                              .arg = controller };
     if (status_server_new(&spec, &controller->status, err) != ERR_OK)
         return err_wrap(err, "PGVIGIL_RESTAPI_LISTEN");

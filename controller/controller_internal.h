@@ -66,7 +66,7 @@ struct controller {
 };
 
 /* Serves /healthz, /readyz and /metrics. Returns the HTTP status (controller_status.c). */
-int controller_status(void *arg, const char *path, struct text *to);
+int controller_serve_status(void *arg, const char *path, struct text *to);
 
 /* Writes an Event about the release (controller_events.c). Usable as a secrets_event_fn. */
 void controller_write_event(void *arg, const char *reason, bool warning, const char *text);
@@ -75,6 +75,7 @@ void controller_report_changes(struct controller *controller, const struct clust
                                bool holds_lease);
 
 /* Validates the user-provided certificates (controller_tls.c). */
-void controller_tls_check(struct controller *controller, const struct secrets_own *own);
+void controller_check_user_certificates(struct controller *controller,
+                                        const struct secrets_own *own);
 /* Decides whether the chart's tls.mode can be applied. Writes Events only if `holds_lease`. */
-struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease);
+struct tls_gate controller_evaluate_tls_mode(struct controller *controller, bool holds_lease);

@@ -29,7 +29,8 @@ static void write_metrics(const struct controller *controller, struct text *to)
     add_metric(to, "pgvigil_controller_active", "gauge", "1 if this controller holds the Lease.",
                kube_lease_held(controller->lease, clock_mono()));
     add_metric(to, "pgvigil_controller_pods_current", "gauge",
-               "1 if the pods are listed and watched.", kube_watch_current(controller->pods_watch));
+               "1 if the pods are listed and watched.",
+               kube_watch_is_current(controller->pods_watch));
     add_metric(to, "pgvigil_controller_store_current", "gauge",
                "1 if the controller has heard from etcd within the last second.",
                controller->dcs_known);
@@ -47,7 +48,7 @@ static void write_metrics(const struct controller *controller, struct text *to)
                "Log lines dropped because the log pipe was full.", (int64_t)log_dropped());
 }
 
-int controller_status(void *arg, const char *path, struct text *to)
+int controller_serve_status(void *arg, const char *path, struct text *to)
 {
     const struct controller *controller = arg;
     if (strcmp(path, "/healthz") == 0 || strcmp(path, "/livez") == 0) {
@@ -55,7 +56,7 @@ int controller_status(void *arg, const char *path, struct text *to)
         return 200;
     }
     if (strcmp(path, "/readyz") == 0) {
-        bool ready = kube_watch_current(controller->pods_watch);
+        bool ready = kube_watch_is_current(controller->pods_watch);
         text_addf(to, "%s, %s\n",
                   ready ? "pods are watched" : "the Kubernetes API is not responding",
                   kube_lease_held(controller->lease, clock_mono()) ? "active" : "standing by");

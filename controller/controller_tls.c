@@ -56,7 +56,8 @@ static enum err_code check_user_certificates(const struct controller *controller
     return ERR_OK;
 }
 
-void controller_tls_check(struct controller *controller, const struct secrets_own *own)
+void controller_check_user_certificates(struct controller *controller,
+                                        const struct secrets_own *own)
 {
     struct err err;
     char *problem = controller->tls.problem;
@@ -89,7 +90,7 @@ static void warn_with_event(struct controller *controller, const char *reason, c
     controller_write_event(controller, reason, true, text);
 }
 
-struct tls_gate controller_tls_step(struct controller *controller, bool holds_lease)
+struct tls_gate controller_evaluate_tls_mode(struct controller *controller, bool holds_lease)
 {
     struct controller_tls *tls = &controller->tls;
     struct tls_survey survey = summarize_member_tls(controller->dcs);

@@ -18,7 +18,7 @@ static enum err_code read_password_key(const json_t *secret, const char *key, ch
         return ERR_NOT_FOUND;
     if (!json_is_string(value))
         return err_set(err, ERR_INVALID, "the password is not UTF-8 text");
-    return password_clean(json_string_value(value), ret_password, err);
+    return password_trim_and_validate(json_string_value(value), ret_password, err);
 }
 
 char *credentials_password(const json_t *secret, const char *key)
@@ -40,7 +40,8 @@ json_t *credentials_updates(const struct credentials_input *input)
         if (wanted == NULL && json_object_get(input->own, keys[i]) != NULL)
             wanted = credentials_password(input->before, keys[i]);
         json_object_set_new(updates, keys[i],
-                            wanted != NULL ? json_string(wanted) : login_secret_password());
+                            wanted != NULL ? json_string(wanted)
+                                           : login_secret_generate_password());
     }
     return updates;
 }
@@ -55,7 +56,7 @@ void credentials_check_values(const json_t *secret, struct text *problem)
     }
 }
 
-void credentials_check_existing(const json_t *existing, bool only, struct text *problem)
+void credentials_check_user_secret(const json_t *existing, bool only, struct text *problem)
 {
     size_t own = 0;
     if (existing == NULL) {

@@ -24,4 +24,4 @@ json_t *credentials_updates(const struct credentials_input *input);
 void credentials_check_values(const json_t *secret, struct text *problem);
 /* Appends what is wrong with the user's Secret and how to fix it, or nothing. `only` means that no
  * other Secret supplies the keys that it lacks. */
-void credentials_check_existing(const json_t *existing, bool only, struct text *problem);
+void credentials_check_user_secret(const json_t *existing, bool only, struct text *problem);

@@ -10,7 +10,7 @@
 
 enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
 
-json_t *login_secret_password(void)
+json_t *login_secret_generate_password(void)
 {
     static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
     char password[PASSWORD_LEN + 1] = "";
@@ -96,19 +96,20 @@ json_t *login_secret_updates(const json_t *data, const struct login_defaults *de
     const char *port = value_or_default(updates, data, "port", json_sprintf("%d", defaults->port));
     auto_text struct text user = text_new(LIMIT_PATH);
     auto_text struct text database = text_new(LIMIT_PATH);
-    kube_add_query(&user, value_or_default(updates, data, "user", json_string(defaults->user)));
-    kube_add_query(&database,
-                   value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
+    kube_append_url_encoded(&user,
+                            value_or_default(updates, data, "user", json_string(defaults->user)));
+    kube_append_url_encoded(
+        &database, value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
     const char *given = defaults->password;
     if (given == NULL)
-        given = value_or_default(updates, data, "password", login_secret_password());
+        given = value_or_default(updates, data, "password", login_secret_generate_password());
     else if (!text_equal(given, json_string_at(data, "password")))
         json_object_set_new(updates, "password", json_string(given));
     auto_free char *clean = NULL;
-    if (password_clean(given, &clean, NULL) != ERR_OK)
+    if (password_trim_and_validate(given, &clean, NULL) != ERR_OK)
         return updates; /* the role keeps its password, so the URIs do too */
     auto_text struct text password = text_new(ENCODED_MAX);
-    kube_add_query(&password, clean);
+    kube_append_url_encoded(&password, clean);
     const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
     update_uris(updates, data, "uri", "jdbc-uri", host, &login);
     if (!defaults->pooler)

@@ -12,7 +12,7 @@ struct login_defaults {
 };
 
 /* Generates a password of 32 random letters and digits. Returns a new reference. */
-json_t *login_secret_password(void);
+json_t *login_secret_generate_password(void);
 /* The keys to write, given those in `data` (NULL: no Secret); new reference, possibly empty.
  * Existing values stay, except that the password in the URIs follows the key `password`. */
 json_t *login_secret_updates(const json_t *data, const struct login_defaults *defaults);

@@ -88,7 +88,7 @@ void member_alarms_forget(struct member_alarms *alarms)
         reset_member_poll(&alarms->readings[i], "");
 }
 
-void member_alarms_fill(const struct member_alarms *alarms, struct rollout_view *view)
+void member_alarms_fill_rollout_view(const struct member_alarms *alarms, struct rollout_view *view)
 {
     for (size_t i = 0; i < view->cluster->n_members; i++) {
         const char *name = view->cluster->members[i].name;

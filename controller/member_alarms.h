@@ -16,4 +16,4 @@ void member_alarms_poll(struct member_alarms *alarms, const struct cluster_view 
 /* Discards the alarms read so far. Call after an action that may have changed them. */
 void member_alarms_forget(struct member_alarms *alarms);
 /* Sets view->failed and view->unchecked. */
-void member_alarms_fill(const struct member_alarms *alarms, struct rollout_view *view);
+void member_alarms_fill_rollout_view(const struct member_alarms *alarms, struct rollout_view *view);

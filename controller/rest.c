@@ -40,7 +40,7 @@ struct rest *rest_free(struct rest *rest)
 void rest_set_password(struct rest *rest, const char *password)
 {
     char *clean = NULL;
-    if (password == NULL || password_clean(password, &clean, NULL) != ERR_OK ||
+    if (password == NULL || password_trim_and_validate(password, &clean, NULL) != ERR_OK ||
         text_equal(clean, rest->password)) {
         free(clean);
         return;
@@ -82,7 +82,7 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_request *
     return http_start(rest->http, &request, done, arg);
 }
 
-enum err_code rest_outcome(const struct http_result *result, struct err *err)
+enum err_code rest_response_to_err_code(const struct http_result *result, struct err *err)
 {
     if (result->code != ERR_OK)
         return err_set(err, result->code, "REST: %s", result->error);

@@ -26,4 +26,4 @@ struct http_call *rest_send(const struct rest *rest, const struct rest_request *
                             http_done_fn *done, void *arg);
 /* Maps a response to ERR_OK (2xx), ERR_UNREACHABLE (5xx; retry later) or ERR_REFUSED (any other
  * status). The error text includes the body. */
-enum err_code rest_outcome(const struct http_result *result, struct err *err);
+enum err_code rest_response_to_err_code(const struct http_result *result, struct err *err);

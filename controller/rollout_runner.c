@@ -46,7 +46,7 @@ static void on_rest_response(void *arg, const struct http_result *result)
 {
     struct rollout_runner *runner = arg;
     struct err err;
-    finish_action(runner, rest_outcome(result, &err), &err);
+    finish_action(runner, rest_response_to_err_code(result, &err), &err);
 }
 
 /* Handles the response to a member's removal. A success is remembered and not requested again,
@@ -57,7 +57,7 @@ static void on_member_removed(void *arg, const struct http_result *result)
     struct err err = { .code = ERR_OK };
     /* The member never joined, or the response to an earlier removal was lost. */
     bool unknown = result->code == ERR_OK && result->status == 404;
-    enum err_code code = unknown ? ERR_OK : rest_outcome(result, &err);
+    enum err_code code = unknown ? ERR_OK : rest_response_to_err_code(result, &err);
     if (code == ERR_OK)
         names_remove(&runner->leaving, runner->removed);
     else
@@ -69,7 +69,7 @@ static void on_kube_response(void *arg, const struct http_result *result)
 {
     struct rollout_runner *runner = arg;
     struct err err;
-    enum err_code code = kube_outcome(runner->spec.kube, result, &err);
+    enum err_code code = kube_response_to_err_code(runner->spec.kube, result, &err);
     finish_action(runner, code == ERR_NOT_FOUND ? ERR_OK : code, &err);
     if (code == ERR_UNREACHABLE)
         source_arm_in(runner->pause, kube_retry_ms(result, FAILURE_MS));
@@ -173,7 +173,7 @@ static struct rollout_view build_view(struct rollout_runner *runner,
     const struct values *values = runner->spec.values;
     view.settings_current =
         cluster->known &&
-        (values == NULL || values_current(values, runner->chart_revision, view.now));
+        (values == NULL || values_have_taken_effect(values, runner->chart_revision, view.now));
     if (values != NULL && view.settings_current)
         values_pending_restarts(values, cluster, &view.pending_restarts);
     memcpy(view.restarted, runner->restarted, sizeof(view.restarted));
@@ -183,20 +183,20 @@ static struct rollout_view build_view(struct rollout_runner *runner,
     memcpy(view.witness_chart_revision, runner->witness_chart_revision,
            sizeof(view.witness_chart_revision));
     if (runner->voters != NULL)
-        view.voters = voters_seen(runner->voters, view.now);
+        view.voters = voters_current_view(runner->voters, view.now);
     mono_track_since(&runner->healthy_since, view.set_known && rollout_is_healthy(&view), view.now);
     mono_track_since(&runner->never_ready_since, rollout_was_never_ready(&view), view.now);
     view.healthy_since = runner->healthy_since;
     view.never_ready_since = runner->never_ready_since;
-    mono_track_since(&runner->broken_since, rollout_has_broken_pod(&view), view.now);
+    mono_track_since(&runner->broken_since, rollout_has_unready_outdated_standby(&view), view.now);
     view.broken_since = runner->broken_since;
     mono_track_since(&runner->witness_waiting_since, rollout_witness_is_waiting(&view), view.now);
     view.witness_waiting_since = runner->witness_waiting_since;
     mono_track_since(&runner->stuck_since, recovery_is_stuck(&view), view.now);
     view.stuck_since = runner->stuck_since;
     if (values != NULL)
-        view.settings_modified = values_modified(values);
-    member_alarms_fill(runner->alarms, &view);
+        view.settings_modified = values_modification_time(values);
+    member_alarms_fill_rollout_view(runner->alarms, &view);
     return view;
 }
 
@@ -241,7 +241,7 @@ static bool recover_stuck_cluster(struct rollout_runner *runner, const struct cl
     const struct pod *pod = rollout_next_pod_to_recreate(&view);
     const char *why = "it is outdated and no data pod has ever been ready";
     if (pod == NULL) {
-        pod = recovery_next_pod(&view);
+        pod = recovery_next_pod_to_replace(&view);
         why = "it is outdated, and the cluster has no primary or has not completed its bootstrap";
     }
     if (pod == NULL)

@@ -151,8 +151,8 @@ static void check_user_secret(struct secrets *secrets)
 {
     struct mono now = loop_now(secrets->spec.loop);
     auto_text struct text problem = text_new(sizeof(secrets->problem) - 1);
-    credentials_check_existing(secrets->data[KIND_EXISTING], user_secret_is_credentials(secrets),
-                               &problem);
+    credentials_check_user_secret(secrets->data[KIND_EXISTING], user_secret_is_credentials(secrets),
+                                  &problem);
     if (text_equal(secrets->problem, text_str(&problem)) &&
         mono_diff(now, secrets->problem_at) < REPEAT_MS)
         return;
@@ -256,7 +256,7 @@ static json_t *current_secret_updates(void *arg, const json_t *data)
         break;
     case KIND_POOLER:
         if (json_string_at(data, "password") == NULL)
-            updates = json_pack("{s:o}", "password", login_secret_password());
+            updates = json_pack("{s:o}", "password", login_secret_generate_password());
         break;
     case KIND_POOLER_TLS:
     case KIND_SERVER:
@@ -288,8 +288,8 @@ static void publish_own_credentials(const struct secrets *secrets)
                     .key = json_string_at(server, "tls.key") },
         .given = secrets->read[KIND_SERVER] && secrets->read[KIND_CLIENT] &&
                  (secrets->spec.options->certificates == CERTIFICATES_GIVEN ||
-                  tls_secrets_is_foreign(&secrets->tls, ca, server) ||
-                  tls_secrets_is_foreign(&secrets->tls, ca, client)),
+                  tls_secrets_is_from_other_ca(&secrets->tls, ca, server) ||
+                  tls_secrets_is_from_other_ca(&secrets->tls, ca, client)),
         .ca = json_string_at(client, "ca.crt"),
         .cert = json_string_at(client, "tls.crt"),
         .key = json_string_at(client, "tls.key"),
@@ -457,7 +457,7 @@ static void watch_password_secrets(struct secrets *secrets)
             secrets->watches[kind] = watch_secret(secrets, kind);
 }
 
-void secrets_observe_pods(struct secrets *secrets)
+void secrets_update_rotation_readiness(struct secrets *secrets)
 {
     bool could = secrets->can_rotate;
     /* After an upgrade, rotate only once the new sidecars run: one that starts with a new superuser

@@ -39,7 +39,7 @@ struct secrets_spec {
 struct secrets *secrets_new(const struct secrets_spec *spec);
 struct secrets *secrets_free(struct secrets *secrets);
 /* Updates whether the pods support password rotation. Call whenever the pod list is current. */
-void secrets_observe_pods(struct secrets *secrets);
+void secrets_update_rotation_readiness(struct secrets *secrets);
 /* Sets the creation time of the oldest pod that uses a certificate; 0 if unknown. */
 void secrets_set_oldest_pod(struct secrets *secrets, struct wall created);
 /* Sets whether this controller may write. Becoming active starts a round of checks at once. */

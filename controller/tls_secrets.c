@@ -151,15 +151,15 @@ static json_t *make_leaf_secret_data(const char *ca, const char *ca_key,
     return json;
 }
 
-bool tls_secrets_is_foreign(const struct tls_secrets *tls, const json_t *ca_data,
-                            const json_t *data)
+bool tls_secrets_is_from_other_ca(const struct tls_secrets *tls, const json_t *ca_data,
+                                  const json_t *data)
 {
     struct pki_facts leaf, ca;
     const char *cert = json_string_at(data, "tls.crt"),
                *ca_cert = json_string_at(ca_data, "tls.crt");
     auto_text struct text name = generated_ca_name(tls);
     return tls->options->keeps_foreign && cert != NULL && ca_cert != NULL &&
-           pki_read_facts(cert, &leaf) && pki_read_facts(ca_cert, &ca) &&
+           pki_read_certificate_info(cert, &leaf) && pki_read_certificate_info(ca_cert, &ca) &&
            strcmp(leaf.issuer, ca.common_name) != 0 && strcmp(leaf.issuer, text_str(&name)) != 0;
 }
 
@@ -213,7 +213,7 @@ json_t *tls_secrets_leaf_updates(struct tls_secrets *tls, const struct tls_leaf 
     bool server = secret->use == TLS_LEAF_SERVER || pooler;
     const char *ca = json_string_at(secret->ca, "tls.crt");
     const char *ca_key = json_string_at(secret->ca, "tls.key");
-    if (ca == NULL || ca_key == NULL || tls_secrets_is_foreign(tls, secret->ca, data) ||
+    if (ca == NULL || ca_key == NULL || tls_secrets_is_from_other_ca(tls, secret->ca, data) ||
         issuing_ca_is_lost(tls, secret, ca))
         return json_object();
     auto_text struct text names = text_new(LIMIT_HTTP_HEADER);
@@ -231,7 +231,7 @@ json_t *tls_secrets_leaf_updates(struct tls_secrets *tls, const struct tls_leaf 
     json_t *updates = due ? make_leaf_secret_data(ca, ca_key, &leaf) : json_object();
     const struct authority authority = authority_from_secret(secret->ca, "");
     auto_text struct text bundle = text_new(LIMIT_FILE);
-    authority_bundle(&authority, clock_wall(), &bundle);
+    authority_append_trust_bundle(&authority, clock_wall(), &bundle);
     const char *trusted = json_string_at(data, "ca.crt");
     if (trusted == NULL || strcmp(trusted, text_str(&bundle)) != 0)
         json_object_set_new(updates, "ca.crt", json_string(text_str(&bundle)));
@@ -243,10 +243,10 @@ const char *tls_secrets_pooler_problem(const json_t *data, const json_t *server)
     const char *cert = json_string_at(data, "tls.crt");
     const char *members = json_string_at(server, "tls.crt");
     struct pki_facts own, theirs;
-    if (cert == NULL || !pki_read_facts(cert, &own))
+    if (cert == NULL || !pki_read_certificate_info(cert, &own))
         return "not found, or tls.crt is not a certificate. The poolers need it to start; provide "
                "a certificate with the extended key usage serverAuth alone";
-    if (own.for_clients && members != NULL && pki_read_facts(members, &theirs) &&
+    if (own.for_clients && members != NULL && pki_read_certificate_info(members, &theirs) &&
         strcmp(own.issuer, theirs.issuer) == 0)
         return "etcd would accept this certificate from a pooler; reissue it with the extended "
                "key usage serverAuth alone";

@@ -32,7 +32,7 @@ json_t *tls_secrets_ca_updates(struct tls_secrets *tls, const json_t *data);
 json_t *tls_secrets_leaf_updates(struct tls_secrets *tls, const struct tls_leaf *secret);
 /* Returns true if the certificate was issued by another CA and must be kept. A release that ran
  * without TLS may already use a Secret of this name for its own purposes. */
-bool tls_secrets_is_foreign(const struct tls_secrets *tls, const json_t *ca_data,
-                            const json_t *data);
+bool tls_secrets_is_from_other_ca(const struct tls_secrets *tls, const json_t *ca_data,
+                                  const json_t *data);
 /* Returns why the poolers cannot use their certificate, or NULL. */
 const char *tls_secrets_pooler_problem(const json_t *data, const json_t *server);

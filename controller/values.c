@@ -40,7 +40,7 @@ struct values {
     unsigned failures; /* consecutive failed patches */
 };
 
-json_t *values_patch(const json_t *before, const json_t *now)
+json_t *values_build_merge_patch(const json_t *before, const json_t *now)
 {
     json_t *patch = json_object();
     const char *key;
@@ -51,12 +51,13 @@ json_t *values_patch(const json_t *before, const json_t *now)
         /* Remove only the keys that the values had in a mapping; an administrator may have added
          * more. */
         json_object_set_new(patch, key,
-                            json_is_object(value) ? values_patch(value, NULL) : json_null());
+                            json_is_object(value) ? values_build_merge_patch(value, NULL)
+                                                  : json_null());
     }
     json_object_foreach ((json_t *)(uintptr_t)now, key, value) {
         const json_t *old = json_object_get(before, key);
         if (json_is_object(value) && json_is_object(old))
-            json_object_set_new(patch, key, values_patch(old, value));
+            json_object_set_new(patch, key, values_build_merge_patch(old, value));
         else
             json_object_set(patch, key, value);
     }
@@ -85,7 +86,8 @@ void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
         json_object_set_new(patch, "slots", slots);
 }
 
-void values_keep_promotion(json_t *patch, const json_t *applied, const json_t *config)
+void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
+                                             const json_t *config)
 {
     if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config))
         (void)json_object_del(patch, "standby_cluster");
@@ -96,7 +98,7 @@ static json_t *parameters_of(const json_t *settings)
     return json_object_get(json_object_get(settings, "postgresql"), "parameters");
 }
 
-json_t *values_applied_record(const json_t *before, const json_t *now, const json_t *config)
+json_t *values_build_applied_json(const json_t *before, const json_t *now, const json_t *config)
 {
     json_t *recorded = json_deep_copy(now);
     json_t *parameters = parameters_of(recorded);
@@ -149,7 +151,7 @@ static struct wall modification_time(const json_t *object)
     return latest;
 }
 
-struct wall values_modified(const struct values *values)
+struct wall values_modification_time(const struct values *values)
 {
     return values->modified;
 }
@@ -195,7 +197,7 @@ static void on_config_patched(void *arg, const struct http_result *result)
     struct values *values = arg;
     struct err err;
     values->call = http_call_free(values->call);
-    enum err_code code = rest_outcome(result, &err);
+    enum err_code code = rest_response_to_err_code(result, &err);
     values->failures = code == ERR_OK ? 0 : values->failures + 1;
     if (result->status == 409)
         code = ERR_CONFLICT; /* a concurrent write, not a verdict on the settings */
@@ -237,9 +239,9 @@ static json_t *merge_objects(const json_t *first, const json_t *second)
     return all;
 }
 
-void values_step(struct values *values, const struct cluster_view *cluster)
+void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
 {
-    const struct member *target = recovery_settings_target(cluster, values->failures);
+    const struct member *target = recovery_member_for_config_patch(cluster, values->failures);
     if (values->now == NULL || values->call != NULL || values->write != NULL ||
         source_armed(values->timer) || target == NULL)
         return;
@@ -249,9 +251,9 @@ void values_step(struct values *values, const struct cluster_view *cluster)
     auto_json json_t *before = merge_objects(stored, values->sent);
     if (config == NULL)
         return;
-    auto_json json_t *patch = values_patch(before, values->now);
+    auto_json json_t *patch = values_build_merge_patch(before, values->now);
     values_remove_slots(patch, values->now, config);
-    values_keep_promotion(patch, stored, config);
+    values_drop_standby_cluster_if_promoted(patch, stored, config);
     bool changed = false;
     auto_json json_t *result = settings_patch(config, patch, &changed);
     const struct rest_request request = { .api_url = target->api_url,
@@ -259,7 +261,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
                                           .path = REST_CONFIG,
                                           .body = patch,
                                           .timeout_ms = PATCH_MS };
-    auto_json json_t *recorded = values_applied_record(before, values->now, config);
+    auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
     if (changed) {
         values->since = (struct mono){ 0 };
         json_decref(values->sent);
@@ -278,7 +280,7 @@ void values_step(struct values *values, const struct cluster_view *cluster)
 
 /* ---- restarts -------------------------------------------------------------------------------- */
 
-bool values_current(const struct values *values, const char *revision, struct mono now)
+bool values_have_taken_effect(const struct values *values, const char *revision, struct mono now)
 {
     if (values->now == NULL)
         return values->map.listed;

@@ -53,7 +53,7 @@ void ctl_alarms_fetch(struct ctl *ctl, json_t *members)
         *fetch = (struct fetch){ .loop = ctl->loop,
                                  .pending = &pending,
                                  .member = json_array_get(members, i) };
-        auto_free char *url = ctl_url(ctl_member_url(fetch->member), REST_PATRONI);
+        auto_free char *url = ctl_url_with_path(ctl_member_url(fetch->member), REST_PATRONI);
         const struct http_request request = { .method = "GET",
                                               .url = url,
                                               .timeout_ms = FETCH_MS,

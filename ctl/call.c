@@ -24,10 +24,10 @@ static void on_done(void *arg, const struct http_result *result)
     loop_stop(blocking_call->loop);
 }
 
-struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *api_url,
-                           const char *path, const json_t *body, int64_t timeout_ms)
+struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const char *api_url,
+                                   const char *path, const json_t *body, int64_t timeout_ms)
 {
-    char *url = path != NULL ? ctl_url(api_url, path) : mem_strdup(api_url);
+    char *url = path != NULL ? ctl_url_with_path(api_url, path) : mem_strdup(api_url);
     auto_text struct text text = json_to_text(body, LIMIT_HTTP_BODY);
     struct blocking_call blocking_call = { .loop = ctl->loop, .answer.url = url };
     static const char *const headers[] = { "Content-Type: application/json", NULL };
@@ -64,11 +64,12 @@ json_t *ctl_answer_json(const struct ctl_answer *answer)
 
 json_t *ctl_get_json(struct ctl *ctl, const char *api_url, const char *path, int64_t timeout_ms)
 {
-    auto_answer struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, path, NULL, timeout_ms);
+    auto_answer struct ctl_answer answer =
+        ctl_rest_request(ctl, "GET", api_url, path, NULL, timeout_ms);
     return answer.code == ERR_OK ? json_parse_or_null(answer.body, strlen(answer.body)) : NULL;
 }
 
-char *ctl_url(const char *api_url, const char *path)
+char *ctl_url_with_path(const char *api_url, const char *path)
 {
     struct text url = text_new(LIMIT_PATH);
     (void)url_with_path(&url, api_url, path);

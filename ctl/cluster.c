@@ -156,7 +156,7 @@ static enum err_code load_from_etcd(struct ctl *ctl, struct ctl_cluster *cluster
 static enum err_code get_json(struct ctl *ctl, const char *path, json_t **ret_json, struct err *err)
 {
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, "GET", ctl->args.rest, path, NULL, READ_TIMEOUT_MS);
+        ctl_rest_request(ctl, "GET", ctl->args.rest, path, NULL, READ_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return err_set(err, answer.code, "%s: %s", answer.url, answer.error);
     if (answer.status != 200)
@@ -225,7 +225,7 @@ enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster,
     return ERR_OK;
 }
 
-bool ctl_cluster_require(struct ctl *ctl, struct ctl_cluster *ret_cluster)
+bool ctl_cluster_load_or_report(struct ctl *ctl, struct ctl_cluster *ret_cluster)
 {
     struct err err;
     bool loaded = ctl_cluster_load(ctl, ret_cluster, &err) == ERR_OK;
@@ -256,7 +256,7 @@ static bool request_member(struct ctl *ctl, const json_t *member, const char *me
                            const char *path, const json_t *body, struct text *reply)
 {
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, method, ctl_member_url(member), path, body, REQUEST_TIMEOUT_MS);
+        ctl_rest_request(ctl, method, ctl_member_url(member), path, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && answer.status == 200;
     text_clear(reply);
     if (good)
@@ -268,8 +268,8 @@ static bool request_member(struct ctl *ctl, const json_t *member, const char *me
     return good;
 }
 
-bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
-                  const char *path, const json_t *body, struct text *reply)
+bool ctl_request_any_member(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
+                            const char *path, const json_t *body, struct text *reply)
 {
     const json_t *leader = ctl_cluster_leader(cluster);
     text_add(reply, "the cluster has no registered members");

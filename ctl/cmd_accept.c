@@ -19,14 +19,14 @@ static char *member_url(struct ctl *ctl, const char *name)
     if (ctl_cluster_load(ctl, &cluster, NULL) == ERR_OK) {
         const char *api_url = ctl_member_url(ctl_cluster_member(&cluster, name));
         if (api_url[0] != '\0')
-            url = ctl_url(api_url, "");
+            url = ctl_url_with_path(api_url, "");
     }
     const struct config *config = ctl->config;
     for (size_t i = 0; url == NULL && config != NULL && i < config->managed.n; i++)
         if (strcmp(config->managed.members[i].name, name) == 0)
-            url = ctl_url(config->managed.members[i].api_url, "");
+            url = ctl_url_with_path(config->managed.members[i].api_url, "");
     if (url == NULL && ctl->args.rest != NULL)
-        url = ctl_url(ctl->args.rest, "");
+        url = ctl_url_with_path(ctl->args.rest, "");
     return url;
 }
 
@@ -45,7 +45,7 @@ static void print_explanation(struct ctl *ctl, const char *base)
         "Use --dead NAME for an unreachable member whose PostgreSQL is permanently down.\n");
 }
 
-json_t *ctl_accept_body(const struct ctl_args *args)
+json_t *ctl_accept_request_body(const struct ctl_args *args)
 {
     json_t *dead = json_array();
     for (size_t i = 0; i < args->n_dead; i++)
@@ -67,9 +67,9 @@ int ctl_cmd_accept(struct ctl *ctl)
         print_explanation(ctl, base);
     if (!ctl_confirm(ctl, "Are you sure you want %s to accept this etcd?", name))
         return ctl_fail("Aborted");
-    auto_json json_t *body = ctl_accept_body(&ctl->args);
+    auto_json json_t *body = ctl_accept_request_body(&ctl->args);
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, "POST", base, REST_ACCEPT, body, ACCEPT_TIMEOUT_MS);
+        ctl_rest_request(ctl, "POST", base, REST_ACCEPT, body, ACCEPT_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return ctl_fail("%s: %s", answer.url, answer.error);
     if (answer.status >= 300)

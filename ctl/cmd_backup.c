@@ -13,7 +13,7 @@
 enum { FOLLOW_MS = 50 }; /* poll interval after the primary has accepted the request */
 enum { CALL_MS = 5000, POLL_MS = 300, NO_PRIMARY_MS = 120000, ONGOING = -1, PERCENT_STEP = 5 };
 
-const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
+const char *ctl_format_utc(int64_t time_s, char buffer[CTL_UTC_MAX])
 {
     time_t time = (time_t)time_s;
     struct tm parts;
@@ -28,7 +28,7 @@ static int call_backup_api(struct ctl *ctl, const char *api_url, const json_t *b
                            json_t **ret_reply, struct err *why)
 {
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, body != NULL ? "POST" : "GET", api_url, REST_BACKUP, body, CALL_MS);
+        ctl_rest_request(ctl, body != NULL ? "POST" : "GET", api_url, REST_BACKUP, body, CALL_MS);
     int status = answer.code == ERR_OK ? answer.status : 0;
     if (status == 0)
         err_set(why, answer.code, "%s: %s", answer.url, answer.error);
@@ -63,19 +63,19 @@ static void print_summary(json_t *report)
                (long long)json_int_at_path(report, "count"));
     if (json_object_get(report, "recoverable_from") != NULL)
         printf("Recoverable: %s to %s\n",
-               ctl_utc(json_int_at_path(report, "recoverable_from"), from),
-               ctl_utc(json_int_at_path(report, "recoverable_until"), until));
+               ctl_format_utc(json_int_at_path(report, "recoverable_from"), from),
+               ctl_format_utc(json_int_at_path(report, "recoverable_until"), until));
     if (json_object_get(report, "running") != NULL)
         printf("Running: %s, %d%%\n", json_text_at_path(report, "running.type"),
                (int)json_int_at_path(report, "running.percent"));
     else if (json_object_get(report, "next") != NULL)
         printf("Next: %s at %s\n", json_text_at_path(report, "next.type"),
-               ctl_utc(json_int_at_path(report, "next.time"), from));
+               ctl_format_utc(json_int_at_path(report, "next.time"), from));
     if (verification != NULL)
         printf("Verification: %s %s at %s, in %lld s\n",
                json_string_or_empty(verification, "backup"),
                json_true_at(verification, "ok") ? "passed" : "FAILED",
-               ctl_utc(json_int_at_path(verification, "time"), from),
+               ctl_format_utc(json_int_at_path(verification, "time"), from),
                (long long)json_int_at_path(verification, "duration_seconds"));
 }
 
@@ -93,7 +93,7 @@ static void print_backup_list(json_t *report, enum ctl_format format)
         json_array_append_new(
             table.rows, json_pack("[s,s,s,I,s,o,o]", json_string_or_empty(backup, "label"),
                                   json_string_or_empty(backup, "type"),
-                                  ctl_utc(json_int_at_path(backup, "stop"), stop),
+                                  ctl_format_utc(json_int_at_path(backup, "stop"), stop),
                                   (json_int_t)(json_int_at_path(backup, "stop") -
                                                json_int_at_path(backup, "start")),
                                   json_string_or_empty(backup, "lsn"),
@@ -127,7 +127,7 @@ static int list_backups(struct ctl *ctl)
     struct err err;
     auto_cluster struct ctl_cluster cluster = { 0 };
     char read[CTL_UTC_MAX];
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     auto_json json_t *report = fetch_backup_list(ctl, &cluster, &err);
     if (report == NULL)
@@ -141,7 +141,7 @@ static int list_backups(struct ctl *ctl)
     if (failure[0] != '\0' || !json_true_at(report, "primary"))
         fprintf(stderr, "Warning: %s. The list is as of %s.\n",
                 failure[0] != '\0' ? failure : "no primary that takes backups answered",
-                ctl_utc(json_int_at_path(report, "repository_read"), read));
+                ctl_format_utc(json_int_at_path(report, "repository_read"), read));
     return CTL_OK;
 }
 

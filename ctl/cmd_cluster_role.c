@@ -49,7 +49,8 @@ static bool poll_promotion_pending(struct ctl *ctl, const struct ctl_cluster *cl
         return false;
     if (ctl->args.accept_loss) {
         auto_json json_t *empty = json_object();
-        struct ctl_answer consent = ctl_rest(ctl, "POST", api_url, REST_ACCEPT_LOSS, empty, ASK_MS);
+        struct ctl_answer consent =
+            ctl_rest_request(ctl, "POST", api_url, REST_ACCEPT_LOSS, empty, ASK_MS);
         ctl_answer_done(&consent);
     }
     auto_json json_t *status = ctl_get_json(ctl, api_url, NULL, ASK_MS);
@@ -70,7 +71,7 @@ static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t w
         if (!in_recovery && leader_has_new_role(&cluster, change) &&
             ctl_member_is_up(ctl_cluster_leader(&cluster))) {
             char now[CTL_UTC_MAX];
-            printf("%s cluster is successfully %sd\n", ctl_utc(clock_wall().ms / 1000, now),
+            printf("%s cluster is successfully %sd\n", ctl_format_utc(clock_wall().ms / 1000, now),
                    change->verb);
             ctl_cluster_print(ctl, &cluster);
             return CTL_OK;
@@ -104,7 +105,7 @@ static int request_role_change(struct ctl *ctl, const struct ctl_cluster *cluste
                      ctl->args.accept_loss ? " WAL that has not arrived is lost." : ""))
         return ctl_fail("Aborted cluster %s", change->noun);
     auto_json json_t *patch = json_pack("{s:O}", "standby_cluster", change->section);
-    if (!ctl_rest_any(ctl, cluster, "PATCH", REST_CONFIG, patch, &message))
+    if (!ctl_request_any_member(ctl, cluster, "PATCH", REST_CONFIG, patch, &message))
         return ctl_fail("Failed to %s %s cluster: %s", change->verb, scope, text_str(&message));
     return CTL_OK;
 }
@@ -124,7 +125,7 @@ static int change_role(struct ctl *ctl, const struct change *change)
         ctl->args.timeout != NULL ? parse_positive(ctl->args.timeout, INT32_MAX) : WAIT_S;
     if (wait_s == 0)
         return ctl_fail("--timeout: expected a positive number of seconds");
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     int status = request_role_change(ctl, &cluster, change);
     return status == CTL_OK ? wait_for_role(ctl, change, wait_s) : status;

@@ -39,7 +39,7 @@ static int fail_config_unreadable(void)
 int ctl_cmd_show_config(struct ctl *ctl)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     if (cluster.config_denied)
         return fail_config_denied();
@@ -187,8 +187,8 @@ static enum err_code apply_options(const struct ctl_args *args, json_t **tree, s
         apply_merge_patch(*tree, changes);
     }
     for (size_t i = 0; i < args->n_set && code == ERR_OK; i++)
-        code = ctl_set(*tree, args->set[i].key,
-                       args->set[i].parameter ? "postgresql.parameters." : "", err);
+        code = ctl_apply_assignment(*tree, args->set[i].key,
+                                    args->set[i].parameter ? "postgresql.parameters." : "", err);
     return code;
 }
 
@@ -245,7 +245,7 @@ static enum err_code patch_config_via_rest(struct ctl *ctl, const struct ctl_clu
 {
     auto_json json_t *patch = ctl_merge_patch(cluster->config, after);
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, "PATCH", ctl->args.rest, REST_CONFIG, patch, WRITE_TIMEOUT_MS);
+        ctl_rest_request(ctl, "PATCH", ctl->args.rest, REST_CONFIG, patch, WRITE_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return err_set(err, answer.code, "%s: %s", answer.url, answer.error);
     if (answer.status != 200)
@@ -311,7 +311,7 @@ int ctl_cmd_edit_config(struct ctl *ctl)
 {
     struct err err;
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     if (is_config_unreadable(&cluster) && ctl->args.replace == NULL)
         return fail_config_unreadable();

@@ -25,7 +25,7 @@ void ctl_history_write(struct text *to, const json_t *history, enum ctl_format f
 int ctl_cmd_history(struct ctl *ctl)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     ctl_history_write(&text, cluster.history, ctl->args.format);

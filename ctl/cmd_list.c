@@ -298,7 +298,7 @@ void ctl_cluster_print(struct ctl *ctl, const struct ctl_cluster *cluster)
 static int list_cluster(struct ctl *ctl, bool foreign)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     json_t *members = json_object_get(cluster.cluster, "members");
     if (foreign && !cluster.initialized && json_array_size(members) == 0) {

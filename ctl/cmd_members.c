@@ -48,8 +48,8 @@ static void print_success(const struct job *job, const char *name, const struct 
 static struct ctl_answer send_member_request(struct ctl *ctl, const json_t *member,
                                              const struct job *job)
 {
-    return ctl_rest(ctl, job->method != NULL ? job->method : "POST", ctl_member_url(member),
-                    job->path, job->body, job->timeout_ms);
+    return ctl_rest_request(ctl, job->method != NULL ? job->method : "POST", ctl_member_url(member),
+                            job->path, job->body, job->timeout_ms);
 }
 
 /* Prints the outcome. False: the request failed. */
@@ -147,11 +147,11 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
 int ctl_cmd_restart(struct ctl *ctl)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     if (!ctl->args.force)
         ctl_cluster_print(ctl, &cluster);
-    auto_free char *schedule = ctl_schedule(ctl->args.scheduled);
+    auto_free char *schedule = ctl_parse_scheduled_time(ctl->args.scheduled);
     bool later = schedule[0] != '\0';
     if (later && cluster.pause)
         return ctl_fail("Can't schedule restart in the paused state");
@@ -180,7 +180,7 @@ int ctl_cmd_reload(struct ctl *ctl)
 {
     const struct job job = { .verb = "reload", .path = REST_RELOAD, .timeout_ms = REQUEST_MS };
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     if (!ctl->args.force)
         ctl_cluster_print(ctl, &cluster);
@@ -270,7 +270,7 @@ int ctl_cmd_reinit(struct ctl *ctl)
     auto_cluster struct ctl_cluster cluster = { 0 };
     if (ctl->args.n_names == 0 && ctl->args.force)
         return ctl_fail("specify the members to reinitialize");
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     auto_json json_t *members = ctl_pick_members(ctl, &cluster);
     if (members == NULL || !confirm_members(ctl, members, "reinitialize"))
@@ -315,7 +315,7 @@ static int flush_switchover(struct ctl *ctl, const struct ctl_cluster *cluster)
         puts("No pending scheduled switchover");
         return CTL_OK;
     }
-    if (!ctl_rest_any(ctl, cluster, "DELETE", REST_SWITCHOVER, NULL, &response))
+    if (!ctl_request_any_member(ctl, cluster, "DELETE", REST_SWITCHOVER, NULL, &response))
         return ctl_fail("Failed: %s", text_str(&response));
     printf("Success: %s\n", text_str(&response));
     return CTL_OK;
@@ -331,7 +331,7 @@ int ctl_cmd_flush(struct ctl *ctl)
         ctl_fail("the last argument of flush must be restart or switchover");
         return CTL_USAGE;
     }
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     return restart ? flush_restarts(ctl, &cluster) : flush_switchover(ctl, &cluster);
 }
@@ -358,7 +358,7 @@ int ctl_cmd_version(struct ctl *ctl)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
     puts("pgvigilctl version " PGVIGIL_VERSION "\n");
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     auto_json json_t *members = ctl_pick_members(ctl, &cluster);
     bool good = members != NULL;

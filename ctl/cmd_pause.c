@@ -46,13 +46,13 @@ static int wait_for_pause_state(struct ctl *ctl, bool pause)
 static int set_pause(struct ctl *ctl, bool pause)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     if (cluster.pause == pause)
         return ctl_fail("Cluster is %s paused", pause ? "already" : "not");
     auto_text struct text reply = text_new(LIMIT_LOG_LINE);
     auto_json json_t *patch = json_pack("{s:o}", "pause", pause ? json_true() : json_null());
-    if (!ctl_rest_any(ctl, &cluster, "PATCH", REST_CONFIG, patch, &reply))
+    if (!ctl_request_any_member(ctl, &cluster, "PATCH", REST_CONFIG, patch, &reply))
         return ctl_fail("Failed: %s cluster management, %s", pause ? "pause" : "resume",
                         text_str(&reply));
     if (ctl->args.wait && wait_for_pause_state(ctl, pause) != CTL_OK)

@@ -202,7 +202,7 @@ static int run_query_once(struct ctl *ctl, void *arg)
 {
     const struct query *query = arg;
     auto_cluster struct ctl_cluster cluster = { 0 };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     PGconn *conn = member != NULL ? connect_to(member, query) : NULL;
@@ -240,7 +240,7 @@ int ctl_cmd_dsn(struct ctl *ctl)
     auto_cluster struct ctl_cluster cluster = { 0 };
     if (!ctl_check_member_options(&ctl->args))
         return CTL_FAILED;
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     const json_t *member = ctl_pick_one_member(&ctl->args, &cluster);
     if (member == NULL)

@@ -30,7 +30,7 @@ static void explain_commit_safety(const struct recover_survey *survey)
         puts(" Could not read /sync: the surviving members may lack acknowledged commits.");
         return;
     }
-    if (!sync_in_force(sync)) {
+    if (!sync_mode_is_active(sync)) {
         puts(" Synchronous mode was off: the most recent commits may be lost.");
         return;
     }
@@ -89,7 +89,7 @@ static bool request_recovery(struct ctl *ctl, const struct recover_member *chose
     auto_json json_t *body =
         json_pack("{s:s,s:b,s:b}", "member", chosen->name, "join", joins, "force", ctl->args.force);
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, "POST", chosen->api_url, REST_ETCD_RECOVER, body, REQUEST_TIMEOUT_MS);
+        ctl_rest_request(ctl, "POST", chosen->api_url, REST_ETCD_RECOVER, body, REQUEST_TIMEOUT_MS);
     bool good = answer.code == ERR_OK && (answer.status == 200 || answer.status == 202);
     if (good)
         printf("%s: %s\n", chosen->name, answer.body);
@@ -118,7 +118,7 @@ static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover
 
 static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen, bool joins)
 {
-    auto_free char *url = ctl_url(chosen->api_url, REST_ETCD);
+    auto_free char *url = ctl_url_with_path(chosen->api_url, REST_ETCD);
     auto_text struct text last = text_new(LIMIT_LOG_LINE);
     struct mono until = mono_add(clock_mono(), FORM_WAIT_MS);
     do {
@@ -141,8 +141,8 @@ static const struct recover_member *choose_member_to_rejoin(const struct recover
                                                             const struct recover_member *named,
                                                             int *ret_status)
 {
-    const struct recover_member *leading = recover_has_quorum(survey);
-    const struct recover_member *second = recover_second_quorum(survey);
+    const struct recover_member *leading = recover_find_member_in_quorum(survey);
+    const struct recover_member *second = recover_find_member_in_second_quorum(survey);
     if (second != NULL && named == NULL) {
         ctl_fail(
             "There are TWO quorums: %s and %s report different etcd leaders. Use --member to select the member that discards its etcd data and joins the other quorum",
@@ -168,7 +168,7 @@ static const struct recover_member *choose_member(struct ctl *ctl,
 {
     const char *requested_name = ctl->args.member;
     const struct recover_member *named =
-        requested_name != NULL ? recover_find(survey, requested_name) : NULL;
+        requested_name != NULL ? recover_find_member(survey, requested_name) : NULL;
     *ret_status = CTL_FAILED;
     if (requested_name != NULL && (named == NULL || !named->rest)) {
         ctl_fail(named == NULL ? "%s is not a configured member"
@@ -176,7 +176,7 @@ static const struct recover_member *choose_member(struct ctl *ctl,
                  requested_name);
         return NULL;
     }
-    if (recover_has_quorum(survey) != NULL)
+    if (recover_find_member_in_quorum(survey) != NULL)
         return choose_member_to_rejoin(survey, named, ret_status);
     const struct recover_member *best = recover_best_member(survey);
     if (best == NULL) {
@@ -203,11 +203,11 @@ int ctl_cmd_recover_quorum(struct ctl *ctl)
         return ctl_fail("recover-quorum needs -c with a node's configuration whose etcd is managed "
                         "(pgvigil.etcd)");
     recover_survey(ctl, &survey);
-    recover_print(&survey);
+    recover_print_members(&survey);
     const struct recover_member *chosen = choose_member(ctl, &survey, &status);
     if (chosen == NULL)
         return status;
-    bool joins = recover_has_quorum(&survey) != NULL;
+    bool joins = recover_find_member_in_quorum(&survey) != NULL;
     if (!confirm_recovery(ctl, chosen, joins) || !request_recovery(ctl, chosen, joins))
         return CTL_FAILED;
     return wait_for_quorum(ctl, chosen, joins);

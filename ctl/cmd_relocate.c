@@ -16,7 +16,7 @@ enum { DEFAULT_TIMEOUT_S = 600 };
 static bool add_relocation_state(struct relocate *relocate, json_t *members, const char *api_url)
 {
     auto_text struct text why = text_new(LIMIT_LOG_LINE);
-    json_t *facts = relocate_check(relocate, api_url, &why);
+    json_t *facts = relocate_request_dry_run(relocate, api_url, &why);
     if (facts == NULL) {
         ctl_fail("%s. Every member must run, with an empty volume if it has no copy",
                  text_str(&why));
@@ -139,7 +139,8 @@ static enum relocate_step check_members_started(struct relocate *relocate, void 
     json_t *before;
     json_array_foreach ((json_t *)arg, i, before) {
         auto_text struct text ignored = text_new(LIMIT_LOG_LINE);
-        auto_json json_t *facts = relocate_check(relocate, ctl_member_url(before), &ignored);
+        auto_json json_t *facts =
+            relocate_request_dry_run(relocate, ctl_member_url(before), &ignored);
         if (!json_is_false(json_object_get(facts, "held"))) {
             text_addf(why, "waiting for %s to start", json_string_or_empty(before, "name"));
             return RELOCATE_WAITS;
@@ -187,13 +188,14 @@ static int run_relocation(struct relocate *relocate)
         return CTL_OK;
     }
     if (held && !(confirm_relocation(relocate, members) && request_relocation(relocate, members) &&
-                  relocate_await(relocate, check_members_started, members)))
+                  relocate_repeat_until_done(relocate, check_members_started, members)))
         return CTL_FAILED;
     if (!rebuilds) {
         puts("Success: the member has started at its new address.");
         return CTL_OK;
     }
-    if (!relocate_await(relocate, try_bootstrap_etcd, NULL) || !relocate_choose_leader(relocate))
+    if (!relocate_repeat_until_done(relocate, try_bootstrap_etcd, NULL) ||
+        !relocate_choose_leader(relocate))
         return CTL_FAILED;
     if (strcmp(relocate->as, "copy") == 0)
         puts(

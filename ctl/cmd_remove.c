@@ -48,7 +48,8 @@ static bool confirm_removal(const struct ctl *ctl, const struct ctl_cluster *clu
 static void on_keys(void *arg, const struct etcd_range_result *result)
 {
     struct removing *removing = arg;
-    struct removal found = removal_read(result->kvs, result->n_kvs, strlen(removing->ctl->prefix));
+    struct removal found =
+        removal_summarize_keys(result->kvs, result->n_kvs, strlen(removing->ctl->prefix));
     if (removing->revision == 0 || found.renewed_at != removing->found.renewed_at)
         removing->quiet_since = clock_mono();
     removal_done(&removing->found);
@@ -96,8 +97,8 @@ static const char *find_running_member(struct ctl *ctl, json_t *api_urls)
     const char *name;
     json_t *api_url;
     json_object_foreach (api_urls, name, api_url) {
-        auto_answer struct ctl_answer answer =
-            ctl_rest(ctl, "GET", json_string_or_empty(api_urls, name), REST_PATRONI, NULL, ASK_MS);
+        auto_answer struct ctl_answer answer = ctl_rest_request(
+            ctl, "GET", json_string_or_empty(api_urls, name), REST_PATRONI, NULL, ASK_MS);
         auto_json json_t *status = json_parse_or_null(answer.body, strlen(answer.body));
         /* The address may belong to another cluster by now. */
         if (text_equal(json_text_at_path(status, "patroni.scope"), ctl->scope))
@@ -179,7 +180,7 @@ int ctl_cmd_remove(struct ctl *ctl)
     auto_cluster struct ctl_cluster cluster = { 0 };
     if (ctl->etcd == NULL)
         return ctl_fail("remove needs etcd; use -c or -e instead of -d");
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     ctl_cluster_print(ctl, &cluster);
     fflush(stdout);

@@ -93,7 +93,7 @@ static void pick_time(struct ctl *ctl, struct switchover_request *request)
     auto_free char *answer = NULL;
     if (!request->failover && args->scheduled == NULL && !args->force)
         answer = ctl_ask("When should the switchover take place (e.g. 2030-10-01T14:30) ", "now");
-    request->scheduled = ctl_schedule(answer != NULL ? answer : args->scheduled);
+    request->scheduled = ctl_parse_scheduled_time(answer != NULL ? answer : args->scheduled);
 }
 
 static bool confirm_switchover(struct ctl *ctl, const struct ctl_cluster *cluster,
@@ -140,9 +140,9 @@ static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
     json_set_nonempty(body, "leader", request->leader);
     json_set_nonempty(body, "candidate", request->candidate);
     json_set_nonempty(body, "scheduled_at", request->scheduled);
-    auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, "POST", request_target_url(ctl, cluster, request),
-                 request->failover ? REST_FAILOVER : REST_SWITCHOVER, body, SWITCHOVER_TIMEOUT_MS);
+    auto_answer struct ctl_answer answer = ctl_rest_request(
+        ctl, "POST", request_target_url(ctl, cluster, request),
+        request->failover ? REST_FAILOVER : REST_SWITCHOVER, body, SWITCHOVER_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return ctl_fail("%s failed: %s: %s", what, answer.url, answer.error);
     if (answer.status != 200 && answer.status != 202)
@@ -169,7 +169,7 @@ static int run_switchover(struct ctl *ctl, bool failover)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
     struct switchover_request request = { .failover = failover };
-    if (!ctl_cluster_require(ctl, &cluster))
+    if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     int status = ask_and_send(ctl, &cluster, &request);
     free_request_fields(&request);

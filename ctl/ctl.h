@@ -67,7 +67,7 @@ void ctl_close(struct ctl *ctl);
 /* Switches to another cluster in the same etcd and namespace. */
 void ctl_set_scope(struct ctl *ctl, const char *scope);
 
-/* The result of ctl_rest(), which blocks until the response arrives. */
+/* The result of ctl_rest_request(), which blocks until the response arrives. */
 struct ctl_answer {
     enum err_code code; /* ERR_OK if a response arrived, with any HTTP status */
     int status;
@@ -80,8 +80,8 @@ void ctl_answer_done(struct ctl_answer *answer);
 
 /* Sends a request to a member. `path` replaces the path of `api_url`, unless it is NULL. `body` may
  * be NULL. */
-struct ctl_answer ctl_rest(struct ctl *ctl, const char *method, const char *api_url,
-                           const char *path, const json_t *body, int64_t timeout_ms);
+struct ctl_answer ctl_rest_request(struct ctl *ctl, const char *method, const char *api_url,
+                                   const char *path, const json_t *body, int64_t timeout_ms);
 /* The JSON body of a response with status 200 (new reference), or NULL. */
 json_t *ctl_answer_json(const struct ctl_answer *answer);
 /* The JSON body of a GET, whatever the HTTP status (new reference), or NULL. */
@@ -96,7 +96,7 @@ enum err_code ctl_etcd_txn(struct ctl *ctl, struct etcd_txn *txn, int64_t timeou
 
 /* Replaces the path of a member's URL, for example "/patroni" with "/restart". The caller frees the
  * result. */
-char *ctl_url(const char *api_url, const char *path);
+char *ctl_url_with_path(const char *api_url, const char *path);
 
 /* The cluster state, read from etcd if endpoints are known, otherwise from a member's REST API. */
 struct ctl_cluster {
@@ -117,13 +117,13 @@ struct ctl_cluster {
 };
 enum err_code ctl_cluster_load(struct ctl *ctl, struct ctl_cluster *ret_cluster, struct err *err);
 /* Like ctl_cluster_load, but prints the error and returns false. */
-bool ctl_cluster_require(struct ctl *ctl, struct ctl_cluster *ret_cluster);
+bool ctl_cluster_load_or_report(struct ctl *ctl, struct ctl_cluster *ret_cluster);
 void ctl_cluster_done(struct ctl_cluster *cluster);
 #define auto_cluster __attribute__((cleanup(ctl_cluster_done)))
 /* Sends a request that any member can serve: to the leader first, then to the others until one
  * returns 200. `reply` receives the response body, or the last error. */
-bool ctl_rest_any(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
-                  const char *path, const json_t *body, struct text *reply);
+bool ctl_request_any_member(struct ctl *ctl, const struct ctl_cluster *cluster, const char *method,
+                            const char *path, const json_t *body, struct text *reply);
 json_t *ctl_cluster_member(const struct ctl_cluster *cluster, const char *name); /* borrowed */
 json_t *ctl_cluster_leader(const struct ctl_cluster *cluster); /* borrowed; NULL: none */
 const char *ctl_member_url(const json_t *member);              /* its api_url, or "" */
@@ -154,16 +154,18 @@ enum { CTL_LOCAL_TIME_MAX = 32 };
 const char *ctl_local_time(char buffer[CTL_LOCAL_TIME_MAX]);
 /* Normalizes the value of --scheduled: a time without a zone is local, as in patronictl, and NULL
  * or "now" becomes "". The REST API validates the result, which the caller frees. */
-char *ctl_schedule(const char *argument);
-/* ctl_utc() formats a time as "2030-01-05 03:00:00+00", which is valid as a recovery target. */
+char *ctl_parse_scheduled_time(const char *argument);
+/* ctl_format_utc() formats a time as "2030-01-05 03:00:00+00", which is valid as a recovery
+ * target. */
 enum { CTL_UTC_MAX = 32 };
-const char *ctl_utc(int64_t time_s, char buffer[CTL_UTC_MAX]);
+const char *ctl_format_utc(int64_t time_s, char buffer[CTL_UTC_MAX]);
 /* Appends a unified diff of two texts, with three lines of context. */
 void ctl_diff(struct text *to, const char *before, const char *after);
 
 /* Applies "a.b.c=value" to a tree, with `below` prepended to the path. The value is YAML, and null
  * deletes the key. Returns ERR_INVALID for malformed input. */
-enum err_code ctl_set(json_t *tree, const char *pair, const char *below, struct err *err);
+enum err_code ctl_apply_assignment(json_t *tree, const char *pair, const char *below,
+                                   struct err *err);
 /* Parses YAML settings and prints warnings about suspicious characters. */
 enum err_code ctl_parse_yaml(const char *name, const struct text *yaml, json_t **ret,
                              struct err *err);
@@ -193,7 +195,7 @@ void ctl_filter_restart_members(json_t *members, bool pending, bool any);
 void ctl_move_leader_last(json_t *members);
 
 /* Returns the body for "pgvigilctl accept", with the members of --dead (new reference). */
-json_t *ctl_accept_body(const struct ctl_args *args);
+json_t *ctl_accept_request_body(const struct ctl_args *args);
 
 typedef int ctl_cmd_fn(struct ctl *ctl);
 ctl_cmd_fn ctl_cmd_list;

@@ -52,7 +52,8 @@ static void set_at_path(json_t *tree, char *path, json_t *value)
         json_object_set(tree, key, value);
 }
 
-enum err_code ctl_set(json_t *tree, const char *pair, const char *below, struct err *err)
+enum err_code ctl_apply_assignment(json_t *tree, const char *pair, const char *below,
+                                   struct err *err)
 {
     const char *equals = strchr(pair, '=');
     if (equals == NULL || equals == pair)

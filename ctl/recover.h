@@ -34,16 +34,18 @@ struct recover_survey {
 
 /* Queries every configured member. Each unreachable member takes several seconds. */
 void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey);
-void recover_print(const struct recover_survey *survey);
+void recover_print_members(const struct recover_survey *survey);
 /* Returns the first member that sees a raft leader, or NULL if there is no quorum. */
-const struct recover_member *recover_has_quorum(const struct recover_survey *survey);
+const struct recover_member *recover_find_member_in_quorum(const struct recover_survey *survey);
 /* Returns a member that sees a different raft leader, which means that there are two quorums, or
  * NULL. */
-const struct recover_member *recover_second_quorum(const struct recover_survey *survey);
+const struct recover_member *recover_find_member_in_second_quorum(
+    const struct recover_survey *survey);
 /* Returns the member that should bootstrap the new etcd cluster: the one with the newest etcd data,
  * then the newest PostgreSQL data. Returns NULL if no reachable member has data. Does no I/O. */
 const struct recover_member *recover_best_member(const struct recover_survey *survey);
-const struct recover_member *recover_find(const struct recover_survey *survey, const char *name);
+const struct recover_member *recover_find_member(const struct recover_survey *survey,
+                                                 const char *name);
 /* Returns true if a reply of GET /pgvigil/etcd shows a voter. Unless `former` is NULL, the voter
  * must also have a different member ID than `former`, which shows that it has left its previous
  * etcd cluster. */

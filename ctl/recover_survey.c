@@ -20,7 +20,7 @@ enum { ASK_TIMEOUT_MS = 3000 };
 static json_t *get_json(struct ctl *ctl, const char *api_url, const char *path)
 {
     auto_answer struct ctl_answer answer =
-        ctl_rest(ctl, "GET", api_url, path, NULL, ASK_TIMEOUT_MS);
+        ctl_rest_request(ctl, "GET", api_url, path, NULL, ASK_TIMEOUT_MS);
     return ctl_answer_json(&answer);
 }
 
@@ -129,7 +129,7 @@ void recover_survey(struct ctl *ctl, struct recover_survey *ret_survey)
     *ret_survey = survey;
 }
 
-const struct recover_member *recover_has_quorum(const struct recover_survey *survey)
+const struct recover_member *recover_find_member_in_quorum(const struct recover_survey *survey)
 {
     for (size_t i = 0; i < survey->n; i++)
         if (survey->members[i].etcd && survey->members[i].leader != 0)
@@ -137,9 +137,10 @@ const struct recover_member *recover_has_quorum(const struct recover_survey *sur
     return NULL;
 }
 
-const struct recover_member *recover_second_quorum(const struct recover_survey *survey)
+const struct recover_member *recover_find_member_in_second_quorum(
+    const struct recover_survey *survey)
 {
-    const struct recover_member *first = recover_has_quorum(survey);
+    const struct recover_member *first = recover_find_member_in_quorum(survey);
     for (size_t i = 0; first != NULL && i < survey->n; i++) {
         const struct recover_member *peer = &survey->members[i];
         if (peer->etcd && peer->leader != 0 && peer->leader != first->leader)
@@ -177,7 +178,8 @@ const struct recover_member *recover_best_member(const struct recover_survey *su
     return best;
 }
 
-const struct recover_member *recover_find(const struct recover_survey *survey, const char *name)
+const struct recover_member *recover_find_member(const struct recover_survey *survey,
+                                                 const char *name)
 {
     for (size_t i = 0; i < survey->n; i++)
         if (strcmp(survey->members[i].name, name) == 0)
@@ -213,7 +215,7 @@ static json_t *build_table_row(const struct recover_member *peer)
     return row;
 }
 
-void recover_print(const struct recover_survey *survey)
+void recover_print_members(const struct recover_survey *survey)
 {
     struct ctl_table table = { .n_columns = 8,
                                .columns = { "Member", "Sidecar", "etcd data", "etcd", "Raft index",

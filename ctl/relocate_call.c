@@ -12,7 +12,7 @@ enum { GET_MS = 5000, POST_MS = 20000, POLL_MS = 500 };
 static struct ctl_answer post(struct ctl *ctl, const char *api_url, const char *path,
                               const json_t *body, struct text *why)
 {
-    struct ctl_answer answer = ctl_rest(ctl, "POST", api_url, path, body, POST_MS);
+    struct ctl_answer answer = ctl_rest_request(ctl, "POST", api_url, path, body, POST_MS);
     if (answer.code != ERR_OK)
         text_addf(why, "%s: %s", answer.url, answer.error);
     else if (answer.status >= 300)
@@ -20,7 +20,8 @@ static struct ctl_answer post(struct ctl *ctl, const char *api_url, const char *
     return answer;
 }
 
-json_t *relocate_check(const struct relocate *relocate, const char *api_url, struct text *why)
+json_t *relocate_request_dry_run(const struct relocate *relocate, const char *api_url,
+                                 struct text *why)
 {
     auto_json json_t *body = json_pack("{s:s,s:b}", "as", relocate->as, "check", true);
     auto_answer struct ctl_answer answer = post(relocate->ctl, api_url, REST_RELOCATE, body, why);
@@ -36,11 +37,12 @@ bool relocate_post(struct ctl *ctl, const char *api_url, const char *path, const
 
 json_t *relocate_get(struct ctl *ctl, const char *api_url, const char *path)
 {
-    auto_answer struct ctl_answer answer = ctl_rest(ctl, "GET", api_url, path, NULL, GET_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_rest_request(ctl, "GET", api_url, path, NULL, GET_MS);
     return ctl_answer_json(&answer);
 }
 
-bool relocate_await(struct relocate *relocate, relocate_step_fn *step, void *arg)
+bool relocate_repeat_until_done(struct relocate *relocate, relocate_step_fn *step, void *arg)
 {
     for (;;) {
         auto_text struct text why = text_new(LIMIT_LOG_LINE);

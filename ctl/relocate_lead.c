@@ -35,7 +35,7 @@ static json_t *fetch_relocation_states(const struct relocate *relocate, struct t
     size_t i;
     json_t *entry;
     json_array_foreach (entries, i, entry) {
-        json_t *facts = relocate_check(relocate, ctl_member_url(entry), why);
+        json_t *facts = relocate_request_dry_run(relocate, ctl_member_url(entry), why);
         if (facts == NULL)
             return NULL;
         json_object_set(facts, "api_url", json_object_get(entry, "api_url"));
@@ -117,7 +117,7 @@ static const json_t *find_member_with_most_wal(const struct relocate *relocate, 
 
 static bool post_accept_request(struct ctl *ctl, const json_t *facts, struct text *why)
 {
-    auto_json json_t *body = ctl_accept_body(&ctl->args);
+    auto_json json_t *body = ctl_accept_request_body(&ctl->args);
     return relocate_post(ctl, ctl_member_url(facts), REST_ACCEPT, body, why);
 }
 
@@ -189,5 +189,5 @@ static enum relocate_step choose_leader_step(struct relocate *relocate, void *ar
 bool relocate_choose_leader(struct relocate *relocate)
 {
     struct mono registered_by = mono_add(clock_mono(), REGISTER_MS);
-    return relocate_await(relocate, choose_leader_step, &registered_by);
+    return relocate_repeat_until_done(relocate, choose_leader_step, &registered_by);
 }

@@ -34,7 +34,7 @@ static void read_json_key(struct removal *removal, const char *name, json_t *val
                         json_object_get(value, "api_url"));
 }
 
-struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip)
+struct removal removal_summarize_keys(const struct etcd_kv *kvs, size_t n, size_t skip)
 {
     struct removal removal = { .n_keys = n, .api_urls = json_object() };
     for (const struct etcd_kv *kv = kvs; n-- > 0; kv++) {

@@ -28,7 +28,7 @@ enum removal_verdict {
 };
 
 /* Summarizes the cluster's keys. `skip` is the length of their common prefix. */
-struct removal removal_read(const struct etcd_kv *kvs, size_t n, size_t skip);
+struct removal removal_summarize_keys(const struct etcd_kv *kvs, size_t n, size_t skip);
 void removal_done(struct removal *removal);
 /* Decides whether the keys may be deleted. `quiet_ms`: time since a lease renewal was seen. */
 enum removal_verdict removal_decide(const struct removal *removal, int64_t quiet_ms,

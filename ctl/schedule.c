@@ -24,7 +24,7 @@ static void add_local_zone(struct text *at)
     text_addf(at, "%c%02ld:%02ld", minutes < 0 ? '-' : '+', labs(minutes) / 60, labs(minutes) % 60);
 }
 
-char *ctl_schedule(const char *argument)
+char *ctl_parse_scheduled_time(const char *argument)
 {
     struct wall wall;
     struct text at = text_new(LIMIT_LOG_LINE);

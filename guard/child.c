@@ -44,7 +44,8 @@ static const char *lock_read_holder(int fd, char holder_text[HOLDER_MAX])
     return len > 0 ? holder_text : "holder unknown";
 }
 
-enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size)
+enum proto_code child_acquire_lock_file(struct child *child, const char *path, char *text,
+                                        size_t size)
 {
     if (child->lock_fd >= 0 || path == NULL)
         return PROTO_OK;
@@ -142,19 +143,19 @@ void child_kill(struct child *child, struct mono now)
     child_send_sigkills(child, now);
 }
 
-void child_sweep(struct child *child, struct mono now)
+void child_continue_killing(struct child *child, struct mono now)
 {
     if (child->state != PROTO_CHILD_DYING)
         return;
     if (!mono_before(now, child->sweep_at))
         child_send_sigkills(child, now);
-    if (!child->exiting && exiting_all_descendants()) {
+    if (!child->exiting && all_descendants_are_exiting()) {
         child->exiting = true;
         os_log("all remaining child processes are exiting");
     }
 }
 
-bool child_reaped(struct child *child, int pid, int status, struct mono now)
+bool child_on_reaped(struct child *child, int pid, int status, struct mono now)
 {
     if (child->pid == 0 || pid != child->pid)
         return false;
@@ -169,7 +170,7 @@ bool child_reaped(struct child *child, int pid, int status, struct mono now)
     return true;
 }
 
-bool child_all_gone(struct child *child)
+bool child_on_all_reaped(struct child *child)
 {
     if (child->state != PROTO_CHILD_DYING)
         return false;

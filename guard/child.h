@@ -35,7 +35,8 @@ static inline bool child_can_run(const struct child *child)
  * descriptor, so the lock is held as long as any of their processes exists. The file names the
  * holder, for another guard's error message. Returns PROTO_REFUSED if the lock is already held
  * elsewhere. */
-enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size);
+enum proto_code child_acquire_lock_file(struct child *child, const char *path, char *text,
+                                        size_t size);
 /* Locks a data directory that is a volume of its own, because another container may mount it
  * without seeing the lock file (G3). Held and inherited like the lock file. `path` may be NULL. */
 enum proto_code child_lock_directory(struct child *child, const char *path, char *text,
@@ -51,12 +52,12 @@ struct child_program {
 enum proto_code child_start(struct child *child, const struct child_program *program, int log_fd,
                             char *text, size_t size);
 
-/* Kills all descendants, including a running tool. The state is DYING until child_all_gone. */
+/* Kills all descendants, including a running tool. The state is DYING until child_on_all_reaped. */
 void child_kill(struct child *child, struct mono now);
 /* While the child and its descendants are being killed, repeats the SIGKILLs when due, and checks
  * whether all of them are exiting. */
-void child_sweep(struct child *child, struct mono now);
+void child_continue_killing(struct child *child, struct mono now);
 /* Call after reaping `pid`. Returns true if it was the child; the state is then DYING. */
-bool child_reaped(struct child *child, int pid, int status, struct mono now);
+bool child_on_reaped(struct child *child, int pid, int status, struct mono now);
 /* Call when wait() reports ECHILD. Returns true if the state changed from DYING to NONE. */
-bool child_all_gone(struct child *child);
+bool child_on_all_reaped(struct child *child);

@@ -11,7 +11,7 @@ const char *deadline_verdict_text(enum deadline_verdict verdict)
     return verdict < DEADLINE_MAX ? texts[verdict] : "?";
 }
 
-bool deadline_check(struct deadline *deadline, struct mono now)
+bool deadline_check_expiry(struct deadline *deadline, struct mono now)
 {
     if (!deadline->is_set || mono_before(now, deadline->at))
         return deadline->passed;
@@ -25,7 +25,7 @@ bool deadline_check(struct deadline *deadline, struct mono now)
 
 static bool child_has_cookie(const struct deadline *deadline)
 {
-    return deadline->child && !guard_cookie_none(deadline->cookie);
+    return deadline->child && !guard_cookie_is_empty(deadline->cookie);
 }
 
 /* True if the child runs under another lease than `cookie` names, and the connected sidecar has not
@@ -36,12 +36,12 @@ static bool is_for_another_lease(const struct deadline *deadline, struct guard_c
            !deadline->cookie_presented && !deadline->fencing_suspended;
 }
 
-enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now, struct mono at,
-                                     struct guard_cookie cookie)
+enum deadline_verdict deadline_extend(struct deadline *deadline, struct mono now, struct mono at,
+                                      struct guard_cookie cookie)
 {
-    if (deadline_check(deadline, now) || !mono_before(now, at))
+    if (deadline_check_expiry(deadline, now) || !mono_before(now, at))
         return DEADLINE_PASSED;
-    if (guard_cookie_none(cookie))
+    if (guard_cookie_is_empty(cookie))
         return DEADLINE_NO_COOKIE;
     if (is_for_another_lease(deadline, cookie))
         return DEADLINE_FOREIGN;
@@ -59,9 +59,9 @@ enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now,
 enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono now,
                                        struct guard_cookie cookie)
 {
-    if (deadline_check(deadline, now))
+    if (deadline_check_expiry(deadline, now))
         return DEADLINE_PASSED;
-    bool named = !guard_cookie_none(cookie);
+    bool named = !guard_cookie_is_empty(cookie);
     if (named && is_for_another_lease(deadline, cookie))
         return DEADLINE_FOREIGN;
     deadline->is_set = false;
@@ -77,17 +77,17 @@ enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono no
     return DEADLINE_OK;
 }
 
-enum deadline_verdict deadline_start(struct deadline *deadline, struct mono now, bool primary,
-                                     struct guard_cookie cookie)
+enum deadline_verdict deadline_admit_start(struct deadline *deadline, struct mono now, bool primary,
+                                           struct guard_cookie cookie)
 {
-    (void)deadline_check(deadline, now);
+    (void)deadline_check_expiry(deadline, now);
     if (deadline->child)
         return DEADLINE_CHILD_RUNS;
-    if (!primary && guard_cookie_none(cookie)) {
+    if (!primary && guard_cookie_is_empty(cookie)) {
         *deadline = (struct deadline){ .child = true };
         return DEADLINE_OK;
     }
-    if (guard_cookie_none(cookie))
+    if (guard_cookie_is_empty(cookie))
         return DEADLINE_NO_COOKIE;
     if (!deadline->is_set || !guard_cookie_equal(cookie, deadline->cookie))
         return DEADLINE_NOT_LIVE;
@@ -96,12 +96,12 @@ enum deadline_verdict deadline_start(struct deadline *deadline, struct mono now,
     return DEADLINE_OK;
 }
 
-void deadline_child_gone(struct deadline *deadline)
+void deadline_on_child_gone(struct deadline *deadline)
 {
     *deadline = (struct deadline){ 0 };
 }
 
-void deadline_new_sidecar(struct deadline *deadline)
+void deadline_on_sidecar_change(struct deadline *deadline)
 {
     deadline->cookie_presented = false;
 }

@@ -39,16 +39,16 @@ const char *deadline_verdict_text(enum deadline_verdict verdict);
 
 /* Call on every wake-up, before any message is read (L3). Returns true if the child's tree must be
  * killed. Without a child, an expired deadline is simply cleared. */
-bool deadline_check(struct deadline *deadline, struct mono now);
+bool deadline_check_expiry(struct deadline *deadline, struct mono now);
 
 /* Moves the deadline to `at` unless that is earlier, and ends a suspension. While a child runs
  * under a cookie, a different cookie is accepted only during a suspension or from a sidecar that
  * has presented the current one, which shows that it reacquired the leader key itself. */
-enum deadline_verdict deadline_offer(struct deadline *deadline, struct mono now, struct mono at,
-                                     struct guard_cookie cookie);
+enum deadline_verdict deadline_extend(struct deadline *deadline, struct mono now, struct mono at,
+                                      struct guard_cookie cookie);
 
 /* Suspends the deadline (L8), or just clears it if there is no child. `cookie` replaces the child's
- * cookie on the same conditions as in deadline_offer, because the leader key may have been
+ * cookie on the same conditions as in deadline_extend, because the leader key may have been
  * reacquired. An all-zero cookie leaves the current one in place. */
 enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono now,
                                        struct guard_cookie cookie);
@@ -56,15 +56,15 @@ enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono no
 /* Call before starting a child; DEADLINE_OK records it as running. A primary, and any child that is
  * started with a cookie, needs an unexpired deadline for that cookie. For a standby without a
  * cookie any earlier deadline is dropped, so a new one must be set before it is promoted. */
-enum deadline_verdict deadline_start(struct deadline *deadline, struct mono now, bool primary,
-                                     struct guard_cookie cookie);
+enum deadline_verdict deadline_admit_start(struct deadline *deadline, struct mono now, bool primary,
+                                           struct guard_cookie cookie);
 
 /* Call when the child and all its descendants are gone (G1). */
-void deadline_child_gone(struct deadline *deadline);
+void deadline_on_child_gone(struct deadline *deadline);
 
 /* Call when the sidecar connection changes. A new sidecar must present the current cookie before it
  * may replace it (L7). */
-void deadline_new_sidecar(struct deadline *deadline);
+void deadline_on_sidecar_change(struct deadline *deadline);
 
-/* Returns when deadline_check is next due, or MONO_NEVER if no deadline is set. */
+/* Returns when deadline_check_expiry is next due, or MONO_NEVER if no deadline is set. */
 struct mono deadline_next_wakeup(const struct deadline *deadline);

@@ -61,7 +61,7 @@ static bool exits_without_children(long pid)
     return read_children(pid, text, sizeof(text)) && text[0] == 0;
 }
 
-bool exiting_all_descendants(void)
+bool all_descendants_are_exiting(void)
 {
     char before[LIST_MAX];
     char after[LIST_MAX];

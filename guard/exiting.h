@@ -8,4 +8,4 @@
 
 /* Returns true only if /proc shows that every descendant of this process is exiting. The caller
  * must be a child subreaper, and must call from the thread that reaps. */
-bool exiting_all_descendants(void);
+bool all_descendants_are_exiting(void);

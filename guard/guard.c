@@ -84,8 +84,8 @@ static void guard_reap(struct guard *guard, struct mono now)
             if (errno != ECHILD)
                 return;
             guard->tool.tree_gone = true;
-            if (child_all_gone(&guard->child)) {
-                deadline_child_gone(&guard->deadline);
+            if (child_on_all_reaped(&guard->child)) {
+                deadline_on_child_gone(&guard->deadline);
                 os_log("all child processes have exited");
             }
             return;
@@ -96,8 +96,8 @@ static void guard_reap(struct guard *guard, struct mono now)
         int status = 0;
         if (waitpid(info.si_pid, &status, WNOHANG) != info.si_pid)
             continue;
-        tool_reaped(&guard->tool, (int)info.si_pid, status, now);
-        if (!child_reaped(&guard->child, (int)info.si_pid, status, now))
+        tool_on_reaped(&guard->tool, (int)info.si_pid, status, now);
+        if (!child_on_reaped(&guard->child, (int)info.si_pid, status, now))
             continue;
         guard_allow_log_flush(guard, status, now);
         tool_kill(&guard->tool, PROTO_END_CANCELLED, now);
@@ -154,7 +154,7 @@ static void guard_enforce_stop(struct guard *guard, struct mono now)
 static void guard_enforce_deadlines(struct guard *guard)
 {
     struct mono now = os_now();
-    if (deadline_check(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {
+    if (deadline_check_expiry(&guard->deadline, now) && guard->child.state == PROTO_CHILD_RUNNING) {
         child_kill(&guard->child, now);
         guard->child.killed_by_deadline = true;
         os_log("fencing deadline of lease %llx has passed; killing all child processes",
@@ -165,8 +165,8 @@ static void guard_enforce_deadlines(struct guard *guard)
         child_kill(&guard->child, now);
         os_log("etcd did not exit within %d ms; killing all child processes", ETCD_STOP_TIMEOUT_MS);
     }
-    child_sweep(&guard->child, now);
-    tool_check(&guard->tool, now);
+    child_continue_killing(&guard->child, now);
+    tool_run_timers(&guard->tool, now);
     guard_kill_tool_descendants(guard, now);
     guard_enforce_stop(guard, now);
     watchdog_update(&guard->watchdog, &guard->deadline, child_can_run(&guard->child), os_now());
@@ -236,7 +236,7 @@ static void guard_handle_signals(struct guard *guard)
         if (info.ssi_signo == SIGCHLD || info.ssi_signo == SIGHUP)
             continue;
         (void)snprintf(why, sizeof(why), "signal %u from process %u", info.ssi_signo, info.ssi_pid);
-        guard_stop_requested(guard, why);
+        guard_begin_stop(guard, why);
     }
 }
 
@@ -272,9 +272,9 @@ static void guard_relay_tool_output(struct guard *guard)
     bool has_caller = tool_caller_is_connected(guard);
     if (!guard->tool.active || (has_caller && server->chunk_len > 0))
         return;
-    size_t len = tool_read(&guard->tool, server_chunk_buffer(server), PROTO_CHUNK_MAX);
+    size_t len = tool_read(&guard->tool, server_output_buffer(server), PROTO_CHUNK_MAX);
     if (has_caller && len > 0)
-        server_put_chunk(server, guard->tool.id, len);
+        server_queue_output(server, guard->tool.id, len);
 }
 
 /* Reports the tool's exit, after all its output has been sent. */
@@ -287,7 +287,7 @@ static void guard_report_tool_exit(struct guard *guard)
         return;
     const struct proto_exit end = { .wait_status = tool->wait_status, .end = (int32_t)tool->end };
     if (has_caller)
-        server_put_exit(server, tool->id, &end);
+        server_queue_tool_exit(server, tool->id, &end);
     tool_done(tool);
 }
 
@@ -295,7 +295,7 @@ static void guard_report_tool_exit(struct guard *guard)
  * and its tool is killed. */
 static void guard_sidecar_changed(struct guard *guard)
 {
-    deadline_new_sidecar(&guard->deadline);
+    deadline_on_sidecar_change(&guard->deadline);
     guard->watchdog.configured = false;
     guard->child.start_id = 0;
     guard->tool.id = 0;
@@ -336,7 +336,7 @@ static void guard_handle_requests(struct guard *guard)
         }
         /* Check the fencing deadline first: the message may have been queued for long (L3). */
         guard_enforce_deadlines(guard);
-        guard_request(guard, &request);
+        guard_handle_request(guard, &request);
         guard_send_updates(guard);
     }
 }
@@ -350,7 +350,7 @@ static void guard_run_iteration(struct guard *guard)
     if (wakes[WAKE_SIGNAL].revents != 0)
         guard_handle_signals(guard);
     if (wakes[WAKE_LOG].revents != 0)
-        log_relay_collect(&guard->relay);
+        log_relay_collect_results(&guard->relay);
     if (wakes[WAKE_LISTENER].revents != 0)
         server_accept(server, os_now());
     const struct proto_status status = guard_status_now(guard);
@@ -379,7 +379,7 @@ int guard_main(struct guard *guard, const struct guard_options *options)
     guard->etcd_kill_at = MONO_NEVER;
     child_init(&guard->child);
     tool_init(&guard->tool);
-    os_protect_process();
+    os_protect_from_starvation();
     if (prctl(PR_SET_CHILD_SUBREAPER, 1UL) != 0 || !guard_open_event_fds(guard)) {
         os_log("could not set up process supervision: %s; exiting", strerror(errno));
         return 1;

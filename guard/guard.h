@@ -43,7 +43,7 @@ struct guard {
 int guard_main(struct guard *guard, const struct guard_options *options);
 
 /* Executes one request from the sidecar and queues the reply. */
-void guard_request(struct guard *guard, struct frame *request);
+void guard_handle_request(struct guard *guard, struct frame *request);
 
 enum { ETCD_STOP_TIMEOUT_MS = 5000 };
 
@@ -53,4 +53,4 @@ enum { ETCD_STOP_TIMEOUT_MS = 5000 };
 bool guard_signal_child(struct guard *guard, int signum);
 
 /* Begins a stop, after a stop signal or a PROTO_STOP request. */
-void guard_stop_requested(struct guard *guard, const char *why);
+void guard_begin_stop(struct guard *guard, const char *why);

@@ -147,7 +147,7 @@ int log_relay_fd(const struct log_relay *relay)
     return relay->pending > 0 ? relay->results[0] : -1;
 }
 
-void log_relay_collect(struct log_relay *relay)
+void log_relay_collect_results(struct log_relay *relay)
 {
     while (relay->pending > 0 && read(relay->results[0], &relay->last, sizeof(relay->last)) > 0)
         relay->pending--;
@@ -157,5 +157,5 @@ void log_relay_drain(struct log_relay *relay)
 {
     struct pollfd result = { .fd = log_relay_fd(relay), .events = POLLIN };
     while (relay->pending > 0 && poll(&result, 1, DRAIN_MS) == 1)
-        log_relay_collect(relay);
+        log_relay_collect_results(relay);
 }

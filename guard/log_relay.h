@@ -22,9 +22,10 @@ void log_relay_start(struct log_relay *relay);
 /* Returns the descriptor to use as stderr for child number `child`; the caller closes it. Returns
  * -1 if the child should inherit the guard's stderr. */
 int log_relay_open(struct log_relay *relay, uint64_t child, char *const *argv);
-/* Returns the descriptor to poll before log_relay_collect, or -1 if no result is expected. */
+/* Returns the descriptor to poll before log_relay_collect_results, or -1 if no result is
+ * expected. */
 int log_relay_fd(const struct log_relay *relay);
 /* Reads the thread's results (why a postmaster exited) into `last`. Never blocks. */
-void log_relay_collect(struct log_relay *relay);
+void log_relay_collect_results(struct log_relay *relay);
 /* Before the guard exits: waits a bounded time for the last lines to be written. */
 void log_relay_drain(struct log_relay *relay);

@@ -76,7 +76,7 @@ void os_restore_oom_score(void)
         (void)os_write_text("/proc/self/oom_score_adj", os.oom_score_adj);
 }
 
-void os_protect_process(void)
+void os_protect_from_starvation(void)
 {
     os_disable_oom_kill();
     (void)mlockall(MCL_CURRENT);

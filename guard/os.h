@@ -13,7 +13,7 @@ struct mono os_now(void);
 
 /* Tries to obtain real-time priority (not inherited by children), locked memory and exemption from
  * the OOM killer. Failures are ignored. Call before starting the first child. */
-void os_protect_process(void);
+void os_protect_from_starvation(void);
 /* Call in a forked child to restore the guard's original oom_score_adj. */
 void os_restore_oom_score(void);
 

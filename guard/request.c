@@ -64,7 +64,7 @@ static bool arm_watchdog_for_start(struct guard *guard, struct answer *answer)
     if (watchdog->armed || !guard->deadline.is_set ||
         watchdog->settings.mode != PROTO_WATCHDOG_REQUIRED)
         return true;
-    deadline_child_gone(&guard->deadline);
+    deadline_on_child_gone(&guard->deadline);
     answer_set(answer, PROTO_REFUSED, "the required watchdog could not be armed");
     return false;
 }
@@ -83,7 +83,7 @@ static void handle_deadline_request(struct guard *guard, struct frame *request,
     }
     struct guard_cookie cookie = { offer.lease_id, offer.create_revision };
     answer_set_verdict(
-        answer, deadline_offer(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
+        answer, deadline_extend(&guard->deadline, os_now(), (struct mono){ offer.at_ms }, cookie));
     /* Turn the watchdog off if this sidecar has not configured it and so would never ping it. */
     if (!guard->watchdog.configured)
         guard->watchdog.settings.mode = PROTO_WATCHDOG_OFF;
@@ -114,9 +114,9 @@ static bool parse_program(struct frame *request, uint32_t argc, uint32_t envc,
                           struct request_program *ret_program, struct answer *answer)
 {
     struct request_program *program = ret_program;
-    bool parsed = argc > 0 && frame_strings(request, argc, PROTO_ARGV_MAX, program->argv) &&
-                  frame_strings(request, envc, PROTO_ENV_MAX, program->env) &&
-                  frame_string(request, &program->cwd);
+    bool parsed = argc > 0 && frame_read_strings(request, argc, PROTO_ARGV_MAX, program->argv) &&
+                  frame_read_strings(request, envc, PROTO_ENV_MAX, program->env) &&
+                  frame_read_string(request, &program->cwd);
     if (!parsed || program->argv[0][0] != '/')
         answer_set(answer, PROTO_INVALID,
                    parsed ? "the program is not an absolute path"
@@ -132,9 +132,9 @@ static enum proto_code acquire_locks(struct guard *guard, struct answer *answer)
     enum proto_code code =
         child_lock_directory(&guard->child, options->lock_dir, answer->text, sizeof(answer->text));
     /* Lock the lock file last, so that PROTO_LOCK_HELD in the status implies both locks. */
-    return code == PROTO_OK
-               ? child_lock(&guard->child, options->lock_path, answer->text, sizeof(answer->text))
-               : code;
+    return code == PROTO_OK ? child_acquire_lock_file(&guard->child, options->lock_path,
+                                                      answer->text, sizeof(answer->text))
+                            : code;
 }
 
 /* Acquires the data directory's locks (G3); returns false if that fails or a tool is running. */
@@ -167,8 +167,8 @@ static void handle_start_request(struct guard *guard, struct frame *request, str
     }
     if (!prepare_to_spawn(guard, answer))
         return;
-    answer_set_verdict(answer,
-                       deadline_start(&guard->deadline, os_now(), start.primary != 0, cookie));
+    answer_set_verdict(
+        answer, deadline_admit_start(&guard->deadline, os_now(), start.primary != 0, cookie));
     if (answer->code != PROTO_OK || !arm_watchdog_for_start(guard, answer))
         return;
     const struct child_program program = { command.argv, command.merged.item, command.cwd };
@@ -182,7 +182,7 @@ static void handle_start_request(struct guard *guard, struct frame *request, str
         close(log_fd);
     answer->deferred = answer->code == PROTO_OK;
     if (!answer->deferred)
-        deadline_child_gone(&guard->deadline);
+        deadline_on_child_gone(&guard->deadline);
     else
         os_log("started %s%s, process %d", command.argv[0],
                start.primary != 0 ? " with a fencing deadline" : "", guard->child.pid);
@@ -220,7 +220,7 @@ static void handle_stop_request(struct guard *guard, struct frame *request, stru
 {
     (void)request;
     (void)answer;
-    guard_stop_requested(guard, "the sidecar");
+    guard_begin_stop(guard, "the sidecar");
 }
 
 static void handle_run_request(struct guard *guard, struct frame *request, struct answer *answer)
@@ -264,7 +264,7 @@ static void handle_cancel_run(struct guard *guard, struct frame *request, struct
     tool_kill(&guard->tool, PROTO_END_CANCELLED, os_now());
 }
 
-void guard_request(struct guard *guard, struct frame *request)
+void guard_handle_request(struct guard *guard, struct frame *request)
 {
     static request_fn *const handlers[PROTO_TYPE_MAX] = {
         [PROTO_DEADLINE] = handle_deadline_request, [PROTO_SUSPEND] = handle_suspend_request,

@@ -257,12 +257,12 @@ void server_reply(struct server *server, uint32_t id, enum proto_code code, cons
     server->reply_len = frame_end(&out);
 }
 
-char *server_chunk_buffer(struct server *server)
+char *server_output_buffer(struct server *server)
 {
     return server->chunk + sizeof(struct proto_header);
 }
 
-void server_put_chunk(struct server *server, uint32_t id, size_t len)
+void server_queue_output(struct server *server, uint32_t id, size_t len)
 {
     struct frame_out out =
         frame_begin(server->chunk, sizeof(server->chunk), server->version, PROTO_OUTPUT, id);
@@ -270,7 +270,7 @@ void server_put_chunk(struct server *server, uint32_t id, size_t len)
     server->chunk_len = frame_end(&out);
 }
 
-void server_put_exit(struct server *server, uint32_t id, const struct proto_exit *end)
+void server_queue_tool_exit(struct server *server, uint32_t id, const struct proto_exit *end)
 {
     struct frame_out out =
         frame_begin(server->exit, sizeof(server->exit), server->version, PROTO_EXIT, id);

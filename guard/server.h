@@ -53,11 +53,11 @@ bool server_receive(struct server *server, struct mono now, struct frame *ret_re
 bool server_may_receive(const struct server *server);
 
 /* Each of these queues a frame in the single buffer for its kind, which must be free. The bytes of
- * a chunk must already have been written to server_chunk_buffer(). */
+ * a chunk must already have been written to server_output_buffer(). */
 void server_reply(struct server *server, uint32_t id, enum proto_code code, const char *text);
-void server_put_chunk(struct server *server, uint32_t id, size_t len);
-char *server_chunk_buffer(struct server *server);
-void server_put_exit(struct server *server, uint32_t id, const struct proto_exit *end);
+void server_queue_output(struct server *server, uint32_t id, size_t len);
+char *server_output_buffer(struct server *server);
+void server_queue_tool_exit(struct server *server, uint32_t id, const struct proto_exit *end);
 
 /* Sends the queued frames. A changed status is sent first, so that the sidecar sees the effect of a
  * request before its reply. */

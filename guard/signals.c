@@ -4,7 +4,7 @@
 #include "guard/guard.h"
 #include "guard/os.h"
 
-void guard_stop_requested(struct guard *guard, const char *why)
+void guard_begin_stop(struct guard *guard, const char *why)
 {
     if (guard->stop.requested)
         return;

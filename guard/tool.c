@@ -85,7 +85,7 @@ static void tool_check_drain(struct tool *tool, struct mono now)
         tool_close_output(tool);
 }
 
-void tool_check(struct tool *tool, struct mono now)
+void tool_run_timers(struct tool *tool, struct mono now)
 {
     if (mono_before(now, tool_next_wakeup(tool)))
         return;
@@ -101,7 +101,7 @@ void tool_before_reaping(const struct tool *tool, int pid)
         (void)kill(-pid, SIGKILL);
 }
 
-void tool_reaped(struct tool *tool, int pid, int status, struct mono now)
+void tool_on_reaped(struct tool *tool, int pid, int status, struct mono now)
 {
     if (!tool->active || pid != tool->pid)
         return;

@@ -34,10 +34,10 @@ enum proto_code tool_start(struct tool *tool, const struct child_program *progra
  * exited, discards its remaining output. */
 void tool_kill(struct tool *tool, enum proto_end why, struct mono now);
 /* Handles the timers: the tool's deadline, repeated SIGKILLs and the wait for EOF. */
-void tool_check(struct tool *tool, struct mono now);
+void tool_run_timers(struct tool *tool, struct mono now);
 /* If the zombie `pid` is the tool, kills its process group while that ID cannot yet be reused. */
 void tool_before_reaping(const struct tool *tool, int pid);
-void tool_reaped(struct tool *tool, int pid, int status, struct mono now);
+void tool_on_reaped(struct tool *tool, int pid, int status, struct mono now);
 /* Reads at most `size` bytes. Returns 0 if none are available; at EOF output_fd also becomes -1. */
 size_t tool_read(struct tool *tool, char *to, size_t size);
 /* Returns true once the tool has exited and all its output has been read. */

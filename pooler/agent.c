@@ -67,8 +67,8 @@ static void follow_primary(struct agent *agent)
     struct follow *follow = &agent->follow;
     enum intent before = follow->intent;
     enum target_change change =
-        follow_update(follow, members_last_reports(agent->members), MEMBERS_MAX,
-                      loop_now(agent->loop), agent->config->hold_timeout_s * 1000);
+        follow_apply_member_reports(follow, members_last_reports(agent->members), MEMBERS_MAX,
+                                    loop_now(agent->loop), agent->config->hold_timeout_s * 1000);
     bouncer_update(agent->bouncer, change);
     if (change != TARGET_SAME)
         log_info("primary: %s at %s port %d", follow->target.member, follow->target.host,
@@ -77,8 +77,9 @@ static void follow_primary(struct agent *agent)
         log_hold_transition(agent, before);
     else
         agent->hold_began = loop_now(agent->loop);
-    if (follow_pause(follow) != 0 && bouncer_status(agent->bouncer).drained)
-        members_acknowledge(agent->members, follow->target.member, follow_pause(follow));
+    if (follow_pause_to_acknowledge(follow) != 0 && bouncer_status(agent->bouncer).drained)
+        members_acknowledge_pause(agent->members, follow->target.member,
+                                  follow_pause_to_acknowledge(follow));
 }
 
 static void on_state_change(void *arg)
@@ -86,7 +87,7 @@ static void on_state_change(void *arg)
     struct agent *agent = arg;
     if (agent->phase == PHASE_DRAINING && !bouncer_status(agent->bouncer).running) {
         agent->phase = PHASE_LEAVING;
-        members_leave(agent->members);
+        members_deregister(agent->members);
     }
     if (agent->phase != PHASE_LEAVING)
         follow_primary(agent);
@@ -186,7 +187,7 @@ static int on_status_request(void *arg, const char *path, struct text *to)
         .config_rejected = agent->rejected[0] != '\0',
         .stopping = agent->phase != PHASE_RUNNING,
     };
-    return status_answer(&status, path, to);
+    return status_handle_request(&status, path, to);
 }
 
 static enum err_code start_components(struct agent *agent, int version, struct err *err)
@@ -194,7 +195,7 @@ static enum err_code start_components(struct agent *agent, int version, struct e
     const struct listen_at *at = &agent->config->status;
     const struct status_server_spec server = { agent->loop, at->host, at->port, on_status_request,
                                                agent };
-    enum err_code code = files_lock(agent->config, &agent->lock_fd, err);
+    enum err_code code = files_lock_run_dir(agent->config, &agent->lock_fd, err);
     if (code != ERR_OK)
         return code;
     if (status_server_new(&server, &agent->server, err) != ERR_OK)
@@ -207,7 +208,7 @@ static enum err_code start_components(struct agent *agent, int version, struct e
     if (code != ERR_OK)
         return code;
     const struct target former = files_read_target(agent->config);
-    agent->follow = follow_start(&former, loop_now(agent->loop));
+    agent->follow = follow_initial_state(&former, loop_now(agent->loop));
     agent->bouncer = bouncer_new(&(struct bouncer_spec){
         agent->loop, &agent->config, &agent->follow, version, on_state_change, agent });
     agent->stop_delay = loop_timer(agent->loop, on_stop_delay, agent);

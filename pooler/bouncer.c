@@ -104,8 +104,8 @@ static void finish_command(struct bouncer *bouncer, bool succeeded, const char *
     const struct pool_counts *counts = &bouncer->counting;
     if (bouncer->task == TASK_POOLS && succeeded) {
         bouncer->status.pools = *counts;
-        drive_counted(&bouncer->drive, counts->servers_active, counts->servers_login,
-                      now_of(bouncer));
+        drive_on_pool_counts(&bouncer->drive, counts->servers_active, counts->servers_login,
+                             now_of(bouncer));
     }
     if (bouncer->task == TASK_CLIENTS && bouncer->n_evictions > 0)
         log_warn("pgbouncer: disconnecting %zu clients whose transactions were running on the "
@@ -121,7 +121,7 @@ static void finish_command(struct bouncer *bouncer, bool succeeded, const char *
 static void close_consoles(struct bouncer *bouncer)
 {
     if (bouncer->status.responding)
-        drive_connection_lost(&bouncer->drive);
+        drive_on_connection_lost(&bouncer->drive);
     bouncer->commands = console_free(bouncer->commands);
     bouncer->pauses = console_free(bouncer->pauses);
     bouncer->drive.evict |= bouncer->n_evictions > 0;
@@ -152,7 +152,7 @@ static void on_pause_event(void *arg, enum console_event event, const char *erro
     if (event == CONSOLE_LOST)
         close_consoles(bouncer);
     else if (event != CONSOLE_CONNECTED)
-        drive_paused(&bouncer->drive, event == CONSOLE_DONE);
+        drive_on_pause_result(&bouncer->drive, event == CONSOLE_DONE);
     bouncer->drive.pause_in_flight = false;
     reconcile_pgbouncer(bouncer);
 }
@@ -226,7 +226,7 @@ static void idle_and_poll_totals(struct bouncer *bouncer, struct mono at)
 static bool send_next_command(struct bouncer *bouncer)
 {
     struct mono next_call_at;
-    switch (drive_next(&bouncer->drive, now_of(bouncer), &next_call_at)) {
+    switch (drive_next_command(&bouncer->drive, now_of(bouncer), &next_call_at)) {
     case COMMAND_NONE:
         idle_and_poll_totals(bouncer, next_call_at);
         break;
@@ -299,7 +299,7 @@ static bool adopt_pgbouncer(struct bouncer *bouncer)
     if (bouncer->child == NULL)
         return false;
     log_info("pgbouncer: adopted the running process %d", pooler_child_pid(bouncer->child));
-    drive_connection_lost(&bouncer->drive);
+    drive_on_connection_lost(&bouncer->drive);
     return true;
 }
 
@@ -331,7 +331,7 @@ static void reconcile_pgbouncer(void *arg)
     if (bouncer->child == NULL)
         return;
     bouncer->drive.intent = bouncer->spec.follow->intent;
-    bouncer->drive.planned = follow_pause(bouncer->spec.follow) != 0;
+    bouncer->drive.planned = follow_pause_to_acknowledge(bouncer->spec.follow) != 0;
     if (bouncer->commands != NULL) {
         send_pending_commands(bouncer);
     } else if (mono_before(now_of(bouncer), bouncer->connect_at)) {

@@ -165,7 +165,7 @@ static enum err_code read_password(struct pooler_config *config, struct err *err
         return err_set(err, ERR_INVALID,
                        "set either password or password_file to the members' pooler.password");
     enum err_code code = given != NULL
-                             ? password_clean(given, &config->password, err)
+                             ? password_trim_and_validate(given, &config->password, err)
                              : password_read_file(config->password_file, &config->password, err);
     return code == ERR_OK ? ERR_OK : err_wrap(err, given != NULL ? "password" : "password_file");
 }

@@ -40,7 +40,7 @@ static const struct {
     { "log_stats", "0" },
 };
 
-enum err_code files_lock(const struct pooler_config *config, int *ret_fd, struct err *err)
+enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err)
 {
     if (mkdir(config->run_dir, 0700) != 0 && errno != EEXIST)
         return err_errno(err, errno, "could not create run_dir %s", config->run_dir);
@@ -117,10 +117,10 @@ enum err_code files_write(const struct pooler_config *config, const struct targe
     for (size_t i = 0; i < config->hba.n; i++)
         text_addf(&hba, "%s\n", config->hba.item[i]);
     files_render_ini(config, target, version, &ini);
-    enum err_code code = file_publish(config->run_dir, FILES_USERS, &users, err);
+    enum err_code code = file_replace_in_directory(config->run_dir, FILES_USERS, &users, err);
     if (code == ERR_OK && config->hba.n > 0)
-        code = file_publish(config->run_dir, FILES_HBA, &hba, err);
-    return code == ERR_OK ? file_publish(config->run_dir, FILES_INI, &ini, err) : code;
+        code = file_replace_in_directory(config->run_dir, FILES_HBA, &hba, err);
+    return code == ERR_OK ? file_replace_in_directory(config->run_dir, FILES_INI, &ini, err) : code;
 }
 
 struct target files_read_target(const struct pooler_config *config)

@@ -11,7 +11,7 @@
 enum { PGBOUNCER_SUPPORTED = 124 };
 
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
-enum err_code files_lock(const struct pooler_config *config, int *ret_fd, struct err *err);
+enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err);
 
 void files_render_ini(const struct pooler_config *config, const struct target *target, int version,
                       struct text *to);

@@ -73,7 +73,7 @@ static void send_poll(void *arg)
     char authorization[POOLER_AUTHORIZATION_MAX];
     auto_text struct text header = text_new(LIMIT_URL);
     auto_text struct text url = text_new(LIMIT_PATH);
-    pooler_authorization(config->password, authorization);
+    pooler_authorization_header(config->password, authorization);
     text_addf(&header, "Authorization: %s", authorization);
     text_addf(&url, "%s?name=%s&tag=%s&paused=%" PRId64 "%s", link->url, config->name, link->tag,
               link->paused, members->leaving ? "&leaving=1" : "");
@@ -86,7 +86,7 @@ static void send_poll(void *arg)
         .tls = members->tls,
     };
     source_disarm(link->timer);
-    http_call_release(link->call); /* keeps the connection for reuse */
+    http_call_abandon(link->call); /* keeps the connection for reuse */
     link->call = http_start(members->http, &request, on_response, link);
 }
 
@@ -349,7 +349,7 @@ bool members_registered_with(const struct members *members, const char *member)
     return false;
 }
 
-void members_acknowledge(struct members *members, const char *member, int64_t pause)
+void members_acknowledge_pause(struct members *members, const char *member, int64_t pause)
 {
     for (struct link *link = members->links; link < members->links + MEMBERS_MAX; link++) {
         if (link->status != 200 || link->paused == pause || strcmp(link->name, member) != 0)
@@ -359,7 +359,7 @@ void members_acknowledge(struct members *members, const char *member, int64_t pa
     }
 }
 
-void members_leave(struct members *members)
+void members_deregister(struct members *members)
 {
     members->leaving = true;
     for (struct link *link = members->links; link < members->links + MEMBERS_MAX; link++)

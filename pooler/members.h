@@ -39,6 +39,6 @@ struct members_status members_status(const struct members *members);
 bool members_registered_with(const struct members *members, const char *member);
 
 /* Acknowledges the member's pause request, immediately and in every later poll. */
-void members_acknowledge(struct members *members, const char *member, int64_t pause);
+void members_acknowledge_pause(struct members *members, const char *member, int64_t pause);
 /* Deregisters and stops polling; `responding` falls to 0 within a second. */
-void members_leave(struct members *members);
+void members_deregister(struct members *members);

@@ -82,7 +82,7 @@ static void add_metrics(const struct pooler_status *status, struct text *to)
     }
 }
 
-int status_answer(const struct pooler_status *status, const char *path, struct text *to)
+int status_handle_request(const struct pooler_status *status, const char *path, struct text *to)
 {
     if (strcmp(path, "/metrics") == 0) {
         add_metrics(status, to);

@@ -21,4 +21,4 @@ struct pooler_status {
 };
 
 /* Writes the body and returns the HTTP status. */
-int status_answer(const struct pooler_status *status, const char *path, struct text *to);
+int status_handle_request(const struct pooler_status *status, const char *path, struct text *to);

@@ -185,7 +185,7 @@ static enum err_code find_backup_by_label(const struct catalog *catalog,
             continue;
         if (!ends_before_target(&catalog->backups[i], target))
             return err_set(err, ERR_INVALID, "backup %s ended after the target %s %s",
-                           target->backup, target_noun(target), target->text);
+                           target->backup, target_kind_name(target), target->text);
         *ret_index = i;
         return ERR_OK;
     }
@@ -193,8 +193,8 @@ static enum err_code find_backup_by_label(const struct catalog *catalog,
                    target->backup);
 }
 
-enum err_code catalog_choose(const struct catalog *catalog, const struct target *target,
-                             struct wall now, size_t *ret_index, struct err *err)
+enum err_code catalog_choose_backup(const struct catalog *catalog, const struct target *target,
+                                    struct wall now, size_t *ret_index, struct err *err)
 {
     bool stale = catalog->last_archived.ms != 0 &&
                  target->time.ms > catalog->last_archived.ms + CLOCK_SKEW_MS;
@@ -209,7 +209,7 @@ enum err_code catalog_choose(const struct catalog *catalog, const struct target 
             return ERR_OK;
         }
     return err_set(err, ERR_INVALID, "the target %s %s is before the end of the oldest backup",
-                   target_noun(target), target->text);
+                   target_kind_name(target), target->text);
 }
 
 size_t catalog_next_earlier_backup(const struct catalog *catalog, size_t missed)

@@ -46,8 +46,8 @@ void catalog_filter_by_timeline(struct catalog *catalog, const struct timeline *
 /* Chooses the backup to start from; for a restore point, the first one to try. The catalog must not
  * be empty. Returns ERR_INVALID if no backup fits the target, and the caller then appends the
  * recoverable window to the message. */
-enum err_code catalog_choose(const struct catalog *catalog, const struct target *target,
-                             struct wall now, size_t *ret_index, struct err *err);
+enum err_code catalog_choose_backup(const struct catalog *catalog, const struct target *target,
+                                    struct wall now, size_t *ret_index, struct err *err);
 
 /* Returns the index of the next backup to try after backup `missed` did not reach a restore point.
  * The repository does not record which backup precedes one, so the search goes back in doubling

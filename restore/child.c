@@ -195,8 +195,8 @@ static void collect_output(const struct child *child)
         text_add_bytes(output, bytes, (size_t)got);
 }
 
-enum err_code restore_child_await(struct child *child, const bool *until, int *ret_status,
-                                  struct err *err)
+enum err_code restore_child_wait(struct child *child, const bool *until, int *ret_status,
+                                 struct err *err)
 {
     const struct child_spec *spec = child->spec;
     const char *program = spec->command->args[0];
@@ -230,7 +230,7 @@ enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, 
     enum err_code code = restore_child_start(spec, &child, err);
     if (child == NULL)
         return code;
-    code = restore_child_await(child, NULL, ret_status, err);
+    code = restore_child_wait(child, NULL, ret_status, err);
     restore_child_free(child);
     return code;
 }

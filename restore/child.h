@@ -40,12 +40,12 @@ void restore_child_catch_signals(void);
  * ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
 enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, struct err *err);
 
-/* The steps of restore_child_run() as separate calls. `spec` is borrowed. restore_child_await()
+/* The steps of restore_child_run() as separate calls. `spec` is borrowed. restore_child_wait()
  * also returns once `*until` is true, with a status of -1; `until` may be NULL. */
 enum err_code restore_child_start(const struct child_spec *spec, struct child **ret_child,
                                   struct err *err);
-enum err_code restore_child_await(struct child *child, const bool *until, int *ret_status,
-                                  struct err *err);
+enum err_code restore_child_wait(struct child *child, const bool *until, int *ret_status,
+                                 struct err *err);
 void restore_child_signal(const struct child *child, int signum);
 /* Frees a child that has exited. Returns NULL. */
 struct child *restore_child_free(struct child *child);

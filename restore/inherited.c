@@ -14,7 +14,7 @@ static enum err_code write_filtered_conf(const char *data, const char *name, con
     char path[LIMIT_PATH];
     auto_text struct text kept = text_new(LIMIT_FILE);
     auto_text struct text dropped = text_new(LIMIT_LOG_LINE);
-    inherited_filter(conf, &kept, &dropped);
+    inherited_filter_settings(conf, &kept, &dropped);
     if (dropped.len > 0)
         progress_print("removed the source's settings from %s: %s", name, text_str(&dropped));
     return file_replace(path_join(path, data, name), text_str(&kept), kept.len, 0600, err);
@@ -45,7 +45,7 @@ static void cut_recovery_settings(struct text *auto_conf)
     auto_conf->data[auto_conf->len] = '\0';
 }
 
-enum err_code inherited_remove(const char *data, struct text *ret_auto_conf, struct err *err)
+enum err_code remove_inherited_config(const char *data, struct text *ret_auto_conf, struct err *err)
 {
     static const char *const files[] = { "postgresql.auto.conf", "postgresql.conf", CONF_SAVED_FILE,
                                          DATADIR_DYNAMIC,        "standby.signal",  NULL };

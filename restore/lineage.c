@@ -14,7 +14,7 @@ struct suspicion {
     const struct branch *rival;
 };
 
-const struct branch *lineage_find(const struct lineage *lineage, uint32_t tli)
+const struct branch *lineage_find_timeline(const struct lineage *lineage, uint32_t tli)
 {
     for (size_t i = 0; i < lineage->n; i++)
         if (lineage->branches[i].history.tli == tli)
@@ -36,7 +36,7 @@ static struct wall last_backup_time(const struct lineage *lineage, const struct 
 {
     for (size_t i = catalog->n; i-- > 0;) {
         const struct backup *backup = &catalog->backups[i];
-        const struct branch *on = lineage_find(lineage, backup->tli);
+        const struct branch *on = lineage_find_timeline(lineage, backup->tli);
         if (backup->tli == tli || (on != NULL && find_fork_from(on, tli) != NULL))
             return backup->ended;
     }
@@ -155,8 +155,8 @@ static enum err_code report_ambiguous_timeline(const struct branch *branch,
                    other, branch->history.tli);
 }
 
-enum err_code lineage_choose(const struct lineage *lineage, const struct catalog *catalog,
-                             uint32_t *ret_tli, struct err *err)
+enum err_code lineage_choose_timeline(const struct lineage *lineage, const struct catalog *catalog,
+                                      uint32_t *ret_tli, struct err *err)
 {
     auto_free struct suspicion *suspicions = find_all_copy_evidence(lineage, catalog);
     const struct backup *latest = &catalog->backups[catalog->n - 1];
@@ -180,11 +180,11 @@ enum err_code lineage_choose(const struct lineage *lineage, const struct catalog
     return err_set(err, ERR_INVALID, "the repository has backups but no archived WAL");
 }
 
-enum err_code lineage_check(const struct lineage *lineage, const struct catalog *catalog,
-                            uint32_t tli, struct err *err)
+enum err_code lineage_check_timeline(const struct lineage *lineage, const struct catalog *catalog,
+                                     uint32_t tli, struct err *err)
 {
     auto_free struct suspicion *suspicions = find_all_copy_evidence(lineage, catalog);
-    const struct branch *branch = lineage_find(lineage, tli);
+    const struct branch *branch = lineage_find_timeline(lineage, tli);
     if (branch == NULL || suspicions[branch - lineage->branches].branch == NULL)
         return ERR_OK;
     return report_ambiguous_timeline(branch, suspicions[branch - lineage->branches], err);

@@ -20,14 +20,14 @@ struct lineage {
 };
 
 /* Returns NULL if the archive has no WAL of this timeline. */
-const struct branch *lineage_find(const struct lineage *lineage, uint32_t tli);
+const struct branch *lineage_find_timeline(const struct lineage *lineage, uint32_t tli);
 
 /* Chooses the newest timeline that is not known to belong to a copy. `catalog` must hold all
  * backups, and at least one. Returns ERR_CONFLICT, with the alternatives in the message, if the
  * archive is ambiguous. */
-enum err_code lineage_choose(const struct lineage *lineage, const struct catalog *catalog,
-                             uint32_t *ret_tli, struct err *err);
+enum err_code lineage_choose_timeline(const struct lineage *lineage, const struct catalog *catalog,
+                                      uint32_t *ret_tli, struct err *err);
 
 /* Returns ERR_CONFLICT if timeline `tli` may belong to a restored copy. */
-enum err_code lineage_check(const struct lineage *lineage, const struct catalog *catalog,
-                            uint32_t tli, struct err *err);
+enum err_code lineage_check_timeline(const struct lineage *lineage, const struct catalog *catalog,
+                                     uint32_t tli, struct err *err);

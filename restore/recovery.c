@@ -74,7 +74,8 @@ static enum err_code read_history(const struct archive_listing *listing, struct 
     uint32_t tli = segment_timeline(branch->last_segment);
     (void)snprintf(name, sizeof(name), "%08X.history", tli);
     branch->created = file_time(json_object_get(listing->top, name));
-    enum err_code code = repository_history(listing->repository, listing->catalog, tli, &text, err);
+    enum err_code code =
+        repository_read_history(listing->repository, listing->catalog, tli, &text, err);
     return code == ERR_OK ? timeline_parse(tli, text_str(&text), &branch->history, err) : code;
 }
 
@@ -124,7 +125,8 @@ static enum err_code list_archive_timelines(const struct repository *repository,
 
 /* ---- choosing and restoring a backup ---- */
 
-enum err_code recovery_add_window(const struct recovery *recovery, const char *end, struct err *err)
+enum err_code recovery_append_window_to_error(const struct recovery *recovery, const char *end,
+                                              struct err *err)
 {
     auto_text struct text text = text_newf(ERR_TEXT_MAX, "%s. ", err->text);
     catalog_describe_window(&recovery->catalog, end, &text);
@@ -141,12 +143,12 @@ static enum err_code choose_timeline(struct recovery *recovery, const struct lin
     uint32_t newest = segment_timeline(catalog->last_segment);
     if (target->kind == TARGET_CONSISTENT) {
         recovery->timeline = catalog->backups[catalog->n - 1].tli;
-        return lineage_check(lineage, catalog, recovery->timeline, err);
+        return lineage_check_timeline(lineage, catalog, recovery->timeline, err);
     }
     recovery->timeline = target->timeline;
     if (target->timeline != 0)
         return ERR_OK;
-    enum err_code code = lineage_choose(lineage, catalog, &recovery->timeline, err);
+    enum err_code code = lineage_choose_timeline(lineage, catalog, &recovery->timeline, err);
     if (code == ERR_OK && recovery->timeline < newest)
         progress_print(
             "ignoring timeline %u, which a restored copy has archived: the latest backup was taken "
@@ -159,13 +161,13 @@ static enum err_code restrict_to_timeline(struct recovery *recovery, const struc
                                           struct err *err)
 {
     struct catalog *catalog = &recovery->catalog;
-    const struct branch *branch = lineage_find(lineage, recovery->timeline);
+    const struct branch *branch = lineage_find_timeline(lineage, recovery->timeline);
     auto_text struct text history = text_new(TIMELINE_FILE_MAX);
     struct timeline timeline;
     uint32_t newest = segment_timeline(catalog->last_segment);
     uint32_t of_last_backup = catalog->backups[catalog->n - 1].tli;
-    enum err_code code =
-        repository_history(&recovery->options->source, catalog, recovery->timeline, &history, err);
+    enum err_code code = repository_read_history(&recovery->options->source, catalog,
+                                                 recovery->timeline, &history, err);
     if (code == ERR_OK)
         code = timeline_parse(recovery->timeline, text_str(&history), &timeline, err);
     if (code != ERR_OK)
@@ -202,7 +204,7 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
 {
     const struct options *options = recovery->options;
     struct catalog *catalog = &recovery->catalog;
-    enum err_code code = repository_catalog(&options->source, catalog, err);
+    enum err_code code = repository_read_catalog(&options->source, catalog, err);
     if (code != ERR_OK) {
         (void)err_wrap(err, "could not read the repository");
         return err->code = ERR_UNREACHABLE;
@@ -213,8 +215,8 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
                        catalog->exists ? "backup of stanza" : "stanza", options->source.stanza);
     if ((code = find_timeline(recovery, err)) != ERR_OK)
         return code;
-    code = catalog_choose(catalog, &options->target, clock_wall(), &recovery->chosen, err);
-    return code == ERR_OK ? code : recovery_add_window(recovery, NULL, err);
+    code = catalog_choose_backup(catalog, &options->target, clock_wall(), &recovery->chosen, err);
+    return code == ERR_OK ? code : recovery_append_window_to_error(recovery, NULL, err);
 }
 
 /* Creates the work directory in /tmp, where the socket's path stays within 107 bytes. */
@@ -241,7 +243,7 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
     };
     enum err_code code = choose_backup(recovery, err);
     if (code == ERR_OK)
-        code = server_find(&recovery->server, recovery->catalog.version, err);
+        code = server_find_programs(&recovery->server, recovery->catalog.version, err);
     return code == ERR_OK ? make_work_dir(recovery, err) : code;
 }
 
@@ -258,12 +260,12 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
         repository_restore(&options->source, backup->label, &recovery->destination, err);
     recovery->destination.is_retry = true;
     if (code == ERR_OK)
-        code = inherited_remove(recovery->destination.data, &recovery->auto_conf, err);
+        code = remove_inherited_config(recovery->destination.data, &recovery->auto_conf, err);
     if (code != ERR_OK)
         return code;
     progress_print("replaying WAL on timeline %u",
                    same_timeline ? backup->tli : recovery->timeline);
-    return server_run(&recovery->server, err);
+    return server_recover_and_stop(&recovery->server, err);
 }
 
 void recovery_done(struct recovery *recovery)

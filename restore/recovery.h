@@ -22,5 +22,5 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err);
 void recovery_done(struct recovery *recovery);
 
 /* Appends the recoverable time range to `err`. `end` is where recovery ended, or NULL. */
-enum err_code recovery_add_window(const struct recovery *recovery, const char *end,
-                                  struct err *err);
+enum err_code recovery_append_window_to_error(const struct recovery *recovery, const char *end,
+                                              struct err *err);

@@ -91,8 +91,8 @@ static enum err_code run_pgbackrest(struct command_line *command, struct text *o
                    output_state.error[0] != '\0' ? output_state.error : output_state.last);
 }
 
-enum err_code repository_catalog(const struct repository *repository, struct catalog *ret_catalog,
-                                 struct err *err)
+enum err_code repository_read_catalog(const struct repository *repository,
+                                      struct catalog *ret_catalog, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text output = text_new(INFO_MAX);
@@ -135,8 +135,9 @@ enum err_code repository_list_backups(const struct repository *repository, json_
     return list_path(repository, text_str(&path), "^[0-9]{8}-[0-9]{6}F", ret_files, err);
 }
 
-enum err_code repository_history(const struct repository *repository, const struct catalog *catalog,
-                                 uint32_t tli, struct text *to, struct err *err)
+enum err_code repository_read_history(const struct repository *repository,
+                                      const struct catalog *catalog, uint32_t tli, struct text *to,
+                                      struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     struct output_state output_state = { .error = "" };
@@ -185,8 +186,8 @@ enum err_code repository_restore(const struct repository *repository, const char
     return run_pgbackrest(&command, NULL, err);
 }
 
-void repository_restore_command(const struct repository *repository,
-                                const struct destination *destination, struct text *to)
+void repository_build_restore_command(const struct repository *repository,
+                                      const struct destination *destination, struct text *to)
 {
     auto_command struct command_line command = { .n = 0 };
     begin_command(repository, "archive-get", &command);

@@ -6,8 +6,8 @@
 #include "restore/catalog.h"
 #include "restore/options.h"
 
-enum err_code repository_catalog(const struct repository *repository, struct catalog *ret_catalog,
-                                 struct err *err);
+enum err_code repository_read_catalog(const struct repository *repository,
+                                      struct catalog *ret_catalog, struct err *err);
 /* Lists the names in the WAL archive, or in one of its directories, that match a regular expression
  * (NULL for all). The result is an object keyed by name, in which each file has a "time". */
 enum err_code repository_list_archive(const struct repository *repository,
@@ -17,8 +17,9 @@ enum err_code repository_list_archive(const struct repository *repository,
 enum err_code repository_list_backups(const struct repository *repository, json_t **ret_files,
                                       struct err *err);
 /* Appends a timeline's history file; nothing if that is not archived. */
-enum err_code repository_history(const struct repository *repository, const struct catalog *catalog,
-                                 uint32_t tli, struct text *to, struct err *err);
+enum err_code repository_read_history(const struct repository *repository,
+                                      const struct catalog *catalog, uint32_t tli, struct text *to,
+                                      struct err *err);
 
 struct destination {
     const char *data;
@@ -32,8 +33,8 @@ enum err_code repository_restore(const struct repository *repository, const char
                                  const struct destination *destination, struct err *err);
 
 /* Appends a restore_command that aborts recovery on every error except a missing file. */
-void repository_restore_command(const struct repository *repository,
-                                const struct destination *destination, struct text *to);
+void repository_build_restore_command(const struct repository *repository,
+                                      const struct destination *destination, struct text *to);
 
 enum err_code repository_annotate(const struct repository *repository, const char *label,
                                   const char *key, const char *value, struct err *err);

@@ -32,7 +32,7 @@ static enum err_code check_new_stanza_unused(const struct repository *own, struc
     struct catalog catalog;
     if (own->stanza == NULL)
         return ERR_OK;
-    if (repository_catalog(own, &catalog, err) != ERR_OK)
+    if (repository_read_catalog(own, &catalog, err) != ERR_OK)
         return err_wrap(err, "could not check that the new cluster's backup repository is unused");
     bool used = catalog.exists;
     catalog_done(&catalog);
@@ -73,7 +73,7 @@ static enum err_code set_password(const struct server *server, struct err *err)
     for (size_t i = 0; i < password.len; i++)
         text_addf(&sql, "\\x%02x", (unsigned char)password.data[i]);
     text_add(&sql, "';\n");
-    server_client(server, "psql", &command);
+    server_begin_client_command(server, "psql", &command);
     command_add(&command, "--no-psqlrc");
     command_add(&command, "--quiet");
     command_add(&command, "--set=ON_ERROR_STOP=1");
@@ -126,19 +126,20 @@ static enum err_code report_missed_target(struct recovery *recovery, struct err 
                   log->committed[0] != '\0' ? log->committed : "the same time", log->end);
     if (log->too_early)
         err_set(err, ERR_INVALID, "the target %s \"%s\" is before the end of backup %s",
-                target_noun(target), target->text,
+                target_kind_name(target), target->text,
                 recovery->catalog.backups[recovery->chosen].label);
     else if (target->kind == TARGET_NAME)
         err_set(err, ERR_INVALID, "restore point \"%s\" was not found", target->text);
     else if (stopped_at_wal_gap(recovery))
         err_set(err, ERR_INVALID, "the target %s %s is not reachable: WAL is missing after %s",
-                target_noun(target), target->text, log->segment);
+                target_kind_name(target), target->text, log->segment);
     else
         err_set(err, ERR_INVALID,
                 "the target %s %s is after the last archived %s; choose an earlier one, or latest",
-                target_noun(target), target->text,
+                target_kind_name(target), target->text,
                 target->kind == TARGET_TIME ? "commit" : "WAL record");
-    return recovery_add_window(recovery, log->end[0] != '\0' ? text_str(&end) : NULL, err);
+    return recovery_append_window_to_error(recovery, log->end[0] != '\0' ? text_str(&end) : NULL,
+                                           err);
 }
 
 static bool missed_target(const struct server_log *log)

@@ -50,7 +50,7 @@ static void choose_bin_dir(struct server *server)
         dir[0] = '\0';
 }
 
-enum err_code server_find(struct server *server, const char *version, struct err *err)
+enum err_code server_find_programs(struct server *server, const char *version, struct err *err)
 {
     auto_text struct text output = text_new(LIMIT_PATH);
     server->version = (int)strtol(version, NULL, 10);
@@ -150,7 +150,7 @@ static enum err_code write_server_config(const struct server *server, struct err
     const struct destination *destination = server->destination;
     auto_text struct text conf = text_new(LIMIT_FILE);
     auto_text struct text restore_command = text_new(LIMIT_FILE);
-    repository_restore_command(&server->options->source, destination, &restore_command);
+    repository_build_restore_command(&server->options->source, destination, &restore_command);
     text_add(&conf, isolation);
     add_setting(&conf, "data_directory", destination->data);
     add_setting(&conf, "unix_socket_directories", destination->work);
@@ -181,7 +181,7 @@ static int on_line(void *arg, const char *line)
     struct server *server = run->server;
     if (server->log.ready || run->gave_up)
         return 0; /* clients report their own errors */
-    if (server_log_read(&server->log, line))
+    if (server_log_parse_line(&server->log, line))
         progress_print("%s", line);
     else if (server->log.segment[0] != '\0' && progress_is_due(&run->last_progress_at))
         progress_print("replaying WAL file %s", server->log.segment);
@@ -209,13 +209,13 @@ static enum err_code run_callback_and_stop(struct server *server, struct err *er
     enum err_code code = server->use(server, err);
     restore_child_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
     enum err_code stopped =
-        restore_child_await(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
+        restore_child_wait(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
     if (code == ERR_OK && stopped == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly (status %d)", status);
     return code != ERR_OK ? code : stopped;
 }
 
-enum err_code server_run(struct server *server, struct err *err)
+enum err_code server_recover_and_stop(struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
@@ -232,14 +232,15 @@ enum err_code server_run(struct server *server, struct err *err)
         code = restore_child_start(&spec, &server->postmaster, err);
     if (code != ERR_OK)
         return code;
-    code = restore_child_await(server->postmaster, &server->log.ready, &status, err);
+    code = restore_child_wait(server->postmaster, &server->log.ready, &status, err);
     if (code == ERR_OK)
         code = status < 0 ? run_callback_and_stop(server, err) : report_failure(&run, status, err);
     server->postmaster = restore_child_free(server->postmaster);
     return code;
 }
 
-void server_client(const struct server *server, const char *program, struct command_line *command)
+void server_begin_client_command(const struct server *server, const char *program,
+                                 struct command_line *command)
 {
     command_add(command, "%s%s", server->bin_dir, program);
     command_add(command, "--host=%s", server->destination->work);

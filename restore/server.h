@@ -27,10 +27,11 @@ struct server {
 };
 
 /* Finds the programs of a major version. Errors: ERR_INVALID, and those of restore_child_run(). */
-enum err_code server_find(struct server *server, const char *version, struct err *err);
+enum err_code server_find_programs(struct server *server, const char *version, struct err *err);
 
 /* Recovers to the target, calls `use` and shuts down. After a failure, `log` has the details. */
-enum err_code server_run(struct server *server, struct err *err);
+enum err_code server_recover_and_stop(struct server *server, struct err *err);
 
 /* Begins the command line of a client program that connects as the superuser. */
-void server_client(const struct server *server, const char *program, struct command_line *command);
+void server_begin_client_command(const struct server *server, const char *program,
+                                 struct command_line *command);

@@ -39,7 +39,7 @@ static bool parse_log_message(struct server_log *log, const char *message)
            strstr(message, "incorrect") != NULL || strstr(message, "terminated by") != NULL;
 }
 
-bool server_log_read(struct server_log *log, const char *line)
+bool server_log_parse_line(struct server_log *log, const char *line)
 {
     const char *own = strip_prefix(line, SERVER_LOG_PREFIX);
     const char *message = strip_prefix(own, "LOG:  ");

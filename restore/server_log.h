@@ -22,4 +22,4 @@ struct server_log {
 };
 
 /* Updates `log` from one line of the server log. Returns true if the line is worth printing. */
-bool server_log_read(struct server_log *log, const char *line);
+bool server_log_parse_line(struct server_log *log, const char *line);

@@ -80,7 +80,7 @@ enum err_code target_parse(const struct target_args *args, struct target *ret_ta
     return code;
 }
 
-const char *target_noun(const struct target *target)
+const char *target_kind_name(const struct target *target)
 {
     static const char *const nouns[] = { [TARGET_LATEST] = "",
                                          [TARGET_CONSISTENT] = "",

@@ -36,4 +36,4 @@ enum err_code target_parse(const struct target_args *args, struct target *ret_ta
                            struct err *err);
 
 /* Returns "time", "LSN" or "restore point" for messages; "" for the other kinds of target. */
-const char *target_noun(const struct target *target);
+const char *target_kind_name(const struct target *target);

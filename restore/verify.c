@@ -48,7 +48,7 @@ static enum err_code run_amcheck(const struct server *server, struct err *err)
                                      &findings, .background_child = server->postmaster };
     int status = 0;
     progress_print("running pg_amcheck");
-    server_client(server, "pg_amcheck", &command);
+    server_begin_client_command(server, "pg_amcheck", &command);
     command_add(&command, "--all");
     command_add(&command, "--install-missing");
     command_add(&command, "--heapallindexed");
@@ -92,7 +92,7 @@ static enum err_code find_latest_backup(const struct repository *repository,
                                         char ret_label[LIMIT_NAME], struct err *err)
 {
     struct catalog catalog;
-    enum err_code code = repository_catalog(repository, &catalog, err);
+    enum err_code code = repository_read_catalog(repository, &catalog, err);
     if (code != ERR_OK)
         return code;
     if (catalog.n > 0)

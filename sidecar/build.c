@@ -53,7 +53,7 @@ static void warn_about_rest_tls(const struct config *config, const char *ca)
 static enum err_code build_tls(struct sidecar *sidecar, struct err *err)
 {
     const struct config *config = sidecar->config;
-    if (config->tls.mode == CONFIG_TLS_OFF && tls_record_check_off(config, err) != ERR_OK)
+    if (config->tls.mode == CONFIG_TLS_OFF && tls_record_check_may_disable(config, err) != ERR_OK)
         return ERR_CONFLICT;
     const struct http_tls_files etcd_files = {
         .ca = config->etcd.cacert,
@@ -92,9 +92,9 @@ static void build_etcd_client(struct sidecar *sidecar)
         endpoints[i] = config->etcd.endpoints.item[i];
     sidecar->http = http_new(sidecar->loop, DEAD_PEER_MS);
     /* A member whose URL has a host name listens on all addresses (etcd_listen_url). */
-    const struct config_member *self = etcd_argv_self(&config->managed);
+    const struct config_member *self = etcd_argv_own_member(&config->managed);
     if (self != NULL)
-        http_set_local(sidecar->http, self->client_url);
+        http_set_loopback_host(sidecar->http, self->client_url);
     for (size_t i = 0; endpoints[i] != NULL; i++)
         http_resolve_ahead(sidecar->http, endpoints[i]);
     const struct etcd_config etcd_config = { .endpoints = endpoints,
@@ -144,14 +144,14 @@ static void build_recorder(struct sidecar *sidecar)
 static bool format_confirmed_key(void *arg, struct text *value, int64_t *ret_sync_revision)
 {
     const struct sidecar *sidecar = arg;
-    return confirmed_key_value(&sidecar->boundaries, &sidecar->view, value, ret_sync_revision);
+    return confirmed_key_format(&sidecar->boundaries, &sidecar->view, value, ret_sync_revision);
 }
 
 static bool format_config_key(void *arg, struct text *to)
 {
     const struct sidecar *sidecar = arg;
-    bool new_cluster = run_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
-    live_settings_write(sidecar->settings, sidecar->config, new_cluster, to);
+    bool new_cluster = run_current_action(&sidecar->machine.run) == ACT_BOOTSTRAP;
+    live_settings_format_config_key(sidecar->settings, sidecar->config, new_cluster, to);
     return true;
 }
 
@@ -160,7 +160,7 @@ static bool format_history_key(void *arg, struct text *to)
     const struct sidecar *sidecar = arg;
     size_t max = (size_t)live_settings_get(sidecar->settings)->max_timelines_history;
     const char *file = probe_history_file(postgres_server(sidecar->postgres)->probe);
-    history_key_value(sidecar->cluster, &sidecar->view, file, max, to);
+    history_key_format(sidecar->cluster, &sidecar->view, file, max, to);
     return true;
 }
 

@@ -105,7 +105,7 @@ void sidecar_reload(struct sidecar *sidecar)
         log_error("reload: %s; keeping the previous configuration", err.text);
         return;
     }
-    state_dir_keep(sidecar->config, config);
+    state_dir_keep_on_reload(sidecar->config, config);
     const char *other = config_changed_identity_key(sidecar->config, config);
     if (other != NULL) {
         log_error("reload: %s cannot be changed while the sidecar is running; keeping the "

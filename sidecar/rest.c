@@ -51,7 +51,8 @@ static void list_members_for_accept(void *arg, struct known_members *list)
 {
     const struct sidecar *sidecar = arg;
     const struct member self = member_key_self(sidecar->config);
-    accept_members(&sidecar->machine, sidecar->cluster, sidecar->config, self.api_url, list);
+    control_accept_list_members(&sidecar->machine, sidecar->cluster, sidecar->config, self.api_url,
+                                list);
 }
 
 static void on_etcd_cluster_accepted(void *arg)
@@ -82,7 +83,7 @@ static void create_control_handlers(struct sidecar *sidecar)
     });
     control_dcs_install(sidecar->control_dcs, &sidecar->control);
     if (sidecar->etcd_member != NULL)
-        etcd_member_install(sidecar->etcd_member, &sidecar->control);
+        etcd_member_install_recover_handler(sidecar->etcd_member, &sidecar->control);
     relocation_progress_install(&sidecar->machine, &sidecar->control);
     if (sidecar->options.witness)
         return;
@@ -96,7 +97,7 @@ static void create_control_handlers(struct sidecar *sidecar)
         .arg = sidecar,
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);
-    backups_install(sidecar->backups, &sidecar->control);
+    backups_register_api(sidecar->backups, &sidecar->control);
     sidecar->control.ops[API_FAILSAFE] = (struct api_op){ answer_failsafe, sidecar };
     const struct control_accept_spec accept = {
         .loop = sidecar->loop,

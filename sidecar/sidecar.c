@@ -51,8 +51,8 @@ static bool observe_settings(struct sidecar *sidecar)
         .dcs = &sidecar->view.dcs,
         .dir = sidecar->view.pg.dir,
     };
-    bool promoting =
-        sources.key != NULL && remote_key_apply(sidecar->remote_key, &sidecar->view, &key);
+    bool promoting = sources.key != NULL &&
+                     remote_key_restore_standby_section(sidecar->remote_key, &sidecar->view, &key);
     live_settings_update(sidecar->settings, sidecar->config, &sources);
     return promoting;
 }
@@ -66,7 +66,7 @@ static void observe_cluster(struct sidecar *sidecar)
     (void)text_copy(view->self, LIMIT_NAME, sidecar->config->name);
     view->policy = live_settings_policy(sidecar->settings, sidecar->config);
     view->policy.promoting = promoting;
-    cluster_fill(sidecar->cluster, view->now, &view->dcs);
+    cluster_fill_view(sidecar->cluster, view->now, &view->dcs);
     sidecar_tls_update(sidecar);
 }
 
@@ -78,7 +78,7 @@ static void observe_slots(struct sidecar *sidecar)
         slot_upkeep_set_status(upkeep, key.value, key.mod_revision);
     publish_set_slots(sidecar->publish, slot_upkeep_status(upkeep));
     failsafe_round_set_slots(sidecar->failsafe, slot_upkeep_status(upkeep));
-    slot_upkeep_set_acknowledged(upkeep, failsafe_round_positions(sidecar->failsafe));
+    slot_upkeep_set_member_lsns(upkeep, failsafe_round_positions(sidecar->failsafe));
 }
 
 static void observe(struct sidecar *sidecar)
@@ -88,9 +88,9 @@ static void observe(struct sidecar *sidecar)
     view->tags = sidecar->tags;
     fill_member_data_reports(sidecar, &view->dcs);
     view->dcs.failsafe_committed = publish_failsafe_committed(sidecar->publish);
-    peers_fill(sidecar->peers, view->now, &view->dcs);
-    supervisor_observe(sidecar->supervisor, &view->guard);
-    watchdog_link_observe(sidecar->watchdog, &sidecar->config->watchdog, view);
+    peers_fill_view(sidecar->peers, view->now, &view->dcs);
+    supervisor_update_view(sidecar->supervisor, &view->guard);
+    watchdog_link_update(sidecar->watchdog, &sidecar->config->watchdog, view);
     view->guard.stop_requested |= sidecar->stopping;
     /* Do this before reading the lease, which counts as held while fencing is suspended (L8). */
     lease_keeper_set_fencing_suspended(sidecar->keeper, view->guard.fencing_suspended,
@@ -98,7 +98,7 @@ static void observe(struct sidecar *sidecar)
     view->lease = *lease_keeper_lease(sidecar->keeper);
     observe_slots(sidecar);
     postgres_fill_view(sidecar->postgres, view);
-    lease_keeper_set_standby(sidecar->keeper, remote_needs_no_deadline(view));
+    lease_keeper_set_standby(sidecar->keeper, standby_leader_needs_no_deadline(view));
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
 
@@ -131,7 +131,8 @@ static void archive_keys_exchange(struct archiver *archiver, const struct cluste
            cluster_next(cluster, ARCHIVE_REPORT_PREFIX, key.name, &key))
         keys.reports[keys.n_reports++] = archive_report_from_json(key.value);
     archiver_update(archiver, view, &keys);
-    publish_archive(publish, archiver_ledger(archiver), archiver_report(archiver));
+    publish_archive(publish, archiver_ledger_to_publish(archiver),
+                    archiver_report_to_publish(archiver));
 }
 
 static void collect_alarms(struct sidecar *sidecar)
@@ -158,15 +159,15 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     struct view *view = &sidecar->view;
     const struct pg_facts *facts = postgres_facts(sidecar->postgres);
     member_key_publish(sidecar->publish, sidecar->config, &sidecar->machine, facts,
-                       control_local_scheduled(sidecar->control_local));
-    if ((view_is_primary(view) && view_self_leads(view)) || remote_self_leads(view)) {
-        confirmed_note_boundary(&sidecar->boundaries, facts->boundary);
+                       control_local_scheduled_restart(sidecar->control_local));
+    if ((view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view)) {
+        confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position);
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
-    stale_records_update(sidecar->stale_records, view);
+    stale_records_delete_if_needed(sidecar->stale_records, view);
     remote_key_update(sidecar->remote_key, view);
     backups_update(sidecar->backups);
     callbacks_update(sidecar->callbacks, facts->role);
@@ -185,11 +186,11 @@ void sidecar_send(void *arg, const struct machine_event *event)
                  "stalled or suspended",
                  (long long)effects.stalled_ms);
     if (effects.guard_silent)
-        supervisor_warn_silent(sidecar->supervisor);
+        supervisor_warn_exit_unconfirmed(sidecar->supervisor);
     if (effects.replace_guard)
-        supervisor_replace(sidecar->supervisor);
+        supervisor_replace_guard(sidecar->supervisor);
     if (effects.write_record)
-        recorder_write(sidecar->recorder);
+        recorder_write_state_file(sidecar->recorder);
     if (effects.reinit_canceled)
         log_warn("reinit: request canceled because this member is now the leader");
     if (effects.ended.step == OUTCOME_FAILED && effects.ended.kind == STEP_PAUSE_POOLERS)
@@ -197,7 +198,7 @@ void sidecar_send(void *arg, const struct machine_event *event)
     if (effects.ended.step != OUTCOME_NONE)
         runner_end_step(sidecar->runner, &effects.ended);
     if (effects.ended.plan == OUTCOME_COMPLETED && effects.ended.action == ACT_RELOAD)
-        callbacks_reloaded(sidecar->callbacks);
+        callbacks_notify_reload(sidecar->callbacks);
     if (effects.withdraw_nosync)
         publish_set_nosync(sidecar->publish, false);
     if (effects.plan_began)
@@ -205,7 +206,7 @@ void sidecar_send(void *arg, const struct machine_event *event)
     if (effects.start_step)
         runner_start_step(sidecar->runner, effects.plan_began);
     if (effects.poll_peers_ms != 0)
-        peers_ask(sidecar->peers, &sidecar->view.dcs, effects.poll_peers_ms);
+        peers_request_status(sidecar->peers, &sidecar->view.dcs, effects.poll_peers_ms);
     if (effects.cycle_now)
         sidecar_schedule_urgent_cycle(sidecar);
 }
@@ -227,7 +228,7 @@ static void report_leader_to_etcd_member(const struct sidecar *sidecar)
 
 static void arm_next_cycle(struct sidecar *sidecar)
 {
-    struct cycle_timing timing = machine_next_cycle(&sidecar->machine);
+    struct cycle_timing timing = machine_next_cycle_timing(&sidecar->machine);
     postgres_set_busy(sidecar->postgres, timing.busy);
     source_arm_with_slack(sidecar->cycle_timer, timing.in_ms, timing.slack_ms);
 }
@@ -261,7 +262,7 @@ static void run_member_cycle(struct sidecar *sidecar)
     sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_PLAN });
     sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_ACT });
 
-    failsafe_key_set_round(sidecar->failsafe, sidecar->cluster, &self, &sidecar->view);
+    failsafe_key_set_round_members(sidecar->failsafe, sidecar->cluster, &self, &sidecar->view);
     snapshot_update(sidecar->snapshot);
     pooler_role_update(sidecar->pooler_role, &sidecar->view);
     pooler_polls_update(sidecar->pooler_polls);
@@ -297,7 +298,7 @@ void sidecar_cycle(void *arg)
     else
         run_member_cycle(sidecar);
     sidecar->cycled_at = began;
-    lease_keeper_alive(sidecar->keeper, began);
+    lease_keeper_report_progress(sidecar->keeper, began);
 }
 
 void sidecar_stop(struct sidecar *sidecar)

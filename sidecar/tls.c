@@ -106,7 +106,7 @@ static bool apply_tls_stage_to_config(const struct sidecar *sidecar, struct conf
     const struct sidecar_tls *tls = sidecar->tls;
     bool ours = !user_overrides_ssl(sidecar);
     struct config_tls_use use = {
-        .offer = ours && tls_offers(&tls->state, &tls->view),
+        .offer = ours && tls_postgres_offers_tls(&tls->state, &tls->view),
         .verify = ours && tls->state.stage >= TLS_STAGE_VERIFIED,
         .enforce = ours && tls->state.stage == TLS_STAGE_ON,
         .http =
@@ -139,7 +139,7 @@ static void apply_tls_state(struct sidecar *sidecar)
         etcd_member_set_tls(sidecar->etcd_member,
                             (struct etcd_member_tls){
                                 .valid = tls->certificate.problem[0] == '\0',
-                                .may_switch = tls_may_switch(&tls->state, &tls->view),
+                                .may_switch = tls_etcd_may_switch(&tls->state, &tls->view),
                                 .established = on,
                             });
 }
@@ -166,7 +166,7 @@ void sidecar_tls_update(struct sidecar *sidecar)
         before.stage == TLS_STAGE_ON && (!tls->view.rest || before.rest == TLS_REST_CLOSED);
     if (!finished) {
         fill_tls_view(sidecar, &tls->view);
-        tls->state = tls_step(before, &tls->view);
+        tls->state = tls_next_state(before, &tls->view);
         log_progress(&before, &tls->state);
     }
     tls_record_update(tls->record, &tls->state);
@@ -176,7 +176,7 @@ void sidecar_tls_update(struct sidecar *sidecar)
 void sidecar_tls_add_alarms(const struct sidecar *sidecar, struct alarms *alarms)
 {
     if (sidecar->tls != NULL)
-        tls_alarms(&sidecar->tls->state, &sidecar->tls->view, alarms);
+        tls_raise_alarms(&sidecar->tls->state, &sidecar->tls->view, alarms);
 }
 
 /* --- start, reload and cleanup --- */

@@ -24,7 +24,7 @@ static struct due next_backup_of_type(const struct due_input *input, enum backup
     return (struct due){ type, at_s, "it is scheduled" };
 }
 
-struct due due_next(const struct due_input *input)
+struct due due_next_backup(const struct due_input *input)
 {
     struct due next = { BACKUP_NONE, CRON_NEVER, "nothing is scheduled" };
     if (input->started_s[BACKUP_FULL] == 0)
@@ -38,7 +38,7 @@ struct due due_next(const struct due_input *input)
     return next;
 }
 
-int64_t due_retry_s(int64_t failures)
+int64_t backup_retry_delay_s(int64_t failures)
 {
     int64_t wait_s = RETRY_FIRST_S;
     for (; failures > 1 && wait_s < RETRY_MAX_S; failures--)
@@ -54,7 +54,7 @@ static const char *label_timestamp(const char *label)
     return last != NULL ? last + 1 : label;
 }
 
-enum backup_type due_unfinished_type(const char *name, const char *newest)
+enum backup_type unfinished_backup_type(const char *name, const char *newest)
 {
     const char *stamp = label_timestamp(name);
     if (strspn(stamp, "0123456789-") != STAMP_LEN || strlen(stamp) != STAMP_LEN + 1 ||

@@ -20,9 +20,9 @@ struct due {
     const char *reason;    /* for the log; a static string */
 };
 
-struct due due_next(const struct due_input *input);
+struct due due_next_backup(const struct due_input *input);
 /* How long to wait after this many consecutive failures. */
-int64_t due_retry_s(int64_t failures);
+int64_t backup_retry_delay_s(int64_t failures);
 /* If the repository directory `name` is a backup that began after the one labelled `newest`,
  * returns its type; otherwise BACKUP_NONE. */
-enum backup_type due_unfinished_type(const char *name, const char *newest);
+enum backup_type unfinished_backup_type(const char *name, const char *newest);

@@ -9,7 +9,7 @@ static bool has_host_name(const struct pod *pod, const char *host, size_t len)
            pod->name[len] == (pod->component == COMPONENT_WITNESS ? '-' : '\0');
 }
 
-const char *hosts_address(const struct pods *pods, const char *domain, const char *host)
+const char *hosts_resolve_from_pods(const struct pods *pods, const char *domain, const char *host)
 {
     size_t len = strcspn(host, ".");
     if (strcmp(host + len, domain) != 0)

@@ -6,4 +6,4 @@
 
 /* Returns the IP address of the pod for `host`, "" if it has none, or NULL if `host` is outside
  * `domain`, which is the headless Service's domain with a leading dot. */
-const char *hosts_address(const struct pods *pods, const char *domain, const char *host);
+const char *hosts_resolve_from_pods(const struct pods *pods, const char *domain, const char *host);

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-bool quorum_includes(const struct rollout_view *view, const struct pod *pod)
+bool quorum_pod_is_etcd_member(const struct rollout_view *view, const struct pod *pod)
 {
     return view->witness_exists && pod->component == COMPONENT_DATA &&
            pod_ordinal(view->set, pod->name) < 2;
@@ -30,7 +30,7 @@ static bool is_other_data_voter_terminating(const struct rollout_view *view, con
 {
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *other = &view->pods->pod[i];
-        if (other != pod && quorum_includes(view, other) && is_terminating(other))
+        if (other != pod && quorum_pod_is_etcd_member(view, other) && is_terminating(other))
             return true;
     }
     return false;
@@ -45,21 +45,21 @@ static bool is_witness_terminating(const struct rollout_view *view)
     return false;
 }
 
-bool quorum_holds_without(const struct rollout_view *view, const struct pod *pod)
+bool quorum_survives_without_pod(const struct rollout_view *view, const struct pod *pod)
 {
     const char *other = pod_ordinal(view->set, pod->name) == 0 ? "1" : "0";
     return is_seen_voting(view, other) && is_seen_voting(view, "witness") &&
            !is_other_data_voter_terminating(view, pod);
 }
 
-bool quorum_can_spare(const struct rollout_view *view, const struct pod *pod)
+bool quorum_allows_pod_deletion(const struct rollout_view *view, const struct pod *pod)
 {
-    if (!quorum_includes(view, pod))
+    if (!quorum_pod_is_etcd_member(view, pod))
         return true;
     if (!pod->has_running_container && quorum_is_not_voting(view, pod))
         return true;
     /* A terminating witness stays only while its vote is needed, so it is about to leave. */
-    if (quorum_holds_without(view, pod))
+    if (quorum_survives_without_pod(view, pod))
         return !is_witness_terminating(view) || quorum_is_not_voting(view, pod);
     bool no_quorum = view->voters.known && view->voters.voting.n == 0 && !view->cluster->known;
     return no_quorum && !is_witness_terminating(view) &&

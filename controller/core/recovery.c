@@ -5,7 +5,8 @@
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 
-const struct member *recovery_settings_target(const struct cluster_view *cluster, unsigned failures)
+const struct member *recovery_member_for_config_patch(const struct cluster_view *cluster,
+                                                      unsigned failures)
 {
     if (cluster->n_members == 0)
         return NULL;
@@ -79,7 +80,7 @@ static bool needs_replacement(const struct rollout_view *view, const struct pod 
         return rollout_is_outdated(view, pod) || pod->created_ms < view->settings_modified.ms;
     if (!rollout_is_outdated(view, pod))
         return false;
-    if (!quorum_can_spare(view, pod) &&
+    if (!quorum_allows_pod_deletion(view, pod) &&
         !mono_true_for(view->stuck_since, view->now, RECOVERY_QUORUM_WAIT_MS))
         return false;
     if (!pod->has_running_container)
@@ -90,7 +91,7 @@ static bool needs_replacement(const struct rollout_view *view, const struct pod 
     return !pod->was_ready || (!pod->cordoned && count_data_pods(view).unproven == 0);
 }
 
-const struct pod *recovery_next_pod(const struct rollout_view *view)
+const struct pod *recovery_next_pod_to_replace(const struct rollout_view *view)
 {
     const struct pod *best = NULL;
     if (!view->set_known || !mono_true_for(view->stuck_since, view->now, RECOVERY_WAIT_MS))

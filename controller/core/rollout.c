@@ -33,7 +33,7 @@ bool rollout_is_healthy(const struct rollout_view *view)
             continue;
         data += available;
         broken += is_broken_pod(view, pod);
-        broken_voters += is_broken_pod(view, pod) && quorum_includes(view, pod);
+        broken_voters += is_broken_pod(view, pod) && quorum_pod_is_etcd_member(view, pod);
     }
     return data + broken >= view->replicas && broken_voters < 2 &&
            (witnesses > 0 || !view->witness_exists);
@@ -73,7 +73,7 @@ static bool has_enough_sync_standbys(const struct rollout_view *view)
 {
     const struct cluster_view *cluster = view->cluster;
     size_t n = cluster->sync.standbys.n;
-    if (!sync_in_force(&cluster->sync) || view->replicas < 2)
+    if (!sync_mode_is_active(&cluster->sync) || view->replicas < 2)
         return true;
     size_t eligible = 0;
     for (size_t i = 0; i < cluster->n_members; i++)
@@ -116,7 +116,7 @@ const struct pod *rollout_switchover_target(const struct rollout_view *view, boo
             continue;
         if (avoid_cordoned && pod->cordoned)
             continue;
-        if (!sync_in_force(sync) || names_has(&sync->standbys, pod->name))
+        if (!sync_mode_is_active(sync) || names_has(&sync->standbys, pod->name))
             return pod;
     }
     return NULL;
@@ -146,8 +146,9 @@ static bool witness_waits_for(const struct rollout_view *view, const struct pod 
 {
     bool sidecar_down = cluster_member(view->cluster, pod->name) == NULL &&
                         labels_primary(view->cluster, view->pods) != NULL;
-    return quorum_includes(view, pod) && is_witness_terminating(view) &&
-           (quorum_is_not_voting(view, pod) || sidecar_down) && quorum_holds_without(view, pod);
+    return quorum_pod_is_etcd_member(view, pod) && is_witness_terminating(view) &&
+           (quorum_is_not_voting(view, pod) || sidecar_down) &&
+           quorum_survives_without_pod(view, pod);
 }
 
 bool rollout_witness_is_waiting(const struct rollout_view *view)
@@ -166,7 +167,7 @@ static const struct pod *first_broken_non_voter(const struct rollout_view *view)
     for (size_t i = 0; i < view->pods->n; i++) {
         const struct pod *pod = &view->pods->pod[i];
         bool idle = !pod->has_running_container &&
-                    (!quorum_includes(view, pod) || quorum_is_not_voting(view, pod));
+                    (!quorum_pod_is_etcd_member(view, pod) || quorum_is_not_voting(view, pod));
         if (is_broken_pod(view, pod) && (idle || (witness_waits && witness_waits_for(view, pod))))
             return pod;
     }
@@ -186,7 +187,7 @@ static const char witness_outdated_reason[] =
 static const char pause_unknown[] =
     "pause in /config cannot be read; correct it with pgvigilctl edit-config";
 
-bool rollout_has_broken_pod(const struct rollout_view *view)
+bool rollout_has_unready_outdated_standby(const struct rollout_view *view)
 {
     return first_broken_pod(view) != NULL;
 }

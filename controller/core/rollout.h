@@ -74,7 +74,7 @@ struct rollout_decision rollout_decide(const struct rollout_view *view);
 bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod);
 
 /* Returns true if any pod is broken, that is, outdated, not ready and not the leader. */
-bool rollout_has_broken_pod(const struct rollout_view *view);
+bool rollout_has_unready_outdated_standby(const struct rollout_view *view);
 
 /* Returns true if the terminating witness is waiting for a broken data pod that reports no vote,
  * while the witness and the other data pod still vote. */

@@ -183,7 +183,7 @@ static lsn_t leader_lsn_half_ttl_ago(const struct dcs *dcs, struct mono now)
     return found.lsn;
 }
 
-void dcs_fill(struct dcs *dcs, struct mono now, struct cluster_view *ret_view)
+void dcs_fill_cluster_view(struct dcs *dcs, struct mono now, struct cluster_view *ret_view)
 {
     *ret_view = dcs->view;
     ret_view->known = has_recent_linearizable_read(dcs, now);

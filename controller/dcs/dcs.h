@@ -24,7 +24,7 @@ struct etcd *dcs_etcd(const struct dcs *dcs);
 
 /* Fills in the whole view. `known` is false before the first complete read, and whenever no
  * linearizable response has arrived for a second. */
-void dcs_fill(struct dcs *dcs, struct mono now, struct cluster_view *ret_view);
+void dcs_fill_cluster_view(struct dcs *dcs, struct mono now, struct cluster_view *ret_view);
 
 /* dcs_get returns a key's entry, or NULL. dcs_next iterates in order over the keys below
  * `prefix`, starting after `after` ("" to begin), and returns NULL at the end. Entries are valid

@@ -43,7 +43,7 @@ void voters_poll(struct voters *voters, struct mono now)
     }
 }
 
-struct voters_view voters_seen(const struct voters *voters, struct mono now)
+struct voters_view voters_current_view(const struct voters *voters, struct mono now)
 {
     struct voters_view seen = { .known = true };
     for (int i = 0; i < LIMIT_ENDPOINTS; i++) {

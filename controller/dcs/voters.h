@@ -12,4 +12,4 @@ struct voters *voters_free(struct voters *voters);
 
 /* Sends a status request to each etcd member whose next poll is due. */
 void voters_poll(struct voters *voters, struct mono now);
-struct voters_view voters_seen(const struct voters *voters, struct mono now);
+struct voters_view voters_current_view(const struct voters *voters, struct mono now);

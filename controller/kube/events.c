@@ -44,7 +44,7 @@ static void on_sent(void *arg, const struct http_result *result)
     struct kube_events *events = arg;
     struct err err;
     events->call = http_call_free(events->call);
-    enum err_code code = kube_outcome(events->spec.kube, result, &err);
+    enum err_code code = kube_response_to_err_code(events->spec.kube, result, &err);
     if (code == ERR_OK || code == ERR_CONFLICT) { /* conflict: the Event already exists */
         drop_oldest_event(events);
         send_oldest_event(events);

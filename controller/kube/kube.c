@@ -189,7 +189,8 @@ static enum err_code status_to_err_code(int status)
     return status == 429 || status >= 500 ? ERR_UNREACHABLE : ERR_REFUSED;
 }
 
-enum err_code kube_outcome(struct kube *kube, const struct http_result *result, struct err *err)
+enum err_code kube_response_to_err_code(struct kube *kube, const struct http_result *result,
+                                        struct err *err)
 {
     if (result->code != ERR_OK)
         return err_set(err, result->code, "kubernetes: %s", result->error);
@@ -207,7 +208,7 @@ enum err_code kube_outcome(struct kube *kube, const struct http_result *result, 
 enum err_code kube_parse_response(struct kube *kube, const struct http_result *result,
                                   const char *name, json_t **ret_json, struct err *err)
 {
-    enum err_code code = kube_outcome(kube, result, err);
+    enum err_code code = kube_response_to_err_code(kube, result, err);
     return code != ERR_OK ? code : json_parse(result->body, result->body_len, name, ret_json, err);
 }
 
@@ -228,7 +229,7 @@ int64_t kube_status_retry_ms(const json_t *status)
     return seconds > 0 ? seconds * 1000 : 0;
 }
 
-void kube_add_query(struct text *to, const char *text)
+void kube_append_url_encoded(struct text *to, const char *text)
 {
     for (const char *c = text; *c != '\0'; c++) {
         if (isalnum((unsigned char)*c) || strchr("-._~", *c) != NULL)

@@ -34,9 +34,10 @@ struct http_call *kube_get(struct kube *kube, int64_t timeout_ms, http_done_fn *
 /* Maps a response to ERR_OK (2xx), ERR_NOT_FOUND (404, 410), ERR_CONFLICT (409), ERR_UNREACHABLE
  * (429, 5xx; retry later) or ERR_REFUSED (other 4xx). A transport error keeps its own code. The
  * error text includes the message of the Status object. */
-enum err_code kube_outcome(struct kube *kube, const struct http_result *result, struct err *err);
-/* Like kube_outcome, but also parses the body and returns a new reference. `name` labels the errors
- * of json_parse. */
+enum err_code kube_response_to_err_code(struct kube *kube, const struct http_result *result,
+                                        struct err *err);
+/* Like kube_response_to_err_code, but also parses the body and returns a new reference. `name`
+ * labels the errors of json_parse. */
 enum err_code kube_parse_response(struct kube *kube, const struct http_result *result,
                                   const char *name, json_t **ret_json, struct err *err);
 
@@ -49,4 +50,4 @@ int64_t kube_retry_ms(const struct http_result *result, int64_t usual_ms);
 int64_t kube_status_retry_ms(const json_t *status);
 
 /* Appends `text`, percent-encoded for a URL query. */
-void kube_add_query(struct text *to, const char *text);
+void kube_append_url_encoded(struct text *to, const char *text);

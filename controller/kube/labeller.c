@@ -156,7 +156,7 @@ static void on_patched(void *arg, const struct http_result *result)
         patch_failed(patch, result, err.text);
 }
 
-void labeller_send(struct labeller *labeller, struct pod *pod, const char *value)
+void labeller_patch_role_label(struct labeller *labeller, struct pod *pod, const char *value)
 {
     struct patch *patch = mem_struct(struct patch);
     patch->labeller = labeller;

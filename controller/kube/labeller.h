@@ -25,7 +25,7 @@ struct labeller *labeller_new(const struct labeller_spec *spec);
 struct labeller *labeller_free(struct labeller *labeller);
 
 /* Sets the pod's label, or removes it if `value` is NULL. The pod must not be `patching`. */
-void labeller_send(struct labeller *labeller, struct pod *pod, const char *value);
+void labeller_patch_role_label(struct labeller *labeller, struct pod *pod, const char *value);
 
 /* Counters for /metrics. */
 struct labeller_counts {

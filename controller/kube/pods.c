@@ -240,14 +240,14 @@ bool pod_table_remove(struct pod_table *table, const char *name, const char *uid
     return pod != NULL;
 }
 
-void pod_table_begin(struct pod_table *table)
+void pod_table_begin_relist(struct pod_table *table)
 {
     memset(table->listed, 0, sizeof(table->listed));
     for (size_t at = 0; at < table->pods.n; at++)
         table->pods.pod[at].version = 0;
 }
 
-bool pod_table_end(struct pod_table *table)
+bool pod_table_end_relist(struct pod_table *table)
 {
     bool removed = false;
     for (size_t at = table->pods.n; at-- > 0;) {

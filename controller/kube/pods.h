@@ -24,5 +24,5 @@ bool pod_table_remove(struct pod_table *table, const char *name, const char *uid
 struct pod *pod_table_find(struct pod_table *table, const char *name, const char *uid);
 /* Starts a relist, whose end removes the pods that were not listed. Listed pods are accepted
  * whatever their resource version, because the API server's etcd may have been restored. */
-void pod_table_begin(struct pod_table *table);
-bool pod_table_end(struct pod_table *table);
+void pod_table_begin_relist(struct pod_table *table);
+bool pod_table_end_relist(struct pod_table *table);

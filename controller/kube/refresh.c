@@ -29,7 +29,7 @@ static void on_patched(void *arg, const struct http_result *result)
 {
     struct patch *patch = arg;
     struct err err;
-    if (kube_outcome(patch->kube, result, &err) != ERR_OK)
+    if (kube_response_to_err_code(patch->kube, result, &err) != ERR_OK)
         log_debug("secrets: could not annotate a pod: %s", err.text);
     patch->call = http_call_free(patch->call);
 }

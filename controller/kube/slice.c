@@ -41,7 +41,7 @@ struct slice {
 struct slices {
     struct slices_spec spec;
     struct slice slice[FAMILIES];
-    bool on;                      /* slices_set has been called since slices_forget */
+    bool on; /* slices_route_to_primary has been called since slices_discard_cached_state */
     struct mono no_primary_since; /* since when there has been no primary, or MONO_NEVER */
 };
 
@@ -87,7 +87,7 @@ static void on_sent(void *arg, const struct http_result *result)
     struct slice *slice = arg;
     struct err err;
     slice->call = http_call_free(slice->call);
-    enum err_code code = kube_outcome(slice->slices->spec.kube, result, &err);
+    enum err_code code = kube_response_to_err_code(slice->slices->spec.kube, result, &err);
     if (code == ERR_OK) {
         if (!slice->known || !same_endpoint(&slice->confirmed, &slice->sent))
             log_info("slice: %s endpoint of %s set to %s in %d ms", slice->type,
@@ -189,7 +189,7 @@ static bool within_failover_grace(struct slices *slices, const struct pod *prima
     return primary == NULL && mono_diff(now, slices->no_primary_since) < NO_PRIMARY_MS;
 }
 
-void slices_set(struct slices *slices, const struct pod *primary)
+void slices_route_to_primary(struct slices *slices, const struct pod *primary)
 {
     if (within_failover_grace(slices, primary))
         return;
@@ -222,7 +222,7 @@ static void on_removed(void *arg, const struct http_result *result)
     struct slice *slice = arg;
     struct err err;
     slice->call = http_call_free(slice->call);
-    enum err_code code = kube_outcome(slice->slices->spec.kube, result, &err);
+    enum err_code code = kube_response_to_err_code(slice->slices->spec.kube, result, &err);
     slice->known = code == ERR_OK || code == ERR_NOT_FOUND;
     if (code == ERR_OK)
         log_info("slice: removed the %s EndpointSlice of %s because the Service selects by label",
@@ -243,7 +243,7 @@ void slices_remove(struct slices *slices)
     }
 }
 
-void slices_forget(struct slices *slices)
+void slices_discard_cached_state(struct slices *slices)
 {
     slices->on = false;
     slices->no_primary_since = MONO_NEVER;

@@ -23,9 +23,10 @@ struct slices *slices_free(struct slices *slices);
 /* Routes the Service to `primary`. NULL empties the slices, but only after three seconds without a
  * primary, so call this every second. An endpoint that the API recently confirmed is not sent
  * again. */
-void slices_set(struct slices *slices, const struct pod *primary);
+void slices_route_to_primary(struct slices *slices, const struct pod *primary);
 /* Deletes the slices left over from `routing: slice`. kube-proxy merges all slices of a Service,
- * and these would keep pointing to a former primary. Call every second, like slices_set. */
+ * and these would keep pointing to a former primary. Call every second, like
+ * slices_route_to_primary. */
 void slices_remove(struct slices *slices);
 /* Discards the cached state of the slices, because another controller may have written them. */
-void slices_forget(struct slices *slices);
+void slices_discard_cached_state(struct slices *slices);

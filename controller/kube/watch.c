@@ -137,7 +137,7 @@ static void on_watch_end(void *arg, const struct http_result *result)
         restart_with_list(watch);
         return;
     }
-    bool good = kube_outcome(watch->spec.kube, result, &err) == ERR_OK;
+    bool good = kube_response_to_err_code(watch->spec.kube, result, &err) == ERR_OK;
     if (!good && !(result->status == 200 && watch->got_event)) {
         request_failed(watch, err.text, kube_retry_ms(result, 0));
         return;
@@ -157,7 +157,7 @@ static void send_watch_request(struct kube_watch *watch)
     text_addf(&path,
               "%s?watch=1&allowWatchBookmarks=true&timeoutSeconds=%u&resourceVersion=", watch->path,
               WATCH_MIN_S + random_below(WATCH_SPREAD_S));
-    kube_add_query(&path, watch->version);
+    kube_append_url_encoded(&path, watch->version);
     if (watch->query[0] != '\0')
         text_addf(&path, "&%s", watch->query);
     watch->got_event = false;
@@ -230,7 +230,7 @@ static void send_list_request(struct kube_watch *watch)
         text_addf(&path, "&%s", watch->query);
     if (watch->cursor != NULL) {
         text_add(&path, "&continue=");
-        kube_add_query(&path, watch->cursor);
+        kube_append_url_encoded(&path, watch->cursor);
     }
     source_disarm(watch->timer);
     const struct kube_request request = { .path = text_str(&path), .timeout_ms = PAGE_TIMEOUT_MS };
@@ -269,7 +269,7 @@ struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec)
     struct text query = text_newf(LIMIT_HTTP_HEADER, "%s", spec->query != NULL ? spec->query : "");
     if (spec->name != NULL) {
         text_add(&query, "fieldSelector=metadata.name%3D"); /* required by RBAC resourceNames */
-        kube_add_query(&query, spec->name);
+        kube_append_url_encoded(&query, spec->name);
     }
     watch->query = text_take(&query);
     watch->timer = loop_timer(spec->loop, on_retry_or_silence_timer, watch);
@@ -290,7 +290,7 @@ struct kube_watch *kube_watch_free(struct kube_watch *watch)
     return NULL;
 }
 
-bool kube_watch_current(const struct kube_watch *watch)
+bool kube_watch_is_current(const struct kube_watch *watch)
 {
     return watch->open;
 }

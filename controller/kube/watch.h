@@ -40,7 +40,7 @@ struct kube_watch *kube_watch_free(struct kube_watch *watch);
 
 /* Returns true if the list is complete and a watch is open or being reopened. The reported objects
  * are then current, unless the connection was lost unnoticed. */
-bool kube_watch_current(const struct kube_watch *watch);
+bool kube_watch_is_current(const struct kube_watch *watch);
 
 /* Watches the ConfigMap <release>-<what>. `fn` receives each new state of it, or NULL if it was
  * deleted or is missing from a list. */

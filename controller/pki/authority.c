@@ -15,7 +15,7 @@ enum authority_action authority_action(const struct authority *authority, struct
                                        struct wall oldest_pod)
 {
     struct pki_facts facts, next;
-    if (!pki_read_facts(authority->cert, &facts))
+    if (!pki_read_certificate_info(authority->cert, &facts))
         return AUTHORITY_KEEP;
     int64_t life_ms = facts.until.ms - facts.from.ms;
     int64_t left_ms = facts.until.ms - now.ms;
@@ -24,7 +24,7 @@ enum authority_action authority_action(const struct authority *authority, struct
         return near_expiry ? AUTHORITY_EXPIRING : AUTHORITY_KEEP;
     if (left_ms >= life_ms / 3)
         return AUTHORITY_KEEP;
-    if (!has_next_ca(authority) || !pki_read_facts(authority->next, &next))
+    if (!has_next_ca(authority) || !pki_read_certificate_info(authority->next, &next))
         return AUTHORITY_PREPARE;
     if (!near_expiry)
         return AUTHORITY_KEEP;
@@ -32,13 +32,14 @@ enum authority_action authority_action(const struct authority *authority, struct
     return all_trust ? AUTHORITY_PROMOTE : AUTHORITY_WAIT;
 }
 
-void authority_bundle(const struct authority *authority, struct wall now, struct text *to)
+void authority_append_trust_bundle(const struct authority *authority, struct wall now,
+                                   struct text *to)
 {
     struct pki_facts previous;
     text_add(to, authority->cert);
     if (has_next_ca(authority))
         text_add(to, authority->next);
-    if (authority->previous != NULL && pki_read_facts(authority->previous, &previous) &&
+    if (authority->previous != NULL && pki_read_certificate_info(authority->previous, &previous) &&
         previous.until.ms > now.ms)
         text_add(to, authority->previous);
 }

@@ -34,4 +34,5 @@ enum authority_action authority_action(const struct authority *authority, struct
                                        struct wall oldest_pod);
 
 /* Appends the trust bundle, starting with the signing CA. */
-void authority_bundle(const struct authority *authority, struct wall now, struct text *to);
+void authority_append_trust_bundle(const struct authority *authority, struct wall now,
+                                   struct text *to);

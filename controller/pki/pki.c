@@ -196,7 +196,7 @@ static bool asn1_time_to_wall(const ASN1_TIME *time, struct wall *ret_wall)
     return true;
 }
 
-bool pki_read_facts(const char *pem, struct pki_facts *ret_facts)
+bool pki_read_certificate_info(const char *pem, struct pki_facts *ret_facts)
 {
     auto_x509 *cert = read_cert(pem);
     struct pki_facts facts = { 0 };

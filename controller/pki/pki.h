@@ -36,7 +36,7 @@ struct pki_facts {
     bool for_clients; /* its key usage allows client authentication */
 };
 /* Describes the first certificate in the PEM text. Returns false if it cannot be parsed. */
-bool pki_read_facts(const char *cert, struct pki_facts *ret_facts);
+bool pki_read_certificate_info(const char *cert, struct pki_facts *ret_facts);
 
 /* Returns true if the certificate must be reissued: it cannot be parsed, was not signed by this CA,
  * lacks one of the names, or has at most a third of its lifetime left. */

@@ -53,7 +53,7 @@ json_t *printable(const char *text)
     return json_string(line);
 }
 
-void check_add(struct check *check, struct finding finding, const char *format, ...)
+void check_add_finding(struct check *check, struct finding finding, const char *format, ...)
 {
     char message[LIMIT_LOG_LINE];
     va_list args;
@@ -77,49 +77,49 @@ void check_skip(struct check *check, const char *why)
     text_add(&check->summary, why);
 }
 
-bool check_answered(struct check *check, const json_t *member)
+bool check_require_response(struct check *check, const json_t *member)
 {
     if (json_at_path(member, "status") != NULL)
         return true;
-    check_add(check,
-              (struct finding){ LEVEL_UNKNOWN, "blocked", name_of(member),
-                                "Run doctor again when the member answers." },
-              "%s does not answer", name_of(member));
+    check_add_finding(check,
+                      (struct finding){ LEVEL_UNKNOWN, "blocked", name_of(member),
+                                        "Run doctor again when the member answers." },
+                      "%s does not answer", name_of(member));
     return false;
 }
 
-bool check_running(struct check *check, const json_t *member)
+bool check_require_running(struct check *check, const json_t *member)
 {
-    if (check_answered(check, member) && !is_running(member))
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "blocked", name_of(member),
-                                    "Run doctor again when PostgreSQL is running." },
-                  "PostgreSQL on %s is not ready", name_of(member));
+    if (check_require_response(check, member) && !is_running(member))
+        check_add_finding(check,
+                          (struct finding){ LEVEL_UNKNOWN, "blocked", name_of(member),
+                                            "Run doctor again when PostgreSQL is running." },
+                          "PostgreSQL on %s is not ready", name_of(member));
     return is_running(member);
 }
 
-const json_t *check_details(struct check *check, const json_t *member)
+const json_t *check_require_details(struct check *check, const json_t *member)
 {
     const json_t *details = json_at_path(member, "status.details");
-    if (check_answered(check, member) && details == NULL)
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "not-checked", name_of(member),
-                                    "Upgrade the member." },
-                  "%s runs an older version", name_of(member));
+    if (check_require_response(check, member) && details == NULL)
+        check_add_finding(check,
+                          (struct finding){ LEVEL_UNKNOWN, "not-checked", name_of(member),
+                                            "Upgrade the member." },
+                          "%s runs an older version", name_of(member));
     return details;
 }
 
-const json_t *check_primary_details(struct check *check)
+const json_t *check_require_primary_details(struct check *check)
 {
     const struct finding unknown = { LEVEL_UNKNOWN, "blocked", NULL,
                                      "Run doctor again when the cluster has a primary." };
     if (check->primary == NULL) {
-        check_add(check, unknown, "there is no single primary that answers");
+        check_add_finding(check, unknown, "there is no single primary that answers");
         return NULL;
     }
-    const json_t *details = check_details(check, check->primary);
+    const json_t *details = check_require_details(check, check->primary);
     if (details == NULL || json_at_path(details, "settings") != NULL)
         return details;
-    check_add(check, unknown, "the primary has not read the cluster's settings from etcd");
+    check_add_finding(check, unknown, "the primary has not read the cluster's settings from etcd");
     return NULL;
 }

@@ -22,16 +22,16 @@ struct finding {
     const char *remedy;
 };
 
-void check_add(struct check *check, struct finding finding, const char *format, ...)
+void check_add_finding(struct check *check, struct finding finding, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Marks the check as not applicable to this cluster. */
 void check_skip(struct check *check, const char *why);
 /* These test that a member answered, runs PostgreSQL or reported details. Each adds an "unknown"
  * finding when it returns false or NULL. */
-bool check_answered(struct check *check, const json_t *member);
-bool check_running(struct check *check, const json_t *member);
-const json_t *check_details(struct check *check, const json_t *member);
-const json_t *check_primary_details(struct check *check);
+bool check_require_response(struct check *check, const json_t *member);
+bool check_require_running(struct check *check, const json_t *member);
+const json_t *check_require_details(struct check *check, const json_t *member);
+const json_t *check_require_primary_details(struct check *check);
 
 const char *name_of(const json_t *member);
 bool is_running(const json_t *member);

@@ -77,9 +77,9 @@ void check_add_alarms(struct check *check, const char *id)
                 continue;
             auto_text struct text remedy = text_new(LIMIT_FILE);
             text_addf(&remedy, "%s; see docs/runbook.md#%s.", kind->remedy, code);
-            check_add(check,
-                      (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
-                      "%s: %s", name_of(member), json_string_or_empty(alarm, "message"));
+            check_add_finding(
+                check, (struct finding){ kind->level, code, name_of(member), text_str(&remedy) },
+                "%s: %s", name_of(member), json_string_or_empty(alarm, "message"));
         }
     }
 }
@@ -91,12 +91,12 @@ void check_other_alarms(struct check *check)
     json_array_foreach (check->members, i, member) {
         const char *uncoded =
             json_text_at_path(member, "status.pgvigil.alarm"); /* from an older version */
-        if (check_answered(check, member) && uncoded[0] != '\0' &&
+        if (check_require_response(check, member) && uncoded[0] != '\0' &&
             json_at_path(member, "status.pgvigil.alarms") == NULL)
-            check_add(check,
-                      (struct finding){ LEVEL_WARNING, "alarm", name_of(member),
-                                        "Read the member's sidecar log." },
-                      "%s: %s", name_of(member), uncoded);
+            check_add_finding(check,
+                              (struct finding){ LEVEL_WARNING, "alarm", name_of(member),
+                                                "Read the member's sidecar log." },
+                              "%s: %s", name_of(member), uncoded);
     }
     text_add(&check->summary, "no other alarm is active");
 }

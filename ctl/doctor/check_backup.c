@@ -9,19 +9,19 @@ static void summarize(struct check *check, const json_t *backup)
 {
     char last[CTL_UTC_MAX], from[CTL_UTC_MAX], until[CTL_UTC_MAX];
     text_addf(&check->summary, "last backup %s; recoverable from %s to %s",
-              ctl_utc(json_int_at_path(backup, "last.stop"), last),
-              ctl_utc(json_int_at_path(backup, "recoverable_from"), from),
-              ctl_utc(json_int_at_path(backup, "recoverable_until"), until));
+              ctl_format_utc(json_int_at_path(backup, "last.stop"), last),
+              ctl_format_utc(json_int_at_path(backup, "recoverable_from"), from),
+              ctl_format_utc(json_int_at_path(backup, "recoverable_until"), until));
     if (json_true_at_path(backup, "verification.ok"))
         text_addf(&check->summary, "; verified %s in %" PRId64 " s",
-                  ctl_utc(json_int_at_path(backup, "verification.time"), last),
+                  ctl_format_utc(json_int_at_path(backup, "verification.time"), last),
                   json_int_at_path(backup, "verification.duration_seconds"));
 }
 
 void check_backup(struct check *check)
 {
     char due[CTL_UTC_MAX];
-    const json_t *details = check_primary_details(check);
+    const json_t *details = check_require_primary_details(check);
     const json_t *backup = json_at_path(details, "backup");
     int64_t next_s = json_int_at_path(backup, "next.time");
     if (details == NULL)
@@ -31,17 +31,19 @@ void check_backup(struct check *check)
     else if (is_standby_leader(check->primary))
         check_skip(check, "a standby cluster takes no backups");
     else if (json_at_path(backup, "recoverable_from") == NULL)
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "no-backup", NULL,
-                                    "Run \"pgvigilctl backup\", which waits for one or shows why "
-                                    "it fails." },
-                  "no backup is known from which the cluster can be recovered");
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "no-backup", NULL,
+                              "Run \"pgvigilctl backup\", which waits for one or shows why "
+                              "it fails." },
+            "no backup is known from which the cluster can be recovered");
     else if (next_s != 0 && json_int_at_path(backup, "time") - next_s > OVERDUE_S)
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "backup-overdue", NULL,
-                                    "See \"pgvigilctl backup list\" and the log of "
-                                    "pgvigil-backup." },
-                  "the backup that was due at %s has not finished", ctl_utc(next_s, due));
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "backup-overdue", NULL,
+                                            "See \"pgvigilctl backup list\" and the log of "
+                                            "pgvigil-backup." },
+                          "the backup that was due at %s has not finished",
+                          ctl_format_utc(next_s, due));
     else
         summarize(check, backup);
 }

@@ -38,22 +38,24 @@ static void check_certificate(struct check *check, const json_t *certificate)
         member != NULL ? "of " : "", member != NULL ? member : "", member != NULL ? " " : "",
         json_string_or_empty(certificate, "where"));
     if (json_at_path(certificate, "error") != NULL)
-        check_add(
+        check_add_finding(
             check,
             (struct finding){ LEVEL_UNKNOWN, "not-checked", member,
                               "Run doctor where it can reach that server or read that file." },
             "could not read %s: %s", text_str(&what), json_string_or_empty(certificate, "error"));
     else if (until < now)
-        check_add(check, (struct finding){ LEVEL_CRITICAL, "certificate-expired", member, renew },
-                  "%s expired on %s", text_str(&what), date_text(until, date));
+        check_add_finding(check,
+                          (struct finding){ LEVEL_CRITICAL, "certificate-expired", member, renew },
+                          "%s expired on %s", text_str(&what), date_text(until, date));
     else if (from > now)
-        check_add(check,
-                  (struct finding){ LEVEL_CRITICAL, "certificate-not-yet-valid", member,
-                                    "Check the clocks of this machine and of the issuer." },
-                  "%s is not valid before %s", text_str(&what), date_text(from, date));
+        check_add_finding(check,
+                          (struct finding){ LEVEL_CRITICAL, "certificate-not-yet-valid", member,
+                                            "Check the clocks of this machine and of the issuer." },
+                          "%s is not valid before %s", text_str(&what), date_text(from, date));
     else if (until - now < expiry_warning_seconds(certificate))
-        check_add(check, (struct finding){ LEVEL_WARNING, "certificate-expiring", member, renew },
-                  "%s expires on %s", text_str(&what), date_text(until, date));
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "certificate-expiring", member, renew },
+                          "%s expires on %s", text_str(&what), date_text(until, date));
 }
 
 void check_certificates(struct check *check)
@@ -64,15 +66,15 @@ void check_certificates(struct check *check)
     size_t i, n = 0;
     json_t *item;
     json_array_foreach (check->members, i, item) {
-        (void)check_answered(check, item);
+        (void)check_require_response(check, item);
         external_tls |= json_true_at_path(item, "status.details.etcd.external") &&
                         json_true_at_path(item, "status.details.etcd.tls");
     }
     if (external_tls && json_at_path(check->survey, "etcd") == NULL)
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
-                                    "Run doctor with -c or -e so that it can ask etcd." },
-                  "-d does not reach the certificates of an external etcd");
+        check_add_finding(check,
+                          (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
+                                            "Run doctor with -c or -e so that it can ask etcd." },
+                          "-d does not reach the certificates of an external etcd");
     json_array_foreach (json_at_path(check->survey, "certificates"), i, item) {
         if (json_true_at(item, "plaintext"))
             continue;

@@ -10,26 +10,28 @@ static void check_data_member(struct check *check, const json_t *member)
     const char *name = name_of(member);
     const char *collations = json_text_at_path(member, "status.pgvigil.other_collations");
     if (json_is_false(json_at_path(member, "status.details.guard_connected")))
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "guard-disconnected", name,
-                                    "Check that the guard (on Kubernetes, the postgres container) "
-                                    "is running." },
-                  "the sidecar of %s is not connected to its guard", name);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "guard-disconnected", name,
+                              "Check that the guard (on Kubernetes, the postgres container) "
+                              "is running." },
+            "the sidecar of %s is not connected to its guard", name);
     if (!is_running(member))
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "postgres-down", name,
-                                    "Wait if it is starting or cloning; otherwise see the member's "
-                                    "alarms and its PostgreSQL log." },
-                  "PostgreSQL on %s is not ready (state: %s): %s", name,
-                  json_text_at_path(member, "status.state"),
-                  json_text_at_path(member, "status.pgvigil.reason"));
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "postgres-down", name,
+                              "Wait if it is starting or cloning; otherwise see the member's "
+                              "alarms and its PostgreSQL log." },
+            "PostgreSQL on %s is not ready (state: %s): %s", name,
+            json_text_at_path(member, "status.state"),
+            json_text_at_path(member, "status.pgvigil.reason"));
     if (collations[0] != '\0')
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "collation-version", name,
-                                    "Use the same image for all members, or run REINDEX and ALTER "
-                                    "DATABASE ... REFRESH COLLATION VERSION." },
-                  "collation versions on %s differ from those of the databases (%s)", name,
-                  collations);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "collation-version", name,
+                              "Use the same image for all members, or run REINDEX and ALTER "
+                              "DATABASE ... REFRESH COLLATION VERSION." },
+            "collation versions on %s differ from those of the databases (%s)", name, collations);
 }
 
 static size_t count_responding_members(const json_t *members)
@@ -45,20 +47,21 @@ void check_members(struct check *check)
     size_t i, answered = count_responding_members(check->members);
     json_t *member;
     if (json_array_size(check->members) == 0)
-        check_add(check,
-                  (struct finding){ LEVEL_CRITICAL, "no-members", NULL,
-                                    "Check the cluster's name and the etcd endpoints, or use "
-                                    "-d http://HOST:8008." },
-                  "no member of the cluster was found");
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_CRITICAL, "no-members", NULL,
+                              "Check the cluster's name and the etcd endpoints, or use "
+                              "-d http://HOST:8008." },
+            "no member of the cluster was found");
     json_array_foreach (check->members, i, member) {
         if (json_at_path(member, "status") == NULL)
-            check_add(check,
-                      (struct finding){ answered > 0 ? LEVEL_WARNING : LEVEL_CRITICAL,
-                                        "unreachable", name_of(member),
-                                        "Check the member's node, network and sidecar log, and "
-                                        "start it if it is stopped." },
-                      "%s does not answer: %s", name_of(member),
-                      json_string_or_empty(member, "error"));
+            check_add_finding(
+                check,
+                (struct finding){ answered > 0 ? LEVEL_WARNING : LEVEL_CRITICAL, "unreachable",
+                                  name_of(member),
+                                  "Check the member's node, network and sidecar log, and "
+                                  "start it if it is stopped." },
+                "%s does not answer: %s", name_of(member), json_string_or_empty(member, "error"));
         else if (!json_true_at(member, "witness"))
             check_data_member(check, member);
     }
@@ -85,7 +88,7 @@ static void report_no_primary(struct check *check)
     const char *leader = leader_key_holder(check);
     const json_t *holder = leader != NULL ? roster_find(check->members, leader) : NULL;
     if (holder != NULL && json_at_path(holder, "status") == NULL) {
-        check_add(
+        check_add_finding(
             check,
             (struct finding){ LEVEL_CRITICAL, "leader-unreachable", leader,
                               "A failover can start when its lease expires (ttl). If it "
@@ -100,7 +103,7 @@ static void report_no_primary(struct check *check)
         if (json_at_path(member, "status") != NULL && !json_true_at(member, "witness"))
             text_addf(&reasons, "; %s reports: %s", name_of(member),
                       json_text_at_path(member, "status.pgvigil.reason"));
-    check_add(
+    check_add_finding(
         check,
         (struct finding){ LEVEL_CRITICAL, "no-primary", NULL,
                           "Restore the etcd quorum if it is lost, then start the former "
@@ -126,16 +129,18 @@ static void check_primary(struct check *check)
     json_array_foreach (check->members, i, member)
         candidates += member != check->primary && may_fail_over_to(member);
     if (json_int_at_path(check->primary, "status.pgvigil.lease_left_ms") <= 0)
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "no-lease", name,
-                                    "Restore its connection to etcd. It stays primary only in "
-                                    "failsafe mode or while the cluster is paused." },
-                  "the primary %s does not hold the leader lease", name);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "no-lease", name,
+                              "Restore its connection to etcd. It stays primary only in "
+                              "failsafe mode or while the cluster is paused." },
+            "the primary %s does not hold the leader lease", name);
     if (candidates == 0)
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
-                                    "Add a standby, or remove the nofailover tag from one." },
-                  "no standby is eligible for failover");
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "no-candidate", NULL,
+                              "Add a standby, or remove the nofailover tag from one." },
+            "no standby is eligible for failover");
     text_addf(&check->summary, "%s is the %s and holds the leader lease", name,
               is_standby_leader(check->primary) ? "standby leader" : "primary");
 }
@@ -153,18 +158,19 @@ void check_leader(struct check *check)
         if (is_primary(member))
             text_addf(&primaries, "%s%s", primaries.len > 0 ? ", " : "", name_of(member));
     if (count_responding_members(check->members) == 0)
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
-                                    "Run doctor again when a member answers." },
-                  "no member answers");
+        check_add_finding(check,
+                          (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
+                                            "Run doctor again when a member answers." },
+                          "no member answers");
     else if (primaries.len == 0)
         report_no_primary(check);
     else
-        check_add(check,
-                  (struct finding){ LEVEL_CRITICAL, "multiple-primaries", NULL,
-                                    "Run doctor again to rule out a switchover in progress. If it "
-                                    "persists, stop PostgreSQL on every member but the leader." },
-                  "more than one member is running as primary: %s", text_str(&primaries));
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_CRITICAL, "multiple-primaries", NULL,
+                              "Run doctor again to rule out a switchover in progress. If it "
+                              "persists, stop PostgreSQL on every member but the leader." },
+            "more than one member is running as primary: %s", text_str(&primaries));
 }
 
 void check_pause(struct check *check)
@@ -178,15 +184,16 @@ void check_pause(struct check *check)
         known |= json_at_path(member, "status.details.settings") != NULL;
     }
     if (paused)
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "paused", NULL,
-                                    "Run \"pgvigilctl resume\" when maintenance is finished." },
-                  "the cluster is paused, so automatic failover is disabled");
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "paused", NULL,
+                              "Run \"pgvigilctl resume\" when maintenance is finished." },
+            "the cluster is paused, so automatic failover is disabled");
     else if (!known)
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
-                                    "Run doctor again when etcd is available." },
-                  "the cluster's settings could not be read");
+        check_add_finding(check,
+                          (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
+                                            "Run doctor again when etcd is available." },
+                          "the cluster's settings could not be read");
     text_add(&check->summary, "the cluster is not paused");
 }
 
@@ -200,7 +207,7 @@ static void report_pending_restart(struct check *check, const json_t *member)
         text_addf(&names, "%s%s", names.len > 0 ? ", " : "", parameter);
     text_addf(&remedy, "Run \"pgvigilctl restart %s\"%s.", name_of(member),
               is_primary(member) ? " after the standbys; it interrupts writes" : "");
-    check_add(
+    check_add_finding(
         check,
         (struct finding){ LEVEL_WARNING, "restart-required", name_of(member), text_str(&remedy) },
         "PostgreSQL on %s must be restarted to apply %s", name_of(member),
@@ -212,12 +219,12 @@ void check_pending_restart(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        if (json_true_at(member, "witness") || !check_answered(check, member))
+        if (json_true_at(member, "witness") || !check_require_response(check, member))
             continue;
         if (json_true_at_path(member, "status.pending_restart"))
             report_pending_restart(check, member);
         else
-            (void)check_running(check, member);
+            (void)check_require_running(check, member);
     }
     text_add(&check->summary, "no member needs a restart");
 }

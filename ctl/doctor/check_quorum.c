@@ -51,22 +51,23 @@ static void check_endpoint(struct check *check, const json_t *endpoint, bool quo
                                   "Start it or repair its network. Do not stop another etcd member "
                                   "until it is back." };
     if (json_at_path(endpoint, "error") != NULL)
-        check_add(check, down, "etcd%s%s does not answer: %s", owner != NULL ? " on " : "",
-                  owner != NULL ? owner : "", json_string_or_empty(endpoint, "error"));
+        check_add_finding(check, down, "etcd%s%s does not answer: %s", owner != NULL ? " on " : "",
+                          owner != NULL ? owner : "", json_string_or_empty(endpoint, "error"));
     else if (quorum && !json_true_at(endpoint, "has_leader"))
-        check_add(check, down, "etcd at %s is cut off from the quorum", url);
+        check_add_finding(check, down, "etcd at %s is cut off from the quorum", url);
     else if (json_true_at(endpoint, "learner") && owner == NULL)
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "etcd-not-voting", NULL,
-                                    "Promote it with \"etcdctl member promote\"." },
-                  "etcd at %s is a learner and does not vote", url);
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "etcd-not-voting", NULL,
+                                            "Promote it with \"etcdctl member promote\"." },
+                          "etcd at %s is a learner and does not vote", url);
     if (strstr(alarms, "alarm:") != NULL)
-        check_add(check,
-                  (struct finding){ LEVEL_CRITICAL, "etcd-alarm", owner,
-                                    "For NOSPACE, run \"etcdctl compact REVISION\", \"etcdctl "
-                                    "defrag\" and \"etcdctl alarm disarm\". For CORRUPT, replace "
-                                    "that etcd member." },
-                  "etcd at %s reports %s", url, alarms);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_CRITICAL, "etcd-alarm", owner,
+                              "For NOSPACE, run \"etcdctl compact REVISION\", \"etcdctl "
+                              "defrag\" and \"etcdctl alarm disarm\". For CORRUPT, replace "
+                              "that etcd member." },
+            "etcd at %s reports %s", url, alarms);
 }
 
 static void check_same_etcd_cluster(struct check *check, const json_t *endpoints)
@@ -80,13 +81,13 @@ static void check_same_etcd_cluster(struct check *check, const json_t *endpoints
         first = first != NULL ? first : endpoint;
         if (strcmp(json_string_or_empty(first, "cluster"),
                    json_string_or_empty(endpoint, "cluster")) != 0)
-            check_add(check,
-                      (struct finding){ LEVEL_CRITICAL, "etcd-split",
-                                        endpoint_owner(check, endpoint),
-                                        "Check the endpoint list. If it is right, stop the members "
-                                        "that use the outdated etcd cluster." },
-                      "%s and %s belong to different etcd clusters",
-                      json_string_or_empty(first, "url"), json_string_or_empty(endpoint, "url"));
+            check_add_finding(
+                check,
+                (struct finding){ LEVEL_CRITICAL, "etcd-split", endpoint_owner(check, endpoint),
+                                  "Check the endpoint list. If it is right, stop the members "
+                                  "that use the outdated etcd cluster." },
+                "%s and %s belong to different etcd clusters", json_string_or_empty(first, "url"),
+                json_string_or_empty(endpoint, "url"));
     }
 }
 
@@ -100,17 +101,19 @@ static bool check_quorum_via_etcd(struct check *check, const json_t *etcd, struc
     json_array_foreach (endpoints, i, endpoint)
         answered += json_at_path(endpoint, "error") == NULL;
     if (!read && (json_true_at(etcd, "denied") || (answered == 0 && tally.n_reachable > 0))) {
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
-                                    "Check the endpoints, credentials and certificates that "
-                                    "pgvigilctl uses for etcd." },
-                  "pgvigilctl cannot read from etcd: %s", json_string_or_empty(etcd, "error"));
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_UNKNOWN, "not-checked", NULL,
+                              "Check the endpoints, credentials and certificates that "
+                              "pgvigilctl uses for etcd." },
+            "pgvigilctl cannot read from etcd: %s", json_string_or_empty(etcd, "error"));
         return tally.n_reachable > 0;
     }
     if (!read)
-        check_add(check, no_quorum,
-                  "etcd has no quorum (%zu of %zu endpoints answer), so failover is not possible",
-                  answered, json_array_size(endpoints));
+        check_add_finding(
+            check, no_quorum,
+            "etcd has no quorum (%zu of %zu endpoints answer), so failover is not possible",
+            answered, json_array_size(endpoints));
     json_array_foreach (endpoints, i, endpoint)
         check_endpoint(check, endpoint, read);
     check_same_etcd_cluster(check, endpoints);
@@ -124,17 +127,17 @@ static bool check_quorum_via_members(struct check *check, struct tally tally)
     const struct finding unknown = { LEVEL_UNKNOWN, "not-checked", NULL,
                                      "Run doctor with -c or -e so that it can ask etcd." };
     if (tally.n_reachable == 0 && tally.n_unreachable > 0)
-        check_add(check, no_quorum,
-                  "no member that answers can reach etcd, so failover is not possible");
+        check_add_finding(check, no_quorum,
+                          "no member that answers can reach etcd, so failover is not possible");
     else if (tally.n_reachable == 0)
-        check_add(check, unknown, "no member reports the state of etcd");
+        check_add_finding(check, unknown, "no member reports the state of etcd");
     else if (tally.external)
-        check_add(check, unknown, "-d does not reach the members of an external etcd");
+        check_add_finding(check, unknown, "-d does not reach the members of an external etcd");
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member)
         if (json_at_path(member, "etcd_url") != NULL)
-            (void)check_answered(check, member);
+            (void)check_require_response(check, member);
     text_addf(&check->summary, "etcd has a quorum with %zu voters", tally.voters);
     return tally.n_reachable > 0;
 }
@@ -144,21 +147,23 @@ static void check_member_etcd(struct check *check, const json_t *member, bool qu
     const char *name = name_of(member),
                *etcd_error = json_text_at_path(member, "status.pgvigil.etcd");
     if (etcd_error[0] != '\0')
-        check_add(check,
-                  (struct finding){ LEVEL_CRITICAL, "etcd-trouble", name,
-                                    "Follow the message, and see the member's sidecar log." },
-                  "%s reports: %s", name, etcd_error);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_CRITICAL, "etcd-trouble", name,
+                              "Follow the message, and see the member's sidecar log." },
+            "%s reports: %s", name, etcd_error);
     else if (quorum && json_is_false(json_at_path(member, "status.pgvigil.etcd_voter")))
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "etcd-not-voting", name,
-                                    "It joins by itself within a minute; otherwise see its sidecar "
-                                    "log. Do not stop another member until then." },
-                  "the etcd member of %s is not voting", name);
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "etcd-not-voting", name,
+                              "It joins by itself within a minute; otherwise see its sidecar "
+                              "log. Do not stop another member until then." },
+            "the etcd member of %s is not voting", name);
     else if (quorum && json_is_false(json_at_path(member, "status.details.etcd.reachable")))
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "etcd-unreachable", name,
-                                    "Check the member's network and its etcd settings." },
-                  "%s cannot reach etcd", name);
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "etcd-unreachable", name,
+                                            "Check the member's network and its etcd settings." },
+                          "%s cannot reach etcd", name);
 }
 
 void check_quorum(struct check *check)

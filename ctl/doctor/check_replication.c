@@ -15,7 +15,7 @@ static const char add_sync_standby[] =
 
 void check_sync_standby(struct check *check)
 {
-    const json_t *details = check_primary_details(check);
+    const json_t *details = check_require_primary_details(check);
     if (details == NULL)
         return;
     if (is_standby_leader(check->primary)) {
@@ -38,13 +38,14 @@ void check_sync_standby(struct check *check)
         text_add(&check->summary, n == 1 ? " is synchronous" : " are synchronous");
     bool strict = json_true_at_path(details, "settings.synchronous_mode_strict");
     if (n == 0)
-        check_add(check,
-                  (struct finding){ strict ? LEVEL_CRITICAL : LEVEL_WARNING, "no-sync-standby",
-                                    NULL, add_sync_standby },
-                  "there is no synchronous standby, so %s",
-                  strict ? "commits are blocked" : "new commits can be lost with the primary");
+        check_add_finding(check,
+                          (struct finding){ strict ? LEVEL_CRITICAL : LEVEL_WARNING,
+                                            "no-sync-standby", NULL, add_sync_standby },
+                          "there is no synchronous standby, so %s",
+                          strict ? "commits are blocked"
+                                 : "new commits can be lost with the primary");
     else if (n < wanted)
-        check_add(
+        check_add_finding(
             check,
             (struct finding){ LEVEL_WARNING, "too-few-sync-standbys", NULL, add_sync_standby },
             "only %" PRId64 " of %" PRId64 " standbys are synchronous", n, wanted);
@@ -59,7 +60,7 @@ static void report_not_streaming(struct check *check, const json_t *standby)
         text_addf(&remedy,
                   "See its PostgreSQL log. If it cannot catch up, run \"pgvigilctl reinit %s\".",
                   name_of(standby));
-    check_add(
+    check_add_finding(
         check,
         (struct finding){ LEVEL_WARNING, "not-streaming", name_of(standby), text_str(&remedy) },
         "%s is not streaming from %s", name_of(standby), name_of(check->primary));
@@ -78,31 +79,31 @@ static int64_t check_standby(struct check *check, const json_t *standby, const j
                                      "If the lag does not shrink, check the standby's disk and "
                                      "network, and queries that block replay." };
     if (json_true_at_path(standby, "status.xlog.paused"))
-        check_add(check,
-                  (struct finding){ LEVEL_WARNING, "replay-paused", name,
-                                    "Run SELECT pg_wal_replay_resume() on it." },
-                  "WAL replay is paused on %s", name);
+        check_add_finding(check,
+                          (struct finding){ LEVEL_WARNING, "replay-paused", name,
+                                            "Run SELECT pg_wal_replay_resume() on it." },
+                          "WAL replay is paused on %s", name);
     else if (json_at_path(link, "replay_lag") == NULL && !json_true_at(link, "streaming"))
         report_not_streaming(check, standby);
     else if (json_at_path(link, "replay_lag") == NULL)
-        check_add(check,
-                  (struct finding){ LEVEL_UNKNOWN, "not-checked", name, "Run doctor again." },
-                  "%s has not reported its position yet", name);
+        check_add_finding(
+            check, (struct finding){ LEVEL_UNKNOWN, "not-checked", name, "Run doctor again." },
+            "%s has not reported its position yet", name);
     else if (!json_true_at_path(details, "settings.synchronous_mode") && failover_limit > 0 &&
              flush > failover_limit)
-        check_add(
+        check_add_finding(
             check, lagging,
             "%s is %s behind, which exceeds maximum_lag_on_failover and prevents its promotion",
             name, size_text(flush, size));
     else if (replay > LAG_BYTES || !json_true_at(link, "streaming"))
-        check_add(check, lagging, "replay on %s is %s behind the primary", name,
-                  size_text(replay, size));
+        check_add_finding(check, lagging, "replay on %s is %s behind the primary", name,
+                          size_text(replay, size));
     return replay;
 }
 
 void check_lag(struct check *check)
 {
-    const json_t *details = check_primary_details(check);
+    const json_t *details = check_require_primary_details(check);
     if (details == NULL)
         return;
     char size[SIZE_TEXT_MAX];
@@ -111,7 +112,7 @@ void check_lag(struct check *check)
     json_t *member;
     if (is_standby_leader(check->primary) &&
         json_at_path(check->primary, "status.replication_state") == NULL)
-        check_add(
+        check_add_finding(
             check,
             (struct finding){ LEVEL_WARNING, "remote-not-streaming", name_of(check->primary),
                               "Check standby_cluster, the remote server's pg_hba.conf and slot, "

@@ -30,16 +30,17 @@ static int64_t check_volumes(struct check *check, const json_t *member, const js
         int64_t percent = measured ? percent_free(volume) : 100;
         lowest = percent < lowest ? percent : lowest;
         if (!measured && volumes[i].expected)
-            check_add(check,
-                      (struct finding){ LEVEL_UNKNOWN, "not-checked", name,
-                                        "Check that the volume is mounted and responds." },
-                      "%s has not measured its %s volume", name, volumes[i].name);
+            check_add_finding(check,
+                              (struct finding){ LEVEL_UNKNOWN, "not-checked", name,
+                                                "Check that the volume is mounted and responds." },
+                              "%s has not measured its %s volume", name, volumes[i].name);
         else if (percent < LOW_PERCENT && strcmp(volumes[i].name, "etcd") == 0)
-            check_add(check,
-                      (struct finding){ LEVEL_CRITICAL, "etcd-disk-low", name,
-                                        "Enlarge the volume or free space; etcd stops when it is "
-                                        "full." },
-                      "the etcd volume of %s has %" PRId64 "%% free", name, percent);
+            check_add_finding(
+                check,
+                (struct finding){ LEVEL_CRITICAL, "etcd-disk-low", name,
+                                  "Enlarge the volume or free space; etcd stops when it is "
+                                  "full." },
+                "the etcd volume of %s has %" PRId64 "%% free", name, percent);
     }
     return lowest;
 }
@@ -50,22 +51,23 @@ void check_disk(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        const json_t *details = check_details(check, member);
+        const json_t *details = check_require_details(check, member);
         int64_t percent = details != NULL ? check_volumes(check, member, details) : 100;
         lowest = percent < lowest ? percent : lowest;
         if (json_int_at_path(details, "old_data_directories") > 0)
-            check_add(check,
-                      (struct finding){ LEVEL_WARNING, "old-data", name_of(member),
-                                        "Delete them, beside PGDATA, once you no longer need their "
-                                        "data." },
-                      "%s keeps old data directories from an automatic reclone", name_of(member));
+            check_add_finding(
+                check,
+                (struct finding){ LEVEL_WARNING, "old-data", name_of(member),
+                                  "Delete them, beside PGDATA, once you no longer need their "
+                                  "data." },
+                "%s keeps old data directories from an automatic reclone", name_of(member));
     }
     text_addf(&check->summary, "every volume has at least %" PRId64 "%% free", lowest);
 }
 
 void check_archive(struct check *check)
 {
-    const json_t *details = check_primary_details(check);
+    const json_t *details = check_require_primary_details(check);
     if (details != NULL && !json_true_at(details, "archiving")) {
         check_skip(check, "WAL archiving is off");
         return;
@@ -75,7 +77,7 @@ void check_archive(struct check *check)
     json_t *member;
     json_array_foreach (check->members, i, member)
         if (details != NULL && !json_true_at(member, "witness"))
-            pending += json_int_at_path(check_details(check, member), "archive_pending");
+            pending += json_int_at_path(check_require_details(check, member), "archive_pending");
     text_addf(&check->summary, "no archiving alarm; files waiting: %" PRId64, pending);
     if (json_int_at_path(details, "archive_lag_seconds") > 0)
         text_addf(&check->summary, ", for up to %" PRId64 " s",
@@ -93,12 +95,13 @@ static int64_t check_member_slots(struct check *check, const json_t *member, con
         int64_t retained = json_int_at_path(slot, "retained");
         most = retained > most ? retained : most;
         if (retained > SLOT_BYTES)
-            check_add(check,
-                      (struct finding){ LEVEL_WARNING, "slot-behind", name_of(member),
-                                        "Start the slot's consumer, or drop the slot with "
-                                        "pg_drop_replication_slot() if it is no longer needed." },
-                      "replication slot %s on %s retains %s of WAL", name_of(slot), name_of(member),
-                      size_text(retained, size));
+            check_add_finding(
+                check,
+                (struct finding){ LEVEL_WARNING, "slot-behind", name_of(member),
+                                  "Start the slot's consumer, or drop the slot with "
+                                  "pg_drop_replication_slot() if it is no longer needed." },
+                "replication slot %s on %s retains %s of WAL", name_of(slot), name_of(member),
+                size_text(retained, size));
     }
     return most;
 }
@@ -110,9 +113,9 @@ void check_slots(struct check *check)
     size_t i;
     json_t *member;
     json_array_foreach (check->members, i, member) {
-        if (json_true_at(member, "witness") || !check_running(check, member))
+        if (json_true_at(member, "witness") || !check_require_running(check, member))
             continue;
-        int64_t retained = check_member_slots(check, member, check_details(check, member));
+        int64_t retained = check_member_slots(check, member, check_require_details(check, member));
         most = retained > most ? retained : most;
     }
     text_addf(&check->summary, "no slot retains more than %s of WAL", size_text(most, size));

@@ -90,7 +90,7 @@ static void query_new_members(struct collector *collector)
     json_array_foreach (collector->members, i, member) {
         if (json_object_get(member, "status") != NULL || json_object_get(member, "error") != NULL)
             continue;
-        auto_json json_t *url = roster_url(member);
+        auto_json json_t *url = roster_status_url(member);
         if (url != NULL)
             start_get(collector, member, json_string_value(url), on_member_status);
     }
@@ -140,8 +140,8 @@ static void on_cluster(void *arg, const struct http_result *result)
 
 static void query_rest_member(struct collector *collector, json_t *named, json_t *listed)
 {
-    auto_free char *status = ctl_url(collector->ctl->args.rest, ROSTER_PATH);
-    auto_free char *cluster = ctl_url(collector->ctl->args.rest, REST_CLUSTER);
+    auto_free char *status = ctl_url_with_path(collector->ctl->args.rest, ROSTER_PATH);
+    auto_free char *cluster = ctl_url_with_path(collector->ctl->args.rest, REST_CLUSTER);
     start_get(collector, named, status, on_member_status);
     start_get(collector, listed, cluster, on_cluster);
 }
@@ -157,7 +157,7 @@ static void merge_rest_member(struct collector *collector, json_t *named, const 
         roster_merge(collector->members, json_array_get(listed, i));
     if (identity != NULL && ctl->scope == NULL)
         ctl->scope = mem_strdup(json_string_or_empty(identity, "scope"));
-    auto_free char *url = ctl_url(ctl->args.rest, "");
+    auto_free char *url = ctl_url_with_path(ctl->args.rest, "");
     const char *name = identity != NULL ? json_string_or_empty(identity, "name") : url;
     json_object_set_new(named, "name", json_string(name));
     json_object_set_new(named, "api_url", json_string(url));

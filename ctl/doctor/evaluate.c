@@ -64,10 +64,10 @@ json_t *doctor_evaluate(const json_t *survey)
         checks[i].run(&check);
         check_add_alarms(&check, checks[i].id);
         if (json_array_size(members) == 0 && json_array_size(check.findings) == 0)
-            check_add(&check,
-                      (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
-                                        "Run doctor again when a member is found." },
-                      "no member was found");
+            check_add_finding(&check,
+                              (struct finding){ LEVEL_UNKNOWN, "blocked", NULL,
+                                                "Run doctor again when a member is found." },
+                              "no member was found");
         json_array_append_new(results, json_pack("{s:s,s:s,s:o,s:o}", "id", checks[i].id, "status",
                                                  level_names[check.level], "summary",
                                                  summary_of(&check), "findings", check.findings));

@@ -12,8 +12,8 @@
 enum err_code file_read(const char *path, struct text *to, struct err *err);
 /* Replaces the file atomically by renaming. Uses mode 0600 and does not fsync. Errors: ERR_SYSTEM,
  * or ERR_LIMIT if `content` has overflowed. */
-enum err_code file_publish(const char *directory, const char *name, const struct text *content,
-                           struct err *err);
+enum err_code file_replace_in_directory(const char *directory, const char *name,
+                                        const struct text *content, struct err *err);
 /* Removes a file or a directory tree without crossing mount points. Fails with ERR_SYSTEM, even if
  * the path merely does not exist. */
 enum err_code file_remove_tree(const char *path, struct err *err);

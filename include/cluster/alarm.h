@@ -56,4 +56,4 @@ void alarm_clear(struct alarms *alarms, enum alarm_code code);
 bool alarm_active(const struct alarms *alarms, enum alarm_code code);
 const char *alarm_name(enum alarm_code code);
 /* The message of the most urgent active alarm, or NULL. */
-const char *alarm_first(const struct alarms *alarms);
+const char *alarm_most_urgent_message(const struct alarms *alarms);

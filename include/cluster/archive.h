@@ -49,8 +49,8 @@ struct archive_report {
 
 /* Moves the ledger to `timeline` after a promotion. Files that the previous leader had not archived
  * become pending. */
-void ledger_take_over(struct archive_ledger *ledger, const struct timeline *timeline,
-                      uint64_t segment_size);
+void ledger_advance_timeline(struct archive_ledger *ledger, const struct timeline *timeline,
+                             uint64_t segment_size);
 /* Removes files from the pending ranges. They stay pending if that would need too many ranges. */
 void ledger_remove(struct archive_ledger *ledger, struct wal_range done);
 /* Returns the pending file that follows `after`, wrapping around. At least one must be pending. */
@@ -59,5 +59,5 @@ uint64_t ledger_count_pending(const struct archive_ledger *ledger);
 /* The oldest segment that may not be in the archive. */
 uint64_t ledger_oldest_needed(const struct archive_ledger *ledger);
 /* Whether the file is known to be archived. `timeline` is the history that this member follows. */
-bool ledger_covers(const struct archive_ledger *ledger, const struct timeline *timeline,
-                   uint64_t segment_size, struct wal_file file);
+bool ledger_is_archived(const struct archive_ledger *ledger, const struct timeline *timeline,
+                        uint64_t segment_size, struct wal_file file);

@@ -13,9 +13,9 @@
 /* pgvigil/confirmed holds the WAL position that the synchronous standbys have flushed:
  * {"timeline":3,"history":[[1,83886080],[2,100663296]],"lsn":117440512}.
  * Errors: ERR_PROTOCOL, which includes a history that is out of order, and ERR_LIMIT. */
-enum err_code confirmed_from_json(const char *bytes, size_t len, struct timeline *ret_timeline,
-                                  lsn_t *ret_lsn, struct err *err);
-void confirmed_write(struct text *to, const struct timeline *timeline, lsn_t lsn);
+enum err_code confirmed_lsn_from_json(const char *bytes, size_t len, struct timeline *ret_timeline,
+                                      lsn_t *ret_lsn, struct err *err);
+void confirmed_lsn_write(struct text *to, const struct timeline *timeline, lsn_t lsn);
 
 /* Parses pgvigil/release, which names the current or last holder of the leader key:
  * {"lease":7587880000000000000,"released":false,"name":"a"}, with "lifted":true while fencing is

@@ -36,8 +36,8 @@ enum err_code history_from_file(uint32_t tli, const char *text, struct history *
                                 struct err *err);
 /* Copies the time and leader of matching entries from `old`. If the last entry still has no time,
  * it gets `at` and `leader`. */
-void history_merge(struct history *history, const struct history *old, const char *at,
-                   const char *leader);
+void history_copy_times_and_leaders(struct history *history, const struct history *old,
+                                    const char *at, const char *leader);
 /* Parses the value of /history. Errors: ERR_PROTOCOL. */
 enum err_code history_from_json(const char *bytes, size_t len, struct history *ret_history,
                                 struct err *err);
@@ -46,6 +46,6 @@ json_t *history_to_json(const struct history *history, size_t max);
 /* Prepends older entries from the history file `text` to `rows`, a result of history_to_json(), up
  * to `max` rows in total (0: HISTORY_ROWS_MAX). Rows that are in `old`, the key's current value or
  * NULL, keep their time and leader. Returns how many entries did not fit. */
-size_t history_extend(json_t *rows, const char *text, const char *old, size_t max);
+size_t history_prepend_older_rows(json_t *rows, const char *text, const char *old, size_t max);
 /* Returns the cluster's timeline: that of the last entry plus 1, or 1 for an empty history. */
 uint32_t history_timeline(const struct history *history);

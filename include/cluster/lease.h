@@ -129,10 +129,10 @@ int64_t lease_renewal_record_ttl_s(const struct lease *lease, struct mono now);
 
 /* Returns how long before the end of the lease the guard kills PostgreSQL (L3). The margin is 2% of
  * the ttl, but at least 250 ms, or 1 s if the container has a CPU limit. */
-int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited);
+int64_t lease_fence_margin_ms(int64_t ttl_ms, bool cpu_limited);
 /* Returns the remaining lease time at which the primary begins a graceful demotion: the guard's
  * kill margin plus max(1 s, ttl/10) (L2). */
-int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited);
+int64_t lease_demote_threshold_ms(const struct lease *lease, bool cpu_limited);
 
 /* The current or last holder of the leader key, from pgvigil/release. An absent leader key may be
  * acquired only if this record is absent, is flagged as released, or names this member's own lease

@@ -30,4 +30,4 @@ struct lease_reply {
  * unknown. If both are known, the first read is skipped. */
 struct lease_sequence lease_sequence_begin(uint64_t member_id, uint64_t term);
 /* Records the reply to the current stage's request, and advances to the next stage. */
-void lease_sequence_reply(struct lease_sequence *sequence, const struct lease_reply *reply);
+void lease_sequence_record_reply(struct lease_sequence *sequence, const struct lease_reply *reply);

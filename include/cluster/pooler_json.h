@@ -35,4 +35,4 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
 /* The Authorization header's value. It is derived from the password of POOLER_ROLE, so that a REST
  * API without TLS does not disclose a database password. */
 enum { POOLER_AUTHORIZATION_MAX = sizeof("Bearer ") + 64 };
-void pooler_authorization(const char *password, char ret_value[POOLER_AUTHORIZATION_MAX]);
+void pooler_authorization_header(const char *password, char ret_value[POOLER_AUTHORIZATION_MAX]);

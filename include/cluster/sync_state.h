@@ -17,7 +17,7 @@ void names_add(struct names *names, const char *name); /* does nothing if names_
 void names_remove(struct names *names, const char *name);
 bool names_has(const struct names *names, const char *name);
 bool names_equal(const struct names *a, const struct names *b);
-bool names_covers(const struct names *set, const struct names *subset);
+bool names_contains_all(const struct names *set, const struct names *subset);
 bool names_full(const struct names *names);
 /* Writes "a,b" into `buffer`, omitting names that do not fit, and returns `buffer`. */
 const char *names_join(const struct names *names, char *buffer, size_t size);
@@ -31,7 +31,7 @@ struct sync_state {
 };
 
 /* Synchronous mode is in force whenever /sync names a leader, regardless of /config. */
-bool sync_in_force(const struct sync_state *sync);
+bool sync_mode_is_active(const struct sync_state *sync);
 /* Returns true if /sync lists the member as leader or standby. */
 bool sync_lists_member(const struct sync_state *sync, const char *member);
 
@@ -42,11 +42,11 @@ struct commit_rule {
 };
 
 /* Returns which standbys, and how many of them, have every commit according to /sync. */
-struct commit_rule sync_rule(const struct sync_state *sync);
+struct commit_rule sync_state_commit_rule(const struct sync_state *sync);
 /* Returns which standbys, and how many, a commit waits for under synchronous_standby_names. Here
  * and below, `any` is the k of "ANY k (names)", or 0 for a plain list, which waits for all
  * names. */
-struct commit_rule sync_names_rule(const struct names *names, int any);
+struct commit_rule sync_names_commit_rule(const struct names *names, int any);
 bool commit_rule_equal(const struct commit_rule *a, const struct commit_rule *b);
 /* Returns true if every commit that satisfies `rule` also satisfies `other`. */
 bool commit_rule_implies(const struct commit_rule *rule, const struct commit_rule *other);

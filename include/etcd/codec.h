@@ -16,13 +16,13 @@ enum err_code codec_decode_base64(const char *from, size_t len, char *to, size_t
 
 /* These read an integer given as a string or a number. An absent field is 0, as in protobuf.
  * Errors: ERR_PROTOCOL. */
-enum err_code codec_int(struct json_reader reader, const char *key, int64_t *ret_value,
-                        struct err *err);
-enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *ret_value,
-                         struct err *err);
+enum err_code codec_read_int(struct json_reader reader, const char *key, int64_t *ret_value,
+                             struct err *err);
+enum err_code codec_read_uint(struct json_reader reader, const char *key, uint64_t *ret_value,
+                              struct err *err);
 /* Reads the object's "header" field. An absent header yields all zeros. */
-enum err_code codec_header(struct json_reader reader, struct etcd_header *ret_header,
-                           struct err *err);
+enum err_code codec_read_header(struct json_reader reader, struct etcd_header *ret_header,
+                                struct err *err);
 
 /* Classifies a gRPC error by etcd's message or, if that is unknown, by the status code. */
 enum etcd_failure codec_classify_failure(int64_t grpc_code, const char *message);

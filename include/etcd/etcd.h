@@ -118,15 +118,15 @@ void etcd_endpoint_prefer(struct etcd *etcd, int endpoint);
 struct etcd_call *etcd_call_free(struct etcd_call *call);
 /* Lets the request finish without a callback; the handle then frees itself. Accepts NULL and
  * returns NULL. */
-struct etcd_call *etcd_call_release(struct etcd_call *call);
+struct etcd_call *etcd_call_abandon(struct etcd_call *call);
 
 /* Registers `fn` to be called when etcd's health or raft leader may have changed, so that callers
  * need not poll: after a failed request or watch, a response with a higher raft term, or
- * etcd_health_hint(). `fn` may be called from any context, so it may only trigger or arm a source.
- * There is one listener; NULL removes it. */
-void etcd_on_health_hint(struct etcd *etcd, loop_fn *fn, void *arg);
-/* Calls the listener of etcd_on_health_hint(), for example because a response is overdue. */
-void etcd_health_hint(struct etcd *etcd);
+ * etcd_notify_health_listeners(). `fn` may be called from any context, so it may only trigger or
+ * arm a source. There is one listener; NULL removes it. */
+void etcd_set_health_listener(struct etcd *etcd, loop_fn *fn, void *arg);
+/* Calls the listener of etcd_set_health_listener(), for example because a response is overdue. */
+void etcd_notify_health_listeners(struct etcd *etcd);
 
 /* Returns the number of requests sent to etcd so far, for tests and benchmarks. */
 uint64_t etcd_request_count(const struct etcd *etcd);

@@ -10,7 +10,7 @@ struct guard_cookie {
     int64_t create_revision;
 };
 
-static inline bool guard_cookie_none(struct guard_cookie cookie)
+static inline bool guard_cookie_is_empty(struct guard_cookie cookie)
 {
     return cookie.lease_id == 0 && cookie.create_revision == 0;
 }

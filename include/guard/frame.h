@@ -43,7 +43,7 @@ static inline bool frame_read(struct frame *frame, void *to, size_t size)
 }
 
 /* Reads the next string. Returns false if it is not terminated within the frame. */
-static inline bool frame_string(struct frame *frame, char **ret_string)
+static inline bool frame_read_string(struct frame *frame, char **ret_string)
 {
     char *end = memchr(frame->at, 0, frame->left);
     if (end == NULL)
@@ -55,12 +55,13 @@ static inline bool frame_string(struct frame *frame, char **ret_string)
 }
 
 /* Reads `count` strings and appends a NULL. `array` must have room for `max` + 1 pointers. */
-static inline bool frame_strings(struct frame *frame, uint32_t count, uint32_t max, char **array)
+static inline bool frame_read_strings(struct frame *frame, uint32_t count, uint32_t max,
+                                      char **array)
 {
     if (count > max)
         return false;
     for (uint32_t index = 0; index < count; index++)
-        if (!frame_string(frame, &array[index]))
+        if (!frame_read_string(frame, &array[index]))
             return false;
     array[count] = NULL;
     return true;
@@ -91,7 +92,7 @@ static inline void frame_put_string(struct frame_out *out, const char *string)
 }
 
 /* Counts the strings of a NULL-terminated array, up to `max` + 1. A NULL array is empty. */
-static inline uint32_t frame_count(const char *const *strings, uint32_t max)
+static inline uint32_t frame_count_strings(const char *const *strings, uint32_t max)
 {
     uint32_t count = 0;
     while (strings != NULL && count <= max && strings[count] != NULL)

@@ -27,7 +27,7 @@ struct http *http_free(struct http *http);
 /* Connects to this URL's host name and port over loopback, without DNS. The certificate is still
  * verified against the name. A client has one such URL. A URL with an IP address is not
  * affected. */
-void http_set_local(struct http *http, const char *url);
+void http_set_loopback_host(struct http *http, const char *url);
 /* A host name look-up that is tried before DNS. Returns the IP address (IPv6 in brackets), "" if
  * the host is known to have none, or NULL to use DNS. The text is borrowed until the next call. */
 typedef const char *http_hosts_fn(void *arg, const char *host);
@@ -131,4 +131,4 @@ const char *http_call_header(const struct http_call *call, const char *name);
 struct http_call *http_call_free(struct http_call *call);
 /* Gives up the handle. No callback runs afterwards, but the rest of the response is read until the
  * timeout, so that the connection can be reused. Accepts NULL and returns NULL. */
-struct http_call *http_call_release(struct http_call *call);
+struct http_call *http_call_abandon(struct http_call *call);

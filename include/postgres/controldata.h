@@ -43,10 +43,10 @@ enum err_code controldata_parse(const char *output, struct controldata *ret, str
 
 /* These return the position that the directory's WAL is known to reach, and its timeline: the
  * latest checkpoint, or the minimum recovery point if that is later, as in Patroni. */
-lsn_t controldata_position(const struct controldata *control);
+lsn_t controldata_wal_position(const struct controldata *control);
 uint32_t controldata_timeline(const struct controldata *control);
 /* Returns whether the state is "shut down" or "shut down in recovery". */
-bool controldata_clean(const struct controldata *control);
+bool controldata_is_shut_down(const struct controldata *control);
 /* Returns whether the server last ran as a primary. */
 bool controldata_was_primary(const struct controldata *control);
 /* The first WAL segment that crash recovery needs; "" if the control file was not read. */

@@ -242,4 +242,4 @@ bool config_split_address(const char *address, int default_port, char ret_host[L
 bool config_local_address(const char *hosts, char ret_host[LIMIT_URL]);
 /* Returns the first host of postgresql.listen if it lists only host names. Returns false if it has
  * an IP address, which needs no DNS. */
-bool config_listen_name(const char *listen, char ret_name[LIMIT_URL]);
+bool config_listen_host_name(const char *listen, char ret_name[LIMIT_URL]);

@@ -10,7 +10,7 @@ bool path_has_writable_parent(const char *path);
 
 /* True if the directory cannot be replaced by a rename, because it is a mount point or a symbolic
  * link, or its parent is not writable. */
-bool data_dir_is_fixed(const char *data_dir);
+bool data_dir_is_unrenamable(const char *data_dir);
 /* Returns why the directory is unusable, as a phrase to print after its path, or NULL if it is
  * usable. */
 const char *data_dir_problem(const char *data_dir);

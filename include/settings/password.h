@@ -6,7 +6,7 @@ enum { PASSWORD_MAX = 512 }; /* bytes; it must fit into an Authorization header 
 
 /* Validates a password and returns a heap copy without trailing line breaks. ERR_INVALID: empty,
  * too long, not UTF-8, or several lines (which a .pgpass file cannot hold). */
-enum err_code password_clean(const char *text, char **ret_password, struct err *err);
+enum err_code password_trim_and_validate(const char *text, char **ret_password, struct err *err);
 /* Reads, trims and validates the password in a file. Blocks. Errors name the file. */
 enum err_code password_read_file(const char *path, char **ret_password, struct err *err);
 /* Overwrites and frees the password. Accepts NULL, and returns NULL. */

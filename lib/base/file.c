@@ -44,8 +44,8 @@ enum err_code file_read(const char *path, struct text *to, struct err *err)
     return code;
 }
 
-enum err_code file_publish(const char *directory, const char *name, const struct text *content,
-                           struct err *err)
+enum err_code file_replace_in_directory(const char *directory, const char *name,
+                                        const struct text *content, struct err *err)
 {
     char path[2 * LIMIT_PATH], temp_path[2 * LIMIT_PATH];
     (void)snprintf(path, sizeof(path), "%s/%s", directory, name);

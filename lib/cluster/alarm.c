@@ -31,7 +31,7 @@ const char *alarm_name(enum alarm_code code)
     return names[code];
 }
 
-const char *alarm_first(const struct alarms *alarms)
+const char *alarm_most_urgent_message(const struct alarms *alarms)
 {
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
         if (alarm_active(alarms, code))

@@ -53,8 +53,8 @@ static void add_pending(struct archive_ledger *ledger, struct wal_range range)
 
 /* An old timeline's pending range ends before the segment that contains its switch point, because
  * recovery reads that segment from the newer timeline. */
-void ledger_take_over(struct archive_ledger *ledger, const struct timeline *timeline,
-                      uint64_t segment_size)
+void ledger_advance_timeline(struct archive_ledger *ledger, const struct timeline *timeline,
+                             uint64_t segment_size)
 {
     for (size_t i = 0; i < timeline->n; i++) {
         uint32_t tli = timeline->entries[i].tli;
@@ -127,8 +127,8 @@ static bool is_pending(const struct archive_ledger *ledger, struct wal_file file
     return false;
 }
 
-bool ledger_covers(const struct archive_ledger *ledger, const struct timeline *timeline,
-                   uint64_t segment_size, struct wal_file file)
+bool ledger_is_archived(const struct archive_ledger *ledger, const struct timeline *timeline,
+                        uint64_t segment_size, struct wal_file file)
 {
     bool tracked = file.segment == WAL_HISTORY ||
                    (ledger->since <= file.segment && file.segment < ledger->next);

@@ -12,7 +12,8 @@ static bool parse_timeline_entry(const json_t *pair, struct timeline_entry *ret)
 {
     const json_t *tli = json_array_get(pair, 0); /* NULL if `pair` is not an array */
     const json_t *lsn = json_array_get(pair, 1);
-    if (json_array_size(pair) != 2 || !is_count(tli) || !is_count(lsn))
+    if (json_array_size(pair) != 2 || !is_json_nonnegative_int(tli) ||
+        !is_json_nonnegative_int(lsn))
         return false;
     json_int_t number = json_integer_value(tli);
     if (number == 0 || number > UINT32_MAX)
@@ -59,8 +60,8 @@ static enum err_code read_timeline(struct json_reader reader, struct timeline *t
     return ERR_OK;
 }
 
-enum err_code confirmed_from_json(const char *bytes, size_t len, struct timeline *ret_timeline,
-                                  lsn_t *ret_lsn, struct err *err)
+enum err_code confirmed_lsn_from_json(const char *bytes, size_t len, struct timeline *ret_timeline,
+                                      lsn_t *ret_lsn, struct err *err)
 {
     static const char name[] = KEY_CONFIRMED;
     struct timeline timeline = { .n = 0 };
@@ -81,7 +82,7 @@ enum err_code confirmed_from_json(const char *bytes, size_t len, struct timeline
     return ERR_OK;
 }
 
-void confirmed_write(struct text *to, const struct timeline *timeline, lsn_t lsn)
+void confirmed_lsn_write(struct text *to, const struct timeline *timeline, lsn_t lsn)
 {
     json_t *history = json_array();
     for (uint32_t i = 0; i < timeline->n; i++)

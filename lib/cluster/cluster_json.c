@@ -26,7 +26,7 @@ static const char *published_role(const struct cluster_facts *facts, const char 
         return strcmp(json_string_or_empty(member, "role"), "standby_leader") == 0
                    ? "standby_leader"
                    : "leader";
-    bool sync = facts->sync != NULL && sync_in_force(facts->sync) &&
+    bool sync = facts->sync != NULL && sync_mode_is_active(facts->sync) &&
                 names_has(&facts->sync->standbys, name);
     if (!sync)
         return "replica";

@@ -73,8 +73,8 @@ static const struct history_entry *find_equal_entry(const struct history *histor
     return NULL;
 }
 
-void history_merge(struct history *history, const struct history *old, const char *at,
-                   const char *leader)
+void history_copy_times_and_leaders(struct history *history, const struct history *old,
+                                    const char *at, const char *leader)
 {
     for (size_t i = 0; i < history->n; i++) {
         struct history_entry *entry = &history->entries[i];
@@ -104,8 +104,8 @@ static enum err_code read_history_row(struct history *history, const json_t *row
 {
     const json_t *tli = json_array_get(row, 0);
     const json_t *lsn = json_array_get(row, 1);
-    if (!is_count(tli) || !is_count(lsn) || json_integer_value(tli) == 0 ||
-        json_integer_value(tli) > UINT32_MAX)
+    if (!is_json_nonnegative_int(tli) || !is_json_nonnegative_int(lsn) ||
+        json_integer_value(tli) == 0 || json_integer_value(tli) > UINT32_MAX)
         return err_set(err, ERR_PROTOCOL, "history: not [timeline, lsn, …]");
     struct history_entry *entry = append_entry(history);
     entry->tli = (uint32_t)json_integer_value(tli);
@@ -157,7 +157,7 @@ enum err_code history_from_json(const char *bytes, size_t len, struct history *r
     text_add(&newest, from > 0 ? "[" : "");
     text_add_bytes(&newest, bytes + from, len - from);
     enum err_code code = json_parse(text_str(&newest), newest.len, KEY_HISTORY, &rows, err);
-    if (code == ERR_OK && !is_kind(rows, JSON_ARRAY))
+    if (code == ERR_OK && !is_json_type(rows, JSON_ARRAY))
         code = err_set(err, ERR_PROTOCOL, "history: not an array");
     if (code != ERR_OK)
         return code;
@@ -218,7 +218,7 @@ static json_t *build_older_row(struct timeline_entry entry, const char *line, co
                      string_or_empty(reason));
 }
 
-size_t history_extend(json_t *rows, const char *text, const char *old, size_t max)
+size_t history_prepend_older_rows(json_t *rows, const char *text, const char *old, size_t max)
 {
     auto_json json_t *old_rows = old != NULL ? json_loads(old, 0, NULL) : NULL;
     size_t known = json_array_size(old_rows), left_out = 0;

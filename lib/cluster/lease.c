@@ -197,15 +197,15 @@ int64_t lease_renewal_record_ttl_s(const struct lease *lease, struct mono now)
     return (left_ms > lease->ttl_ms ? left_ms + 999 : lease->ttl_ms) / 1000;
 }
 
-int64_t lease_margin_ms(int64_t ttl_ms, bool cpu_limited)
+int64_t lease_fence_margin_ms(int64_t ttl_ms, bool cpu_limited)
 {
     return max_ms(cpu_limited ? 1000 : 250, ttl_ms / 50);
 }
 
-int64_t lease_demote_ms(const struct lease *lease, bool cpu_limited)
+int64_t lease_demote_threshold_ms(const struct lease *lease, bool cpu_limited)
 {
     int64_t ttl_ms = lease_length_ms(lease);
-    return lease_margin_ms(ttl_ms, cpu_limited) + max_ms(1000, ttl_ms / 10);
+    return lease_fence_margin_ms(ttl_ms, cpu_limited) + max_ms(1000, ttl_ms / 10);
 }
 
 /* Returns true if an absent leader key may be acquired: it had no holder, the last holder released

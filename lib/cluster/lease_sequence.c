@@ -8,7 +8,7 @@ struct lease_sequence lease_sequence_begin(uint64_t member_id, uint64_t term)
                                     .renewal = { .member_id = member_id, .term_before = term } };
 }
 
-void lease_sequence_reply(struct lease_sequence *sequence, const struct lease_reply *reply)
+void lease_sequence_record_reply(struct lease_sequence *sequence, const struct lease_reply *reply)
 {
     struct lease_renewal *renewal = &sequence->renewal;
     if (sequence->stage == LEASE_READ_TERM) {

@@ -103,7 +103,7 @@ enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *
     return code;
 }
 
-void pooler_authorization(const char *password, char ret_value[POOLER_AUTHORIZATION_MAX])
+void pooler_authorization_header(const char *password, char ret_value[POOLER_AUTHORIZATION_MAX])
 {
     static const unsigned char purpose[] = "pgvigil pooler registration";
     unsigned char digest[SHA256_DIGEST_LENGTH] = { 0 };

@@ -83,7 +83,7 @@ void roster_set_error(json_t *entry, const char *error)
     json_object_set_new(entry, "error", json_string(printable));
 }
 
-json_t *roster_url(json_t *entry)
+json_t *roster_status_url(json_t *entry)
 {
     const char *url = json_string_or_empty(entry, "api_url");
     if (url[0] != '\0')

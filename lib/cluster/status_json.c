@@ -11,10 +11,11 @@
 void status_slots_from_json(const json_t *slots, struct status *status)
 {
     status->n_slots = 0;
-    for (void *pair = first_pair(slots); pair != NULL; pair = next_pair(slots, pair)) {
+    for (void *pair = json_first_pair(slots); pair != NULL; pair = json_next_pair(slots, pair)) {
         const json_t *lsn = json_object_iter_value(pair);
         struct slot_position slot = { .lsn = (lsn_t)json_integer_value(lsn) };
-        if (is_count(lsn) && text_copy(slot.name, sizeof(slot.name), json_object_iter_key(pair)))
+        if (is_json_nonnegative_int(lsn) &&
+            text_copy(slot.name, sizeof(slot.name), json_object_iter_key(pair)))
             *list_append(status->slots, status->n_slots, status->slots_capacity) = slot;
     }
     named_sort(status->slots, status->n_slots, sizeof(*status->slots));
@@ -24,7 +25,7 @@ static void read_retain_slots(const json_t *retain, struct status *status)
 {
     for (size_t i = 0; i < json_array_size(retain); i++) {
         const json_t *name = json_array_get(retain, i);
-        if (is_text(name) && json_string_length(name) < LIMIT_NAME)
+        if (is_json_string(name) && json_string_length(name) < LIMIT_NAME)
             status_add_retained(status, json_string_value(name));
     }
 }
@@ -59,7 +60,7 @@ enum err_code status_from_json(const char *bytes, size_t len, struct status *sta
     enum err_code code = json_parse(bytes, len, KEY_STATUS, &json, err);
     if (code != ERR_OK)
         return code;
-    if (is_count(json))
+    if (is_json_nonnegative_int(json))
         read.optime = (lsn_t)json_integer_value(json);
     else
         code = read_status_object(json, &read, err);

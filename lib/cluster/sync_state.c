@@ -58,7 +58,7 @@ bool names_has(const struct names *names, const char *name)
     return find_name(names, name) < names->n;
 }
 
-bool names_covers(const struct names *set, const struct names *subset)
+bool names_contains_all(const struct names *set, const struct names *subset)
 {
     for (size_t i = 0; i < subset->n; i++)
         if (!names_has(set, subset->name[i]))
@@ -68,7 +68,7 @@ bool names_covers(const struct names *set, const struct names *subset)
 
 bool names_equal(const struct names *a, const struct names *b)
 {
-    return a->n == b->n && names_covers(a, b);
+    return a->n == b->n && names_contains_all(a, b);
 }
 
 bool names_full(const struct names *names)
@@ -92,24 +92,24 @@ const char *names_join(const struct names *names, char *buffer, size_t size)
     return buffer;
 }
 
-bool sync_in_force(const struct sync_state *sync)
+bool sync_mode_is_active(const struct sync_state *sync)
 {
     return sync->exists && sync->leader[0] != '\0';
 }
 
 bool sync_lists_member(const struct sync_state *sync, const char *member)
 {
-    return sync_in_force(sync) &&
+    return sync_mode_is_active(sync) &&
            (same_name(sync->leader, member) || names_has(&sync->standbys, member));
 }
 
-struct commit_rule sync_rule(const struct sync_state *sync)
+struct commit_rule sync_state_commit_rule(const struct sync_state *sync)
 {
     int needed = (int)sync->standbys.n - sync->quorum;
     return (struct commit_rule){ sync->standbys, needed > 0 ? needed : 0 };
 }
 
-struct commit_rule sync_names_rule(const struct names *names, int any)
+struct commit_rule sync_names_commit_rule(const struct names *names, int any)
 {
     return (struct commit_rule){ *names, any > 0 ? any : (int)names->n };
 }

@@ -13,14 +13,14 @@
 static bool parse_bool(const json_t *value, bool *ret_bool)
 {
     static const char *const spellings[] = { "false", "true", "off", "on", "no", "yes", "0", "1" };
-    for (size_t i = 0; is_text(value) && i < sizeof(spellings) / sizeof(spellings[0]); i++)
+    for (size_t i = 0; is_json_string(value) && i < sizeof(spellings) / sizeof(spellings[0]); i++)
         if (strcasecmp(json_string_value(value), spellings[i]) == 0) {
             *ret_bool = i % 2 == 1;
             return true;
         }
-    if (!json_is_boolean(value) && !is_kind(value, JSON_INTEGER))
+    if (!json_is_boolean(value) && !is_json_type(value, JSON_INTEGER))
         return false;
-    *ret_bool = is_kind(value, JSON_TRUE) || json_integer_value(value) != 0;
+    *ret_bool = is_json_type(value, JSON_TRUE) || json_integer_value(value) != 0;
     return true;
 }
 
@@ -38,8 +38,8 @@ static bool is_bool_value(const json_t *value)
 
 static bool is_priority(const json_t *value)
 {
-    if (!is_text(value))
-        return is_count(value);
+    if (!is_json_string(value))
+        return is_json_nonnegative_int(value);
     const char *text = json_string_value(value);
     return text[0] != '\0' && strspn(text, "0123456789") == strlen(text);
 }
@@ -47,9 +47,9 @@ static bool is_priority(const json_t *value)
 static int parse_priority(const json_t *value)
 {
     long long number = 1;
-    if (is_kind(value, JSON_INTEGER))
+    if (is_json_type(value, JSON_INTEGER))
         number = json_integer_value(value);
-    else if (is_text(value))
+    else if (is_json_string(value))
         number = strtoll(json_string_value(value), NULL, 10);
     return number < 0 ? 0 : number > 1000000 ? 1000000 : (int)number;
 }
@@ -60,7 +60,7 @@ static void read_flag_and_priority(const json_t *object, const char *flag_name,
 {
     const json_t *flag = json_object_get(object, flag_name);
     int configured = parse_priority(json_object_get(object, priority_name));
-    bool flag_is_set = flag != NULL && !is_kind(flag, JSON_NULL);
+    bool flag_is_set = flag != NULL && !is_json_type(flag, JSON_NULL);
     *ret_flag = flag_is_set ? is_true_value(flag) : configured <= 0;
     if (*ret_flag)
         *ret_priority = 0;
@@ -105,9 +105,9 @@ static enum err_code add_tag(struct tags *tags, const char *name, const json_t *
 /* Copies a member name. It may be an integer, because YAML reads an all-digit name as one. */
 static void read_member_name(const json_t *value, char ret_name[LIMIT_NAME])
 {
-    if (is_text(value))
+    if (is_json_string(value))
         text_copy(ret_name, LIMIT_NAME, json_string_value(value));
-    else if (is_kind(value, JSON_INTEGER))
+    else if (is_json_type(value, JSON_INTEGER))
         (void)snprintf(ret_name, LIMIT_NAME, "%" JSON_INTEGER_FORMAT, json_integer_value(value));
 }
 
@@ -116,9 +116,9 @@ enum err_code tags_from_json(const json_t *object, struct tags *ret_tags, struct
     struct tags tags = tags_default();
     size_t counted = 0;
 
-    if (object != NULL && !is_kind(object, JSON_NULL) && !is_kind(object, JSON_OBJECT))
+    if (object != NULL && !is_json_type(object, JSON_NULL) && !is_json_type(object, JSON_OBJECT))
         return err_set(err, ERR_PROTOCOL, "tags: not an object");
-    for (void *pair = first_pair(object); pair != NULL; pair = next_pair(object, pair)) {
+    for (void *pair = json_first_pair(object); pair != NULL; pair = json_next_pair(object, pair)) {
         const char *name = json_object_iter_key(pair);
         const json_t *value = json_object_iter_value(pair);
         if (!tag_is_published(object, name, value))
@@ -145,7 +145,7 @@ static enum err_code check_tag_type(const json_t *object, const char *name,
                                     struct err *err)
 {
     const json_t *value = json_object_get(object, name);
-    if (value == NULL || is_kind(value, JSON_NULL) || fits(value))
+    if (value == NULL || is_json_type(value, JSON_NULL) || fits(value))
         return ERR_OK;
     auto_text struct text written = json_to_text(value, LIMIT_NAME - 1);
     return err_set(err, ERR_INVALID, "tags.%s: %s is not %s", name, text_str(&written), wanted);
@@ -199,7 +199,7 @@ bool tags_match(const struct tags *tags, const char *name, const char *value)
         if (strcmp(tags->all[i].name, name) != 0)
             continue;
         auto_json json_t *own = json_loads(tags->all[i].value, JSON_DECODE_ANY, NULL);
-        if (is_text(own))
+        if (is_json_string(own))
             return strcmp(json_string_value(own), value) == 0;
         return strcmp(tags->all[i].value, value) == 0;
     }

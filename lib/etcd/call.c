@@ -264,7 +264,7 @@ static void handle_outcome(struct etcd_call *call, struct etcd_outcome *outcome,
         outcome->code == ERR_PROTOCOL)
         endpoint_failed(call->etcd, call->endpoint);
     else if (outcome->failure == ETCD_FAIL_NO_SPACE)
-        etcd_health_hint(call->etcd);
+        etcd_notify_health_listeners(call->etcd);
     if (prepare_new_login(call, outcome)) {
         call->tried = 0;
         call_send_or_wait(call);
@@ -310,7 +310,7 @@ static void on_stream_line(void *arg, const char *line, size_t len)
     struct err error = { 0 };
     auto_json json_t *json = NULL;
     reply_read_line(line, len, &outcome, &json, &error);
-    call->http = http_call_release(call->http);
+    call->http = http_call_abandon(call->http);
     handle_outcome(call, &outcome, json, &error);
 }
 
@@ -427,7 +427,7 @@ struct etcd_call *etcd_call_free(struct etcd_call *call)
     return NULL;
 }
 
-struct etcd_call *etcd_call_release(struct etcd_call *call)
+struct etcd_call *etcd_call_abandon(struct etcd_call *call)
 {
     if (call == NULL)
         return NULL;

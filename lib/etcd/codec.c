@@ -102,8 +102,8 @@ static enum err_code set_not_integer_error(struct json_reader reader, const char
     return err_set(err, ERR_PROTOCOL, "%s: %s: not an integer", reader.name, key);
 }
 
-enum err_code codec_int(struct json_reader reader, const char *key, int64_t *ret_value,
-                        struct err *err)
+enum err_code codec_read_int(struct json_reader reader, const char *key, int64_t *ret_value,
+                             struct err *err)
 {
     const json_t *value = json_object_get(reader.object, key);
     if (value == NULL || json_is_null(value)) {
@@ -126,13 +126,13 @@ enum err_code codec_int(struct json_reader reader, const char *key, int64_t *ret
     return ERR_OK;
 }
 
-enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *ret_value,
-                         struct err *err)
+enum err_code codec_read_uint(struct json_reader reader, const char *key, uint64_t *ret_value,
+                              struct err *err)
 {
     const char *string = json_string_at(reader.object, key);
     if (string == NULL) {
         int64_t number = 0;
-        enum err_code code = codec_int(reader, key, &number, err);
+        enum err_code code = codec_read_int(reader, key, &number, err);
         if (code != ERR_OK || number < 0)
             return set_not_integer_error(reader, key, err);
         *ret_value = (uint64_t)number;
@@ -147,8 +147,8 @@ enum err_code codec_uint(struct json_reader reader, const char *key, uint64_t *r
     return ERR_OK;
 }
 
-enum err_code codec_header(struct json_reader reader, struct etcd_header *ret_header,
-                           struct err *err)
+enum err_code codec_read_header(struct json_reader reader, struct etcd_header *ret_header,
+                                struct err *err)
 {
     struct json_reader header = { json_object_get(reader.object, "header"), "header" };
     struct etcd_header parsed = { 0 };
@@ -156,13 +156,13 @@ enum err_code codec_header(struct json_reader reader, struct etcd_header *ret_he
         *ret_header = parsed;
         return ERR_OK;
     }
-    enum err_code code = codec_uint(header, "cluster_id", &parsed.cluster_id, err);
+    enum err_code code = codec_read_uint(header, "cluster_id", &parsed.cluster_id, err);
     if (code == ERR_OK)
-        code = codec_uint(header, "member_id", &parsed.member_id, err);
+        code = codec_read_uint(header, "member_id", &parsed.member_id, err);
     if (code == ERR_OK)
-        code = codec_int(header, "revision", &parsed.revision, err);
+        code = codec_read_int(header, "revision", &parsed.revision, err);
     if (code == ERR_OK)
-        code = codec_uint(header, "raft_term", &parsed.raft_term, err);
+        code = codec_read_uint(header, "raft_term", &parsed.raft_term, err);
     if (code == ERR_OK)
         *ret_header = parsed;
     return code;

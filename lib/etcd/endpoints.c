@@ -1,5 +1,5 @@
 /* Keeps the list of endpoints and the current one, and calls the listener of
- * etcd_on_health_hint(). */
+ * etcd_set_health_listener(). */
 #include <stdlib.h>
 #include <string.h>
 
@@ -89,13 +89,13 @@ void etcd_endpoint_prefer(struct etcd *etcd, int endpoint)
         etcd->current = endpoint;
 }
 
-void etcd_on_health_hint(struct etcd *etcd, loop_fn *fn, void *arg)
+void etcd_set_health_listener(struct etcd *etcd, loop_fn *fn, void *arg)
 {
     etcd->health_listener = fn;
     etcd->health_listener_arg = arg;
 }
 
-void etcd_health_hint(struct etcd *etcd)
+void etcd_notify_health_listeners(struct etcd *etcd)
 {
     if (etcd->health_listener != NULL)
         etcd->health_listener(etcd->health_listener_arg);
@@ -108,12 +108,12 @@ void note_response_term(struct etcd *etcd, uint64_t term)
     if (term <= etcd->term)
         return;
     etcd->term = term;
-    etcd_health_hint(etcd);
+    etcd_notify_health_listeners(etcd);
 }
 
 void endpoint_failed(struct etcd *etcd, int endpoint)
 {
-    etcd_health_hint(etcd);
+    etcd_notify_health_listeners(etcd);
     if (etcd->current == endpoint)
         etcd->current = etcd_endpoint_after(etcd, endpoint);
 }

@@ -49,7 +49,7 @@ struct etcd_call {
     bool read;      /* may be sent again after an unknown outcome */
     bool stream;    /* one line of a stream is the reply */
     bool login;     /* this is the authentication request itself */
-    bool released;  /* the owner has called etcd_call_release */
+    bool released;  /* the owner has called etcd_call_abandon */
     int pinned;     /* the only endpoint to use, or ETCD_ANY */
     int endpoint;   /* the last endpoint tried */
     unsigned tried; /* bitmask of the endpoints tried in this round */
@@ -79,7 +79,7 @@ struct etcd {
     uint64_t requests;
     struct mono next_warning;
     uint64_t term;            /* highest raft term in any response */
-    loop_fn *health_listener; /* listener set by etcd_on_health_hint(); NULL: none */
+    loop_fn *health_listener; /* listener set by etcd_set_health_listener(); NULL: none */
     void *health_listener_arg;
     struct etcd_srv *srv;  /* NULL: the endpoints are fixed */
     loop_fn *srv_listener; /* health listener that repeats the SRV look-up */
@@ -146,9 +146,9 @@ enum err_code kv_list_decode(const json_t *array, struct kv_list *ret_list, stru
 size_t kv_decoded_size(const json_t *object);
 enum err_code kv_decode(const json_t *object, char **at, struct etcd_kv *ret_kv, struct err *err);
 
-void add_range(struct text *to, const struct etcd_range *range);
-void add_put(struct text *to, const struct etcd_put *put);
-void add_delete(struct text *to, const struct etcd_delete *del);
+void add_range_request(struct text *to, const struct etcd_range *range);
+void add_put_request(struct text *to, const struct etcd_put *put);
+void add_delete_request(struct text *to, const struct etcd_delete *del);
 /* Returns the transaction's request body, which the caller frees. */
 char *txn_body(const struct etcd_txn *txn);
 struct etcd_call *txn_send_body(struct etcd *etcd, const char *json, struct etcd_options options,

@@ -49,13 +49,13 @@ enum err_code kv_decode(const json_t *object, char **at, struct etcd_kv *ret_kv,
     if (code == ERR_OK)
         code = decode_base64_field(reader, "value", at, &kv.value, &kv.value_len, err);
     if (code == ERR_OK)
-        code = codec_int(reader, "create_revision", &kv.create_revision, err);
+        code = codec_read_int(reader, "create_revision", &kv.create_revision, err);
     if (code == ERR_OK)
-        code = codec_int(reader, "mod_revision", &kv.mod_revision, err);
+        code = codec_read_int(reader, "mod_revision", &kv.mod_revision, err);
     if (code == ERR_OK)
-        code = codec_int(reader, "version", &kv.version, err);
+        code = codec_read_int(reader, "version", &kv.version, err);
     if (code == ERR_OK)
-        code = codec_int(reader, "lease", &kv.lease, err);
+        code = codec_read_int(reader, "lease", &kv.lease, err);
     if (code == ERR_OK)
         *ret_kv = kv;
     return code;
@@ -82,7 +82,7 @@ enum err_code kv_list_decode(const json_t *array, struct kv_list *ret_list, stru
     return ERR_OK;
 }
 
-void add_range(struct text *to, const struct etcd_range *range)
+void add_range_request(struct text *to, const struct etcd_range *range)
 {
     text_add(to, "{");
     codec_add_key(to, range->key, range->prefix);
@@ -97,7 +97,7 @@ void add_range(struct text *to, const struct etcd_range *range)
     text_add(to, "}");
 }
 
-void add_put(struct text *to, const struct etcd_put *put)
+void add_put_request(struct text *to, const struct etcd_put *put)
 {
     text_add(to, "{");
     codec_add_key(to, put->key, false);
@@ -109,7 +109,7 @@ void add_put(struct text *to, const struct etcd_put *put)
     text_add(to, "}");
 }
 
-void add_delete(struct text *to, const struct etcd_delete *del)
+void add_delete_request(struct text *to, const struct etcd_delete *del)
 {
     text_add(to, "{");
     codec_add_key(to, del->key, del->prefix);
@@ -125,7 +125,7 @@ static void on_range_reply(struct etcd_call *call, const struct etcd_outcome *ou
     struct json_reader reader = { reply, "range" };
     if (outcome->code == ERR_OK &&
         (kv_list_decode(json_object_get(reply, "kvs"), &list, &err) != ERR_OK ||
-         codec_int(reader, "count", &result.count, &err) != ERR_OK))
+         codec_read_int(reader, "count", &result.count, &err) != ERR_OK))
         reply_mark_malformed(&result.outcome, &err);
     result.kvs = list.kvs;
     result.n_kvs = list.n;
@@ -136,7 +136,7 @@ struct etcd_call *etcd_range(struct etcd *etcd, const struct etcd_range *range,
                              struct etcd_options options, etcd_range_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    add_range(&body, range);
+    add_range_request(&body, range);
     const struct call_spec spec = { "/v3/kv/range", .read = true, .reply = on_range_reply,
                                     .done.range = done, .arg = arg };
     return call_start(etcd, spec, options, "%s", text_str(&body));
@@ -148,7 +148,8 @@ static void on_write_reply(struct etcd_call *call, const struct etcd_outcome *ou
     struct etcd_write_result result = { .outcome = *outcome };
     struct err err;
     struct json_reader reader = { reply, "write" };
-    if (outcome->code == ERR_OK && codec_int(reader, "deleted", &result.deleted, &err) != ERR_OK)
+    if (outcome->code == ERR_OK &&
+        codec_read_int(reader, "deleted", &result.deleted, &err) != ERR_OK)
         reply_mark_malformed(&result.outcome, &err);
     call->done.write(call->arg, &result);
 }
@@ -157,7 +158,7 @@ struct etcd_call *etcd_put(struct etcd *etcd, const struct etcd_put *put,
                            struct etcd_options options, etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    add_put(&body, put);
+    add_put_request(&body, put);
     const struct call_spec spec = { "/v3/kv/put", .reply = on_write_reply, .done.write = done,
                                     .arg = arg };
     return call_start(etcd, spec, options, "%s", text_str(&body));
@@ -167,7 +168,7 @@ struct etcd_call *etcd_delete(struct etcd *etcd, const struct etcd_delete *del,
                               struct etcd_options options, etcd_write_fn *done, void *arg)
 {
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
-    add_delete(&body, del);
+    add_delete_request(&body, del);
     const struct call_spec spec = { "/v3/kv/deleterange", .reply = on_write_reply,
                                     .done.write = done, .arg = arg };
     return call_start(etcd, spec, options, "%s", text_str(&body));

@@ -10,9 +10,9 @@ static void on_lease_reply(struct etcd_call *call, const struct etcd_outcome *ou
     struct json_reader reader = { reply, "lease" };
     struct err err;
     if (outcome->code == ERR_OK &&
-        (codec_int(reader, "ID", &result.id, &err) != ERR_OK ||
-         codec_int(reader, "TTL", &result.ttl_s, &err) != ERR_OK ||
-         codec_int(reader, "grantedTTL", &result.granted_s, &err) != ERR_OK))
+        (codec_read_int(reader, "ID", &result.id, &err) != ERR_OK ||
+         codec_read_int(reader, "TTL", &result.ttl_s, &err) != ERR_OK ||
+         codec_read_int(reader, "grantedTTL", &result.granted_s, &err) != ERR_OK))
         reply_mark_malformed(&result.outcome, &err);
     call->done.lease(call->arg, &result);
 }

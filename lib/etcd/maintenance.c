@@ -21,17 +21,17 @@ static enum err_code decode_status(struct json_reader reader, struct etcd_status
     const char *version = "";
     enum err_code code = json_opt_string(reader, "version", "", &version, err);
     if (code == ERR_OK)
-        code = codec_uint(reader, "leader", &result->leader, err);
+        code = codec_read_uint(reader, "leader", &result->leader, err);
     if (code == ERR_OK)
-        code = codec_uint(reader, "raftTerm", &result->raft_term, err);
+        code = codec_read_uint(reader, "raftTerm", &result->raft_term, err);
     if (code == ERR_OK)
-        code = codec_uint(reader, "raftIndex", &result->raft_index, err);
+        code = codec_read_uint(reader, "raftIndex", &result->raft_index, err);
     if (code == ERR_OK)
-        code = codec_uint(reader, "raftAppliedIndex", &result->raft_applied, err);
+        code = codec_read_uint(reader, "raftAppliedIndex", &result->raft_applied, err);
     if (code == ERR_OK)
-        code = codec_int(reader, "dbSize", &result->db_bytes, err);
+        code = codec_read_int(reader, "dbSize", &result->db_bytes, err);
     if (code == ERR_OK)
-        code = codec_int(reader, "dbSizeInUse", &result->db_used_bytes, err);
+        code = codec_read_int(reader, "dbSizeInUse", &result->db_used_bytes, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "isLearner", false, &result->learner, err);
     text_copy(result->version, sizeof(result->version), version);
@@ -72,7 +72,7 @@ static enum err_code decode_alarms(const json_t *array, struct etcd_alarms_resul
         const char *name = "";
         enum err_code code = json_opt_string(reader, "alarm", "", &name, err);
         if (code == ERR_OK)
-            code = codec_uint(reader, "memberID", &alarm->member_id, err);
+            code = codec_read_uint(reader, "memberID", &alarm->member_id, err);
         if (code != ERR_OK)
             return code;
         bool corrupt = strcmp(name, alarm_names[ETCD_ALARM_CORRUPT]) == 0;

@@ -15,7 +15,7 @@ static enum err_code decode_member(const json_t *json, struct etcd_listed_member
 {
     struct json_reader reader = { json, "member" };
     const char *name = "";
-    enum err_code code = codec_uint(reader, "ID", &ret_member->id, err);
+    enum err_code code = codec_read_uint(reader, "ID", &ret_member->id, err);
     if (code == ERR_OK)
         code = json_opt_string(reader, "name", "", &name, err);
     if (code == ERR_OK)
@@ -44,7 +44,7 @@ static enum err_code decode_members(const json_t *reply, struct etcd_members_res
     const json_t *added = json_object_get(reply, "member");
     if (added == NULL)
         return ERR_OK;
-    return codec_uint((struct json_reader){ added, "member" }, "ID", &result->id, err);
+    return codec_read_uint((struct json_reader){ added, "member" }, "ID", &result->id, err);
 }
 
 static void on_members_reply(struct etcd_call *call, const struct etcd_outcome *outcome,

@@ -80,7 +80,7 @@ static void advance_renewal(struct etcd_renewal *renewal, const struct etcd_outc
     }
     reply.member_id = outcome->header.member_id;
     reply.term = outcome->header.raft_term;
-    lease_sequence_reply(&renewal->sequence, &reply);
+    lease_sequence_record_reply(&renewal->sequence, &reply);
     if (renewal->sequence.stage == LEASE_OTHER_MEMBER) {
         fail_member_changed(renewal, outcome);
     } else if (renewal->sequence.stage == LEASE_COMPLETE) {

@@ -57,7 +57,7 @@ static void decode_success_reply(json_t *json, struct etcd_outcome *ret_outcome,
     struct json_reader reader = { json, "reply" };
     if (!json_is_object(json))
         err_set(error, ERR_PROTOCOL, "the reply is not an object");
-    if (!json_is_object(json) || codec_header(reader, &ret_outcome->header, error) != ERR_OK) {
+    if (!json_is_object(json) || codec_read_header(reader, &ret_outcome->header, error) != ERR_OK) {
         set_outcome(ret_outcome, ETCD_FAIL_PROTOCOL, ERR_PROTOCOL);
         return;
     }

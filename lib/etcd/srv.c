@@ -1,5 +1,6 @@
 /* Discovers endpoints from DNS SRV records. The look-up is repeated when the records expire and
- * whenever etcd_health_hint() is called. If it finds nothing, the known endpoints stay in use. */
+ * whenever etcd_notify_health_listeners() is called. If it finds nothing, the known endpoints stay
+ * in use. */
 #include <string.h>
 
 #include "base/clean.h"

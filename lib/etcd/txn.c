@@ -78,21 +78,21 @@ static struct text *begin_operation(struct etcd_txn *txn, enum etcd_branch branc
 void etcd_txn_put(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_put *put)
 {
     struct text *to = begin_operation(txn, branch, "put");
-    add_put(to, put);
+    add_put_request(to, put);
     text_add(to, "}");
 }
 
 void etcd_txn_delete(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_delete *del)
 {
     struct text *to = begin_operation(txn, branch, "delete_range");
-    add_delete(to, del);
+    add_delete_request(to, del);
     text_add(to, "}");
 }
 
 void etcd_txn_range(struct etcd_txn *txn, enum etcd_branch branch, const struct etcd_range *range)
 {
     struct text *to = begin_operation(txn, branch, "range");
-    add_range(to, range);
+    add_range_request(to, range);
     text_add(to, "}");
 }
 
@@ -127,8 +127,8 @@ static enum err_code decode_response(const json_t *json, struct kv_list *kvs,
     struct etcd_txn_response response = { 0 };
     enum err_code code = kv_list_decode(json_object_get(range, "kvs"), kvs, err);
     if (code == ERR_OK)
-        code =
-            codec_int((struct json_reader){ deleted, "delete" }, "deleted", &response.deleted, err);
+        code = codec_read_int((struct json_reader){ deleted, "delete" }, "deleted",
+                              &response.deleted, err);
     response.kvs = kvs->kvs;
     response.n_kvs = kvs->n;
     if (code == ERR_OK)

@@ -115,7 +115,8 @@ static void handle_watch_cancelled(struct etcd_watch *watch, const json_t *reply
                                    const struct etcd_header *header)
 {
     int64_t compacted = 0;
-    (void)codec_int((struct json_reader){ reply, "watch" }, "compact_revision", &compacted, NULL);
+    (void)codec_read_int((struct json_reader){ reply, "watch" }, "compact_revision", &compacted,
+                         NULL);
     const char *reason = json_string_at(reply, "cancel_reason");
     if (compacted == 0) {
         reason = reason == NULL ? "cancelled by etcd" : reason;

@@ -31,7 +31,7 @@ static long remaining_ms(const struct http_call *call, int64_t timeout_ms)
     return left > 0 ? (long)left : 1L;
 }
 
-void http_transfer(struct http_call *call)
+void http_start_transfer(struct http_call *call)
 {
     curl_easy_setopt(call->easy, CURLOPT_TIMEOUT_MS, remaining_ms(call, call->timeout_ms));
     curl_easy_setopt(call->easy, CURLOPT_CONNECTTIMEOUT_MS,
@@ -40,7 +40,7 @@ void http_transfer(struct http_call *call)
         http_call_reject(call, ERR_INVALID, "could not set up the request");
 }
 
-void http_dispatch_previous_password(struct http_call *call)
+void http_retry_with_previous_password(struct http_call *call)
 {
     auto_free char *password = take(call->previous_password);
     curl_multi_remove_handle(call->http->multi, call->easy);
@@ -49,7 +49,7 @@ void http_dispatch_previous_password(struct http_call *call)
     curl_easy_setopt(call->easy, CURLOPT_FRESH_CONNECT, 1L);
     text_clear(&call->response);
     call->body_sent = 0;
-    http_transfer(call);
+    http_start_transfer(call);
 }
 
 /* Starts the transfer with the addresses known so far, or fails the call if there are none. The URL
@@ -70,7 +70,7 @@ static void end_dns_wait(void *arg)
     text_addf(&text, "+%s:%s:%s", target->host, target->port, found.addresses);
     call->addresses = curl_slist_append(NULL, text_str(&text));
     curl_easy_setopt(call->easy, CURLOPT_RESOLVE, call->addresses);
-    http_transfer(call);
+    http_start_transfer(call);
 }
 
 static int64_t dns_wait_ms(const struct http_call *call, bool known)
@@ -91,7 +91,7 @@ void http_dispatch(struct http_call *call, const struct http_request *request)
     call->connect_timeout_ms =
         request->connect_timeout_ms > 0 ? request->connect_timeout_ms : request->timeout_ms;
     if (!host_port_from_url(request->url, &call->target) || !host_needs_lookup(call->target.host)) {
-        http_transfer(call); /* libcurl reports a malformed URL */
+        http_start_transfer(call); /* libcurl reports a malformed URL */
         return;
     }
     resolver_refresh(http->resolver, &call->target);
@@ -104,7 +104,7 @@ void http_dispatch(struct http_call *call, const struct http_request *request)
     source_arm_in(call->dns_wait, dns_wait_ms(call, found.addresses[0] != '\0'));
 }
 
-void http_dispatch_resolved(void *arg)
+void http_dispatch_resolved_calls(void *arg)
 {
     struct http *http = arg;
     for (struct http_call *call = http->first; call != NULL; call = call->next)
@@ -112,11 +112,11 @@ void http_dispatch_resolved(void *arg)
             end_dns_wait(call);
 }
 
-void http_set_local(struct http *http, const char *url)
+void http_set_loopback_host(struct http *http, const char *url)
 {
     struct host_port target;
     if (host_port_from_url(url, &target))
-        resolver_set_local(http->resolver, &target);
+        resolver_set_loopback_host(http->resolver, &target);
 }
 
 void http_set_hosts(struct http *http, http_hosts_fn *hosts, void *arg)
@@ -137,7 +137,7 @@ struct http_addresses http_host_addresses(struct http *http, const char *host, b
     if (!text_copy(target.host, sizeof(target.host), host) || !host_needs_lookup(host))
         return (struct http_addresses){ .list = "" };
     if (unreachable)
-        resolver_unreachable(http->resolver, &target);
+        resolver_mark_unreachable(http->resolver, &target);
     resolver_refresh(http->resolver, &target);
     struct resolution found = resolver_get(http->resolver, &target);
     return (struct http_addresses){ .list = found.addresses, .deleted = found.deleted };

@@ -220,7 +220,7 @@ static void finish_transfer(struct http_call *call, CURLcode code)
         return;
     curl_easy_getinfo(call->easy, CURLINFO_RESPONSE_CODE, &status);
     if (code == CURLE_OK && status == 401 && call->previous_password != NULL && !call->released) {
-        http_dispatch_previous_password(call);
+        http_retry_with_previous_password(call);
         return;
     }
     call->status = (int)status;
@@ -229,7 +229,7 @@ static void finish_transfer(struct http_call *call, CURLcode code)
         return;
     enum err_code failure = classify_failure(call, code);
     if (failure == ERR_UNREACHABLE)
-        resolver_unreachable(call->http->resolver, &call->target);
+        resolver_mark_unreachable(call->http->resolver, &call->target);
     if (call->tls_detail != NULL && status == 0) { /* plaintext did not help, so TLS is the cause */
         code = call->tls_code;
         (void)text_copy(call->detail, sizeof(call->detail), call->tls_detail);
@@ -345,7 +345,7 @@ struct http *http_new(struct loop *loop, int64_t dead_peer_ms)
     http->dead_peer_ms = dead_peer_ms;
     http->timer = loop_timer(loop, on_curl_timeout, http);
     http->defer = loop_defer(loop, deliver_pending, http);
-    http->resolver = resolver_new(loop, http_dispatch_resolved, http);
+    http->resolver = resolver_new(loop, http_dispatch_resolved_calls, http);
     http->multi = curl_multi_init();
     assert(http->multi != NULL);
     curl_multi_setopt(http->multi, CURLMOPT_SOCKETFUNCTION, on_socket_interest);
@@ -537,7 +537,7 @@ struct http_call *http_call_free(struct http_call *call)
     return NULL;
 }
 
-struct http_call *http_call_release(struct http_call *call)
+struct http_call *http_call_abandon(struct http_call *call)
 {
     if (call == NULL)
         return NULL;

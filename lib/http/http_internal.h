@@ -59,7 +59,7 @@ struct http_call {
     http_line_fn *line;
     http_done_fn *done;
     void *arg;
-    bool released; /* the owner has called http_call_release */
+    bool released; /* the owner has called http_call_abandon */
     bool lines_waiting;
     bool finished;
     bool delivered;
@@ -75,9 +75,9 @@ void http_call_reject(struct http_call *call, enum err_code code, const char *te
 /* Starts the transfer, after a look-up if one is needed. */
 void http_dispatch(struct http_call *call, const struct http_request *request);
 /* Sends a finished call again with its previous password, within the same timeout. */
-void http_dispatch_previous_password(struct http_call *call);
+void http_retry_with_previous_password(struct http_call *call);
 /* Starts the calls whose DNS look-up has finished. `arg` is the struct http. */
-void http_dispatch_resolved(void *arg);
+void http_dispatch_resolved_calls(void *arg);
 
 /* Returns the advice to log when certificate verification fails, or NULL. */
 const char *http_tls_remedy(const struct http_tls *tls);
@@ -85,10 +85,10 @@ const char *http_tls_remedy(const struct http_tls *tls);
 void http_tls_apply(const struct http_tls *tls, CURL *easy);
 
 /* Hands a call whose address is known to libcurl. */
-void http_transfer(struct http_call *call);
+void http_start_transfer(struct http_call *call);
 
 enum plaintext { PLAINTEXT_NEVER, PLAINTEXT_IF_NEEDED, PLAINTEXT_ALWAYS /* no CA is set */ };
-enum plaintext http_tls_plaintext(const struct http_tls *tls);
+enum plaintext http_tls_plaintext_policy(const struct http_tls *tls);
 
 /* Returns the URL to try first, borrowed from the call or the request. */
 const char *plaintext_first_url(struct http_call *call, const struct http_request *request);

@@ -41,7 +41,7 @@ static void remember_plaintext(const struct http_call *call, int64_t for_ms)
 const char *plaintext_first_url(struct http_call *call, const struct http_request *request)
 {
     static const char https[] = "https://";
-    enum plaintext plaintext = http_tls_plaintext(request->tls);
+    enum plaintext plaintext = http_tls_plaintext_policy(request->tls);
     if (plaintext == PLAINTEXT_NEVER || request->tls_only || request->user != NULL ||
         !text_starts_with(request->url, https) || !host_port_from_url(request->url, &call->target))
         return request->url;
@@ -74,6 +74,6 @@ bool plaintext_retry(struct http_call *call, CURLcode code, bool sent)
     call->plain = true;
     curl_multi_remove_handle(call->http->multi, call->easy);
     curl_easy_setopt(call->easy, CURLOPT_URL, call->plain_url);
-    http_transfer(call);
+    http_start_transfer(call);
     return true;
 }

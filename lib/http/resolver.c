@@ -85,7 +85,7 @@ void resolver_free(struct resolver *resolver)
     free(resolver);
 }
 
-void resolver_set_local(struct resolver *resolver, const struct host_port *target)
+void resolver_set_loopback_host(struct resolver *resolver, const struct host_port *target)
 {
     resolver->local = *target;
 }
@@ -237,7 +237,7 @@ struct resolution resolver_get(struct resolver *resolver, const struct host_port
     };
 }
 
-void resolver_unreachable(struct resolver *resolver, const struct host_port *target)
+void resolver_mark_unreachable(struct resolver *resolver, const struct host_port *target)
 {
     struct name *name =
         address_override(resolver, target) != NULL ? NULL : find_name(resolver, target->host);

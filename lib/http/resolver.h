@@ -34,10 +34,10 @@ struct resolver *resolver_new(struct loop *loop, loop_fn *changed, void *arg);
 void resolver_free(struct resolver *resolver);
 
 /* This host and port resolve to the loopback address from now on. */
-void resolver_set_local(struct resolver *resolver, const struct host_port *target);
+void resolver_set_loopback_host(struct resolver *resolver, const struct host_port *target);
 void resolver_set_hosts(struct resolver *resolver, http_hosts_fn *hosts, void *arg);
 /* Starts a look-up unless one is running or the last result is recent. */
 void resolver_refresh(struct resolver *resolver, const struct host_port *target);
 struct resolution resolver_get(struct resolver *resolver, const struct host_port *target);
 /* Reports a failed connection. The host may have a new address, so it is looked up again sooner. */
-void resolver_unreachable(struct resolver *resolver, const struct host_port *target);
+void resolver_mark_unreachable(struct resolver *resolver, const struct host_port *target);

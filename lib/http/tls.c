@@ -127,7 +127,7 @@ void http_tls_allow_plaintext(struct http_tls *tls, bool allowed)
         tls->plaintext = allowed;
 }
 
-enum plaintext http_tls_plaintext(const struct http_tls *tls)
+enum plaintext http_tls_plaintext_policy(const struct http_tls *tls)
 {
     if (tls == NULL || !tls->plaintext)
         return PLAINTEXT_NEVER;

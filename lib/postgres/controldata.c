@@ -139,7 +139,7 @@ static bool recovery_end_is_later(const struct controldata *control)
            control->minimum_recovery_end >= control->checkpoint;
 }
 
-lsn_t controldata_position(const struct controldata *control)
+lsn_t controldata_wal_position(const struct controldata *control)
 {
     return recovery_end_is_later(control) ? control->minimum_recovery_end : control->checkpoint;
 }
@@ -149,7 +149,7 @@ uint32_t controldata_timeline(const struct controldata *control)
     return recovery_end_is_later(control) ? control->minimum_recovery_tli : control->checkpoint_tli;
 }
 
-bool controldata_clean(const struct controldata *control)
+bool controldata_is_shut_down(const struct controldata *control)
 {
     return control->state == CONTROL_SHUT_DOWN || control->state == CONTROL_SHUT_DOWN_IN_RECOVERY;
 }

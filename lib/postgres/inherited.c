@@ -29,7 +29,7 @@ static bool is_source_specific(const char *name)
     return false;
 }
 
-void inherited_filter(const char *conf, struct text *kept, struct text *dropped)
+void inherited_filter_settings(const char *conf, struct text *kept, struct text *dropped)
 {
     while (*conf != '\0') {
         size_t len = strcspn(conf, "\n");
@@ -44,7 +44,7 @@ void inherited_filter(const char *conf, struct text *kept, struct text *dropped)
     }
 }
 
-char *inherited_hba(const struct text_list *lines)
+char *inherited_build_hba(const struct text_list *lines)
 {
     struct text text = text_new(CONF_FILE_MAX);
     text_add(&text, "# Added by pgvigil: the source keeps its pg_hba.conf elsewhere.\n"
@@ -65,7 +65,7 @@ static enum err_code filter_conf_file(const char *path, struct err *err)
     enum err_code code = file_read(path, &conf, err);
     if (code != ERR_OK)
         return code == ERR_NOT_FOUND ? ERR_OK : code;
-    inherited_filter(text_str(&conf), &kept, &dropped);
+    inherited_filter_settings(text_str(&conf), &kept, &dropped);
     if (dropped.len > 0)
         text_addf(&kept, "\n# pgvigil removed these settings of the source: %s\n",
                   text_str(&dropped));
@@ -73,7 +73,7 @@ static enum err_code filter_conf_file(const char *path, struct err *err)
 }
 
 /* Also removes the source's saved /config, which would not mark this as a standby cluster (R3). */
-enum err_code inherited_clean_files(const char *data, const char *hba, struct err *err)
+enum err_code inherited_remove_source_config(const char *data, const char *hba, struct err *err)
 {
     static const char *const removed[] = { DATADIR_DYNAMIC, CONF_SAVED_FILE, NULL };
     static const char *const filtered[] = { "postgresql.conf", "postgresql.base.conf",

@@ -17,7 +17,7 @@ static enum err_code read_config_tree(const char *path, bool unset, json_t **ret
                                       struct text *warnings, struct err *err)
 {
     auto_json json_t *tree = NULL;
-    enum err_code code = path == NULL ? config_read_variable(unset, &tree, err)
+    enum err_code code = path == NULL ? config_read_yaml_variable(unset, &tree, err)
                                       : config_read_files(path, &tree, warnings, err);
     if (code == ERR_OK)
         code = config_read_environment(tree, unset, err);

@@ -69,7 +69,7 @@ bool config_local_address(const char *hosts, char ret_host[LIMIT_URL])
     return ret_host[0] != '\0';
 }
 
-bool config_listen_name(const char *listen, char ret_name[LIMIT_URL])
+bool config_listen_host_name(const char *listen, char ret_name[LIMIT_URL])
 {
     char hosts[LIMIT_URL];
     int port;

@@ -178,7 +178,7 @@ static char *read_env_variable(const char *name, int n_prefixes, bool unset)
     return found;
 }
 
-enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err)
+enum err_code config_read_yaml_variable(bool unset, json_t **ret_tree, struct err *err)
 {
     auto_free char *yaml = read_env_variable("CONFIGURATION", PREFIXES, unset);
     auto_json json_t *tree = NULL;

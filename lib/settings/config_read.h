@@ -11,7 +11,7 @@
 enum err_code config_read_files(const char *path, json_t **ret_tree, struct text *warnings,
                                 struct err *err);
 /* YAML from PGVIGIL_CONFIGURATION or PATRONI_CONFIGURATION; an empty object when neither is set. */
-enum err_code config_read_variable(bool unset, json_t **ret_tree, struct err *err);
+enum err_code config_read_yaml_variable(bool unset, json_t **ret_tree, struct err *err);
 /* Overrides the tree with the options' environment variables. `unset` then removes the
  * variables. */
 enum err_code config_read_environment(json_t *tree, bool unset, struct err *err);

@@ -50,7 +50,7 @@ bool path_has_writable_parent(const char *path)
 
 /* A parent counts as not writable only for EACCES. A read-only volume (EROFS) is a temporary fault
  * and must not change the directory layout. */
-bool data_dir_is_fixed(const char *data_dir)
+bool data_dir_is_unrenamable(const char *data_dir)
 {
     struct stat info;
     if (lstat(data_dir, &info) != 0)
@@ -65,7 +65,7 @@ const char *data_dir_problem(const char *data_dir)
     if (stat(data_dir, &info) == 0) {
         if (!S_ISDIR(info.st_mode))
             return "is not a directory";
-        if (data_dir_is_fixed(data_dir) && info.st_uid != geteuid())
+        if (data_dir_is_unrenamable(data_dir) && info.st_uid != geteuid())
             return "belongs to another user; PostgreSQL must own it (chown)";
         return NULL;
     }

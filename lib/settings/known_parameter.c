@@ -104,8 +104,8 @@ enum err_code known_parameter_check(const struct known_parameter *parameter, con
     return ERR_OK;
 }
 
-bool known_parameter_show(const struct known_parameter *parameter, const char *value,
-                          struct text *to)
+bool known_parameter_format(const struct known_parameter *parameter, const char *value,
+                            struct text *to)
 {
     static const char *const units[] = { "TB", "GB",  "MB", "kB", "B", "d",
                                          "h",  "min", "s",  "ms", "us" };

@@ -31,5 +31,5 @@ enum err_code known_parameter_check(const struct known_parameter *parameter, con
                                     struct err *err);
 /* Formats the value as SHOW does. Returns false and writes nothing unless it is a positive integer
  * setting that has a unit. */
-bool known_parameter_show(const struct known_parameter *parameter, const char *value,
-                          struct text *to);
+bool known_parameter_format(const struct known_parameter *parameter, const char *value,
+                            struct text *to);

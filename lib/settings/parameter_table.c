@@ -20,13 +20,13 @@ static const struct command_line command_lines[] = {
     { "wal_log_hints", COMMAND_LINE_FORCED, "on", 0, 0 },
 };
 
-size_t parameter_command_lines(const struct command_line **ret_rows)
+size_t parameter_command_line_table(const struct command_line **ret_rows)
 {
     *ret_rows = command_lines;
     return sizeof(command_lines) / sizeof(command_lines[0]);
 }
 
-const struct command_line *parameter_command_line(const char *name)
+const struct command_line *parameter_find_command_line(const char *name)
 {
     for (size_t i = 0; i < sizeof(command_lines) / sizeof(command_lines[0]); i++)
         if (strcmp(command_lines[i].name, name) == 0)
@@ -36,11 +36,11 @@ const struct command_line *parameter_command_line(const char *name)
 
 bool parameter_is_dcs_only(const char *name)
 {
-    return parameter_command_line(name) != NULL || strcmp(name, "wal_keep_size") == 0 ||
+    return parameter_find_command_line(name) != NULL || strcmp(name, "wal_keep_size") == 0 ||
            strcmp(name, "wal_keep_segments") == 0;
 }
 
-const char *parameter_refused(const char *name)
+const char *parameter_refusal_reason(const char *name)
 {
     static const struct {
         const char *name, *why;
@@ -72,7 +72,7 @@ char *parameters_format_value(const char *name, const char *value)
 {
     const struct known_parameter *known = known_parameter(name);
     struct text text = text_new(LIMIT_FILE);
-    if (known == NULL || !known_parameter_show(known, value, &text))
+    if (known == NULL || !known_parameter_format(known, value, &text))
         text_add(&text, value);
     return text_take(&text);
 }

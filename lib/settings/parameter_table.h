@@ -21,11 +21,11 @@ struct command_line {
 };
 
 /* Returns the number of command-line parameters, and the table in `ret_rows`. */
-size_t parameter_command_lines(const struct command_line **ret_rows);
+size_t parameter_command_line_table(const struct command_line **ret_rows);
 /* Returns NULL unless `name` is a command-line parameter. */
-const struct command_line *parameter_command_line(const char *name);
+const struct command_line *parameter_find_command_line(const char *name);
 /* True if the parameter can be set only in /config, not in the local file. These are the
  * command-line parameters, wal_keep_size and wal_keep_segments. */
 bool parameter_is_dcs_only(const char *name);
 /* Returns why users may not set the parameter, or NULL if they may. */
-const char *parameter_refused(const char *name);
+const char *parameter_refusal_reason(const char *name);

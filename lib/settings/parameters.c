@@ -99,7 +99,7 @@ static const char *refusal_reason(const struct builder *builder, const char *nam
         return builder->settings->synchronous_mode == SYNC_OFF
                    ? NULL
                    : "ignored: managed by pgvigil while synchronous_mode is on";
-    return parameter_refused(name);
+    return parameter_refusal_reason(name);
 }
 
 /* Returns false for a name that would keep this PostgreSQL version from starting. Names with a dot
@@ -278,7 +278,7 @@ static void put_non_integer(struct builder *builder, const struct command_line *
 static void put_command_line_parameters(struct builder *builder)
 {
     const struct command_line *rows;
-    size_t n = parameter_command_lines(&rows);
+    size_t n = parameter_command_line_table(&rows);
     for (size_t i = 0; i < n; i++) {
         const json_t *configured = parameters_find(builder->settings->dcs_parameters, rows[i].name);
         auto_free char *text = value_text(configured);
@@ -379,7 +379,7 @@ static int compare_by_name(const void *a, const void *b)
 
 static bool is_command_line(const char *name)
 {
-    return parameter_command_line(name) != NULL || strcmp(name, "listen_addresses") == 0 ||
+    return parameter_find_command_line(name) != NULL || strcmp(name, "listen_addresses") == 0 ||
            strcmp(name, "port") == 0 || strcmp(name, "cluster_name") == 0;
 }
 

@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 
-enum err_code password_clean(const char *text, char **ret_password, struct err *err)
+enum err_code password_trim_and_validate(const char *text, char **ret_password, struct err *err)
 {
     size_t len = strlen(text);
     while (len > 0 && (text[len - 1] == '\n' || text[len - 1] == '\r'))
@@ -37,7 +37,7 @@ enum err_code password_read_file(const char *path, char **ret_password, struct e
     if (strlen(text_str(&content)) != content.len)
         code = err_set(err, ERR_INVALID, "the password contains a zero byte");
     else
-        code = password_clean(text_str(&content), ret_password, err);
+        code = password_trim_and_validate(text_str(&content), ret_password, err);
     if (content.data != NULL)
         explicit_bzero(content.data, content.len);
     return code == ERR_OK ? ERR_OK : err_wrap(err, "%s", path);

@@ -183,7 +183,7 @@ static enum err_code report_parser_error(const yaml_parser_t *parser,
 {
     const char *name = input->name;
     size_t line = error_line(parser, input->bytes, input->len);
-    if (yaml_blame_character(input, parser, err))
+    if (yaml_explain_error_by_character(input, parser, err))
         return ERR_INVALID;
     return err_set(
         err, ERR_INVALID, "%s: line %zu, column %zu: %s%s%s", name, line,

@@ -320,8 +320,8 @@ static bool report_reserved_first_character(const struct characters *text,
     return true;
 }
 
-bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *parser,
-                          struct err *err)
+bool yaml_explain_error_by_character(const struct yaml_input *input, const yaml_parser_t *parser,
+                                     struct err *err)
 {
     auto_characters struct characters text = decode_characters(input);
     if (report_reserved_first_character(&text, parser, err))

@@ -20,8 +20,8 @@ struct yaml_input {
 enum err_code yaml_check_characters(const struct yaml_input *input, struct text *warnings,
                                     struct err *err);
 /* Returns true and sets `err` if a lookalike or a wrong encoding explains the parser's error. */
-bool yaml_blame_character(const struct yaml_input *input, const yaml_parser_t *parser,
-                          struct err *err);
+bool yaml_explain_error_by_character(const struct yaml_input *input, const yaml_parser_t *parser,
+                                     struct err *err);
 /* True if the text contains a lookalike, so that it must be quoted to pass
  * yaml_check_characters(). */
 bool yaml_has_lookalike(const char *text);

@@ -41,7 +41,7 @@ static enum command begin_reload(struct drive *drive, struct mono now,
     return COMMAND_RELOAD;
 }
 
-enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_next_call_at)
+enum command drive_next_command(struct drive *drive, struct mono now, struct mono *ret_next_call_at)
 {
     bool running = drive->pause == PAUSE_OFF || drive->pause == PAUSE_UNKNOWN;
     if (running && (drive->intent == INTENT_HOLD || drive->evict))
@@ -67,7 +67,7 @@ enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_n
                                ret_next_call_at);
 }
 
-void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now)
+void drive_on_pool_counts(struct drive *drive, int64_t active, int64_t logging_in, struct mono now)
 {
     drive->counted_at = now;
     drive->no_logins = logging_in == 0;
@@ -77,13 +77,13 @@ void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, stru
         drive->pause = PAUSE_DRAINING;
 }
 
-void drive_paused(struct drive *drive, bool succeeded)
+void drive_on_pause_result(struct drive *drive, bool succeeded)
 {
     if (drive->pause == PAUSE_SENT || drive->pause == PAUSE_DRAINING)
         drive->pause = succeeded ? PAUSE_DRAINED : PAUSE_DRAINING;
 }
 
-void drive_connection_lost(struct drive *drive)
+void drive_on_connection_lost(struct drive *drive)
 {
     drive->pause = PAUSE_UNKNOWN;
     drive->reload = true;

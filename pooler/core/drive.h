@@ -49,10 +49,11 @@ struct drive {
 
 /* Returns the next command to send. Call only while no command other than a PAUSE is under way.
  * With COMMAND_NONE, `ret_next_call_at` is when to ask again if nothing happens. */
-enum command drive_next(struct drive *drive, struct mono now, struct mono *ret_next_call_at);
+enum command drive_next_command(struct drive *drive, struct mono now,
+                                struct mono *ret_next_call_at);
 
-void drive_counted(struct drive *drive, int64_t active, int64_t logging_in, struct mono now);
+void drive_on_pool_counts(struct drive *drive, int64_t active, int64_t logging_in, struct mono now);
 /* Takes in the result of PAUSE, which fails if PgBouncer was already paused. */
-void drive_paused(struct drive *drive, bool succeeded);
+void drive_on_pause_result(struct drive *drive, bool succeeded);
 /* Forgets PgBouncer's pause state and schedules a RELOAD, after the console connection is lost. */
-void drive_connection_lost(struct drive *drive);
+void drive_on_connection_lost(struct drive *drive);

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-struct follow follow_start(const struct target *former, struct mono now)
+struct follow follow_initial_state(const struct target *former, struct mono now)
 {
     return (struct follow){ .target = *former, .intent = INTENT_UNDECIDED, .waiting_since = now };
 }
@@ -76,8 +76,9 @@ static void set_intent_serve(struct follow *follow)
     follow->intent = INTENT_SERVE;
 }
 
-enum target_change follow_update(struct follow *follow, const struct member_report *sightings,
-                                 size_t n, struct mono now, int64_t hold_timeout_ms)
+enum target_change follow_apply_member_reports(struct follow *follow,
+                                               const struct member_report *sightings, size_t n,
+                                               struct mono now, int64_t hold_timeout_ms)
 {
     const struct member_report *leader = find_leader(follow, sightings, n, now);
     enum target_change change = TARGET_SAME;
@@ -96,7 +97,7 @@ enum target_change follow_update(struct follow *follow, const struct member_repo
     return change;
 }
 
-int64_t follow_pause(const struct follow *follow)
+int64_t follow_pause_to_acknowledge(const struct follow *follow)
 {
     return follow->intent == INTENT_HOLD ? follow->pause : 0;
 }

@@ -46,8 +46,9 @@ enum target_change {
 };
 
 /* Returns the initial state. `former` is the server of an already running PgBouncer, or empty. */
-struct follow follow_start(const struct target *former, struct mono now);
-enum target_change follow_update(struct follow *follow, const struct member_report *sightings,
-                                 size_t n, struct mono now, int64_t hold_timeout_ms);
+struct follow follow_initial_state(const struct target *former, struct mono now);
+enum target_change follow_apply_member_reports(struct follow *follow,
+                                               const struct member_report *sightings, size_t n,
+                                               struct mono now, int64_t hold_timeout_ms);
 /* Returns the primary's pause request to acknowledge once no transaction is running, or 0. */
-int64_t follow_pause(const struct follow *follow);
+int64_t follow_pause_to_acknowledge(const struct follow *follow);

@@ -8,5 +8,5 @@
 #include "sidecar/core/confirmed.h"
 
 /* Formats the key's next value, or returns false if there is none. See lease_confirmed_fn. */
-bool confirmed_key_value(const struct wal_boundaries *boundaries, const struct view *view,
-                         struct text *value, int64_t *ret_sync_revision);
+bool confirmed_key_format(const struct wal_boundaries *boundaries, const struct view *view,
+                          struct text *value, int64_t *ret_sync_revision);

@@ -234,7 +234,7 @@ static int64_t revision_written_by_earlier_attempt(const struct dcs_txn *txn,
                                         .same = kv != NULL && write_matches_key(wanted, kv),
                                         .mod_revision = kv != NULL ? kv->mod_revision : 0 };
     }
-    return txn_applied_at(&txn->attempts, found, txn->n_writes);
+    return txn_earlier_attempt_revision(&txn->attempts, found, txn->n_writes);
 }
 
 static int64_t compared_field_value(const struct etcd_kv *kv, enum etcd_target target)
@@ -319,7 +319,7 @@ static void on_failure(struct dcs_txn *txn, const struct etcd_outcome *outcome)
         return;
     }
     struct err err;
-    enum err_code code = txn_failure(&txn->attempts, outcome->code);
+    enum err_code code = txn_final_error(&txn->attempts, outcome->code);
     txn->done(txn->arg, err_set(&err, code, "%s", outcome->error), &err, 0);
 }
 
@@ -347,7 +347,7 @@ static void send_attempt(void *arg)
     struct dcs_txn *txn = arg;
     txn->sent = clock_mono();
     struct etcd_options options = {
-        .timeout_ms = txn_attempt_ms(&txn->attempts, txn->sent),
+        .timeout_ms = txn_attempt_timeout_ms(&txn->attempts, txn->sent),
         .endpoint = ETCD_ANY,
     };
     txn->call = etcd_txn_send(txn->etcd, txn->txn, options, on_result, txn);

@@ -30,7 +30,7 @@ static const char *member_api_url(const struct view *view, const json_t *present
 static bool build_failsafe_value(const struct cluster *cluster, const struct member *self,
                                  const struct view *view, struct text *ret_json)
 {
-    struct names names = failsafe_members(view);
+    struct names names = failsafe_members_to_list(view);
     auto_json json_t *present = parse_failsafe_key(cluster);
     if (names.n == 0 && json_object_size(present) == 0)
         return false;
@@ -69,8 +69,8 @@ static void fill_failsafe_list(const struct cluster *cluster, const struct membe
     }
 }
 
-void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *cluster,
-                            const struct member *self, const struct view *view)
+void failsafe_key_set_round_members(struct failsafe_round *round, const struct cluster *cluster,
+                                    const struct member *self, const struct view *view)
 {
     struct failsafe_list list = { .usable = false };
     struct names others;
@@ -79,5 +79,5 @@ void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *
     if (view_is_primary(view) && view->pg.stall.killed_since.ms == 0 &&
         failsafe_members_to_ask(view, &others))
         fill_failsafe_list(cluster, self, &others, &list);
-    failsafe_round_set(round, &list);
+    failsafe_round_set_members(round, &list);
 }

@@ -14,5 +14,5 @@
 void failsafe_key_publish(struct publish *publish, const struct cluster *cluster,
                           const struct member *self, struct view *view);
 /* Tells `round` which members must acknowledge this primary. Called in every cycle. */
-void failsafe_key_set_round(struct failsafe_round *round, const struct cluster *cluster,
-                            const struct member *self, const struct view *view);
+void failsafe_key_set_round_members(struct failsafe_round *round, const struct cluster *cluster,
+                                    const struct member *self, const struct view *view);

@@ -246,7 +246,7 @@ static bool same_list(const struct failsafe_list *a, const struct failsafe_list 
     return true;
 }
 
-void failsafe_round_set(struct failsafe_round *round, const struct failsafe_list *list)
+void failsafe_round_set_members(struct failsafe_round *round, const struct failsafe_list *list)
 {
     if (!same_list(list, &round->list)) {
         end_round(round);

@@ -49,4 +49,4 @@ void failsafe_round_set_slots(struct failsafe_round *round, const struct status 
  * renews the lease. Updated in place. */
 const struct status *failsafe_round_positions(const struct failsafe_round *round);
 /* Sets the members to contact. Called in every cycle; a change cancels the round in progress. */
-void failsafe_round_set(struct failsafe_round *round, const struct failsafe_list *list);
+void failsafe_round_set_members(struct failsafe_round *round, const struct failsafe_list *list);

@@ -8,8 +8,8 @@
 #include "cluster/keys.h"
 #include "json/json.h"
 
-void history_key_value(const struct cluster *cluster, const struct view *view, const char *file,
-                       size_t max, struct text *to)
+void history_key_format(const struct cluster *cluster, const struct view *view, const char *file,
+                        size_t max, struct text *to)
 {
     const struct timeline *timeline = &view->pg.timeline;
     auto_free struct history *history = mem_array(2, sizeof(*history));
@@ -24,10 +24,12 @@ void history_key_value(const struct cluster *cluster, const struct view *view, c
     if (cluster_get(cluster, KEY_HISTORY, &key))
         (void)history_from_json(key.value, key.len, old, NULL);
     char at[CLOCK_ISO_MAX];
-    history_merge(history, old, clock_iso(clock_wall(), at), view->self);
+    history_copy_times_and_leaders(history, old, clock_iso(clock_wall(), at), view->self);
     auto_json json_t *json = history_to_json(history, max);
     size_t left_out =
-        file != NULL ? history_extend(json, file, cluster_value(cluster, KEY_HISTORY), max) : 0;
+        file != NULL
+            ? history_prepend_older_rows(json, file, cluster_value(cluster, KEY_HISTORY), max)
+            : 0;
     if (left_out > 0 && (max == 0 || max > HISTORY_ROWS_MAX))
         log_warn("/history holds at most %d rows and omits the oldest %zu timelines; set "
                  "max_timelines_history to silence this warning",

@@ -9,5 +9,5 @@
 
 /* Formats the value of /history. `file` is the content of the timeline history file if the view
  * holds only its last entries, else NULL. `max` is max_timelines_history. */
-void history_key_value(const struct cluster *cluster, const struct view *view, const char *file,
-                       size_t max, struct text *to);
+void history_key_format(const struct cluster *cluster, const struct view *view, const char *file,
+                        size_t max, struct text *to);

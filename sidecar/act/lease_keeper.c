@@ -108,7 +108,7 @@ static void record_grant_failure(struct lease_keeper *keeper, const char *text)
 static void on_timer(void *arg)
 {
     struct lease_keeper *keeper = arg;
-    keeper_timer(&keeper->state, clock_mono());
+    keeper_on_timer(&keeper->state, clock_mono());
     lease_keeper_run_effects(keeper);
 }
 
@@ -129,7 +129,7 @@ static void on_grant(void *arg, const struct etcd_lease_result *result)
                                 result->outcome.header.raft_term);
     else
         record_grant_failure(keeper, result->outcome.error);
-    keeper_granted(&keeper->state, &grant, clock_mono());
+    keeper_on_lease_granted(&keeper->state, &grant, clock_mono());
     lease_keeper_run_effects(keeper);
 }
 
@@ -149,7 +149,8 @@ static void on_renewal(void *arg, const struct keeper_reply *reply)
     struct lease_holder holder = read_lease_holder_key(keeper);
     if (reply->renewal.complete)
         warn_of_frequent_raft_elections(keeper, reply->renewal.term_read);
-    enum lease_verdict verdict = keeper_renewed(&keeper->state, reply, &holder, clock_mono());
+    enum lease_verdict verdict =
+        keeper_on_renewal_reply(&keeper->state, reply, &holder, clock_mono());
     if (verdict != LEASE_VERDICT_MAX)
         log_renewal_verdict(keeper, verdict);
     lease_keeper_run_effects(keeper);
@@ -160,7 +161,7 @@ static void on_new_ttl_lease_granted(void *arg, const struct etcd_lease_result *
     struct lease_keeper *keeper = arg;
     struct keeper_grant grant = grant_from_result(result);
     keeper->move_grant = etcd_call_free(keeper->move_grant);
-    keeper_move_granted(&keeper->state, &grant);
+    keeper_on_new_lease_granted(&keeper->state, &grant);
     lease_keeper_run_effects(keeper);
 }
 
@@ -172,7 +173,7 @@ static void on_leader_key_moved(void *arg, enum err_code code, const struct err 
         log_warn("lease: could not move the leader key to a lease with the new ttl: %s; retrying",
                  err->text);
     keeper->move = dcs_txn_free(keeper->move);
-    keeper_move_ended(&keeper->state, code, revision, clock_mono());
+    keeper_on_key_move_ended(&keeper->state, code, revision, clock_mono());
     lease_keeper_run_effects(keeper);
 }
 
@@ -191,7 +192,7 @@ static bool add_confirmed_position_write(const struct lease_keeper *keeper, stru
     bool exists = cluster_get(keeper->spec.cluster, KEY_CONFIRMED, &present);
     if (exists && strcmp(present.value, text_str(value)) == 0)
         return false;
-    txn_confirm(txn, sync_revision, exists ? present.mod_revision : 0);
+    txn_put_confirmed_position(txn, sync_revision, exists ? present.mod_revision : 0);
     return true;
 }
 
@@ -203,7 +204,7 @@ static void start_renewal(struct lease_keeper *keeper, bool first)
     struct txn txn;
     txn_init(&txn, cluster_self(keeper->spec.cluster));
     if (lease->owns_key) {
-        txn_renew(&txn, lease, clock_mono());
+        txn_add_renewal(&txn, lease, clock_mono());
         confirms = add_confirmed_position_write(keeper, &txn, &confirmed);
     }
     renewals_start(keeper->renewals, first, lease, &txn, confirms ? text_str(&confirmed) : NULL);
@@ -247,7 +248,7 @@ static void send_requests(struct lease_keeper *keeper, const struct keeper_effec
     if (effects->retry_endpoint)
         renewals_retry_endpoint(keeper->renewals);
     if (effects->revoke != 0)
-        etcd_call_release(etcd_lease_revoke(etcd, effects->revoke,
+        etcd_call_abandon(etcd_lease_revoke(etcd, effects->revoke,
                                             any_endpoint_with_timeout(ttl_ms), NULL, NULL));
     if (effects->grant)
         keeper->grant = etcd_lease_grant(etcd, ttl_ms / 1000, any_endpoint_with_timeout(ttl_ms / 4),
@@ -267,7 +268,7 @@ void lease_keeper_run_effects(struct lease_keeper *keeper)
     struct keeper *state = &keeper->state;
     if (state->effects.grant && etcd_endpoint_current(keeper->spec.etcd) == ETCD_ANY) {
         state->effects.grant = false; /* there is no endpoint to ask yet */
-        keeper_granted(state, &(struct keeper_grant){ .id = 0 }, clock_mono());
+        keeper_on_lease_granted(state, &(struct keeper_grant){ .id = 0 }, clock_mono());
     }
     const struct keeper_effects effects = keeper_take_effects(state);
     log_state_changes(keeper, &effects);
@@ -284,9 +285,9 @@ void lease_keeper_run_effects(struct lease_keeper *keeper)
 
 /* --- from the control loop --- */
 
-void lease_keeper_alive(struct lease_keeper *keeper, struct mono now)
+void lease_keeper_report_progress(struct lease_keeper *keeper, struct mono now)
 {
-    keeper_alive(&keeper->state, now);
+    keeper_note_sidecar_progress(&keeper->state, now);
     lease_keeper_run_effects(keeper);
 }
 
@@ -304,7 +305,7 @@ void lease_keeper_set_fencing_suspended(struct lease_keeper *keeper, bool suspen
 
 void lease_keeper_set_standby(struct lease_keeper *keeper, bool stands_by)
 {
-    keeper_set_standby(&keeper->state, stands_by);
+    keeper_set_standby_leader(&keeper->state, stands_by);
 }
 
 void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms)

@@ -84,7 +84,7 @@ static int64_t revision_of(const struct pub_key *pub_key)
 
 static bool write_outcome_unknown(const struct pub_key *pub_key)
 {
-    return write_doubt_remains(&pub_key->doubt, revision_of(pub_key));
+    return write_outcome_is_unknown(&pub_key->doubt, revision_of(pub_key));
 }
 
 /* True if the key needs no write. False after a write with an unknown outcome even if the value
@@ -112,7 +112,7 @@ static void on_key_written(void *arg, enum err_code code, const struct err *err,
     struct pub_key *pub_key = arg;
     (void)revision;
     if (code == ERR_OK)
-        write_doubt_applied(&pub_key->doubt);
+        write_doubt_note_applied(&pub_key->doubt);
     if (code != ERR_OK) {
         log_debug("publish: could not write %s: %s", pub_key->name, err->text);
         if (code == ERR_NOT_FOUND)
@@ -150,7 +150,7 @@ static void write_key(struct pub_key *pub_key)
     pub_key->txn = dcs_txn_new(spec->loop, spec->etcd, spec->cluster);
     if (pub_key->topic == TOPIC_FAILSAFE) {
         struct txn txn;
-        write_doubt_sent(&pub_key->doubt, revision_of(pub_key));
+        write_doubt_note_sent(&pub_key->doubt, revision_of(pub_key));
         txn_init(&txn, cluster_self(spec->cluster));
         txn_put_failsafe(&txn, lease, pub_key->doubt.compared);
         dcs_txn_add(pub_key->txn, &txn, pub_key->value);
@@ -244,7 +244,7 @@ static void notify_if_member_key_written(void *arg)
     fn(publish->written_arg);
 }
 
-void publish_when_written(struct publish *publish, loop_fn *done, void *arg)
+void publish_on_member_key_written(struct publish *publish, loop_fn *done, void *arg)
 {
     publish->written_fn = done;
     publish->written_arg = arg;

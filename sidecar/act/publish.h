@@ -57,4 +57,4 @@ void publish_event(struct publish *publish, const char *kind, const char *text);
 void publish_set_nosync(struct publish *publish, bool nosync);
 /* Calls `done` from the loop once etcd has the desired member key (STEP_REQUEST_SYNC_REMOVAL). Only
  * one callback can be registered, and NULL cancels it. */
-void publish_when_written(struct publish *publish, loop_fn *done, void *arg);
+void publish_on_member_key_written(struct publish *publish, loop_fn *done, void *arg);

@@ -91,8 +91,8 @@ static void recompute_if_keys_changed(struct remote_key *remote)
     }
 }
 
-bool remote_key_apply(struct remote_key *remote, const struct view *view,
-                      struct cluster_key *config)
+bool remote_key_restore_standby_section(struct remote_key *remote, const struct view *view,
+                                        struct cluster_key *config)
 {
     if (remote == NULL)
         return false;

@@ -14,8 +14,8 @@ struct remote_key *remote_key_free(struct remote_key *remote);
 /* Returns true while the promotion of a standby cluster is waiting. `config` then becomes /config
  * with the copied section restored, under a revision that no real key has. Its value is borrowed
  * until the next call. `remote` may be NULL. */
-bool remote_key_apply(struct remote_key *remote, const struct view *view,
-                      struct cluster_key *config);
+bool remote_key_restore_standby_section(struct remote_key *remote, const struct view *view,
+                                        struct cluster_key *config);
 
 /* Writes or deletes pgvigil/remote as needed. Called in every cycle, after the decision. */
 void remote_key_update(struct remote_key *remote, const struct view *view);

@@ -172,7 +172,8 @@ void renewals_start(struct renewals *renewals, bool first, const struct lease *l
                     const struct txn *txn, const char *confirmed)
 {
     if (!first)
-        etcd_health_hint(renewals->etcd); /* the previous attempt had no good reply in time */
+        etcd_notify_health_listeners(
+            renewals->etcd); /* the previous attempt had no good reply in time */
     if (first || etcd_endpoint_url(renewals->etcd, renewals->next_endpoint) == NULL)
         renewals->next_endpoint = etcd_endpoint_current(renewals->etcd);
     int endpoint = renewals->next_endpoint;

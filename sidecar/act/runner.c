@@ -94,16 +94,16 @@ void runner_start_step(struct runner *runner, bool first)
     struct run *run = &spec->machine->run;
     if (first) {
         log_plan_start(&run->plan);
-        steps_dcs_begin(spec->dcs);
+        steps_dcs_begin_plan(spec->dcs);
     }
-    const struct step *step = run_step(run);
+    const struct step *step = run_current_step(run);
     const struct step_call call = { step,          spec->machine->view, &run->memory,
                                     run->deadline, on_operation_done,   runner };
-    if (steps_dcs_has(step->kind))
+    if (steps_dcs_handles(step->kind))
         runner->op = steps_dcs_start(spec->dcs, &call);
-    else if (steps_postgres_has(step->kind))
+    else if (steps_postgres_handles(step->kind))
         runner->op = steps_postgres_start(spec->postgres, &call);
-    else if (steps_script_has(step->kind))
+    else if (steps_script_handles(step->kind))
         runner->op = steps_script_start(spec->scripts, &call);
     else
         spec->send(spec->arg, &(struct machine_event){ .kind = MACHINE_NO_OPERATION });

@@ -52,11 +52,11 @@ static void on_deleted(void *arg, enum err_code code, const struct err *err, int
     records->txn = dcs_txn_free(records->txn);
 }
 
-void stale_records_update(struct stale_records *records, const struct view *view)
+void stale_records_delete_if_needed(struct stale_records *records, const struct view *view)
 {
     static const char *const keys[] = { KEY_RELEASE, KEY_RENEWED, KEY_CONFIRMED,
                                         ARCHIVE_LEDGER_KEY };
-    if (!view_has_stale_records(view) || records->txn != NULL ||
+    if (!view_has_stale_leader_records(view) || records->txn != NULL ||
         mono_before(view->now, records->not_before))
         return;
     const struct archive_ledger ledger =

@@ -15,4 +15,4 @@ struct stale_records *stale_records_new(struct loop *loop, struct etcd *etcd,
 struct stale_records *stale_records_free(struct stale_records *records);
 
 /* Deletes those keys if the leader runs Patroni. Called in every cycle. */
-void stale_records_update(struct stale_records *records, const struct view *view);
+void stale_records_delete_if_needed(struct stale_records *records, const struct view *view);

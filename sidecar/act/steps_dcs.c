@@ -32,9 +32,9 @@ struct dcs_step_op {
     struct etcd_call *revoke;
 };
 
-bool steps_dcs_has(enum step_kind kind)
+bool steps_dcs_handles(enum step_kind kind)
 {
-    return dcs_step_handles(kind);
+    return dcs_step_handles_kind(kind);
 }
 
 /* --- results --- */
@@ -70,7 +70,7 @@ static void start_lease_revoke(struct dcs_step_op *op)
     int64_t left_ms = mono_diff(op->step.deadline, now);
     struct etcd_options options = { .timeout_ms = left_ms > 1 ? left_ms : 1, .endpoint = ETCD_ANY };
     op->revoke = etcd_lease_revoke(op->spec->etcd, op->step.lease, options, on_lease_revoked, op);
-    dcs_step_revoking(&op->step, lease_keeper_state(op->spec->keeper), now);
+    dcs_step_revoke_sent(&op->step, lease_keeper_state(op->spec->keeper), now);
     lease_keeper_run_effects(op->spec->keeper);
 }
 
@@ -115,7 +115,7 @@ static void free_op(struct step_op *base)
     struct dcs_step_op *op = (struct dcs_step_op *)base;
     bool in_doubt = op->txn != NULL;
     if (op->step.requests_sync_removal)
-        publish_when_written(op->spec->publish, NULL, NULL);
+        publish_on_member_key_written(op->spec->publish, NULL, NULL);
     dcs_txn_free(op->txn);
     etcd_call_free(op->revoke);
     source_free(op->deferred);
@@ -161,7 +161,7 @@ static void start_op(struct dcs_step_op *op, const char *value)
         start_lease_revoke(op);
     } else if (op->step.requests_sync_removal) {
         publish_set_nosync(spec->publish, true);
-        publish_when_written(spec->publish, on_deferred_result, op);
+        publish_on_member_key_written(spec->publish, on_deferred_result, op);
     } else {
         source_trigger(op->deferred);
     }
@@ -211,7 +211,7 @@ struct steps_dcs *steps_dcs_free(struct steps_dcs *steps)
     return NULL;
 }
 
-void steps_dcs_begin(struct steps_dcs *steps)
+void steps_dcs_begin_plan(struct steps_dcs *steps)
 {
     steps->plan_revision = cluster_revision(steps->spec.cluster);
 }

@@ -37,11 +37,11 @@ struct steps_dcs *steps_dcs_new(const struct steps_dcs_spec *spec);
 struct steps_dcs *steps_dcs_free(struct steps_dcs *steps);
 
 /* True for the kinds of plan step that write to etcd. */
-bool steps_dcs_has(enum step_kind kind);
+bool steps_dcs_handles(enum step_kind kind);
 /* Starts the operation. Never NULL; failures come through `done`. */
 struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call *call);
 
 /* Records etcd's revision at the start of a plan. STEP_WRITE_SYNC then requires that the standbys'
  * data IDs have not changed since before their WAL senders were checked (S2). Without this call, it
  * compares the IDs in its own view. */
-void steps_dcs_begin(struct steps_dcs *steps);
+void steps_dcs_begin_plan(struct steps_dcs *steps);

@@ -54,7 +54,7 @@ struct reply api_cluster(const struct api_state *state, const struct request *re
         cluster_add_schedule(body, failover);
     json_object_set_new(body, "scope", json_string(state->scope));
     add_witnesses(body, state);
-    json_t *ours = status_pgvigil(state, request->now);
+    json_t *ours = status_pgvigil_json(state, request->now);
     json_object_set_new(ours, "member", json_string(state->name));
     json_object_set_new(body, "pgvigil", ours);
     return reply_json(200, body);

@@ -233,7 +233,7 @@ static bool member_exists(const struct api_state *state, const char *name)
 static bool candidate_must_be_sync(const struct api_state *state,
                                    const struct switchover_request *switchover)
 {
-    if (state->view == NULL || !sync_in_force(&state->view->dcs.sync))
+    if (state->view == NULL || !sync_mode_is_active(&state->view->dcs.sync))
         return false;
     /* A failover to a member outside /sync is allowed only after the leader was lost (S1). */
     return !switchover->failover || state->view->dcs.leader_exists;

@@ -52,7 +52,7 @@ static void accept_etcd_if_safe(void *arg)
                           "etcd is unreachable from this member; retry when it is available");
         return;
     }
-    if (!accept_is_safe(state->view, accept->answers, accept->list.n, why)) {
+    if (!etcd_accept_is_safe(state->view, accept->answers, accept->list.n, why)) {
         log_warn("accept refused: %s", why);
         api_pending_reply(take(accept->pending), 409, why);
         return;
@@ -79,7 +79,7 @@ static void parse_leadership_answer(const struct http_result *result, struct acc
     if (name != NULL)
         (void)text_copy(answer->name, sizeof(answer->name), name);
     if (by != NULL)
-        answer->leading.by = leading_from_name(by);
+        answer->leading.by = leadership_basis_from_name(by);
     answer->leading.create_revision = json_int_at(ours, "leader_key");
 }
 
@@ -89,7 +89,7 @@ static void on_answer(void *arg, const struct http_result *result)
     struct control_accept *accept = query->accept;
     struct accept_answer *answer = &accept->answers[query - accept->queries];
     parse_leadership_answer(result, answer);
-    log_debug("accept: %s leads: %s", answer->name, leading_name(answer->leading.by));
+    log_debug("accept: %s leads: %s", answer->name, leadership_basis_name(answer->leading.by));
     query->call = http_call_free(query->call); /* also frees the response body */
     if (--accept->n_outstanding == 0)
         source_trigger(accept->evaluate);
@@ -191,12 +191,13 @@ static void add_configured_members(const struct cluster *cluster, const struct c
 }
 
 /* Adds this member first, so that no other source can add it, and removes it at the end. */
-void accept_members(const struct machine *machine, const struct cluster *cluster,
-                    const struct config *config, const char *own_url, struct known_members *list)
+void control_accept_list_members(const struct machine *machine, const struct cluster *cluster,
+                                 const struct config *config, const char *own_url,
+                                 struct known_members *list)
 {
     const struct known_members *known = &machine->record.known.members;
     known_members_add(list, config->name, own_url);
-    record_add_live_peers(&machine->view->dcs, list);
+    known_members_add_live_peers(&machine->view->dcs, list);
     add_failsafe_members(cluster, list);
     for (size_t i = 0; i < known->n; i++)
         known_members_add(list, known->member[i].name, known->member[i].api_url);

@@ -31,5 +31,6 @@ struct control_accept *control_accept_free(struct control_accept *accept);
 
 /* Fills an empty list with every other data member known from etcd, the state file or the
  * configuration. POST /pgvigil/accept contacts them. `own_url` is this member's api_url. */
-void accept_members(const struct machine *machine, const struct cluster *cluster,
-                    const struct config *config, const char *own_url, struct known_members *list);
+void control_accept_list_members(const struct machine *machine, const struct cluster *cluster,
+                                 const struct config *config, const char *own_url,
+                                 struct known_members *list);

@@ -32,7 +32,7 @@ void control_failsafe_answer(const struct machine *machine, machine_send_fn *sen
     struct failsafe_request ask;
     char why[LIMIT_REASON];
     parse_failsafe_request(request->body, &ask);
-    switch (failsafe_check_request(view, run_action(&machine->run), &ask, why)) {
+    switch (failsafe_check_request(view, run_current_action(&machine->run), &ask, why)) {
     case FAILSAFE_ACCEPTED:
         if (!mono_before(view->now, view->memory.failsafe_ack_until))
             log_warn("failsafe: acknowledged %s as primary without etcd; not joining the leader "

@@ -190,7 +190,7 @@ static void run_schedule_restart(void *arg, const struct api_control_request *re
     local->schedule_timeout_ms = request->timeout_ms;
     local->schedule_start_us = state->postgres.postmaster_start_us;
     json_object_set_new(local->schedule, "postmaster_start_time",
-                        json_string(status_time(local->schedule_start_us, started)));
+                        json_string(status_format_time(local->schedule_start_us, started)));
     struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, local->schedule);
     local->schedule_text = text_take(&text);
@@ -214,7 +214,7 @@ static void run_cancel_scheduled_restart(void *arg, const struct api_control_req
     api_pending_reply(pending, 200, "scheduled restart deleted");
 }
 
-const char *control_local_scheduled(const struct control_local *local)
+const char *control_local_scheduled_restart(const struct control_local *local)
 {
     return local->schedule_text;
 }

@@ -26,4 +26,4 @@ struct control_local *control_local_free(struct control_local *local);
 
 /* The scheduled restart as JSON, for api_state.scheduled_restart and the member key; NULL: none.
  * Valid until control returns to the loop. */
-const char *control_local_scheduled(const struct control_local *local);
+const char *control_local_scheduled_restart(const struct control_local *local);

@@ -21,7 +21,7 @@ static bool check_member_removable(struct dcs_op *op, const struct cluster_key *
             op, 409,
             "%s is still registered; stop it and retry when its member key has expired (ttl)",
             op->candidate);
-    else if (sync_in_force(sync) && names_has(&sync->standbys, op->candidate))
+    else if (sync_mode_is_active(sync) && names_has(&sync->standbys, op->candidate))
         dcs_op_endf(
             op, 409,
             "%s is listed in /sync and may hold the only copy of some commits; retry when it is no longer a synchronous standby",

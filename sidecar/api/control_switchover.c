@@ -186,7 +186,7 @@ static bool is_candidate(const struct dcs_op *op, const struct api_state *state,
     if (state->view == NULL || strcmp(state->view->dcs.leader, name) == 0)
         return false;
     const struct sync_state *sync = &state->view->dcs.sync;
-    return !sync_in_force(sync) || names_has(&sync->standbys, name);
+    return !sync_mode_is_active(sync) || names_has(&sync->standbys, name);
 }
 
 static void query_candidates(struct dcs_op *op)

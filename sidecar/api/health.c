@@ -222,7 +222,7 @@ struct reply api_liveness(const struct api_state *state, const struct request *r
 static bool replica_is_ready(const struct api_state *state, const struct request *request)
 {
     const struct view *view = state->view;
-    if (!postgres_is_up(state) || view == NULL || !replay_streams(view) ||
+    if (!postgres_is_up(state) || view == NULL || !standby_streams_steadily(view) ||
         view->memory.replay.stall != REPLAY_STALL_NONE)
         return false;
     if (!dcs_view_is_current(state, request->now) && state->postgres.latest_end == LSN_NONE)

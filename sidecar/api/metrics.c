@@ -175,7 +175,7 @@ static void add_labelled_sample(struct metrics *to, const char *name, const char
 static void add_alarm_metrics(struct metrics *to, const struct alarms *alarms)
 {
     add_gauge(to, "pgvigil_alarm", "Value is 1 if any alarm is active on this member, 0 otherwise.",
-              alarm_first(alarms) != NULL);
+              alarm_most_urgent_message(alarms) != NULL);
     prometheus_add_header(
         &to->text, "pgvigil_alarm_active", "gauge",
         "Value is 1 if the alarm is active, 0 otherwise. GET /patroni has its message.");
@@ -316,5 +316,5 @@ struct reply api_metrics(const struct api_state *state, const struct request *re
     if (!state->witness)
         add_patroni_metrics(&to, state);
     add_pgvigil_metrics(&to, state, request->now);
-    return reply_take(200, REPLY_METRICS, &to.text);
+    return reply_from_text_buffer(200, REPLY_METRICS, &to.text);
 }

@@ -116,7 +116,7 @@ static void on_member_status(void *arg, const struct http_result *result)
 
 static void request_member_status(struct overview *overview, json_t *member)
 {
-    auto_json json_t *url = roster_url(member);
+    auto_json json_t *url = roster_status_url(member);
     if (url == NULL)
         return;
     if (overview->n_open == LIMIT_MEMBERS) {

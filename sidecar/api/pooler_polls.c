@@ -81,7 +81,7 @@ static void format_poll_answer(const struct pooler_polls *polls, struct text *bo
     struct member self;
     spec->describe(spec->arg, &self, &answer.login_ready);
     if (state->view != NULL)
-        answer.report = poolers_report(state->view, &spec->machine->run);
+        answer.report = poolers_build_report(state->view, &spec->machine->run);
     (void)text_copy(answer.scope, sizeof(answer.scope), config->scope);
     (void)text_copy(answer.name, sizeof(answer.name), self.name);
     (void)text_copy(answer.api_url, sizeof(answer.api_url), self.api_url);
@@ -138,7 +138,7 @@ static bool is_authorized(const struct config *config, const char *authorization
     char expected[POOLER_AUTHORIZATION_MAX];
     if (config->pooler_password == NULL || authorization == NULL)
         return false;
-    pooler_authorization(config->pooler_password, expected);
+    pooler_authorization_header(config->pooler_password, expected);
     return strlen(authorization) == strlen(expected) &&
            CRYPTO_memcmp(authorization, expected, strlen(expected)) == 0;
 }
@@ -150,7 +150,7 @@ static int refuse_pooler(struct pooler_polls *polls, const char *name)
     return 503;
 }
 
-const char *pooler_polls_refused(const struct pooler_polls *polls)
+const char *pooler_polls_last_refused_name(const struct pooler_polls *polls)
 {
     return mono_before(loop_now(polls->spec.loop), polls->refused_until) ? polls->refused : NULL;
 }
@@ -171,7 +171,7 @@ static int admit_pooler(struct pooler_polls *polls, const struct api_pooler_poll
         return refuse_pooler(polls, poll->name);
     if (polls->roster.n != before)
         log_info("pooler: %s %s", poll->name, poll->leaving ? "left" : "registered");
-    if (run->running && run_step(run)->kind == STEP_PAUSE_POOLERS)
+    if (run->running && run_current_step(run)->kind == STEP_PAUSE_POOLERS)
         polls->spec.changed(polls->spec.arg);
     return 200;
 }
@@ -202,7 +202,7 @@ static void on_poll(void *arg, const struct api_control_request *request,
 
 struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono now)
 {
-    return poolers_observe(&polls->roster, now);
+    return poolers_expire_and_summarize(&polls->roster, now);
 }
 
 void pooler_polls_log_unpaused(const struct pooler_polls *polls)

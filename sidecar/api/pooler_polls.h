@@ -27,7 +27,7 @@ void pooler_polls_free(struct pooler_polls *polls);
 
 struct poolers_view pooler_polls_observe(struct pooler_polls *polls, struct mono now);
 /* The name of a pooler that was recently refused because the roster is full, or NULL. */
-const char *pooler_polls_refused(const struct pooler_polls *polls);
+const char *pooler_polls_last_refused_name(const struct pooler_polls *polls);
 /* Answers the polls whose report has changed or that have timed out. Called after each cycle. */
 void pooler_polls_update(struct pooler_polls *polls);
 /* Logs the poolers that have not acknowledged the running plan's pause. */

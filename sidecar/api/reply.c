@@ -34,7 +34,7 @@ struct reply reply_textf(int status, const char *format, ...)
     return (struct reply){ .status = status, .kind = REPLY_TEXT, .body = text_take(&text) };
 }
 
-struct reply reply_take(int status, enum reply_kind kind, struct text *body)
+struct reply reply_from_text_buffer(int status, enum reply_kind kind, struct text *body)
 {
     if (!body->overflow)
         return (struct reply){ .status = status, .kind = kind, .body = text_take(body) };
@@ -46,7 +46,7 @@ struct reply reply_json(int status, const json_t *json)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
     json_write_python(&text, json);
-    return reply_take(status, REPLY_JSON, &text);
+    return reply_from_text_buffer(status, REPLY_JSON, &text);
 }
 
 struct reply reply_with_control_request(enum api_control_kind kind)

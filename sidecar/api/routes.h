@@ -83,7 +83,7 @@ struct route {
     enum api_control_kind control; /* for a request that needs no handler to validate it */
 };
 
-static inline bool route_is_checked(const struct route *route)
+static inline bool route_needs_access_check(const struct route *route)
 {
     return route->access == ROUTE_CHECKED || route->access == ROUTE_NO_MEMBERS;
 }
@@ -98,7 +98,7 @@ struct reply reply_bare(int status);
 struct reply reply_text(int status, const char *text);
 struct reply reply_textf(int status, const char *format, ...) __attribute__((format(printf, 2, 3)));
 /* Takes ownership of the content of `body`. A truncated body becomes status 500. */
-struct reply reply_take(int status, enum reply_kind kind, struct text *body);
+struct reply reply_from_text_buffer(int status, enum reply_kind kind, struct text *body);
 /* Borrows `json`, and formats it as Python's json.dumps does. */
 struct reply reply_json(int status, const json_t *json);
 struct reply reply_html(int status, const char *message); /* an error page in Patroni's format */
@@ -127,10 +127,10 @@ api_handler_fn api_pgvigil_get; /* /pgvigil/views, /pgvigil/etcd, /pgvigil/overv
 /* Returns a new reference to the body of /patroni, which every health check also returns. */
 json_t *status_json(const struct api_state *state, const struct request *request);
 /* Returns a new reference to the "pgvigil" object in /patroni: last decision, alarms and lease. */
-json_t *status_pgvigil(const struct api_state *state, struct mono now);
+json_t *status_pgvigil_json(const struct api_state *state, struct mono now);
 /* Formats a time as "2026-01-31 23:59:59.123456+00:00", without the fraction if it is zero. */
 enum { STATUS_TIME_MAX = 40 };
-const char *status_time(int64_t us, char buffer[STATUS_TIME_MAX]);
+const char *status_format_time(int64_t us, char buffer[STATUS_TIME_MAX]);
 
 /* page.c */
 api_handler_fn api_page;

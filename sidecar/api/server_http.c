@@ -328,7 +328,7 @@ static bool expects_body(struct exchange *exchange)
     bool too_long = exchange->body_missing > LIMIT_API_BODY;
     if (exchange->refusal.status == 0 && too_long)
         exchange->refusal = reply_html(413, "Request Entity Too Large");
-    else if (exchange->refusal.status == 0 && chunked && route_is_checked(&exchange->route))
+    else if (exchange->refusal.status == 0 && chunked && route_needs_access_check(&exchange->route))
         exchange->refusal = reply_html(411, "Length Required");
     return exchange->body_missing > 0 && !chunked && !too_long;
 }
@@ -368,7 +368,7 @@ static int on_request(struct lws *wsi)
         lws_hdr_copy(wsi, exchange->authorization, sizeof(exchange->authorization),
                      WSI_TOKEN_HTTP_AUTHORIZATION) > 0)
         exchange->request.authorization = exchange->authorization;
-    if (route_is_checked(&exchange->route))
+    if (route_needs_access_check(&exchange->route))
         check_access(exchange, state_for_route(exchange->server, &exchange->route));
     /* Refuse too many parameters; otherwise a health check could pass on only some of its
      * conditions. */
@@ -397,7 +397,7 @@ static int on_body(struct lws *wsi, const void *bytes, size_t len)
     if (exchange == NULL || exchange->pending != NULL)
         return 0;
     size_t part = len < exchange->body_missing ? len : exchange->body_missing;
-    if (route_is_checked(&exchange->route) && exchange->refusal.status == 0)
+    if (route_needs_access_check(&exchange->route) && exchange->refusal.status == 0)
         text_add_bytes(&exchange->body, bytes, part);
     exchange->body_missing -= part;
     if (part == len)

@@ -40,7 +40,7 @@ static bool is_listed_in_sync_key(const struct api_state *state)
     if (state->view == NULL || state->postgres.role == MEMBER_ROLE_PRIMARY)
         return false;
     const struct sync_state *sync = &state->view->dcs.sync;
-    return sync_in_force(sync) && names_has(&sync->standbys, state->name);
+    return sync_mode_is_active(sync) && names_has(&sync->standbys, state->name);
 }
 
 bool api_is_quorum_standby(const struct api_state *state)

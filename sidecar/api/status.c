@@ -17,7 +17,7 @@
 #include "sidecar/replay/view_json.h"
 #include "json/json.h"
 
-const char *status_time(int64_t us, char buffer[STATUS_TIME_MAX])
+const char *status_format_time(int64_t us, char buffer[STATUS_TIME_MAX])
 {
     char iso[CLOCK_ISO_MAX];
     clock_iso((struct wall){ us / 1000 }, iso);
@@ -33,7 +33,7 @@ const char *status_time(int64_t us, char buffer[STATUS_TIME_MAX])
 static json_t *time_or_null(int64_t us)
 {
     char buffer[STATUS_TIME_MAX];
-    return us == 0 ? json_null() : json_string(status_time(us, buffer));
+    return us == 0 ? json_null() : json_string(status_format_time(us, buffer));
 }
 
 static json_t *text_or_null(const char *text)
@@ -164,20 +164,20 @@ json_t *status_json(const struct api_state *state, const struct request *request
     if (state->view != NULL)
         add_tags(body, &state->view->tags);
     add_identity_and_restart_fields(body, state);
-    json_object_set_new(body, "pgvigil", status_pgvigil(state, request->now));
+    json_object_set_new(body, "pgvigil", status_pgvigil_json(state, request->now));
     return body;
 }
 
 static void add_alarms(json_t *object, const struct alarms *alarms)
 {
-    if (alarm_first(alarms) == NULL)
+    if (alarm_most_urgent_message(alarms) == NULL)
         return;
     json_t *list = json_array();
     for (enum alarm_code code = 0; code < ALARM_MAX; code++)
         if (alarm_active(alarms, code))
             json_array_append_new(list, json_pack("{s:s,s:s}", "code", alarm_name(code), "message",
                                                   alarms->message[code]));
-    add_text(object, "alarm", alarm_first(alarms));
+    add_text(object, "alarm", alarm_most_urgent_message(alarms));
     json_object_set_new(object, "alarms", list);
 }
 
@@ -200,22 +200,22 @@ static void add_leadership_fields(json_t *object, const struct api_state *state,
         return;
     struct leading leading = { .by = LEADING_NO };
     if (!state->witness)
-        leading = leading_own_status(state->view, state->lease, now);
-    json_object_set_new(object, "leads_by", json_string(leading_name(leading.by)));
+        leading = own_leadership_status(state->view, state->lease, now);
+    json_object_set_new(object, "leads_by", json_string(leadership_basis_name(leading.by)));
     if (leading.create_revision != 0)
         json_object_set_new(object, "leader_key", json_integer(leading.create_revision));
 }
 
 static void add_failover_vote(json_t *object, const struct view *view)
 {
-    struct vote vote = vote_cast(view);
+    struct vote vote = vote_own_final_position(view);
     if (vote.position != LSN_NONE)
         json_object_set_new(object, "vote",
                             json_pack("{s:I,s:I}", "revision", (json_int_t)vote.revision,
                                       "location", (json_int_t)vote.position));
 }
 
-json_t *status_pgvigil(const struct api_state *state, struct mono now)
+json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
 {
     json_t *object = json_object();
     add_flag(object, "witness", state->witness);
@@ -290,7 +290,7 @@ static struct reply reply_with_recorded_views(const struct api_state *state)
 {
     struct text text = text_new(LIMIT_HTTP_BODY);
     view_ring_write(state->views, &text);
-    return reply_take(200, REPLY_JSON, &text);
+    return reply_from_text_buffer(200, REPLY_JSON, &text);
 }
 
 static struct reply parse_pooler_poll(const struct request *request)

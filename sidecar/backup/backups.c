@@ -329,7 +329,8 @@ void backups_update(struct backups *backups)
     /* An isolated copy must not use the repository, so send pgvigil-backup no role (E7). */
     if (backups->role == NULL && (backups->server->settings->isolated || !view->dcs.config_exists))
         return;
-    const struct archive_ledger *ledger = archiver_ledger(postgres_archiver(backups->pg));
+    const struct archive_ledger *ledger =
+        archiver_ledger_to_publish(postgres_archiver(backups->pg));
     bool leads = view->pg.state == PG_UP && view_is_primary(view) && view_self_leads(view) &&
                  view->pg.system_id == view->dcs.initialize;
     bool follows = view_other_leads(view) || view->pg.state == PG_STOPPING ||
@@ -382,7 +383,7 @@ static void on_request(void *arg, const struct api_control_request *request,
         queue_backup_request(backups, body, pending);
 }
 
-void backups_install(struct backups *backups, struct api_control *control)
+void backups_register_api(struct backups *backups, struct api_control *control)
 {
     control->ops[API_BACKUP] = (struct api_op){ on_request, backups };
 }

@@ -12,7 +12,7 @@ struct backups;
 struct backups *backups_new(struct loop *loop, struct postgres *postgres, struct publish *publish,
                             const struct view *view);
 struct backups *backups_free(struct backups *backups);
-void backups_install(struct backups *backups, struct api_control *control);
+void backups_register_api(struct backups *backups, struct api_control *control);
 
 /* Call in every cycle, after archiver_update. */
 void backups_update(struct backups *backups);

@@ -264,8 +264,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
     };
 }
 
-void live_settings_write(const struct live_settings *live, const struct config *local,
-                         bool new_cluster, struct text *to)
+void live_settings_format_config_key(const struct live_settings *live, const struct config *local,
+                                     bool new_cluster, struct text *to)
 {
     auto_json json_t *config = new_cluster ? NULL : json_incref(live->settings->config);
     if (config == NULL)

@@ -144,7 +144,7 @@ static struct tls_state read_tls_state_file(const char *path)
     return state;
 }
 
-enum err_code tls_record_check_off(const struct config *config, struct err *err)
+enum err_code tls_record_check_may_disable(const struct config *config, struct err *err)
 {
     char path[LIMIT_PATH];
     if (config->managed.cert != NULL ||

@@ -15,7 +15,7 @@ struct tls_certificate tls_certificate_read(const struct config *config);
 
 /* Checks that pgvigil.tls may be absent. Returns ERR_CONFLICT if tls.json shows that this member's
  * cluster uses TLS, and no other etcd certificate is configured. Blocks. */
-enum err_code tls_record_check_off(const struct config *config, struct err *err);
+enum err_code tls_record_check_may_disable(const struct config *config, struct err *err);
 
 struct tls_record;
 /* Reads tls.json; blocks. If it does not exist, `ret_state` is the initial state. */

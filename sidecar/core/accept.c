@@ -8,12 +8,12 @@
 #define LEADING_NAME(name, text) [LEADING_##name] = (text),
 static const char *const names[] = { LEADINGS(LEADING_NAME) };
 
-const char *leading_name(enum leading_by by)
+const char *leadership_basis_name(enum leading_by by)
 {
     return names[by];
 }
 
-enum leading_by leading_from_name(const char *name)
+enum leading_by leadership_basis_from_name(const char *name)
 {
     for (int by = 0; by < LEADING_MAX; by++)
         if (strcmp(names[by], name) == 0)
@@ -31,8 +31,8 @@ static enum leading_by leadership_basis(const struct view *view, const struct le
     return lease_held_by_failsafe(lease) || lease->keyless ? LEADING_FAILSAFE : LEADING_LEASE;
 }
 
-struct leading leading_own_status(const struct view *view, const struct lease *lease,
-                                  struct mono now)
+struct leading own_leadership_status(const struct view *view, const struct lease *lease,
+                                     struct mono now)
 {
     if (view_is_primary(view) || lease->owns_key || lease_is_held(lease, now))
         return (struct leading){ leadership_basis(view, lease, now), lease->create_revision };
@@ -107,8 +107,8 @@ static bool member_blocks_accept(const struct dcs_view *dcs, const struct accept
     return true;
 }
 
-bool accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
-                    char ret_why[ACCEPT_REASON_MAX])
+bool etcd_accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
+                         char ret_why[ACCEPT_REASON_MAX])
 {
     for (size_t i = 0; i < n; i++)
         if (strcmp(answers[i].name, view->self) != 0 &&

@@ -22,9 +22,9 @@
 enum leading_by { LEADINGS(LEADING_ENUM) LEADING_MAX };
 #undef LEADING_ENUM
 
-const char *leading_name(enum leading_by by);
-/* Parses a name from leading_name. Returns LEADING_UNKNOWN for any other text. */
-enum leading_by leading_from_name(const char *name);
+const char *leadership_basis_name(enum leading_by by);
+/* Parses a name from leadership_basis_name. Returns LEADING_UNKNOWN for any other text. */
+enum leading_by leadership_basis_from_name(const char *name);
 
 struct leading {
     enum leading_by by;
@@ -33,8 +33,8 @@ struct leading {
 
 /* Returns this member's own leadership status. `lease` is the lease keeper's current state, which
  * can be newer than the copy in the view. */
-struct leading leading_own_status(const struct view *view, const struct lease *lease,
-                                  struct mono now);
+struct leading own_leadership_status(const struct view *view, const struct lease *lease,
+                                     struct mono now);
 
 /* The members that must be asked before "pgvigilctl accept" trusts a new etcd. The list is also
  * saved in the state file, because a restored etcd may not know all of them. */
@@ -59,5 +59,5 @@ enum { ACCEPT_REASON_MAX = 512 };
 
 /* May "pgvigilctl accept" make this member trust the replaced or restored etcd? If not, `ret_why`
  * names the member that may still be primary and tells the administrator what to do. */
-bool accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
-                    char ret_why[ACCEPT_REASON_MAX]);
+bool etcd_accept_is_safe(const struct view *view, const struct accept_answer *answers, size_t n,
+                         char ret_why[ACCEPT_REASON_MAX]);

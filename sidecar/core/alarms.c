@@ -11,7 +11,7 @@ enum { DEBOUNCE_MS = 3000 };
 void alarms_from_view(struct alarms *alarms, const struct view *view,
                       const struct decision *decision)
 {
-    const struct peer *stalled = view->pg.state == PG_UP ? sync_stalled(view) : NULL;
+    const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
     promotion_raise_alarm(alarms, view);
     stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)

@@ -20,7 +20,7 @@ static struct wal_file segment_file(const struct archive_end *search, uint64_t s
     return (struct wal_file){ .tli = timeline->tli, .segment = segment };
 }
 
-const char *archive_end_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX])
+const char *archive_end_next_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX])
 {
     uint64_t current = search->position / search->segment_size;
     uint32_t later = search->timeline.tli + 1 + search->tried;
@@ -96,7 +96,7 @@ static enum archive_verdict handle_earlier_segment_result(struct archive_end *se
     return search->remote_confirmed ? ARCHIVE_ENDS : ARCHIVE_UNPROVEN;
 }
 
-enum archive_verdict archive_end_step(struct archive_end *search, const struct fetch *fetch)
+enum archive_verdict archive_end_handle_fetch(struct archive_end *search, const struct fetch *fetch)
 {
     bool found = fetch->outcome != FETCH_NOTHING;
     if (fetch->outcome == FETCH_BROKEN)

@@ -55,6 +55,7 @@ struct archive_end {
 
 /* Returns the name of the file to fetch next. To begin a search, set the first five fields of
  * `search` and zero the others. */
-const char *archive_end_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX]);
+const char *archive_end_next_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX]);
 /* Advances the search by one result of restore_command. ARCHIVE_UNCHECKED: fetch another file. */
-enum archive_verdict archive_end_step(struct archive_end *search, const struct fetch *fetch);
+enum archive_verdict archive_end_handle_fetch(struct archive_end *search,
+                                              const struct fetch *fetch);

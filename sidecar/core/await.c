@@ -51,7 +51,8 @@ static enum await check_quorum_caught_up(const struct view *view, const struct s
     int working = 0, reached = 0;
     for (size_t i = 0; i < step->names.n; i++) {
         const struct walsender *sender = view_walsender(view, step->names.name[i]);
-        if (sender == NULL || !sender->only_one || sync_fault(view, step->names.name[i]) != NULL)
+        if (sender == NULL || !sender->only_one ||
+            sync_standby_fault(view, step->names.name[i]) != NULL)
             continue;
         working++;
         reached +=
@@ -90,7 +91,7 @@ static bool has_shutdown_record(const struct view *view, const char *name)
     return peer != NULL && peer->answered && peer->position > record;
 }
 
-bool await_replay_lags(const struct view *view, const char *name)
+bool standby_replay_lags(const struct view *view, const char *name)
 {
     const struct walsender *sender = view_walsender(view, name);
     return view->pg.state == PG_UP && sender != NULL && sender->replay != LSN_NONE &&
@@ -102,7 +103,7 @@ static bool is_shut_down(const struct view *view)
     return view_cannot_commit(view) && view->pg.primary.shutdown_at != LSN_NONE;
 }
 
-struct names await_complete_standbys(const struct view *view)
+struct names standbys_with_shutdown_record(const struct view *view)
 {
     const struct names *standbys = &view->dcs.sync.standbys;
     struct names complete = { .n = 0 };
@@ -138,7 +139,7 @@ static enum await check_server_stopped(const struct view *view, const struct ste
 static enum await check_successor_has_wal(const struct view *view, const struct step *step)
 {
     if (step->kind == STEP_AWAIT_REPLAY)
-        return done_if(!await_replay_lags(view, step->name));
+        return done_if(!standby_replay_lags(view, step->name));
     if (view->guard.tree_alive ? !is_shut_down(view) : view->pg.dir == DATA_DIR_UNKNOWN)
         return AWAIT_NOT_YET;
     if (!view->guard.tree_alive && !view->pg.down.clean_stop)
@@ -246,8 +247,8 @@ static enum await check_data_directory_ready(const struct view *view, const stru
     X(RELOAD)
 #define STEP_CASE(name) case STEP_##name:
 
-enum await step_await(const struct view *view, const struct step *step,
-                      const struct plan_memory *memory)
+enum await step_check_condition(const struct view *view, const struct step *step,
+                                const struct plan_memory *memory)
 {
     switch (step->kind) {
     case STEP_INITDB:

@@ -24,12 +24,12 @@ struct plan_memory {
     int64_t pause; /* ID of this plan's request to pause the poolers; 0: none */
 };
 
-enum await step_await(const struct view *view, const struct step *step,
-                      const struct plan_memory *memory);
+enum await step_check_condition(const struct view *view, const struct step *step,
+                                const struct plan_memory *memory);
 
 /* Has this standby of the running primary received much more WAL than it has replayed? */
-bool await_replay_lags(const struct view *view, const char *name);
+bool standby_replay_lags(const struct view *view, const char *name);
 
 /* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
  * therefore all of its WAL. */
-struct names await_complete_standbys(const struct view *view);
+struct names standbys_with_shutdown_record(const struct view *view);

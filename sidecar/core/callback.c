@@ -204,7 +204,7 @@ enum callback_kind callback_next(struct callback_state *state, const struct view
     return kind;
 }
 
-void callback_watch_reload(struct callback_reload *reload, const struct view *view)
+void callback_note_reload_trigger(struct callback_reload *reload, const struct view *view)
 {
     int64_t revision = view->dcs.config_mod_revision;
     if (view->requests.reload ||

@@ -61,7 +61,7 @@ struct callback_reload {
     bool wanted;
     int64_t config_revision; /* 0: not seen yet */
 };
-void callback_watch_reload(struct callback_reload *reload, const struct view *view);
+void callback_note_reload_trigger(struct callback_reload *reload, const struct view *view);
 
 /* Returns the configuration key, such as "on_start", or "" for CALLBACK_NONE. */
 const char *callback_name(enum callback_kind kind);

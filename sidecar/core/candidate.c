@@ -61,7 +61,7 @@ static bool loss_accepted(const struct view *view)
 
 static bool is_missing_from_sync_key(const struct view *view)
 {
-    return sync_in_force(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
+    return sync_mode_is_active(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
 }
 
 bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
@@ -73,7 +73,7 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
     if (view->guard.watchdog_failed)
         return reject_with_reason(ret_why, "the required watchdog does not work");
     if (stall_blocks_promotion(view))
-        return reject_with_reason(ret_why, stall_text(stall_find(view).cause));
+        return reject_with_reason(ret_why, stall_cause_text(stall_find(view).cause));
     if (view_pre_promote_failed(view))
         return reject_with_reason(ret_why,
                                   "pre_promote failed; this member tries again after one ttl");
@@ -91,7 +91,7 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
             ret_why,
             "/sync does not name this member, so it may lack acknowledged commits; start a "
             "member named there, or accept the loss with \"pgvigilctl failover\"");
-    if (!view_has_confirmed(view) && !loss_accepted(view))
+    if (!view_has_confirmed_wal(view) && !loss_accepted(view))
         return reject_with_reason(
             ret_why,
             "this member lacks WAL that the cluster has confirmed; start a member that has "
@@ -113,7 +113,8 @@ static const struct peer *requested_other_candidate(const struct view *view)
     const struct peer *peer = view_peer(view, request->candidate);
     if (peer == NULL || !peer->has_key || peer->member.state != MEMBER_RUNNING)
         return NULL;
-    if (sync_in_force(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, request->candidate))
+    if (sync_mode_is_active(&view->dcs.sync) &&
+        !sync_lists_member(&view->dcs.sync, request->candidate))
         return NULL;
     return peer;
 }
@@ -127,7 +128,7 @@ static bool is_rival_candidate(const struct view *view, const struct peer *peer)
         return false;
     if (failsafe_excludes_member(view, peer->member.name))
         return false; /* it may not acquire the leader key, so do not wait for it (L6) */
-    if (sync_in_force(&view->dcs.sync))
+    if (sync_mode_is_active(&view->dcs.sync))
         return names_has(&view->dcs.sync.standbys, peer->member.name);
     return true;
 }
@@ -183,7 +184,7 @@ static bool too_far_behind(const struct view *view)
     lsn_t position = view->pg.position;
     if (fork->tli >= view->pg.timeline.tli && fork->tli != 0 && fork->switch_at < position)
         position = fork->switch_at;
-    return !sync_in_force(&view->dcs.sync) &&
+    return !sync_mode_is_active(&view->dcs.sync) &&
            position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
 }
 
@@ -234,7 +235,7 @@ static const char *reason_not_to_acquire_key(const struct view *view)
         return "the previous leader has not seen the pause end and may still be running "
                "without fencing; make sure that it is down, then run "
                "\"pgvigilctl failover --candidate MEMBER\"";
-    if (pause_last_leader_runs(view) && !is_requested_candidate(view))
+    if (pause_last_leader_runs_unmanaged(view) && !is_requested_candidate(view))
         return "the previous leader's server is running without its sidecar; start that sidecar, "
                "or stop the server";
     if (is_restored_and_not_in_failsafe(view))
@@ -278,7 +279,7 @@ static bool decide_wait_for_votes(const struct view *view, struct decision *deci
 {
     const struct peer *ahead = find_voter_with_more_wal(view);
     decision->poll_peers = true;
-    decision->race_blocked = ahead != NULL || vote_is_out_of_reach(view);
+    decision->race_blocked = ahead != NULL || vote_too_few_voters_respond(view);
     if (ahead != NULL)
         return set_decision(
             decision, ACT_WAIT,
@@ -297,7 +298,7 @@ static bool decide_wait_for_votes(const struct view *view, struct decision *deci
         view->dcs.sync.leader);
 }
 
-bool candidate_decide(const struct view *view, struct decision *decision)
+bool candidate_decide_leader_race(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
     bool reclaims = view->memory.pause.reclaims;
@@ -327,11 +328,11 @@ bool candidate_decide(const struct view *view, struct decision *decision)
                             other->member.name);
     if (!named && !reclaims && decide_wait_for_rivals(view, decision))
         return true;
-    bool lacks_votes = vote_missing(view) > 0;
+    bool lacks_votes = vote_count_missing(view) > 0;
     if (lacks_votes && !failover_may_skip_votes(view))
         return decide_wait_for_votes(view, decision);
     decision->accepts_loss =
-        named && (is_missing_from_sync_key(view) || !view_has_confirmed(view) || lacks_votes);
+        named && (is_missing_from_sync_key(view) || !view_has_confirmed_wal(view) || lacks_votes);
     if (decision->accepts_loss)
         return set_decision(
             decision, ACT_ACQUIRE,
@@ -344,15 +345,15 @@ bool candidate_decide(const struct view *view, struct decision *decision)
 
 /* Does not disconnect while the last leader may still be serving, because that leader's commits
  * would stall (L6, L7, L8). */
-void candidate_prepare_vote(const struct view *view, struct decision *decision)
+void candidate_disconnect_to_vote(const struct view *view, struct decision *decision)
 {
     char text[LIMIT_REASON];
-    if (decision->action != ACT_WAIT || !vote_is_wanted(view) ||
+    if (decision->action != ACT_WAIT || !vote_is_quorum_voter(view) ||
         view->pg.standby.upstream[0] == '\0')
         return;
     if ((view->policy.pause && !view_failover_due(view)) ||
         reason_to_delay_acquiring_key(view, text) != NULL || blocked_by_fencing_suspension(view) ||
-        pause_last_leader_runs(view))
+        pause_last_leader_runs_unmanaged(view))
         return;
     decision->race_blocked = false;
     (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",

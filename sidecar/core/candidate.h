@@ -11,11 +11,11 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON]);
 
 /* Decides for a running standby while there is no leader: acquire the leader key, poll the other
  * members first, or wait and give the reason. Always returns true. */
-bool candidate_decide(const struct view *view, struct decision *decision);
+bool candidate_decide_leader_race(const struct view *view, struct decision *decision);
 
 /* With quorum commit, turns a decision to wait into one to stop streaming, so that this standby can
  * report its final WAL position to the failover candidates (S9). */
-void candidate_prepare_vote(const struct view *view, struct decision *decision);
+void candidate_disconnect_to_vote(const struct view *view, struct decision *decision);
 
 /* The properties by which the leader race ranks a member. */
 struct candidate {

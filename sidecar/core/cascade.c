@@ -67,7 +67,7 @@ static bool is_in_replicatefrom_cycle(const struct view *view, const char *name)
 static bool is_async_switchover_candidate(const struct view *view, const char *name)
 {
     return view->dcs.failover.exists && same_name(view->dcs.failover.candidate, name) &&
-           !sync_in_force(&view->dcs.sync);
+           !sync_mode_is_active(&view->dcs.sync);
 }
 
 /* Returns the running standby that `name` should stream from, or NULL. */
@@ -103,7 +103,7 @@ const char *cascade_upstream(const struct view *view, const char *name)
     return relay != NULL && receives_wal(view, relay) ? relay : view->dcs.leader;
 }
 
-bool cascade_is_direct(const struct view *view, const char *name)
+bool cascade_streams_from_leader(const struct view *view, const char *name)
 {
     return same_name(cascade_upstream(view, name), view->dcs.leader);
 }
@@ -135,7 +135,7 @@ static bool needs_leader_fallback(const struct view *view, const char *relay)
            !find_member(view, relay).tags->nostream;
 }
 
-void cascade_observe(struct view *view)
+void cascade_update_memory(struct view *view)
 {
     struct cascade_memory *memory = &view->memory.cascade;
     const char *relay = cascading_source(view, view->self);

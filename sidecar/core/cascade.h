@@ -12,7 +12,7 @@
 const char *cascade_upstream(const struct view *view, const char *name);
 
 /* Is the leader the upstream of `name`? Only such a member may be a synchronous standby. */
-bool cascade_is_direct(const struct view *view, const char *name);
+bool cascade_streams_from_leader(const struct view *view, const char *name);
 
 /* Returns the member that this member's primary_conninfo should name now, or "" for none. It
  * differs from cascade_upstream while /sync names this member, and for a while after the upstream
@@ -20,4 +20,4 @@ bool cascade_is_direct(const struct view *view, const char *name);
 const char *cascade_own_upstream(const struct view *view);
 
 /* Called in every cycle before the decision: updates view->memory.cascade. */
-void cascade_observe(struct view *view);
+void cascade_update_memory(struct view *view);

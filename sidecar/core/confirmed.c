@@ -4,7 +4,7 @@
 
 #include "sidecar/core/sync.h"
 
-void confirmed_note_boundary(struct wal_boundaries *boundaries, lsn_t boundary)
+void confirmed_add_record_boundary(struct wal_boundaries *boundaries, lsn_t boundary)
 {
     lsn_t newest = boundaries->n > 0 ? boundaries->at[boundaries->n - 1] : LSN_NONE;
     if (boundary == LSN_NONE || boundary == newest)
@@ -24,11 +24,11 @@ static lsn_t boundary_before(const struct wal_boundaries *boundaries, lsn_t lsn)
     return LSN_NONE;
 }
 
-lsn_t confirmed_next(const struct wal_boundaries *boundaries, const struct view *view)
+lsn_t confirmed_lsn_to_publish(const struct wal_boundaries *boundaries, const struct view *view)
 {
     if (!view_is_primary(view) || view->pg.state != PG_UP || !view_self_leads(view))
         return LSN_NONE;
-    lsn_t lsn = boundary_before(boundaries, sync_confirmed(view));
+    lsn_t lsn = boundary_before(boundaries, sync_confirmed_lsn(view));
     bool same_timeline =
         view->dcs.confirmed_exists && timeline_equal(&view->dcs.confirmed, &view->pg.timeline);
     return same_timeline && lsn <= view->dcs.confirmed_lsn ? LSN_NONE : lsn;

@@ -15,7 +15,7 @@ struct wal_boundaries {
 };
 
 /* Remembers the newest WAL record boundary, unless it is LSN_NONE. Called in every cycle. */
-void confirmed_note_boundary(struct wal_boundaries *boundaries, lsn_t boundary);
+void confirmed_add_record_boundary(struct wal_boundaries *boundaries, lsn_t boundary);
 /* Returns the position on view->pg.timeline to publish with the next lease renewal, or LSN_NONE if
  * there is nothing new. */
-lsn_t confirmed_next(const struct wal_boundaries *boundaries, const struct view *view);
+lsn_t confirmed_lsn_to_publish(const struct wal_boundaries *boundaries, const struct view *view);

@@ -95,7 +95,7 @@ static enum err_code write_initialize(const struct build *b)
 static enum err_code claim_cluster(const struct build *b)
 {
     enum err_code code = write_initialize(b);
-    if (b->txn->n_writes > 0 && !sync_in_force(&b->dcs->sync))
+    if (b->txn->n_writes > 0 && !sync_mode_is_active(&b->dcs->sync))
         put_sync(b, &(struct names){ .n = 0 });
     return code;
 }
@@ -122,7 +122,7 @@ static enum err_code acquire_key(const struct build *b)
     const struct dcs_view *dcs = b->dcs;
     if (b->op->lease == 0)
         return refuse_step(b, "this member has no etcd lease yet");
-    bool reacquire = view_may_reacquire(b->view);
+    bool reacquire = view_may_reacquire_key(b->view);
     if (b->lease->owns_key && !reacquire)
         return refuse_step(b, "this member already holds the leader key");
     if (!reacquire && !lease_may_acquire(&dcs->holder, b->op->lease))
@@ -139,7 +139,7 @@ static enum err_code acquire_key(const struct build *b)
         txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
     txn_put(b->txn, TXN_LEADER, b->op->lease);
     txn_put_holder(b->txn, b->op->lease, current_holder_flag(b));
-    keeper_before_acquire(b->keeper);
+    keeper_note_acquire_attempt(b->keeper);
     /* Acquiring the key may count as a renewal (lease_record_acquisition). */
     txn_put_renewal_record(b->txn, b->lease, b->in->now);
     return ERR_OK;
@@ -275,8 +275,8 @@ static enum err_code write_sync(const struct build *b)
 {
     expect_own_leader_key(b);
     put_sync(b, &b->in->step->names);
-    b->txn->quorum =
-        (int)b->txn->standbys.n - sync_names_rule(&b->txn->standbys, b->in->step->any).needed;
+    b->txn->quorum = (int)b->txn->standbys.n -
+                     sync_names_commit_rule(&b->txn->standbys, b->in->step->any).needed;
     for (size_t standby = 0; standby < b->txn->standbys.n; standby++)
         expect_data_id(b, standby);
     return ERR_OK;
@@ -285,7 +285,7 @@ static enum err_code write_sync(const struct build *b)
 /* Reduces /sync to the standbys that have the shutdown record, and so every commit (S9). */
 static enum err_code keep_caught_up_voters_in_sync(const struct build *b)
 {
-    struct names complete = await_complete_standbys(b->view);
+    struct names complete = standbys_with_shutdown_record(b->view);
     /* During a pause only the candidate may acquire the key, so it has to stay a voter. */
     if (complete.n == 0 ||
         (b->view->policy.pause && !names_has(&complete, b->dcs->failover.candidate)))
@@ -378,7 +378,7 @@ static const struct {
     [STEP_WRITE_HISTORY] = { write_history, true },
 };
 
-bool dcs_step_handles(enum step_kind kind)
+bool dcs_step_handles_kind(enum step_kind kind)
 {
     return builders[kind].build != NULL;
 }
@@ -416,7 +416,7 @@ enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
     if (op->kind == STEP_ADOPT_KEY) {
         struct lease_adoption adoption = op->adoption;
         adoption.mod_revision = applied->revision;
-        keeper_adopted(keeper, &adoption, applied->now);
+        keeper_key_adopted(keeper, &adoption, applied->now);
     }
     if (op->kind == STEP_WRITE_SYNC)
         memory->sync_mod_revision = applied->revision;
@@ -442,7 +442,7 @@ void dcs_step_failed(const struct dcs_step *op, struct keeper *keeper, enum err_
 }
 
 /* Stops using the lease, because it may end at any time from now on, whatever the reply. */
-void dcs_step_revoking(const struct dcs_step *op, struct keeper *keeper, struct mono now)
+void dcs_step_revoke_sent(const struct dcs_step *op, struct keeper *keeper, struct mono now)
 {
     if (keeper->lease.id == op->lease)
         keeper_discard_lease(keeper, now);

@@ -48,7 +48,7 @@ struct dcs_step {
     struct lease_adoption adoption;
 };
 
-bool dcs_step_handles(enum step_kind kind);
+bool dcs_step_handles_kind(enum step_kind kind);
 /* Builds the step. On ERR_REFUSED or ERR_CONFLICT, nothing must be sent. */
 enum err_code dcs_step_begin(struct dcs_step *op, struct keeper *keeper,
                              const struct dcs_step_input *input, struct err *err);
@@ -64,4 +64,4 @@ enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
 void dcs_step_failed(const struct dcs_step *op, struct keeper *keeper, enum err_code code,
                      struct mono now);
 /* Reports that the request to revoke the lease was sent. */
-void dcs_step_revoking(const struct dcs_step *op, struct keeper *keeper, struct mono now);
+void dcs_step_revoke_sent(const struct dcs_step *op, struct keeper *keeper, struct mono now);

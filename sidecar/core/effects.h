@@ -31,7 +31,7 @@ struct effects {
     bool withdraw_nosync;
 
     bool plan_began;
-    /* Start the operation of run_step(), then send MACHINE_OPERATION_ENDED or
+    /* Start the operation of run_current_step(), then send MACHINE_OPERATION_ENDED or
      * MACHINE_NO_OPERATION. */
     bool start_step;
     int64_t poll_peers_ms; /* poll the peers' WAL positions, at most this often; 0: not needed */

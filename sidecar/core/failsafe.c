@@ -126,7 +126,7 @@ static struct names limit_changes_while_acks_valid(const struct view *view,
     return names;
 }
 
-struct names failsafe_members(const struct view *view)
+struct names failsafe_members_to_list(const struct view *view)
 {
     struct names names = { .n = 0 };
     if (!view->policy.failsafe)
@@ -152,7 +152,7 @@ bool failsafe_members_to_ask(const struct view *view, struct names *ret_others)
     return true;
 }
 
-struct mono failsafe_due(const struct lease *lease)
+struct mono failsafe_round_due_at(const struct lease *lease)
 {
     if (lease->fencing_suspended || lease->inherited || !(lease->owns_key || lease->keyless) ||
         !lease->held_once)

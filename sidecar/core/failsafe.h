@@ -54,7 +54,7 @@ bool failsafe_excludes_member(const struct view *view, const char *name);
 /* Returns the members that the leader should list in /failsafe, or none if the mode is off. A
  * member of /sync stays listed even without a member key. While acknowledgements are valid, no
  * member is added and the list is not emptied. */
-struct names failsafe_members(const struct view *view);
+struct names failsafe_members_to_list(const struct view *view);
 /* Gets the members that the leader must ask in a round: all others in the last committed /failsafe.
  * Returns false if failsafe mode is not available. */
 bool failsafe_members_to_ask(const struct view *view, struct names *ret_others);
@@ -62,4 +62,4 @@ bool failsafe_members_to_ask(const struct view *view, struct names *ret_others);
 /* Returns when a failsafe round is due: when 5/8 of the ttl remains, by which time two renewal
  * attempts have gone unanswered. Each confirmed renewal postpones that time. No round is due
  * between an adoption and the first confirmed renewal. */
-struct mono failsafe_due(const struct lease *lease);
+struct mono failsafe_round_due_at(const struct lease *lease);

@@ -4,7 +4,7 @@
 
 struct mono failsafe_rounds_due(const struct failsafe_rounds *rounds, const struct lease *lease)
 {
-    struct mono due = failsafe_due(lease);
+    struct mono due = failsafe_round_due_at(lease);
     if (due.ms == MONO_NEVER.ms)
         return due;
     if (lease_held_by_failsafe(lease))

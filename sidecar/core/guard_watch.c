@@ -20,7 +20,7 @@ void guard_watch_update(struct guard_watch *watch, const struct view *view,
     watch->renewal_suspended = overdue || effects->replace_guard;
 }
 
-bool guard_watch_is_waiting(const struct guard_watch *watch)
+bool guard_watch_report_is_pending(const struct guard_watch *watch)
 {
     return watch->silent_since.ms != MONO_NEVER.ms && !watch->overdue;
 }

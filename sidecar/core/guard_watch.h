@@ -24,4 +24,4 @@ struct guard_watch {
 void guard_watch_update(struct guard_watch *watch, const struct view *view,
                         struct guard_facts facts, enum action running, struct effects *effects);
 /* Returns true if the guard's report is missing but not overdue yet. */
-bool guard_watch_is_waiting(const struct guard_watch *watch);
+bool guard_watch_report_is_pending(const struct guard_watch *watch);

@@ -57,7 +57,7 @@ bool history_of_leader_is_known(const struct view *view)
     return leader_timeline(view) != NULL;
 }
 
-lsn_t history_fork(const struct view *view)
+lsn_t history_fork_lsn(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
     return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
@@ -90,7 +90,7 @@ static enum history_verdict verdict_past_fork(const struct view *view,
 static enum history_verdict verdict_stopped_before_fork(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    lsn_t fork = history_fork(view);
+    lsn_t fork = history_fork_lsn(view);
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
     if (!pg->down.was_primary)
         return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
@@ -114,7 +114,7 @@ static enum history_verdict compare_with_leader(const struct view *view)
     return stopped ? verdict_stopped_before_fork(view) : HISTORY_SAME;
 }
 
-enum history_verdict history_against_leader(const struct view *view)
+enum history_verdict history_compare_with_leader(const struct view *view)
 {
     if (view->pg.down.rewinding)
         return HISTORY_DIVERGED;
@@ -125,7 +125,8 @@ enum history_verdict history_against_leader(const struct view *view)
 static bool can_search_wal(const struct view *view)
 {
     const struct timeline *leader = leader_timeline(view);
-    return leader != NULL && leader->tli > view->pg.timeline.tli && history_fork(view) != LSN_NONE;
+    return leader != NULL && leader->tli > view->pg.timeline.tli &&
+           history_fork_lsn(view) != LSN_NONE;
 }
 
 /* Is it time to repeat a search for WAL past the fork that failed or timed out (I2)? */
@@ -136,12 +137,12 @@ static bool wal_search_retry_is_due(const struct view *view)
            mono_diff(view->now, last) >= SEARCH_AGAIN_MS && can_search_wal(view);
 }
 
-bool history_needs_search(const struct view *view)
+bool history_needs_wal_search(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (pg->down.fork_checked || !can_search_wal(view))
         return false;
-    enum history_verdict verdict = history_against_leader(view);
+    enum history_verdict verdict = history_compare_with_leader(view);
     return pg->down.was_primary ? verdict == HISTORY_UNKNOWN
                                 : verdict == HISTORY_SAME && may_trim_wal(view);
 }
@@ -172,7 +173,7 @@ const char *history_no_space_text(const struct view *view)
 }
 
 /* Not if the last clone never streamed, because another one would only use more space. */
-bool history_may_set_aside(const struct view *view)
+bool history_may_move_data_aside(const struct view *view)
 {
     return view->policy.auto_reclone && !view->pg.no_space && !view->memory.clone_unproven;
 }
@@ -199,8 +200,8 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
     if (view->memory.clone_unproven)
         return false;
     if (!view->pg.standby.wal_missing || strcmp(view->pg.standby.upstream, view->dcs.leader) != 0 ||
-        !(removes || history_may_set_aside(view)) || !etcd_trusted || !leader_is_ready(view) ||
-        awaits_removal)
+        !(removes || history_may_move_data_aside(view)) || !etcd_trusted ||
+        !leader_is_ready(view) || awaits_removal)
         return false;
     copy_member_name(decision->peer, view->dcs.leader);
     decision->keeps_data = !removes;
@@ -240,7 +241,7 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
             decision, ACT_RECLONE,
             "the local timeline %s that of %s, and the configuration allows a clone", relation,
             view->dcs.leader);
-    decision->keeps_data = failed && history_may_set_aside(view);
+    decision->keeps_data = failed && history_may_move_data_aside(view);
     if (decision->keeps_data)
         return set_decision(decision, ACT_RECLONE, "%s; moving the old data aside (auto_reclone)",
                             why);
@@ -251,7 +252,7 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
 static bool was_recovered_to_target_by_hand(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
-    lsn_t fork = history_fork(view);
+    lsn_t fork = history_fork_lsn(view);
     return own->targeted && own->n > 0 && !cluster_kind(view)->data_is_copy && fork != LSN_NONE &&
            fork <= own->entries[own->n - 1].switch_at;
 }

@@ -15,14 +15,14 @@ enum history_verdict {
 
 /* Is the content of the leader's timeline history known, and not only its timeline number? */
 bool history_of_leader_is_known(const struct view *view);
-enum history_verdict history_against_leader(const struct view *view);
+enum history_verdict history_compare_with_leader(const struct view *view);
 /* Returns the LSN at which the leader's history forks from ours, or LSN_NONE if it is not known. */
-lsn_t history_fork(const struct view *view);
+lsn_t history_fork_lsn(const struct view *view);
 /* The last entry of /history differs from that of the local timeline history. */
 bool history_key_is_outdated(const struct view *view);
 
 /* A stopped server may have WAL past the leader's fork, and it has not been searched yet. */
-bool history_needs_search(const struct view *view);
+bool history_needs_wal_search(const struct view *view);
 
 /* Decides how to handle a verdict other than HISTORY_SAME: trim the WAL, rewind, clone again, or
  * wait and give the reason. I2: only HISTORY_DIVERGED allows a clone. Always returns true. */
@@ -37,7 +37,7 @@ bool history_decide_wal_missing(const struct view *view, struct decision *decisi
 bool history_rewind_failed(const struct view *view);
 
 /* May auto_reclone move the old data aside and clone? */
-bool history_may_set_aside(const struct view *view);
+bool history_may_move_data_aside(const struct view *view);
 
 /* Copies a member name into a field of a decision. */
 void copy_member_name(char to[LIMIT_NAME], const char *from);

@@ -34,7 +34,7 @@ static bool key_was_lost(const struct dcs_view *dcs)
     return dcs->loaded && !dcs->leader_exists && dcs->holder.exists && !dcs->holder.released;
 }
 
-bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct dcs_view *dcs)
+bool holder_expiry_needs_lease_query(const struct holder_expiry *expiry, const struct dcs_view *dcs)
 {
     return key_was_lost(dcs) && dcs->holder.lease_id != expiry->gone_lease;
 }

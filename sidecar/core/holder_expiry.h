@@ -37,7 +37,8 @@ bool holder_expiry_note_lease_reply(struct holder_expiry *expiry,
 void holder_expiry_reset(struct holder_expiry *expiry);
 
 /* There is no leader key, and the last leader's lease is not yet known to be gone. */
-bool holder_expiry_needs_query(const struct holder_expiry *expiry, const struct dcs_view *dcs);
+bool holder_expiry_needs_lease_query(const struct holder_expiry *expiry,
+                                     const struct dcs_view *dcs);
 /* Returns the time from which the last leader counts as gone, or MONO_NEVER if that is not known or
  * there is nothing to wait for. */
 struct mono holder_expiry_time(const struct holder_expiry *expiry, const struct dcs_view *dcs,

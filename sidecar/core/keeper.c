@@ -61,7 +61,7 @@ static void send_guard_deadline(struct keeper *keeper)
     if (!(lease->owns_key || lease->keyless) || keeper->policy.witness ||
         keeper->keeps_fencing_suspended || keeper->standby_leader)
         return;
-    int64_t margin_ms = lease_margin_ms(lease->ttl_ms, keeper->policy.cpu_limited);
+    int64_t margin_ms = lease_fence_margin_ms(lease->ttl_ms, keeper->policy.cpu_limited);
     keeper->effects.send_deadline = true;
     keeper->effects.deadline = mono_add(lease->held_until, -margin_ms);
 }
@@ -164,7 +164,8 @@ void keeper_init(struct keeper *keeper, const struct keeper_policy *policy, stru
     request_lease(keeper);
 }
 
-void keeper_granted(struct keeper *keeper, const struct keeper_grant *grant, struct mono now)
+void keeper_on_lease_granted(struct keeper *keeper, const struct keeper_grant *grant,
+                             struct mono now)
 {
     keeper->granting = false;
     if (grant->id == 0) {
@@ -233,7 +234,7 @@ static void finish_lease_move(struct keeper *keeper, int64_t revision, struct mo
     begin_renewal_round(keeper, now);
 }
 
-void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant)
+void keeper_on_new_lease_granted(struct keeper *keeper, const struct keeper_grant *grant)
 {
     if (grant->id == 0) {
         keeper->move.granting = false; /* the next renewal requests the lease again */
@@ -247,7 +248,8 @@ void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant
     keeper->effects.move = true;
 }
 
-void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revision, struct mono now)
+void keeper_on_key_move_ended(struct keeper *keeper, enum err_code code, int64_t revision,
+                              struct mono now)
 {
     keeper->move.sending = false;
     if (code == ERR_OK) {
@@ -271,7 +273,7 @@ static bool sidecar_is_stalled(const struct keeper *keeper, struct mono now)
     return mono_diff(now, keeper->alive_at) > limit_ms;
 }
 
-void keeper_timer(struct keeper *keeper, struct mono now)
+void keeper_on_timer(struct keeper *keeper, struct mono now)
 {
     if (keeper->lease.id == 0) {
         request_lease(keeper);
@@ -333,8 +335,8 @@ static void schedule_after_renewal(struct keeper *keeper, enum lease_verdict ver
     }
 }
 
-enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_reply *reply,
-                                  const struct lease_holder *holder, struct mono now)
+enum lease_verdict keeper_on_renewal_reply(struct keeper *keeper, const struct keeper_reply *reply,
+                                           const struct lease_holder *holder, struct mono now)
 {
     struct lease *lease = &keeper->lease;
     struct lease_renewal renewal = validate_renewal_reply(keeper, reply);
@@ -360,7 +362,7 @@ enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_rep
     return verdict;
 }
 
-void keeper_alive(struct keeper *keeper, struct mono at)
+void keeper_note_sidecar_progress(struct keeper *keeper, struct mono at)
 {
     keeper->alive_at = mono_max(keeper->alive_at, at);
     if (!keeper->stalled)
@@ -387,7 +389,7 @@ void keeper_set_fencing_suspended(struct keeper *keeper, bool suspended, bool ke
     keeper->keeps_fencing_suspended = keep;
 }
 
-void keeper_set_standby(struct keeper *keeper, bool stands_by)
+void keeper_set_standby_leader(struct keeper *keeper, bool stands_by)
 {
     keeper->standby_leader = stands_by;
 }
@@ -405,7 +407,7 @@ void keeper_failsafe_acked(struct keeper *keeper, struct mono sent, int64_t ttl_
 
 /* --- the leader key --- */
 
-void keeper_before_acquire(struct keeper *keeper)
+void keeper_note_acquire_attempt(struct keeper *keeper)
 {
     keeper->lease.acquire_attempt_id = keeper->lease.id;
 }
@@ -427,12 +429,13 @@ bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
 
 /* Switches to the adopted lease. The one granted when this process started is left to expire; the
  * member key moves to the adopted lease before then. */
-void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption, struct mono now)
+void keeper_key_adopted(struct keeper *keeper, const struct lease_adoption *adoption,
+                        struct mono now)
 {
     cancel_on_ownership_change(keeper);
     cancel_grant(keeper);
     /* Assume the smallest margin and ttl that the previous process can have used. */
-    int64_t margin_ms = lease_margin_ms(0, false);
+    int64_t margin_ms = lease_fence_margin_ms(0, false);
     bool running = adoption->guard_deadline.ms != MONO_NEVER.ms;
     keeper->lease = (struct lease){
         .id = adoption->lease_id,

@@ -19,12 +19,12 @@
 struct keeper_effects {
     bool cancel_renewals, cancel_grant, cancel_move_grant, cancel_move;
     int64_t revoke;  /* a lease to revoke without waiting for the reply; 0: none */
-    bool grant;      /* request a lease of policy.ttl_ms, then call keeper_granted */
-    bool move_grant; /* request a lease to move the key to, then call keeper_move_granted */
-    bool move;       /* send lease_move_txn, then call keeper_move_ended */
+    bool grant;      /* request a lease of policy.ttl_ms, then call keeper_on_lease_granted */
+    bool move_grant; /* request a lease to move the key to, then call keeper_on_new_lease_granted */
+    bool move;       /* send lease_move_txn, then call keeper_on_key_move_ended */
     enum keeper_renew {
         KEEPER_NO_RENEWAL,
-        KEEPER_FIRST_ATTEMPT, /* renew on the current endpoint, then call keeper_renewed */
+        KEEPER_FIRST_ATTEMPT, /* renew on the current endpoint, then call keeper_on_renewal_reply */
         /* Also renew on the next endpoint. If two attempts are in progress, replace the older
          * one. */
         KEEPER_NEXT_ATTEMPT,
@@ -33,7 +33,7 @@ struct keeper_effects {
     bool retry_endpoint;  /* the endpoint that just replied gets the next attempt */
     bool send_deadline;   /* send the guard `deadline` and the keeper's cookie */
     struct mono deadline;
-    bool arm; /* call keeper_timer at `timer`, which replaces any time set before */
+    bool arm; /* call keeper_on_timer at `timer`, which replaces any time set before */
     struct mono timer;
     bool changed;    /* the view is stale */
     bool moved;      /* the leader key is now attached to a lease of the new length */
@@ -88,29 +88,30 @@ struct keeper_grant {
 };
 
 struct keeper_reply {
-    /* renewal.renewal_record_ms is lease.ttl_ms as of when txn_renew was built, or 0. */
+    /* renewal.renewal_record_ms is lease.ttl_ms as of when txn_add_renewal was built, or 0. */
     struct lease_renewal renewal;
     bool txn_succeeded;
     bool no_space; /* etcd refused the transaction with NOSPACE, so a read was used instead (E5) */
 };
 
-void keeper_timer(struct keeper *keeper, struct mono now);
-void keeper_granted(struct keeper *keeper, const struct keeper_grant *grant, struct mono now);
+void keeper_on_timer(struct keeper *keeper, struct mono now);
+void keeper_on_lease_granted(struct keeper *keeper, const struct keeper_grant *grant,
+                             struct mono now);
 /* Processes the reply to a renewal. `holder` is the holder record as last seen. Returns
  * LEASE_VERDICT_MAX if the renewal only showed that the key has moved to the new lease. */
-enum lease_verdict keeper_renewed(struct keeper *keeper, const struct keeper_reply *reply,
-                                  const struct lease_holder *holder, struct mono now);
-void keeper_move_granted(struct keeper *keeper, const struct keeper_grant *grant);
-void keeper_move_ended(struct keeper *keeper, enum err_code code, int64_t revision,
-                       struct mono now);
+enum lease_verdict keeper_on_renewal_reply(struct keeper *keeper, const struct keeper_reply *reply,
+                                           const struct lease_holder *holder, struct mono now);
+void keeper_on_new_lease_granted(struct keeper *keeper, const struct keeper_grant *grant);
+void keeper_on_key_move_ended(struct keeper *keeper, enum err_code code, int64_t revision,
+                              struct mono now);
 
 /* --- events from the control loop, described in act/lease_keeper.h --- */
 
-void keeper_alive(struct keeper *keeper, struct mono at);
+void keeper_note_sidecar_progress(struct keeper *keeper, struct mono at);
 void keeper_suspend_renewal(struct keeper *keeper, bool suspended, struct mono now);
 void keeper_set_fencing_suspended(struct keeper *keeper, bool suspended, bool keep,
                                   struct mono now);
-void keeper_set_standby(struct keeper *keeper, bool stands_by);
+void keeper_set_standby_leader(struct keeper *keeper, bool stands_by);
 void keeper_set_ttl(struct keeper *keeper, int64_t ttl_ms, struct mono now);
 void keeper_failsafe_acked(struct keeper *keeper, struct mono sent, int64_t ttl_ms);
 void keeper_lease_not_found(struct keeper *keeper, int64_t lease_id, struct mono now);
@@ -118,7 +119,7 @@ void keeper_lease_not_found(struct keeper *keeper, int64_t lease_id, struct mono
 /* --- events from plan steps (core/dcs_step.h) --- */
 
 /* Call this before sending a transaction that acquires the leader key under our lease. */
-void keeper_before_acquire(struct keeper *keeper);
+void keeper_note_acquire_attempt(struct keeper *keeper);
 /* Records that this process created the leader key under `lease_id` (see lease_record_acquisition).
  * Returns false if that is no longer its lease. */
 bool keeper_key_acquired(struct keeper *keeper, int64_t lease_id,
@@ -134,7 +135,8 @@ struct lease_adoption {
      * down or has no deadline (L8), so the lease does not count as held yet. */
     struct mono guard_deadline;
 };
-void keeper_adopted(struct keeper *keeper, const struct lease_adoption *adoption, struct mono now);
+void keeper_key_adopted(struct keeper *keeper, const struct lease_adoption *adoption,
+                        struct mono now);
 /* Sends the current deadline to the guard again, unless it has passed. The guard forgets a deadline
  * when its child exits, and the next renewal may be ttl/4 away. */
 void keeper_resend_deadline(struct keeper *keeper, struct mono now);

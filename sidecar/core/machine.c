@@ -60,12 +60,12 @@ static void update_memory(struct machine *machine)
     }
     if (view->pg.standby.streaming)
         view->memory.clone_unproven = false;
-    replay_observe(view);
-    if (replay_streams(view) && !replay_is_broken(view))
+    replay_update_stall(view);
+    if (standby_streams_steadily(view) && !replay_is_broken(view))
         view->memory.rewinds = 0;
-    cascade_observe(view);
+    cascade_update_memory(view);
     sync_note_failures(view);
-    pause_observe(view);
+    pause_update_memory(view);
     /* A standby cluster can diverge from its remote primary again under the same leader. */
     if (view->pg.standby.streaming && cluster_kind(view)->data_is_copy)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
@@ -94,14 +94,15 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
 {
     struct view *view = machine->view;
     detect_time_jump(machine, event->observed.wall_offset_ms, effects);
-    guard_watch_update(&machine->guard, view, event->observed.guard, run_action(&machine->run),
-                       effects);
-    if (remote_bootstraps_cluster(view) && machine->record.read && !machine->record.broken)
+    guard_watch_update(&machine->guard, view, event->observed.guard,
+                       run_current_action(&machine->run), effects);
+    if (initializes_standby_cluster(view) && machine->record.read && !machine->record.broken)
         view->accept_restored = true;
-    effects->write_record = record_check_identity(&machine->record, view, event->observed.dcs);
+    effects->write_record =
+        state_record_check_etcd_identity(&machine->record, view, event->observed.dcs);
     update_memory(machine);
     update_requests(view, effects);
-    effects->cycle_now |= promotion_observe(view);
+    effects->cycle_now |= promotion_update_memory(view);
     machine->decision = decide(view);
     if (machine_defers_decision(machine))
         decision_defer(&machine->decision, machine->run.plan.action);
@@ -115,24 +116,25 @@ void machine_fill_member(const struct machine *machine, struct member *member)
 {
     const struct view *view = machine->view;
     member->tags = view->tags;
-    if (view_distrusts_dcs(view) || (view->dcs.recording && record_is_failing(&machine->record)))
+    if (view_distrusts_dcs(view) ||
+        (view->dcs.recording && state_record_write_is_failing(&machine->record)))
         tags_forbid_failover(&member->tags);
     if (view_pre_promote_failed(view) || view->guard.watchdog_failed ||
         replay_blocks_promotion(view))
         tags_forbid_failover(&member->tags);
     stall_fill_member(view, member);
-    replay_adjust_member(view, member);
+    replay_adjust_published_lsns(view, member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
-     * publishes this state (sync_awaits_clone). */
-    if (run_action(&machine->run) == ACT_RECLONE &&
-        run_step(&machine->run)->kind == STEP_AWAIT_SYNC_REMOVAL)
+     * publishes this state (sync_standby_needs_clone). */
+    if (run_current_action(&machine->run) == ACT_RECLONE &&
+        run_current_step(&machine->run)->kind == STEP_AWAIT_SYNC_REMOVAL)
         member->state = MEMBER_CREATING_REPLICA;
     member->pause = view->policy.pause;
     member->votes = view->policy.sync_quorum;
     /* A requested checkpoint completes the running one and adds another, which also removes WAL. A
      * member that rewinds must wait for both (STEP_AWAIT_CHECKPOINT). */
-    bool checkpoint_running = run_action(&machine->run) == ACT_POST_PROMOTION &&
-                              run_step(&machine->run)->kind == STEP_CHECKPOINT;
+    bool checkpoint_running = run_current_action(&machine->run) == ACT_POST_PROMOTION &&
+                              run_current_step(&machine->run)->kind == STEP_CHECKPOINT;
     member->checkpoint_pending =
         view_is_primary(view) && (!view->pg.primary.checkpointed || checkpoint_running);
 }
@@ -223,7 +225,8 @@ bool machine_defers_decision(const struct machine *machine)
 {
     const struct run *run = &machine->run;
     return run->running && !decision_preempts(&machine->decision, run->plan.action) &&
-           !plan_is_preempted(run->plan.action, run_step(run)->kind, machine->decision.action);
+           !plan_is_preempted(run->plan.action, run_current_step(run)->kind,
+                              machine->decision.action);
 }
 
 static void plan_next_action(struct machine *machine, struct effects *effects)
@@ -241,15 +244,15 @@ static void plan_next_action(struct machine *machine, struct effects *effects)
     if (action == ACT_WAIT || backing_off)
         run->plan.n = 0;
     else
-        run->plan = plan_make(machine->view, &machine->decision);
+        run->plan = plan_for_decision(machine->view, &machine->decision);
 }
 
 /* Is the plan waiting for the successor to receive the last WAL, or about to? */
 static bool is_handing_over(const struct run *run)
 {
-    if (run_action(run) != ACT_HANDOVER)
+    if (run_current_action(run) != ACT_HANDOVER)
         return false;
-    enum step_kind kind = run_step(run)->kind;
+    enum step_kind kind = run_current_step(run)->kind;
     return kind == STEP_STOP_FAST || kind == STEP_KILL_TREE || kind == STEP_AWAIT_RECEIVED;
 }
 
@@ -276,7 +279,7 @@ static bool needs_frequent_cycles(const struct machine *machine)
     return machine->run.running || view->pg.primary.waiters > 0 || !view->dcs.leader_exists ||
            view->guard.stop_requested || machine->retry.action != ACT_WAIT ||
            view->pg.state == PG_STARTING || view->pg.state == PG_STOPPING ||
-           guard_watch_is_waiting(&machine->guard) || sync_expects_joiner(view);
+           guard_watch_report_is_pending(&machine->guard) || sync_expects_standby_soon(view);
 }
 
 static void schedule_no_later_than(struct cycle_timing *timing, int64_t due_in_ms)
@@ -289,7 +292,7 @@ static void schedule_no_later_than(struct cycle_timing *timing, int64_t due_in_m
 
 /* The next cycle comes sooner while the member is busy, and in time for the step's deadline and for
  * the demotion of L2. */
-struct cycle_timing machine_next_cycle(const struct machine *machine)
+struct cycle_timing machine_next_cycle_timing(const struct machine *machine)
 {
     const struct view *view = machine->view;
     const struct run *run = &machine->run;
@@ -303,7 +306,7 @@ struct cycle_timing machine_next_cycle(const struct machine *machine)
     if (view_just_promoted(view)) /* wake up in time to create the former primary's slot */
         schedule_no_later_than(&timing, view_just_promoted_left_ms(view));
     int64_t spare_ms = lease_left_ms(&view->lease, view->now) -
-                       lease_demote_ms(&view->lease, view->policy.cpu_limited);
+                       lease_demote_threshold_ms(&view->lease, view->policy.cpu_limited);
     if (view_is_primary(view) && spare_ms >= 0)
         schedule_no_later_than(&timing, spare_ms + 1);
     return timing;
@@ -336,7 +339,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         run_operation_ended(&machine->run, event->operation.code, event->operation.err, &effects);
         break;
     case MACHINE_NO_OPERATION:
-        run_no_operation(&machine->run, &effects);
+        run_step_has_no_operation(&machine->run, &effects);
         break;
     case MACHINE_RESTART:
         view->requests.restart = effects.cycle_now = true;
@@ -361,11 +364,11 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
                             view->policy.ttl_ms);
         break;
     case MACHINE_RECORD_LOADED:
-        record_loaded(&machine->record, event->loaded.file);
+        state_record_loaded(&machine->record, event->loaded.file);
         effects.cycle_now = true;
         break;
     case MACHINE_RECORDED:
-        record_written(&machine->record, event->recorded.at, event->recorded.succeeded);
+        state_record_write_ended(&machine->record, event->recorded.at, event->recorded.succeeded);
         effects.cycle_now = event->recorded.succeeded;
         break;
     }

@@ -116,4 +116,4 @@ struct cycle_timing {
     int64_t in_ms, slack_ms;
 };
 /* Returns when the next cycle is due if no event comes first. Call it after MACHINE_ACT. */
-struct cycle_timing machine_next_cycle(const struct machine *machine);
+struct cycle_timing machine_next_cycle_timing(const struct machine *machine);

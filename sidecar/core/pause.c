@@ -35,7 +35,7 @@ static bool restarts_after_switchover(const struct view *view)
     if (view_failover_due(view) && is_self(view, view->dcs.failover.leader))
         return true;
     return view->pg.down.was_primary && view->pg.down.clean_stop && view_other_leads(view) &&
-           history_against_leader(view) == HISTORY_SAME;
+           history_compare_with_leader(view) == HISTORY_SAME;
 }
 
 /* Does a due /failover request name this member? A server that was started by hand first has to
@@ -89,7 +89,7 @@ static bool may_set_suspension_flag(const struct view *view)
     if (is_self(view, holder->name))
         return true;
     return holder->released && unmanaged_primary_seen(view) &&
-           (!sync_in_force(&dcs->sync) || is_self(view, dcs->sync.leader));
+           (!sync_mode_is_active(&dcs->sync) || is_self(view, dcs->sync.leader));
 }
 
 /* May a primary that was started by hand keep running? It may if etcd keeps the other members from
@@ -190,7 +190,7 @@ bool rule_pause(const struct view *view, struct decision *decision)
 
 /* A leader stops its server before it releases the leader key, and the guard kills the server when
  * the lease ends. A server that still streams to this member was therefore started by hand. */
-bool pause_last_leader_runs(const struct view *view)
+bool pause_last_leader_runs_unmanaged(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;
     const struct peer *last = view_peer(view, holder->name);
@@ -203,14 +203,14 @@ static bool can_take_over(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nofailover)
         return false;
-    return !sync_in_force(&view->dcs.sync) ||
+    return !sync_mode_is_active(&view->dcs.sync) ||
            names_has(&view->dcs.sync.standbys, peer->member.name);
 }
 
 /* May the candidate lack commits? In asynchronous mode, only a clean shutdown sends it all WAL. */
 static bool switchover_may_lose_commits(const struct view *view)
 {
-    return view->dcs.failover.leader[0] != '\0' && !sync_in_force(&view->dcs.sync) &&
+    return view->dcs.failover.leader[0] != '\0' && !sync_mode_is_active(&view->dcs.sync) &&
            cluster_kind(view)->leader_is_primary &&
            !(view->pg.dir == DATA_DIR_VALID && view->pg.down.clean_stop);
 }
@@ -226,7 +226,7 @@ static bool withhold_switchover(const struct view *view, struct decision *decisi
         "candidate may lack commits; to accept that, run \"pgvigilctl failover\"");
 }
 
-bool pause_answer_failover(const struct view *view, struct decision *decision)
+bool pause_decide_failover_request(const struct view *view, struct decision *decision)
 {
     const struct failover_request *request = &view->dcs.failover;
     if (!view_failover_due(view) || is_self(view, request->candidate))
@@ -240,7 +240,7 @@ bool pause_answer_failover(const struct view *view, struct decision *decision)
             decision, ACT_CLEAR_FAILOVER,
             "failover is not possible: the candidate is not running, is tagged nofailover "
             "or is not a synchronous standby");
-    if (!vote_can_elect(view))
+    if (!vote_enough_voters_running(view))
         return set_decision(decision, ACT_CLEAR_FAILOVER,
                             "failover is not possible: too few voters in /sync are running");
     if (switchover_may_lose_commits(view))
@@ -258,7 +258,7 @@ static bool restarts_as_last_leader(const struct view *view)
            is_self(view, view->dcs.holder.name);
 }
 
-void pause_observe(struct view *view)
+void pause_update_memory(struct view *view)
 {
     struct pause_memory *memory = &view->memory.pause;
     bool paused = view->policy.pause, down = !view->guard.tree_alive;

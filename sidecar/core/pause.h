@@ -16,13 +16,13 @@ bool pause_may_clear_suspension(const struct view *view);
 
 /* Returns true if this standby streams from the last leader while that leader's sidecar is down,
  * which means that the server was started by hand. */
-bool pause_last_leader_runs(const struct view *view);
+bool pause_last_leader_runs_unmanaged(const struct view *view);
 
 /* Carries out or refuses a failover request on a paused leader whose server is down. Returns false
  * if there is no such request. */
-bool pause_answer_failover(const struct view *view, struct decision *decision);
+bool pause_decide_failover_request(const struct view *view, struct decision *decision);
 
 /* Called in every cycle before the decision: updates view->memory.pause. */
-void pause_observe(struct view *view);
+void pause_update_memory(struct view *view);
 /* Updates view->memory.pause after a plan for `action` has succeeded. */
 void pause_note_plan_success(struct view *view, enum action action);

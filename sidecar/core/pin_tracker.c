@@ -49,7 +49,8 @@ enum pin_action pin_tracker_update(struct pin_tracker *pins, const struct view *
     bool observed = view->pg.state == PG_UP || view->lease.owns_key;
     bool pin = primary && observed && view->policy.use_rewind && risk > pins->pinned_for;
     bool caught_up = (pins->compared || needs_space) && risk == WAL_RISK_NONE;
-    bool healthy = view->pg.state == PG_UP && (primary ? caught_up : replay_streams(view));
+    bool healthy =
+        view->pg.state == PG_UP && (primary ? caught_up : standby_streams_steadily(view));
     if (risk < pins->pinned_for) /* if the risk rises again, pin the newer segments too */
         pins->pinned_for = risk;
     if (view->pg.state == PG_DOWN) { /* a rewind may leave pins behind */

@@ -33,7 +33,7 @@ static bool leads_in_recovery(const struct view *view)
  * standbys in /sync (S2). */
 static void add_start_primary(struct plan_builder *plan, const struct names *standbys, int any)
 {
-    add_rule(plan, STEP_START_PRIMARY, QUICK_MS, standbys, any)->sync_names =
+    add_step_with_quorum(plan, STEP_START_PRIMARY, QUICK_MS, standbys, any)->sync_names =
         sync_names_kind_for(plan->view, standbys);
 }
 
@@ -59,21 +59,21 @@ static void plan_promote(struct plan_builder *plan)
     if (view->policy.pre_promote)
         add_step(plan, STEP_PRE_PROMOTE, PRE_PROMOTE_MS);
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
-    add_optional(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS);
+    add_optional_step(plan, STEP_END_REPLAY_BLOCKERS, QUICK_MS);
     /* A member lacks the confirmed position here only after an accepted loss. The position is then
      * deleted, or it would block every later leader. It is also deleted in an asynchronous cluster,
      * where no leader updates it and it would age with each promotion. */
-    bool synchronous = view->policy.sync_on || sync_in_force(&view->dcs.sync);
-    if (!view_has_confirmed(view) || (!synchronous && view->dcs.confirmed_exists))
+    bool synchronous = view->policy.sync_on || sync_mode_is_active(&view->dcs.sync);
+    if (!view_has_confirmed_wal(view) || (!synchronous && view->dcs.confirmed_exists))
         add_step(plan, STEP_DROP_CONFIRMED, QUICK_MS);
     if (view->policy.sync_on && view->policy.sync_strict)
         add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER,
                            &no_standbys); /* strict: the first commits must wait too */
     if (synchronous)
-        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
+        add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
     add_step(plan, STEP_PROMOTE, QUICK_MS);
     add_step(plan, STEP_AWAIT_PRIMARY, view->policy.primary_start_timeout_ms);
-    add_optional(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */
+    add_optional_step(plan, STEP_WRITE_HISTORY, QUICK_MS); /* the former primary needs /history */
 }
 
 static void plan_acquire_key(struct plan_builder *plan)
@@ -122,7 +122,7 @@ static void plan_resume_fencing(struct plan_builder *plan)
 static void plan_initialize_from_local_data(struct plan_builder *plan)
 {
     if (!cluster_kind(plan->view)->config_comes_first) {
-        add_for_peer(plan, STEP_CLAIM, QUICK_MS);
+        add_step_for_peer(plan, STEP_CLAIM, QUICK_MS);
         return;
     }
     add_step(plan, STEP_WRITE_CONFIG, QUICK_MS);
@@ -139,7 +139,8 @@ static void plan_bootstrap(struct plan_builder *plan)
     if (view->dcs.initialize == 0) {
         add_step(plan, STEP_CREATE_INITIALIZE, QUICK_MS);
         if (cluster_kind(view)->data_is_copy) { /* the next plan writes /initialize */
-            add_named(plan, STEP_BASE_BACKUP, UNBOUNDED, cluster_kind(view)->leader_upstream);
+            add_step_for_member(plan, STEP_BASE_BACKUP, UNBOUNDED,
+                                cluster_kind(view)->leader_upstream);
             return;
         }
         add_step(plan, STEP_INITDB, UNBOUNDED);
@@ -149,7 +150,7 @@ static void plan_bootstrap(struct plan_builder *plan)
     add_step(plan, STEP_ACQUIRE_KEY, QUICK_MS);
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
     if (view->policy.sync_on)
-        add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
+        add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &no_standbys);
     add_start_primary(plan, &no_standbys, 0);
     add_step(plan, STEP_AWAIT_PRIMARY, UNBOUNDED);
     add_step(plan, STEP_CREATE_ROLES, ROLES_MS);
@@ -179,13 +180,13 @@ static void plan_start_primary(struct plan_builder *plan)
     const struct sync_state *sync = &view->dcs.sync;
     struct names standbys = { .n = 0 };
     int any = 0;
-    if (strcmp(sync->leader, view->self) == 0 && sync_rule(sync).needed > 0) {
+    if (strcmp(sync->leader, view->self) == 0 && sync_state_commit_rule(sync).needed > 0) {
         standbys = sync->standbys;
         any = quorum_size_in_sync_key(view);
     }
     add_step(plan, STEP_GUARD_DEADLINE, view->policy.ttl_ms);
-    if (view->policy.sync_on || sync_in_force(sync))
-        add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys, any);
+    if (view->policy.sync_on || sync_mode_is_active(sync))
+        add_step_with_quorum(plan, STEP_WRITE_SYNC, QUICK_MS, &standbys, any);
     add_start_primary(plan, &standbys, any);
 }
 
@@ -235,7 +236,7 @@ static int64_t at_most_stop_timeout(const struct view *view, int64_t deadline_ms
 
 static void add_checkpoint_before_stop(struct plan_builder *plan, int64_t deadline_ms)
 {
-    add_optional(plan, STEP_CHECKPOINT, deadline_ms)->urgent = true;
+    add_optional_step(plan, STEP_CHECKPOINT, deadline_ms)->urgent = true;
 }
 
 static void add_before_stop_script(struct plan_builder *plan)
@@ -246,7 +247,7 @@ static void add_before_stop_script(struct plan_builder *plan)
     int64_t limit_ms = view->policy.primary_stop_timeout_ms;
     if (limit_ms == 0 || (view->guard.stop_requested && limit_ms > BEFORE_STOP_MS))
         limit_ms = BEFORE_STOP_MS;
-    add_optional(plan, STEP_BEFORE_STOP, limit_ms);
+    add_optional_step(plan, STEP_BEFORE_STOP, limit_ms);
 }
 
 /* Adds a step that pauses the poolers before a planned stop. Its failure is ignored (P1). */
@@ -254,13 +255,13 @@ static void add_pause_poolers(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     if (view->policy.pooler_pause_ms > 0)
-        add_optional(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
+        add_optional_step(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
 }
 
 static void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
 {
     add_before_stop_script(plan);
-    add_stop(plan, deadline_ms);
+    add_stop_and_kill(plan, deadline_ms);
 }
 
 /* Adds a fast shutdown and a kill. Clients are waiting for the next primary, so the archiver and
@@ -268,7 +269,7 @@ static void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
 static void add_urgent_stop(struct plan_builder *plan, int64_t deadline_ms, const char *successor,
                             bool until_no_commits)
 {
-    struct step *stop = add_optional(plan, STEP_STOP_FAST, deadline_ms);
+    struct step *stop = add_optional_step(plan, STEP_STOP_FAST, deadline_ms);
     stop->urgent = true;
     stop->until_no_commits = until_no_commits;
     if (successor[0] != '\0')
@@ -296,9 +297,9 @@ static void plan_demote(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     int64_t left_ms = lease_left_ms(&view->lease, view->now) -
-                      lease_margin_ms(view->policy.ttl_ms, view->policy.cpu_limited);
+                      lease_fence_margin_ms(view->policy.ttl_ms, view->policy.cpu_limited);
     int64_t wait_ms = left_ms > 200 ? left_ms / 2 : 100;
-    add_stop(plan, at_most_stop_timeout(view, wait_ms < STOP_MS ? wait_ms : STOP_MS));
+    add_stop_and_kill(plan, at_most_stop_timeout(view, wait_ms < STOP_MS ? wait_ms : STOP_MS));
 }
 
 /* Stops the primary to turn the cluster into a standby cluster. It keeps the leader key, and its
@@ -315,7 +316,8 @@ static void plan_demote_cluster(struct plan_builder *plan)
 static bool releases_as_failover(const struct view *view)
 {
     bool switchover = view_failover_due(view) && view->dcs.failover.leader[0] != '\0';
-    return !switchover && !sync_in_force(&view->dcs.sync) && cluster_kind(view)->leader_is_primary;
+    return !switchover && !sync_mode_is_active(&view->dcs.sync) &&
+           cluster_kind(view)->leader_is_primary;
 }
 
 /* Releases the leader key after the guard confirms that no process can commit, including any from
@@ -326,15 +328,15 @@ static void plan_release(struct plan_builder *plan)
     const struct view *view = plan->view;
     /* The other members would wait for the requested candidate, whose script has just failed. */
     if (view->dcs.failover.exists && view_pre_promote_failed(view))
-        add_optional(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
-    if (!view->guard.gone && !remote_is_unfenced(view))
+        add_optional_step(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
+    if (!view->guard.gone && !standby_leader_is_unfenced(view))
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
-    add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->as_failover = releases_as_failover(view);
+    add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->as_failover = releases_as_failover(view);
 }
 
 static void plan_abandon_lease(struct plan_builder *plan)
 {
-    if (!remote_is_unfenced(plan->view)) /* a standby leader may keep running (R2) */
+    if (!standby_leader_is_unfenced(plan->view)) /* a standby leader may keep running (R2) */
         add_step(plan, STEP_KILL_TREE, KILL_MS);
     add_step(plan, STEP_REVOKE_LEASE, QUICK_MS);
 }
@@ -344,10 +346,10 @@ static void plan_abandon_lease(struct plan_builder *plan)
 static void add_wait_for_successor_replay(struct plan_builder *plan, const char *successor)
 {
     const struct view *view = plan->view;
-    if (!await_replay_lags(view, successor))
+    if (!standby_replay_lags(view, successor))
         return;
     int64_t wait_ms = view->guard.stop_requested ? REPLAY_IN_GRACE_MS : REPLAY_MS;
-    add_named(plan, STEP_AWAIT_REPLAY, wait_ms, successor)->optional = true;
+    add_step_for_member(plan, STEP_AWAIT_REPLAY, wait_ms, successor)->optional = true;
 }
 
 /* Returns the requested successor, or else the best one that is ready, or "". */
@@ -365,13 +367,13 @@ static void plan_handover(struct plan_builder *plan)
     const struct view *view = plan->view;
     const char *successor = choose_successor(plan);
     int64_t stop_ms = stop_timeout_or_default(view, STOP_MS);
-    bool synchronous = sync_in_force(&view->dcs.sync);
+    bool synchronous = sync_mode_is_active(&view->dcs.sync);
 
     /* A standby leader has no commits to hand over, and may keep running (R2). */
     if (leads_in_recovery(view)) {
-        if (!remote_is_unfenced(view))
+        if (!standby_leader_is_unfenced(view))
             add_planned_stop(plan, stop_ms);
-        add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS);
+        add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS);
         return;
     }
 
@@ -381,7 +383,7 @@ static void plan_handover(struct plan_builder *plan)
     add_before_stop_script(plan);
     add_pause_poolers(plan);
     if (successor[0] == '\0') {
-        add_stop(plan, stop_ms);
+        add_stop_and_kill(plan, stop_ms);
         add_step(plan, STEP_RELEASE_KEY, QUICK_MS);
         return;
     }
@@ -391,12 +393,12 @@ static void plan_handover(struct plan_builder *plan)
     bool until_no_commits =
         view->pg.state == PG_UP && !view->guard.fencing_suspended && synchronous;
     add_urgent_stop(plan, stop_ms, successor, until_no_commits);
-    struct step *received = add_for_peer(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
+    struct step *received = add_step_for_peer(plan, STEP_AWAIT_RECEIVED, RECEIVED_MS);
     received->optional = true;
     received->names = view->dcs.sync.standbys;
     if (view->dcs.sync.quorum > 0) /* spares the successor a poll of the other standbys (S9) */
-        add_optional(plan, STEP_NARROW_SYNC, QUICK_MS);
-    add_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->needs_clean_stop = !synchronous;
+        add_optional_step(plan, STEP_NARROW_SYNC, QUICK_MS);
+    add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->needs_clean_stop = !synchronous;
     add_urgent_stop(plan, stop_ms, successor, false);
 }
 
@@ -410,7 +412,7 @@ static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
         plan_stop_standby(plan);
-        add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
     }
     add_checkpoint_before_stop(plan, CHECKPOINT_MS);
@@ -425,7 +427,7 @@ static void plan_restart(struct plan_builder *plan)
 static void plan_bypass_archive(struct plan_builder *plan)
 {
     add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
-    add_stop(plan, STOP_MS);
+    add_stop_and_kill(plan, STOP_MS);
 }
 
 /* --- rejoining --- */
@@ -437,30 +439,30 @@ static void plan_start_standby(struct plan_builder *plan)
     bool demoted = !kind->leader_is_primary && view->lease.owns_key && view->pg.down.was_primary &&
                    view->pg.down.clean_stop;
     if (!demoted) {
-        add_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
+        add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
     }
     /* After a clean stop every connected standby has all WAL, and the archive gets the rest
      * (R1). */
-    add_optional(plan, STEP_SEAL_WAL, QUICK_MS);
-    add_named(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
+    add_optional_step(plan, STEP_SEAL_WAL, QUICK_MS);
+    add_step_for_member(plan, STEP_ARCHIVE_WAL, UNBOUNDED, kind->leader_upstream)->optional = true;
     add_delete_sync_keys(plan);
-    add_named(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
+    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS, kind->leader_upstream);
 }
 
 /* Starts the standby after a clone or a rewind. decision->peer is the leader. */
 static void add_start_as_standby(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    add_named(plan, STEP_START_STANDBY, QUICK_MS,
-              view_other_leads(view) ? cascade_own_upstream(view) : plan->decision->peer);
+    add_step_for_member(plan, STEP_START_STANDBY, QUICK_MS,
+                        view_other_leads(view) ? cascade_own_upstream(view) : plan->decision->peer);
 }
 
 static void add_clone(struct plan_builder *plan)
 {
-    add_named(plan, STEP_BASE_BACKUP, UNBOUNDED,
-              remote_is_remote_name(plan->decision->peer) ? REMOTE_NAME
-                                                          : view_clone_source(plan->view));
+    add_step_for_member(
+        plan, STEP_BASE_BACKUP, UNBOUNDED,
+        is_remote_primary_name(plan->decision->peer) ? REMOTE_NAME : view_clone_source(plan->view));
     add_start_as_standby(plan);
 }
 
@@ -473,7 +475,7 @@ static void plan_clone(struct plan_builder *plan)
 
 static void add_archive_wal(struct plan_builder *plan)
 {
-    add_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED)->lsn = history_fork(plan->view);
+    add_step_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED)->lsn = history_fork_lsn(plan->view);
 }
 
 static void plan_reclone(struct plan_builder *plan)
@@ -482,12 +484,12 @@ static void plan_reclone(struct plan_builder *plan)
     bool keeps_data = plan->decision->keeps_data;
     /* In strict mode commits may block from here on, so the clone must be able to start. */
     if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
-        add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
+        add_step_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
     add_leave_sync(plan, true);
-    if (!remote_is_source(view) || view->policy.remote_streams)
-        add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
+    if (!remote_is_wal_source(view) || view->policy.remote_streams)
+        add_step_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
     if (keeps_data)
-        add_for_peer(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS);
+        add_step_for_peer(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS);
     if (view->guard.tree_alive)
         add_planned_stop(plan, STOP_MS);
     add_archive_wal(plan);
@@ -504,7 +506,7 @@ static void plan_read_wal(struct plan_builder *plan)
     if (view->lease.owns_key)
         add_step(plan, STEP_READ_WAL, READ_WAL_MS);
     else
-        add_step(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn = history_fork(view);
+        add_step(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn = history_fork_lsn(view);
 }
 
 /* May pg_rewind run crash recovery on this data? Not on a standby that has not diverged, which it
@@ -514,8 +516,8 @@ static bool may_run_crash_recovery(const struct view *view)
 {
     if (view->pg.down.was_primary || view->pg.in_backup)
         return !view->pg.in_backup;
-    return remote_is_source(view) ? remote_has_diverged(view)
-                                  : history_against_leader(view) == HISTORY_DIVERGED;
+    return remote_is_wal_source(view) ? has_diverged_from_remote(view)
+                                      : history_compare_with_leader(view) == HISTORY_DIVERGED;
 }
 
 /* Rewinds the local data and starts it as a standby. pg_rewind waits for the leader's first
@@ -526,17 +528,17 @@ static bool may_run_crash_recovery(const struct view *view)
 static void plan_rewind(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
+    add_step_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
     if (view->guard.tree_alive)
         add_planned_stop(plan, STOP_MS);
     add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     /* If the recovery fails, pg_rewind tries it again and reports the cause. */
     if (!view->guard.tree_alive && view->pg.down.was_primary && !view->pg.down.clean_stop)
-        add_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
-    if (!remote_is_source(view))
-        add_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
-    add_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);
+        add_step_for_peer(plan, STEP_RECOVER, UNBOUNDED)->optional = true;
+    if (!remote_is_wal_source(view))
+        add_step_for_peer(plan, STEP_AWAIT_CHECKPOINT, CHECKPOINT_MS);
+    add_step_for_peer(plan, STEP_REWIND, UNBOUNDED)->recovers = may_run_crash_recovery(view);
     add_start_as_standby(plan);
 }
 
@@ -545,11 +547,11 @@ static void plan_rewind(struct plan_builder *plan)
 static void plan_trim_wal(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
-    add_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
+    add_step_for_peer(plan, STEP_REACH_LEADER, REACH_MS);
     if (view->guard.tree_alive)
         add_planned_stop(plan, STOP_MS);
     else
-        add_step(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork(view);
+        add_step(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork_lsn(view);
 }
 
 /* --- short plans --- */
@@ -574,7 +576,7 @@ static void plan_one_step(struct plan_builder *plan)
         [ACT_CLEAR_FAILOVER] = { STEP_CLEAR_FAILOVER, QUICK_MS },
     };
     enum action action = plan->decision->action;
-    add_for_peer(plan, steps[action].kind, steps[action].deadline_ms);
+    add_step_for_peer(plan, steps[action].kind, steps[action].deadline_ms);
 }
 
 /* --- the plan of each action --- */
@@ -618,7 +620,7 @@ static plan_fn *const planners[] = {
 };
 _Static_assert(sizeof(planners) / sizeof(planners[0]) == ACT_MAX, "a plan for each action");
 
-struct plan plan_make(const struct view *view, const struct decision *decision)
+struct plan plan_for_decision(const struct view *view, const struct decision *decision)
 {
     struct plan plan = { .action = decision->action };
     if (plan.action != ACT_WAIT && plan.action < ACT_MAX)

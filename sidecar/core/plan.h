@@ -146,6 +146,6 @@ struct plan {
 };
 
 /* Returns the steps for a decision. ACT_WAIT gives an empty plan. */
-struct plan plan_make(const struct view *view, const struct decision *decision);
+struct plan plan_for_decision(const struct view *view, const struct decision *decision);
 
 const char *step_name(enum step_kind kind);

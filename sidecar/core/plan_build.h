@@ -50,30 +50,31 @@ static inline struct step *add_step(struct plan_builder *plan, enum step_kind ki
     return step;
 }
 
-static inline struct step *add_optional(struct plan_builder *plan, enum step_kind kind,
-                                        int64_t deadline_ms)
+static inline struct step *add_optional_step(struct plan_builder *plan, enum step_kind kind,
+                                             int64_t deadline_ms)
 {
     struct step *step = add_step(plan, kind, deadline_ms);
     step->optional = true;
     return step;
 }
 
-static inline struct step *add_named(struct plan_builder *plan, enum step_kind kind,
-                                     int64_t deadline_ms, const char *name)
+static inline struct step *add_step_for_member(struct plan_builder *plan, enum step_kind kind,
+                                               int64_t deadline_ms, const char *name)
 {
     struct step *step = add_step(plan, kind, deadline_ms);
     (void)text_copy(step->name, LIMIT_NAME, name);
     return step;
 }
 
-static inline struct step *add_for_peer(struct plan_builder *plan, enum step_kind kind,
-                                        int64_t deadline_ms)
+static inline struct step *add_step_for_peer(struct plan_builder *plan, enum step_kind kind,
+                                             int64_t deadline_ms)
 {
-    return add_named(plan, kind, deadline_ms, plan->decision->peer);
+    return add_step_for_member(plan, kind, deadline_ms, plan->decision->peer);
 }
 
-static inline struct step *add_rule(struct plan_builder *plan, enum step_kind kind,
-                                    int64_t deadline_ms, const struct names *names, int any)
+static inline struct step *add_step_with_quorum(struct plan_builder *plan, enum step_kind kind,
+                                                int64_t deadline_ms, const struct names *names,
+                                                int any)
 {
     struct step *step = add_step(plan, kind, deadline_ms);
     step->names = *names;
@@ -81,10 +82,10 @@ static inline struct step *add_rule(struct plan_builder *plan, enum step_kind ki
     return step;
 }
 
-static inline struct step *add_names(struct plan_builder *plan, enum step_kind kind,
-                                     int64_t deadline_ms, const struct names *names)
+static inline struct step *add_step_with_standbys(struct plan_builder *plan, enum step_kind kind,
+                                                  int64_t deadline_ms, const struct names *names)
 {
-    return add_rule(plan, kind, deadline_ms, names, 0);
+    return add_step_with_quorum(plan, kind, deadline_ms, names, 0);
 }
 
 static inline void add_set_sync_names(struct plan_builder *plan, enum sync_names_kind kind,
@@ -96,8 +97,8 @@ static inline void add_set_sync_names(struct plan_builder *plan, enum sync_names
         step->names = *names;
 }
 
-static inline void add_stop(struct plan_builder *plan, int64_t deadline_ms)
+static inline void add_stop_and_kill(struct plan_builder *plan, int64_t deadline_ms)
 {
-    add_optional(plan, STEP_STOP_FAST, deadline_ms);
+    add_optional_step(plan, STEP_STOP_FAST, deadline_ms);
     add_step(plan, STEP_KILL_TREE, KILL_MS);
 }

@@ -7,7 +7,7 @@
  * nothing else prompts one until the next keepalive, seconds later. */
 static void add_wake_waiters(struct plan_builder *plan, const struct names *names)
 {
-    add_names(plan, STEP_WAKE_WAITERS, PROBE_MS, names)->optional = true;
+    add_step_with_standbys(plan, STEP_WAKE_WAITERS, PROBE_MS, names)->optional = true;
 }
 
 static bool changes_voters(const struct plan_builder *plan)
@@ -23,23 +23,23 @@ static void plan_quorum_change(struct plan_builder *plan)
     const struct view *view = plan->view;
     const struct decision *decision = plan->decision;
     const struct names *voters = &decision->names;
-    const struct commit_rule target = sync_names_rule(voters, decision->any);
-    const struct commit_rule interim = quorum_interim(view, &target);
+    const struct commit_rule target = sync_names_commit_rule(voters, decision->any);
+    const struct commit_rule interim = quorum_interim_rule(view, &target);
     bool guarantees_more = !commit_rule_equal(&interim, &target);
-    add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, &interim.names, interim.needed);
+    add_step_with_quorum(plan, STEP_WRITE_SYNC, QUICK_MS, &interim.names, interim.needed);
     if (view->pg.primary.sync_names == SYNC_NAMES_EMPTY)
         add_step(plan, STEP_VERIFY_COMMIT_COMPLETES, PROBE_MS);
     add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, voters);
     add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
     if (guarantees_more)
         add_step(plan, STEP_READ_FLUSH, QUICK_MS);
-    add_rule(plan, STEP_SET_SYNC_NAMES, QUICK_MS, voters, decision->any)->sync_names =
+    add_step_with_quorum(plan, STEP_SET_SYNC_NAMES, QUICK_MS, voters, decision->any)->sync_names =
         SYNC_NAMES_LIST;
     enum step_kind await = guarantees_more ? STEP_AWAIT_SYNC : STEP_AWAIT_SYNC_NAMES;
-    add_rule(plan, await, SYNC_MS, voters, decision->any)->sync_names = SYNC_NAMES_LIST;
-    add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, voters, decision->any)->optional = true;
+    add_step_with_quorum(plan, await, SYNC_MS, voters, decision->any)->sync_names = SYNC_NAMES_LIST;
+    add_step_with_quorum(plan, STEP_WAKE_WAITERS, PROBE_MS, voters, decision->any)->optional = true;
     if (guarantees_more)
-        add_rule(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
+        add_step_with_quorum(plan, STEP_WRITE_SYNC, QUICK_MS, voters, decision->any);
 }
 
 /* Removes a standby from /sync first, and then from synchronous_standby_names (S2). The parameter
@@ -56,14 +56,15 @@ void plan_sync_remove(struct plan_builder *plan)
         plan_quorum_change(plan);
         return;
     }
-    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
+    add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
     if (decision->names.n > 1) {
         add_set_sync_names(plan, SYNC_NAMES_PLACEHOLDER, &decision->names);
         add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
     }
     enum sync_names_kind kind = sync_names_kind_for(plan->view, &decision->names);
     add_set_sync_names(plan, kind, &decision->names);
-    add_names(plan, STEP_AWAIT_SYNC_NAMES, QUICK_MS, &decision->names)->sync_names = kind;
+    add_step_with_standbys(plan, STEP_AWAIT_SYNC_NAMES, QUICK_MS, &decision->names)->sync_names =
+        kind;
     if (decision->names.n > 0)
         add_wake_waiters(plan, &decision->names);
 }
@@ -88,14 +89,15 @@ void plan_sync_add(struct plan_builder *plan)
     add_step(plan, STEP_VERIFY_COMMIT_WAITS, PROBE_MS);
     add_step(plan, STEP_READ_FLUSH, QUICK_MS);
     add_set_sync_names(plan, SYNC_NAMES_LIST, &decision->names);
-    add_names(plan, STEP_AWAIT_SYNC, SYNC_MS, &decision->names);
+    add_step_with_standbys(plan, STEP_AWAIT_SYNC, SYNC_MS, &decision->names);
     add_wake_waiters(plan, &decision->names);
-    add_names(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
+    add_step_with_standbys(plan, STEP_WRITE_SYNC, QUICK_MS, &decision->names);
 }
 
 void plan_sync_wake(struct plan_builder *plan)
 {
-    add_rule(plan, STEP_WAKE_WAITERS, PROBE_MS, &plan->decision->names, plan->decision->any);
+    add_step_with_quorum(plan, STEP_WAKE_WAITERS, PROBE_MS, &plan->decision->names,
+                         plan->decision->any);
 }
 
 void plan_sync_off(struct plan_builder *plan)

@@ -37,7 +37,7 @@ void poolers_remove(struct pooler_roster *roster, const char *name)
         roster->entries[i] = roster->entries[--roster->n];
 }
 
-struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono now)
+struct poolers_view poolers_expire_and_summarize(struct pooler_roster *roster, struct mono now)
 {
     for (size_t i = roster->n; i > 0; i--)
         if (mono_diff(now, roster->entries[i - 1].polled_at) > POOLER_VALID_MS)
@@ -63,9 +63,9 @@ static enum pooler_server server_state(const struct view *view, enum action runn
     return view_holds_lease(view) ? POOLER_SERVER_PRIMARY : POOLER_SERVER_UNKNOWN;
 }
 
-struct pooler_report poolers_report(const struct view *view, const struct run *run)
+struct pooler_report poolers_build_report(const struct view *view, const struct run *run)
 {
-    struct pooler_report report = { .server = server_state(view, run_action(run)) };
+    struct pooler_report report = { .server = server_state(view, run_current_action(run)) };
     if (view_holds_lease(view))
         report.leader_revision = view->lease.create_revision;
     if (report.server == POOLER_SERVER_PRIMARY && run->running)

@@ -26,6 +26,6 @@ bool poolers_register(struct pooler_roster *roster, const char *name, int64_t pa
                       struct mono now);
 void poolers_remove(struct pooler_roster *roster, const char *name);
 /* Drops expired registrations and summarizes the others. */
-struct poolers_view poolers_observe(struct pooler_roster *roster, struct mono now);
+struct poolers_view poolers_expire_and_summarize(struct pooler_roster *roster, struct mono now);
 
-struct pooler_report poolers_report(const struct view *view, const struct run *run);
+struct pooler_report poolers_build_report(const struct view *view, const struct run *run);

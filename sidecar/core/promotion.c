@@ -82,7 +82,7 @@ static const char *source_obstacle(const struct view *view)
 
 static bool promotion_is_waiting_for_wal(const struct view *view)
 {
-    return view->policy.promoting && remote_self_leads(view);
+    return view->policy.promoting && is_running_standby_leader(view);
 }
 
 bool promotion_waits_for_member(const struct view *view, const char *name)
@@ -133,11 +133,11 @@ static bool sync_guarantees_commits(const struct view *view)
     const struct dcs_view *dcs = &view->dcs;
     bool overrules = dcs->failover.exists && dcs->failover.leader[0] == '\0' &&
                      strcmp(dcs->failover.candidate, view->self) == 0;
-    return sync_in_force(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
-           (!overrules || view_has_confirmed(view));
+    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
+           (!overrules || view_has_confirmed_wal(view));
 }
 
-bool promotion_await_archive(const struct view *view, struct decision *decision)
+bool promotion_decide_enable_archive(const struct view *view, struct decision *decision)
 {
     if (view->pg.state != PG_UP || !view->pg.standby.archive_skipped || !view_needs_archive(view))
         return false;
@@ -149,7 +149,7 @@ bool promotion_await_archive(const struct view *view, struct decision *decision)
 
 /* --- both kinds of cluster --- */
 
-bool promotion_observe(struct view *view)
+bool promotion_update_memory(struct view *view)
 {
     struct promotion_memory *memory = &view->memory.promotion;
     view->requests.accept_loss &= promotion_is_pending(view);

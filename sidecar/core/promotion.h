@@ -14,7 +14,7 @@
 
 /* Called in every cycle before the decision. Updates memory.promotion and drops an --accept-loss
  * request that no longer applies. Returns true if the wait for WAL has just ended. */
-bool promotion_observe(struct view *view);
+bool promotion_update_memory(struct view *view);
 /* Returns true once the wait for WAL has ended, so that pgvigil/remote no longer applies here. */
 bool promotion_wait_is_over(const struct view *view);
 /* The cluster has a running primary. */
@@ -31,6 +31,6 @@ bool promotion_decide_wait(const struct view *view, struct decision *decision);
 
 /* Delays the leader race and the promotion while the server runs without a restore_command that it
  * needs. Returns false if there is nothing to wait for. */
-bool promotion_await_archive(const struct view *view, struct decision *decision);
+bool promotion_decide_enable_archive(const struct view *view, struct decision *decision);
 
 void promotion_raise_alarm(struct alarms *alarms, const struct view *view);

@@ -27,7 +27,7 @@ static bool can_lead(const struct peer *peer)
  * failover, unless commits wait for all voters. */
 static bool is_preferred_voter(const struct view *view, const struct peer *peer)
 {
-    return can_lead(peer) && peer->member.votes && !sync_lags(view, peer);
+    return can_lead(peer) && peer->member.votes && !sync_standby_lags(view, peer);
 }
 
 static lsn_t peer_flush_lsn(const struct view *view, const struct peer *peer)
@@ -41,8 +41,8 @@ static bool is_better_extra_voter(const struct view *view, const struct peer *a,
                                   const struct peer *b)
 {
     const struct names *voters = &view->dcs.sync.standbys;
-    if (sync_lags(view, a) != sync_lags(view, b))
-        return sync_lags(view, b);
+    if (sync_standby_lags(view, a) != sync_standby_lags(view, b))
+        return sync_standby_lags(view, b);
     if (can_lead(a) != can_lead(b))
         return can_lead(a);
     if (names_has(voters, a->member.name) != names_has(voters, b->member.name))
@@ -86,7 +86,7 @@ struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_R
     const struct names *voters = &view->dcs.sync.standbys;
     struct names working = { .n = 0 };
     for (size_t i = 0; i < voters->n; i++)
-        if (sync_fault(view, voters->name[i]) == NULL)
+        if (sync_standby_fault(view, voters->name[i]) == NULL)
             names_add(&working, voters->name[i]);
     struct names keep = choose_voters(view, &working);
     ret_why[0] = '\0';
@@ -94,10 +94,11 @@ struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_R
         const char *name = voters->name[i];
         if (names_has(&keep, name))
             continue;
-        const char *why = sync_fault(view, name);
+        const char *why = sync_standby_fault(view, name);
         if (why == NULL)
-            why = sync_lags(view, view_peer(view, name)) ? "lags more than maximum_lag_on_syncnode"
-                                                         : "cannot take part in a failover";
+            why = sync_standby_lags(view, view_peer(view, name))
+                      ? "lags more than maximum_lag_on_syncnode"
+                      : "cannot take part in a failover";
         (void)snprintf(ret_why, LIMIT_REASON, "%s %s", name, why);
     }
     return keep;
@@ -105,21 +106,21 @@ struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_R
 
 /* ---- the k of "ANY k" ---- */
 
-int quorum_any_for(const struct view *view, const struct names *kept)
+int quorum_size_for_standbys(const struct view *view, const struct names *kept)
 {
     if (!view->policy.sync_quorum)
         return 0;
     return min_int(min_int(view->policy.sync_count, (int)kept->n),
-                   sync_rule(&view->dcs.sync).needed);
+                   sync_state_commit_rule(&view->dcs.sync).needed);
 }
 
 int quorum_size_in_sync_key(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
-    return view->policy.sync_quorum || sync->quorum > 0 ? sync_rule(sync).needed : 0;
+    return view->policy.sync_quorum || sync->quorum > 0 ? sync_state_commit_rule(sync).needed : 0;
 }
 
-bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule)
+bool quorum_rule_with_new_standbys(const struct view *view, struct commit_rule *ret_rule)
 {
     char why[LIMIT_REASON];
     struct names pool = quorum_voters_to_keep(view, why);
@@ -127,7 +128,7 @@ bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule)
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         const char *name = peer->member.name;
-        if (sync_may_join(view, peer) && sync_fault(view, name) == NULL &&
+        if (sync_may_join(view, peer) && sync_standby_fault(view, name) == NULL &&
             (too_few || !sync_on_probation(view, name)))
             names_add(&pool, name);
     }
@@ -136,10 +137,10 @@ bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule)
     int caught_up = 0;
     for (size_t i = 0; i < expanded.names.n; i++)
         caught_up += sync_may_join(view, view_peer(view, expanded.names.name[i]));
-    expanded.needed = quorum_any_for(view, &expanded.names);
+    expanded.needed = quorum_size_for_standbys(view, &expanded.names);
     if (caught_up > expanded.needed)
         expanded.needed = min_int(caught_up, view->policy.sync_count);
-    const struct commit_rule present = sync_rule(&view->dcs.sync);
+    const struct commit_rule present = sync_state_commit_rule(&view->dcs.sync);
     if (expanded.names.n == 0 || commit_rule_equal(&expanded, &present))
         return false;
     *ret_rule = expanded;
@@ -148,9 +149,9 @@ bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule)
 
 /* ---- changing the rule ---- */
 
-struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target)
+struct commit_rule quorum_interim_rule(const struct view *view, const struct commit_rule *target)
 {
-    struct commit_rule interim = sync_rule(&view->dcs.sync);
+    struct commit_rule interim = sync_state_commit_rule(&view->dcs.sync);
     if (commit_rule_implies(target, &interim))
         return interim;
     if (commit_rule_implies(&interim, target))

@@ -15,7 +15,7 @@ bool quorum_in_use(const struct view *view);
 struct names quorum_voters_to_keep(const struct view *view, char ret_why[LIMIT_REASON]);
 
 /* The k of "ANY k" for the standbys that stay, at most the k in /sync. 0 in mode "on". */
-int quorum_any_for(const struct view *view, const struct names *kept);
+int quorum_size_for_standbys(const struct view *view, const struct names *kept);
 
 /* The k of "ANY k" that matches the current /sync, or 0 if a plain list of names matches it. */
 int quorum_size_in_sync_key(const struct view *view);
@@ -23,9 +23,9 @@ int quorum_size_in_sync_key(const struct view *view);
 /* Computes the "ANY k (names)" rule after adding the standbys that may join now, with k raised as
  * far as voters have caught up. Returns false if /sync has that rule already, or there are no
  * voters. */
-bool quorum_with_joiners(const struct view *view, struct commit_rule *ret_rule);
+bool quorum_rule_with_new_standbys(const struct view *view, struct commit_rule *ret_rule);
 
 /* Returns the "k of these standbys" rule for /sync while synchronous_standby_names changes to
  * `target`. Every commit that is acknowledged before, during or after the change meets this
  * rule. */
-struct commit_rule quorum_interim(const struct view *view, const struct commit_rule *target);
+struct commit_rule quorum_interim_rule(const struct view *view, const struct commit_rule *target);

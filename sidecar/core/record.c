@@ -4,7 +4,7 @@
 
 enum { RETRY_MS = 1000 };
 
-void record_loaded(struct record *record, const struct dcs_memory *file)
+void state_record_loaded(struct record *record, const struct dcs_memory *file)
 {
     record->read = true;
     record->broken = file == NULL;
@@ -12,7 +12,7 @@ void record_loaded(struct record *record, const struct dcs_memory *file)
         record->known = *file;
 }
 
-void record_written(struct record *record, struct mono now, bool succeeded)
+void state_record_write_ended(struct record *record, struct mono now, bool succeeded)
 {
     record->busy = false;
     record->retry_at = succeeded ? (struct mono){ 0 } : mono_add(now, RETRY_MS);
@@ -20,7 +20,7 @@ void record_written(struct record *record, struct mono now, bool succeeded)
         record->known = record->writing;
 }
 
-bool record_is_failing(const struct record *record)
+bool state_record_write_is_failing(const struct record *record)
 {
     return record->retry_at.ms != 0;
 }
@@ -43,7 +43,7 @@ static bool has_api_url(const struct peer *peer)
     return peer->has_key && peer->member.api_url[0] != '\0';
 }
 
-void record_add_live_peers(const struct dcs_view *dcs, struct known_members *list)
+void known_members_add_live_peers(const struct dcs_view *dcs, struct known_members *list)
 {
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (has_api_url(&dcs->peers[i]))
@@ -75,7 +75,7 @@ static bool begin_state_file_write(struct record *record, const struct view *vie
     record->writing = (struct dcs_memory){ .exists = true,
                                            .etcd_cluster_id = dcs.cluster_id,
                                            .sync_revision = dcs.sync_revision };
-    record_add_live_peers(&view->dcs, &record->writing.members);
+    known_members_add_live_peers(&view->dcs, &record->writing.members);
     for (size_t i = 0; i < known->members.n; i++) {
         const struct known_member *member = &known->members.member[i];
         if (known->sync_revision == dcs.sync_revision ||
@@ -86,7 +86,8 @@ static bool begin_state_file_write(struct record *record, const struct view *vie
     return true;
 }
 
-bool record_check_identity(struct record *record, struct view *view, struct dcs_identity dcs)
+bool state_record_check_etcd_identity(struct record *record, struct view *view,
+                                      struct dcs_identity dcs)
 {
     const struct dcs_memory *known = &record->known;
     view->dcs.same_cluster = view->dcs.recording = false;

@@ -31,13 +31,14 @@ struct record {
 };
 
 /* Stores the contents of the state file. `file` is NULL if it could not be read. */
-void record_loaded(struct record *record, const struct dcs_memory *file);
+void state_record_loaded(struct record *record, const struct dcs_memory *file);
 /* Compares etcd's cluster ID and /sync revision with the state file. Sets view->dcs.same_cluster if
  * etcd is trusted, or view->dcs.recording if the file must be updated first. Clears accept_restored
  * once the file matches. Returns true if the caller must save record->writing. */
-bool record_check_identity(struct record *record, struct view *view, struct dcs_identity dcs);
-void record_written(struct record *record, struct mono now, bool succeeded);
-bool record_is_failing(const struct record *record);
+bool state_record_check_etcd_identity(struct record *record, struct view *view,
+                                      struct dcs_identity dcs);
+void state_record_write_ended(struct record *record, struct mono now, bool succeeded);
+bool state_record_write_is_failing(const struct record *record);
 
 /* Adds the peers that have a member key with a REST URL. */
-void record_add_live_peers(const struct dcs_view *dcs, struct known_members *list);
+void known_members_add_live_peers(const struct dcs_view *dcs, struct known_members *list);

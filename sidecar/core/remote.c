@@ -2,12 +2,12 @@
 
 #include <string.h>
 
-bool remote_is_remote_name(const char *name)
+bool is_remote_primary_name(const char *name)
 {
     return strcmp(name, REMOTE_NAME) == 0;
 }
 
-bool remote_is_source(const struct view *view)
+bool remote_is_wal_source(const struct view *view)
 {
     return view->policy.standby_cluster && !view_other_leads(view);
 }
@@ -17,25 +17,25 @@ static bool is_standby_up(const struct view *view)
     return view->pg.state == PG_UP && view->pg.in_recovery;
 }
 
-bool remote_self_leads(const struct view *view)
+bool is_running_standby_leader(const struct view *view)
 {
     return view->policy.standby_cluster && is_standby_up(view) && view_self_leads(view);
 }
 
 /* Once the guard has a fencing deadline, it lasts until the server exits and must be renewed. */
-bool remote_needs_no_deadline(const struct view *view)
+bool standby_leader_needs_no_deadline(const struct view *view)
 {
     return view->policy.standby_cluster && !view->guard.has_deadline &&
            !view->guard.fencing_suspended && !view_is_primary(view);
 }
 
-bool remote_is_unfenced(const struct view *view)
+bool standby_leader_is_unfenced(const struct view *view)
 {
-    return remote_needs_no_deadline(view) && view->guard.connected && is_standby_up(view);
+    return standby_leader_needs_no_deadline(view) && view->guard.connected && is_standby_up(view);
 }
 
 /* Until the stopped directory is inspected, in_recovery may be from before the last promotion. */
-bool remote_demotes(const struct view *view)
+bool cluster_demotion_in_progress(const struct view *view)
 {
     return view->policy.standby_cluster && view->lease.owns_key &&
            (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
@@ -44,14 +44,14 @@ bool remote_demotes(const struct view *view)
 bool remote_history_is_needed(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (!remote_is_source(view) || !view->policy.remote_streams)
+    if (!remote_is_wal_source(view) || !view->policy.remote_streams)
         return false;
     if (pg->state == PG_DOWN)
         return pg->start_failures > 0;
-    return pg->standby.follow_stuck && remote_is_remote_name(pg->standby.upstream);
+    return pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream);
 }
 
-bool remote_has_diverged(const struct view *view)
+bool has_diverged_from_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     const struct remote_view *remote = &view->remote;
@@ -64,7 +64,7 @@ bool remote_has_diverged(const struct view *view)
     return !timeline_contains(&remote->timeline, &pg->timeline, end);
 }
 
-bool remote_bootstraps_cluster(const struct view *view)
+bool initializes_standby_cluster(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     return view->policy.standby_cluster && dcs->reachable && !dcs->initialize_exists &&

@@ -11,24 +11,24 @@
 /* The shutdown of a demoted primary waits this long for its WAL senders and its archiver (R1). */
 enum { REMOTE_DEMOTION_MS = 300000 };
 
-bool remote_is_remote_name(const char *name);
+bool is_remote_primary_name(const char *name);
 /*
  * This member gets its WAL and its data from the remote: no other member leads the standby cluster.
  */
-bool remote_is_source(const struct view *view);
+bool remote_is_wal_source(const struct view *view);
 /* This member is the standby leader, and its server answers. */
-bool remote_self_leads(const struct view *view);
+bool is_running_standby_leader(const struct view *view);
 /* Can this standby cluster member do without a fencing deadline? It can while its server is no
  * primary and has no deadline yet, because a promotion requires one (R2). */
-bool remote_needs_no_deadline(const struct view *view);
+bool standby_leader_needs_no_deadline(const struct view *view);
 /* May this standby leader's server keep running when it gives up the leader key (R2)? */
-bool remote_is_unfenced(const struct view *view);
+bool standby_leader_is_unfenced(const struct view *view);
 /* A primary is shutting down because the cluster was demoted. */
-bool remote_demotes(const struct view *view);
+bool cluster_demotion_in_progress(const struct view *view);
 /* The server cannot start or stream, so the remote must be asked for its timeline history. */
 bool remote_history_is_needed(const struct view *view);
 /* The local WAL has records that the remote primary lacks. False while that is not known. */
-bool remote_has_diverged(const struct view *view);
+bool has_diverged_from_remote(const struct view *view);
 /* A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
  * so the check for a replaced etcd does not apply (S6). */
-bool remote_bootstraps_cluster(const struct view *view);
+bool initializes_standby_cluster(const struct view *view);

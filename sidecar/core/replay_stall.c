@@ -12,7 +12,7 @@ enum {
     ARCHIVE_LAG_BYTES = 64 << 20,
 };
 
-bool replay_streams(const struct view *view)
+bool standby_streams_steadily(const struct view *view)
 {
     return view->pg.standby.streaming && !view->pg.standby.starved;
 }
@@ -47,7 +47,7 @@ static bool leader_alive_during_stall(struct replay_memory *memory, const struct
 static bool wal_is_overdue(struct replay_memory *memory, const struct view *view, int64_t for_ms)
 {
     const struct pg_view *pg = &view->pg;
-    if (remote_self_leads(view))
+    if (is_running_standby_leader(view))
         return view->policy.remote_streams && for_ms >= STALL_MS;
     /* A member that is ahead of the standby leader is not stalled. It must keep publishing its
      * position, so that the leader's promotion waits for it. */
@@ -71,8 +71,8 @@ static enum replay_stall classify_stall(struct replay_memory *memory, const stru
         return for_ms >= LONG_STALL_MS ? REPLAY_STALL_HELD : REPLAY_STALL_NONE;
     if (memory->has_record && !pg->standby.starved && pg->standby.replay_wait != REPLAY_RESTORING)
         return for_ms >= STALL_MS ? REPLAY_STALL_HUNG : REPLAY_STALL_NONE;
-    bool has_source = view_leader_is_primary(view) || remote_self_leads(view);
-    if (has_source && !replay_streams(view))
+    bool has_source = view_leader_is_primary(view) || is_running_standby_leader(view);
+    if (has_source && !standby_streams_steadily(view))
         return wal_is_overdue(memory, view, for_ms) ? REPLAY_STALL_NO_WAL : REPLAY_STALL_NONE;
     if (!memory->has_record)
         restart_stall_timer(memory, view);
@@ -97,7 +97,7 @@ static bool is_stalled_despite_available_wal(const struct replay_memory *memory,
 static bool has_diverged(const struct view *view)
 {
     return view_leader_is_primary(view) && view->dcs.same_cluster &&
-           history_against_leader(view) == HISTORY_DIVERGED;
+           history_compare_with_leader(view) == HISTORY_DIVERGED;
 }
 
 /* Is replay seen to work again? The loss of the leader alone does not end a stall. */
@@ -105,14 +105,14 @@ static bool replay_has_resumed(const struct replay_memory *memory, const struct 
 {
     const struct pg_view *pg = &view->pg;
     if (memory->stall == REPLAY_STALL_DIVERGED)
-        return remote_self_leads(view)
-                   ? pg->standby.replayed != memory->stalled_at || replay_streams(view)
+        return is_running_standby_leader(view)
+                   ? pg->standby.replayed != memory->stalled_at || standby_streams_steadily(view)
                    : view_leader_is_primary(view) && history_of_leader_is_known(view);
     if (memory->stall == REPLAY_STALL_HELD)
         return pg->standby.replay_wait != REPLAY_PAUSED &&
                pg->standby.replay_wait != REPLAY_BLOCKED;
     return pg->standby.replayed > memory->stalled_at ||
-           (replay_streams(view) && !memory->has_record);
+           (standby_streams_steadily(view) && !memory->has_record);
 }
 
 static void update_stall_of_running_standby(struct replay_memory *memory, const struct view *view)
@@ -131,7 +131,7 @@ static void update_stall_of_running_standby(struct replay_memory *memory, const 
     if (!memory->has_record && pg->position > pg->standby.replayed &&
         pg->position % WAL_PAGE_MIN != 0) {
         memory->has_record = true;
-        if (replay_streams(view))
+        if (standby_streams_steadily(view))
             memory->since = view->now;
     }
     if (pg->standby.replay_wait == REPLAY_DELAYED ||
@@ -155,7 +155,7 @@ static void update_stall_of_running_standby(struct replay_memory *memory, const 
     memory->left_behind |= is_stalled_despite_available_wal(memory, view);
 }
 
-void replay_observe(struct view *view)
+void replay_update_stall(struct view *view)
 {
     struct replay_memory *memory = &view->memory.replay;
     const struct pg_view *pg = &view->pg;
@@ -197,7 +197,7 @@ bool replay_blocks_handover(const struct view *view)
                                              !sync_lists_member(&view->dcs.sync, view->self));
 }
 
-void replay_adjust_member(const struct view *view, struct member *member)
+void replay_adjust_published_lsns(const struct view *view, struct member *member)
 {
     enum replay_stall stall = view->memory.replay.stall;
     if (stall == REPLAY_STALL_NONE || member->role != MEMBER_ROLE_REPLICA)
@@ -220,7 +220,7 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
 {
     const struct pg_view *pg = &view->pg;
     const char *upstream =
-        remote_is_remote_name(pg->standby.upstream) ? "the remote primary" : pg->standby.upstream;
+        is_remote_primary_name(pg->standby.upstream) ? "the remote primary" : pg->standby.upstream;
     if (pg->standby.upstream_check == UPSTREAM_REFUSES)
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "cannot stream from %s: %s. Correct that; streaming then resumes by itself",
@@ -231,7 +231,7 @@ static void raise_no_wal_alarm(struct alarms *alarms, const struct view *view, c
                     "Save what you need from this member, then run \"pgvigilctl reinit %s\"",
                     at, upstream, view->self);
     else if (pg->standby.upstream_check == UPSTREAM_SERVES &&
-             (view->memory.replay.left_behind || remote_self_leads(view)))
+             (view->memory.replay.left_behind || is_running_standby_leader(view)))
         alarm_raise(alarms, ALARM_REPLAY_STALLED,
                     "replay has stopped at %s although %s accepts this standby: the WAL there is "
                     "missing, damaged or differs from the upstream's (see the server log). Run "

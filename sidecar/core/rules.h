@@ -18,18 +18,18 @@ bool set_decision(struct decision *decision, enum action action, const char *for
 
 /* Safety: fencing and ownership of the leader key (rules_safety.c). */
 rule_fn rule_guard_dead;
-rule_fn rule_adopt;
-rule_fn rule_reacquire;
+rule_fn rule_adopt_leader_key;
+rule_fn rule_reacquire_leader_key;
 rule_fn rule_primary_without_key;
 rule_fn rule_demote_before_expiry;
-rule_fn rule_key_vanished;
+rule_fn rule_leader_key_vanished;
 rule_fn rule_ownership_expired;
 
 /* A stop that the guard reported (rules_stop.c). */
 rule_fn rule_stop_primary;
 rule_fn rule_stop_standby;
-rule_fn rule_stop_release;
-rule_fn rule_stopped;
+rule_fn rule_release_key_on_shutdown;
+rule_fn rule_shutdown_complete;
 
 /* Mostly reasons to wait (rules_wait.c). */
 rule_fn rule_time_jump;
@@ -38,7 +38,7 @@ rule_fn rule_dcs_not_loaded;
 rule_fn rule_dcs_unreachable;
 rule_fn rule_suspend_fencing;
 rule_fn rule_resume_fencing;
-rule_fn rule_foreign_system;
+rule_fn rule_wrong_system_identifier;
 rule_fn rule_stopping;
 rule_fn rule_starting;
 rule_fn rule_data_unknown;
@@ -57,13 +57,14 @@ rule_fn rule_restart_in_place;
 
 /* PostgreSQL is down, and this member does not hold the leader key (rules_down.c). */
 rule_fn rule_data_broken;
-rule_fn rule_claim; /* also applies to a running standby after "pgvigilctl accept" */
+rule_fn
+    rule_initialize_from_local_data; /* also applies to a running standby after "pgvigilctl accept" */
 rule_fn rule_bootstrap;
 rule_fn rule_clone;
-rule_fn rule_empty_data_wait;
+rule_fn rule_wait_with_empty_data_dir;
 rule_fn rule_reinit;
-rule_fn rule_rewind_stopped;
-rule_fn rule_await_successor;
+rule_fn rule_rewind_stopped_server;
+rule_fn rule_wait_for_successor;
 rule_fn rule_start_standby;
 
 /* PostgreSQL makes no progress (rules_stall.c). */
@@ -75,10 +76,10 @@ rule_fn rule_watchdog_failed;
 /* A running standby (rules_standby.c). */
 rule_fn rule_restore_stalled;
 rule_fn rule_promote;
-rule_fn rule_not_eligible;
-rule_fn rule_race;
+rule_fn rule_release_if_not_eligible;
+rule_fn rule_leader_race;
 rule_fn decide_upstream_reload; /* a helper for rules that wait, not a rule itself */
-rule_fn rule_rewind_running;
+rule_fn rule_rewind_running_standby;
 rule_fn rule_follow;
 rule_fn rule_restart;
 rule_fn rule_reload;

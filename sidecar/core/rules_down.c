@@ -36,9 +36,10 @@ static bool is_down_without_leader_key(const struct view *view)
  * time. */
 static bool prefers_restart_in_place(const struct view *view)
 {
-    bool preferred = !sync_in_force(&view->dcs.sync) && view->policy.primary_start_timeout_ms > 0;
+    bool preferred =
+        !sync_mode_is_active(&view->dcs.sync) && view->policy.primary_start_timeout_ms > 0;
     /* A demoted primary stays the leader (R1). */
-    return (preferred || remote_demotes(view)) && view->pg.start_failures == 0 &&
+    return (preferred || cluster_demotion_in_progress(view)) && view->pg.start_failures == 0 &&
            mono_diff(view->now, view->pg.state_since) < RESTART_MS;
 }
 
@@ -49,12 +50,12 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
     if (!ended || !view->lease.owns_key)
         return false;
     if (view->policy.pause)
-        return pause_answer_failover(view, decision);
+        return pause_decide_failover_request(view, decision);
     if (prefers_restart_in_place(view) ||
         (mono_before(view->now, view->memory.pause.restart_until) && view->pg.start_failures == 0))
         return false;
     const struct peer *successor = view_ready_successor(view);
-    if (successor == NULL || !vote_can_elect(view))
+    if (successor == NULL || !vote_enough_voters_running(view))
         return false;
     return set_decision(decision, ACT_RELEASE, "PostgreSQL is down and %s is ready to take over",
                         successor->member.name);
@@ -80,7 +81,7 @@ static bool data_dir_may_be_started(const struct view *view)
 bool rule_read_wal(const struct view *view, struct decision *decision)
 {
     if (!is_down_with_leader_key(view) || !data_dir_may_be_started(view) ||
-        !view_may_have_confirmed(view))
+        !view_may_have_confirmed_wal(view))
         return false;
     return set_decision(
         decision, ACT_READ_WAL,
@@ -92,12 +93,12 @@ bool rule_release_without_data(const struct view *view, struct decision *decisio
 {
     if (!is_down_with_leader_key(view) || view->pg.dir == DATA_DIR_UNKNOWN)
         return false;
-    if (data_dir_may_be_started(view) && view_has_confirmed(view))
+    if (data_dir_may_be_started(view) && view_has_confirmed_wal(view))
         return false;
     if (view->pg.dir != DATA_DIR_VALID || view->pg.down.rewinding)
         return set_decision(decision, ACT_RELEASE,
                             "this member holds the leader key but has no usable data directory");
-    if (!view_has_confirmed(view))
+    if (!view_has_confirmed_wal(view))
         return set_decision(decision, ACT_RELEASE,
                             "this member lacks WAL that the cluster has confirmed");
     return set_decision(decision, ACT_RELEASE,
@@ -162,7 +163,7 @@ static const char *find_other_former_primary(const struct dcs_view *dcs)
  * change the role in the control file. The leader race then picks the leader. A standby's data may
  * lack commits, so only an administrator can accept it.
  */
-bool rule_claim(const struct view *view, struct decision *decision)
+bool rule_initialize_from_local_data(const struct view *view, struct decision *decision)
 {
     const struct dcs_view *dcs = &view->dcs;
     bool usable =
@@ -317,7 +318,7 @@ bool rule_clone(const struct view *view, struct decision *decision)
                         view->dcs.leader);
 }
 
-bool rule_empty_data_wait(const struct view *view, struct decision *decision)
+bool rule_wait_with_empty_data_dir(const struct view *view, struct decision *decision)
 {
     if (!is_empty_without_leader_key(view))
         return false;
@@ -356,7 +357,7 @@ static bool prefers_start_to_rewind(const struct view *view)
  * Compares the timeline histories, including the switch LSNs. The member then follows the leader,
  * is rewound or, if the settings allow it, is cloned again.
  */
-bool rule_rewind_stopped(const struct view *view, struct decision *decision)
+bool rule_rewind_stopped_server(const struct view *view, struct decision *decision)
 {
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
         !view_other_leads(view))
@@ -366,10 +367,10 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
             decision, ACT_WAIT,
             "this member was primary; waiting for %s to be promoted before comparing timelines",
             view->dcs.leader);
-    if (history_needs_search(view))
+    if (history_needs_wal_search(view))
         return set_decision(decision, ACT_READ_WAL,
                             "checking whether this member has WAL that %s lacks", view->dcs.leader);
-    enum history_verdict verdict = history_against_leader(view);
+    enum history_verdict verdict = history_compare_with_leader(view);
     if (verdict == HISTORY_SAME || (verdict == HISTORY_UNKNOWN && prefers_start_to_rewind(view)))
         return false;
     if (verdict == HISTORY_UNKNOWN && !history_of_leader_is_known(view) &&
@@ -381,7 +382,7 @@ bool rule_rewind_stopped(const struct view *view, struct decision *decision)
 
 /* Keeps a former primary down while a successor is about to be promoted, so that the timelines can
  * be compared before it starts, and so that the start does not slow the takeover. */
-bool rule_await_successor(const struct view *view, struct decision *decision)
+bool rule_wait_for_successor(const struct view *view, struct decision *decision)
 {
     if (!is_down_without_leader_key(view) || view->pg.dir != DATA_DIR_VALID ||
         !view->pg.down.was_primary || view->dcs.leader_exists ||

@@ -70,7 +70,7 @@ enum { CONNECT_MS = 8000 };
 static bool candidate_is_still_connecting(const struct view *view, const struct peer *peer)
 {
     if (peer == NULL || peer->member.state != MEMBER_RUNNING || peer->member.tags.nostream ||
-        sync_in_force(&view->dcs.sync))
+        sync_mode_is_active(&view->dcs.sync))
         return false;
     const struct walsender *sender = view_walsender(view, peer->member.name);
     return (sender == NULL || !sender->streaming || sender->flush == LSN_NONE) &&
@@ -80,7 +80,7 @@ static bool candidate_is_still_connecting(const struct view *view, const struct 
 /* Should a switchover wait for some standby? Member keys report streaming a moment late. */
 static bool any_candidate_is_still_connecting(const struct view *view)
 {
-    if (sync_in_force(&view->dcs.sync) || view->dcs.failover.age_ms >= CONNECT_MS)
+    if (sync_mode_is_active(&view->dcs.sync) || view->dcs.failover.age_ms >= CONNECT_MS)
         return false;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct member *member = &view->dcs.peers[i].member;
@@ -100,9 +100,10 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
         return "is not running";
     if (peer->member.tags.nofailover)
         return "is tagged nofailover";
-    if (sync_in_force(&view->dcs.sync) && !names_has(&view->dcs.sync.standbys, peer->member.name))
+    if (sync_mode_is_active(&view->dcs.sync) &&
+        !names_has(&view->dcs.sync.standbys, peer->member.name))
         return "is not a synchronous standby";
-    bool may_lag = !sync_in_force(&view->dcs.sync) || view->dcs.sync.quorum > 0;
+    bool may_lag = !sync_mode_is_active(&view->dcs.sync) || view->dcs.sync.quorum > 0;
     if (may_lag && !ignores_lag && candidate_is_too_far_behind(view, peer->member.name))
         return "is not streaming or lags more than maximum_lag_on_failover";
     return NULL;
@@ -182,7 +183,8 @@ static bool sync_names_match_sync_key(const struct view *view, int any)
            pg->primary.sync_names_any == any &&
            names_match(pg->sync_names_disk, &pg->sync_names_disk_list, want, &sync->standbys) &&
            pg->sync_names_disk_any == any &&
-           sync_rule(sync).needed == sync_names_rule(&sync->standbys, any).needed;
+           sync_state_commit_rule(sync).needed ==
+               sync_names_commit_rule(&sync->standbys, any).needed;
 }
 
 /* A standby is removed from /sync first, and from synchronous_standby_names second (S2). The same
@@ -195,7 +197,7 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
     const struct sync_state *sync = &view->dcs.sync;
     if (!sync->exists || strcmp(sync->leader, view->self) != 0)
         return set_decision(decision, ACT_SYNC_REMOVE, "/sync does not name this leader");
-    if (!sync_is_covered(view))
+    if (!sync_key_is_enforced(view))
         return set_decision(decision, ACT_SYNC_REMOVE,
                             "synchronous_standby_names does not include all standbys in /sync");
     /* Remove no standby if this primary may be the one that is stalled: it needs a successor
@@ -209,9 +211,9 @@ bool rule_sync_remove(const struct view *view, struct decision *decision)
      * Strict mode keeps the last standby and blocks commits (S5), unless another can replace it or
      * it needs a clone. Commits also block while the set is empty.
      */
-    bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_joiner(view) &&
-                  !sync_awaits_clone(view);
-    int any = blocks ? quorum_size_in_sync_key(view) : quorum_any_for(view, &keep);
+    bool blocks = keep.n == 0 && view->policy.sync_strict && !sync_has_standby_to_add(view) &&
+                  !sync_standby_needs_clone(view);
+    int any = blocks ? quorum_size_in_sync_key(view) : quorum_size_for_standbys(view, &keep);
     if (!names_equal(&keep, &sync->standbys) && !blocks) {
         decision->names = keep;
         decision->any = any;
@@ -233,9 +235,9 @@ bool rule_sync_wake(const struct view *view, struct decision *decision)
 {
     if (!is_leading_primary(view) || !sync_commits_need_wakeup(view))
         return false;
-    const struct commit_rule recorded = sync_rule(&view->dcs.sync);
+    const struct commit_rule recorded = sync_state_commit_rule(&view->dcs.sync);
     const struct commit_rule enforced =
-        sync_names_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any);
+        sync_names_commit_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any);
     if (view->pg.primary.sync_names != SYNC_NAMES_LIST || !commit_rule_equal(&recorded, &enforced))
         return false; /* The two sets differ, which rule_sync_remove repairs. */
     decision->names = view->dcs.sync.standbys;
@@ -250,7 +252,7 @@ static bool decide_quorum_add(const struct view *view, struct decision *decision
 {
     struct commit_rule expanded;
     char list[LIMIT_REASON / 2];
-    if (!quorum_with_joiners(view, &expanded))
+    if (!quorum_rule_with_new_standbys(view, &expanded))
         return false;
     decision->names = expanded.names;
     decision->any = expanded.needed;
@@ -268,7 +270,7 @@ bool rule_sync_add(const struct view *view, struct decision *decision)
         return false;
     if (view->policy.sync_quorum)
         return decide_quorum_add(view, decision);
-    struct names expanded = sync_with_joiners(view);
+    struct names expanded = sync_set_with_new_standbys(view);
     if (expanded.n <= view->dcs.sync.standbys.n)
         return false;
     decision->names = expanded;

@@ -19,7 +19,7 @@ bool rule_demote_cluster(const struct view *view, struct decision *decision)
 
 static bool remote_lacks_needed_wal(const struct view *view)
 {
-    return view->pg.standby.wal_missing && remote_is_remote_name(view->pg.standby.upstream);
+    return view->pg.standby.wal_missing && is_remote_primary_name(view->pg.standby.upstream);
 }
 
 static bool repair_divergence(const struct view *view, struct decision *decision)
@@ -30,7 +30,7 @@ static bool repair_divergence(const struct view *view, struct decision *decision
         return set_decision(decision, ACT_REWIND,
                             "the local timeline has diverged from that of the remote primary");
     bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
-    if (!removes && !(failed && history_may_set_aside(view)))
+    if (!removes && !(failed && history_may_move_data_aside(view)))
         return false;
     decision->keeps_data = !removes;
     return set_decision(
@@ -44,7 +44,7 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
     const struct policy *policy = &view->policy;
     bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
                    !view->pg.standby.archive && !view->memory.clone_unproven;
-    if (!removes && !history_may_set_aside(view))
+    if (!removes && !history_may_move_data_aside(view))
         return false;
     decision->keeps_data = !removes;
     return set_decision(decision, ACT_RECLONE,
@@ -69,7 +69,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;
-    if (view->pg.down.rewinding || remote_has_diverged(view))
+    if (view->pg.down.rewinding || has_diverged_from_remote(view))
         return repair_divergence(view, decision);
     return remote_lacks_needed_wal(view) && repair_missing_wal(view, decision);
 }
@@ -78,7 +78,7 @@ static bool no_member_has_data(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     if (view->pg.dir != DATA_DIR_EMPTY || dcs->leader_exists || dcs->initialize == 0 ||
-        view->policy.pause || sync_in_force(&dcs->sync))
+        view->policy.pause || sync_mode_is_active(&dcs->sync))
         return false;
     for (size_t i = 0; i < dcs->n_peers; i++)
         if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
@@ -98,20 +98,20 @@ static bool should_stream_from_remote(const struct view *view)
         return mono_diff(view->now, pg->state_since) > STARTING_MS;
     if (view_self_leads(view))
         return true;
-    return !sync_in_force(&view->dcs.sync) &&
+    return !sync_mode_is_active(&view->dcs.sync) &&
            pg->position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
 }
 
 bool rule_follow_remote(const struct view *view, struct decision *decision)
 {
     const struct pg_view *pg = &view->pg;
-    if (!remote_is_source(view))
+    if (!remote_is_wal_source(view))
         return false;
     bool runs = view->guard.tree_alive && pg->in_recovery;
     bool applies = decide_repair(view, decision);
     if (!applies && no_member_has_data(view))
         applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");
-    if (!applies && runs && !remote_is_remote_name(pg->standby.upstream) &&
+    if (!applies && runs && !is_remote_primary_name(pg->standby.upstream) &&
         should_stream_from_remote(view))
         applies = set_decision(decision, ACT_FOLLOW, "%s",
                                view_self_leads(view) ? "this member is the standby leader"
@@ -144,7 +144,7 @@ static bool decide_needs_reinit(const struct view *view, struct decision *decisi
 
 bool rule_standby_leader(const struct view *view, struct decision *decision)
 {
-    if (!remote_self_leads(view))
+    if (!is_running_standby_leader(view))
         return false;
     const char *due = maintenance_reason(view);
     if (due != NULL)
@@ -154,7 +154,7 @@ bool rule_standby_leader(const struct view *view, struct decision *decision)
     if (view->pg.standby.streaming)
         return set_decision(decision, ACT_WAIT,
                             "standby leader; streaming from the remote primary");
-    if (remote_has_diverged(view))
+    if (has_diverged_from_remote(view))
         return decide_needs_reinit(
             view, decision,
             "the local timeline has diverged from that of the remote primary and "

@@ -34,7 +34,7 @@ static bool guard_deadline_is_ahead(const struct view *view)
 
 /* A restarted sidecar takes over the running postmaster if it adopts the leader key (L7) before the
  * deadline (L5). Otherwise the guard kills the postmaster. */
-bool rule_adopt(const struct view *view, struct decision *decision)
+bool rule_adopt_leader_key(const struct view *view, struct decision *decision)
 {
     if (view->lease.owns_key || !view->guard.tree_alive ||
         !(view->guard.fencing_suspended || guard_deadline_is_ahead(view)))
@@ -55,10 +55,10 @@ bool rule_adopt(const struct view *view, struct decision *decision)
 
 /* The lease, and with it the leader key, may expire during an etcd outage (L6, L8). If no other
  * member may acquire the key, the primary keeps running and reacquires it. */
-bool rule_reacquire(const struct view *view, struct decision *decision)
+bool rule_reacquire_leader_key(const struct view *view, struct decision *decision)
 {
     if (!view->guard.connected || !view->dcs.loaded || !view->dcs.reachable ||
-        !view_may_reacquire(view))
+        !view_may_reacquire_key(view))
         return false;
     if (view->lease.id == 0)
         return set_decision(decision, ACT_WAIT,
@@ -86,7 +86,7 @@ static bool primary_was_replaced(const struct view *view)
     if (view->lease.owns_key || !dcs->loaded)
         return false;
     if (!dcs->leader_exists)
-        return dcs->reachable && !view_may_reacquire(view);
+        return dcs->reachable && !view_may_reacquire_key(view);
     return view_other_leads(view) || (dcs->reachable && !leader_key_is_from_own_attempt(view));
 }
 
@@ -121,7 +121,7 @@ bool rule_demote_before_expiry(const struct view *view, struct decision *decisio
     if (!view->guard.connected || !view_is_primary(view) || guard_rules_out_primary(view))
         return false;
     int64_t left_ms = lease_left_ms(&view->lease, view->now);
-    if (left_ms >= lease_demote_ms(&view->lease, view->policy.cpu_limited))
+    if (left_ms >= lease_demote_threshold_ms(&view->lease, view->policy.cpu_limited))
         return false;
     return set_decision(decision, ACT_DEMOTE,
                         "could not renew the leader lease, which expires in %d ms", (int)left_ms);
@@ -146,10 +146,10 @@ static bool lease_blocks_other_members(const struct view *view)
  * standby that has a deadline may be in the middle of a promotion, so it is stopped first. A key
  * that is being reacquired (L6, L8) is kept while the reply may still arrive (action_interrupts),
  * and is given up after that. */
-bool rule_key_vanished(const struct view *view, struct decision *decision)
+bool rule_leader_key_vanished(const struct view *view, struct decision *decision)
 {
     bool lost = view->lease.owns_key ? !view_self_leads(view) : lease_blocks_other_members(view);
-    if (!lost || view_may_reacquire(view) || !view->dcs.loaded || !view->dcs.reachable)
+    if (!lost || view_may_reacquire_key(view) || !view->dcs.loaded || !view->dcs.reachable)
         return false;
     if ((view->lease.keyless || view->lease.fencing_suspended) &&
         leader_key_is_from_own_attempt(view))

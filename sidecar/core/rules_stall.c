@@ -21,15 +21,16 @@ static bool kill_loses_nothing(const struct view *view, struct stall_verdict sta
 {
     const struct walsender *sender = view_walsender(view, candidate);
     bool sampled = view->pg.state == PG_UP && mono_before(stall.since, view->pg.stall.sampled_at);
-    return stall_standbys_have_all(view) || (stall.cause == STALL_WAL && sampled &&
-                                             sender != NULL && sender->flush >= view->pg.position);
+    return stall_standbys_have_all_commits(view) ||
+           (stall.cause == STALL_WAL && sampled && sender != NULL &&
+            sender->flush >= view->pg.position);
 }
 
 static bool decide_kill_and_release_key(struct decision *decision, struct stall_verdict stall,
                                         const char *why, const char *successor)
 {
     decision->preempts = true;
-    return set_decision(decision, ACT_RELEASE, "%s; %s %s", stall_text(stall.cause), why,
+    return set_decision(decision, ACT_RELEASE, "%s; %s %s", stall_cause_text(stall.cause), why,
                         successor);
 }
 
@@ -40,11 +41,11 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
 {
     struct decision answer = *decision;
     bool accepts_loss = view->dcs.failover.leader[0] == '\0' && stall.blocks;
-    bool ignores_lag = accepts_loss && !sync_in_force(&view->dcs.sync);
+    bool ignores_lag = accepts_loss && !sync_mode_is_active(&view->dcs.sync);
     if (!rule_failover_request_done(view, &answer) &&
         !decide_switchover(view, ignores_lag, &answer))
         return false;
-    bool possible = answer.action == ACT_HANDOVER && vote_can_elect(view);
+    bool possible = answer.action == ACT_HANDOVER && vote_enough_voters_running(view);
     if (possible && (accepts_loss || kill_loses_nothing(view, stall, answer.peer))) {
         *decision = answer;
         return decide_kill_and_release_key(decision, stall, "a handover was requested to",
@@ -57,7 +58,7 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
     if (answer.action != ACT_HANDOVER)
         return true;
     return set_decision(decision, ACT_CLEAR_FAILOVER, "switchover is not possible: %s, and %s",
-                        stall_text(stall.cause),
+                        stall_cause_text(stall.cause),
                         possible
                             ? "the candidate may lack acknowledged commits; to accept that, run "
                               "\"pgvigilctl failover\""
@@ -67,9 +68,10 @@ static bool handle_failover_request(const struct view *view, struct stall_verdic
 static bool decide_for_stalled_leader(const struct view *view, struct stall_verdict stall,
                                       struct decision *decision)
 {
-    const struct peer *ready = view_ready_successor(view), *working = stall_successor(view);
+    const struct peer *ready = view_ready_successor(view), *working = stall_find_successor(view);
     if (view->guard.stop_requested) /* without a successor, the guard ends the stop (G2) */
-        return ready != NULL && stall_standbys_have_all(view) && vote_can_elect(view) &&
+        return ready != NULL && stall_standbys_have_all_commits(view) &&
+               vote_enough_voters_running(view) &&
                decide_kill_and_release_key(
                    decision, stall,
                    "shutdown was requested; ready to take over:", ready->member.name);
@@ -90,7 +92,7 @@ static bool end_smart_shutdown(const struct view *view, struct decision *decisio
     if (view->policy.pause || view->guard.stop_requested || !may_start)
         return false;
     copy_member_name(decision->peer, cascade_own_upstream(view));
-    return set_decision(decision, ACT_RESTART, "%s", stall_text(STALL_SHUTDOWN));
+    return set_decision(decision, ACT_RESTART, "%s", stall_cause_text(STALL_SHUTDOWN));
 }
 
 /* Replaces a stalled leader. Kills a stalled server if a restart was requested; the rules for a
@@ -110,5 +112,5 @@ bool rule_stalled(const struct view *view, struct decision *decision)
     if (!view->requests.restart || view->guard.stop_requested)
         return false;
     return set_decision(decision, ACT_FENCE, "a restart was requested, and %s",
-                        stall_text(stall.cause));
+                        stall_cause_text(stall.cause));
 }

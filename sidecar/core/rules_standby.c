@@ -24,7 +24,7 @@ bool rule_promote(const struct view *view, struct decision *decision)
                         "this member holds the leader key and is still a standby");
 }
 
-bool rule_not_eligible(const struct view *view, struct decision *decision)
+bool rule_release_if_not_eligible(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];
     /* A standby leader must be eligible only while the former primary's /sync or confirmed position
@@ -51,23 +51,23 @@ bool decide_upstream_reload(const struct view *view, struct decision *decision)
 }
 
 /* Competes for the vacant leader key, unless replay is paused until a restart (replay_held). */
-bool rule_race(const struct view *view, struct decision *decision)
+bool rule_leader_race(const struct view *view, struct decision *decision)
 {
     if (!standby_up(view) || view->pg.standby.replay_held || view->dcs.leader_exists ||
         view->lease.owns_key)
         return false;
-    (void)candidate_decide(view, decision);
-    candidate_prepare_vote(view, decision);
+    (void)candidate_decide_leader_race(view, decision);
+    candidate_disconnect_to_vote(view, decision);
     if (decision->action == ACT_WAIT)
         (void)decide_upstream_reload(view, decision);
     return true;
 }
 
-bool rule_rewind_running(const struct view *view, struct decision *decision)
+bool rule_rewind_running_standby(const struct view *view, struct decision *decision)
 {
     if (!standby_up(view) || !view_other_leads(view) || view->policy.pause)
         return false;
-    enum history_verdict verdict = history_against_leader(view);
+    enum history_verdict verdict = history_compare_with_leader(view);
     if (verdict == HISTORY_DIVERGED || verdict == HISTORY_DIVERGED_UNREPLAYED)
         return history_decide_repair(view, decision, verdict);
     if (history_decide_wal_missing(view, decision))
@@ -140,7 +140,7 @@ bool rule_reload(const struct view *view, struct decision *decision)
 bool rule_restore_stalled(const struct view *view, struct decision *decision)
 {
     if (!view_restore_stalled(view))
-        return promotion_await_archive(view, decision);
+        return promotion_decide_enable_archive(view, decision);
     return set_decision(decision, ACT_BYPASS_ARCHIVE,
                         "restore_command has blocked recovery for %d ms",
                         (int)view->pg.standby.restore_stalled_ms);

@@ -27,7 +27,7 @@ bool rule_stop_standby(const struct view *view, struct decision *decision)
     return set_decision(decision, ACT_LEAVE, "shutdown was requested");
 }
 
-bool rule_stop_release(const struct view *view, struct decision *decision)
+bool rule_release_key_on_shutdown(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested || !view->lease.owns_key)
         return false;
@@ -45,7 +45,7 @@ static bool takeover_is_recent(const struct view *view)
            (view->dcs.leader_exists || view_ready_successor(view) != NULL);
 }
 
-bool rule_stopped(const struct view *view, struct decision *decision)
+bool rule_shutdown_complete(const struct view *view, struct decision *decision)
 {
     if (!view->guard.stop_requested)
         return false;

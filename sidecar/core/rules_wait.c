@@ -132,7 +132,7 @@ bool rule_resume_fencing(const struct view *view, struct decision *decision)
 }
 
 /* A member with the wrong system identifier does not join. It reports why and keeps its data. */
-bool rule_foreign_system(const struct view *view, struct decision *decision)
+bool rule_wrong_system_identifier(const struct view *view, struct decision *decision)
 {
     if (view->dcs.initialize == 0 || view->pg.system_id == 0 ||
         view->pg.system_id == view->dcs.initialize)
@@ -155,7 +155,7 @@ bool rule_stopping(const struct view *view, struct decision *decision)
     if (!view->guard.tree_alive || view->pg.state != PG_STOPPING)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
-    int64_t max_ms = remote_demotes(view) ? REMOTE_DEMOTION_MS : STOPPING_MAX_MS;
+    int64_t max_ms = cluster_demotion_in_progress(view) ? REMOTE_DEMOTION_MS : STOPPING_MAX_MS;
     if (for_ms > max_ms + view->policy.primary_stop_timeout_ms)
         return set_decision(
             decision, ACT_FENCE,
@@ -199,7 +199,7 @@ static bool handle_start_that_cannot_finish(const struct view *view, struct deci
 {
     bool may_repair = view_other_leads(view) && !view->policy.pause;
     if (may_repair && view->pg.in_recovery && view_leader_is_primary(view) &&
-        history_against_leader(view) == HISTORY_DIVERGED)
+        history_compare_with_leader(view) == HISTORY_DIVERGED)
         return history_decide_repair(view, decision, HISTORY_DIVERGED);
     return (may_repair && history_decide_wal_missing(view, decision)) ||
            report_missing_wal(view, decision);
@@ -217,7 +217,8 @@ static bool should_reload_without_session(const struct view *view)
 static int64_t start_timeout_ms(const struct view *view)
 {
     int64_t timeout_ms = view->policy.primary_start_timeout_ms;
-    bool replaceable = view->pg.crashed && sync_in_force(&view->dcs.sync) && !view->policy.pause;
+    bool replaceable =
+        view->pg.crashed && sync_mode_is_active(&view->dcs.sync) && !view->policy.pause;
     return replaceable && CRASH_RESTART_MS < timeout_ms ? CRASH_RESTART_MS : timeout_ms;
 }
 
@@ -231,7 +232,7 @@ bool rule_starting(const struct view *view, struct decision *decision)
         return false;
     int64_t for_ms = mono_diff(view->now, view->pg.state_since);
     if (view->lease.owns_key && !view->pg.in_recovery && for_ms > start_timeout_ms(view) &&
-        view_ready_successor(view) != NULL && vote_can_elect(view))
+        view_ready_successor(view) != NULL && vote_enough_voters_running(view))
         return set_decision(decision, ACT_RELEASE,
                             "the primary has been starting for %d s and %s is ready",
                             (int)(for_ms / 1000), view_ready_successor(view)->member.name);

@@ -2,17 +2,17 @@
 
 #include <assert.h>
 
-const struct plan *run_plan(const struct run *run)
+const struct plan *run_current_plan(const struct run *run)
 {
     return run->running ? &run->plan : NULL;
 }
 
-const struct step *run_step(const struct run *run)
+const struct step *run_current_step(const struct run *run)
 {
     return run->running ? &run->plan.steps[run->at] : NULL;
 }
 
-enum action run_action(const struct run *run)
+enum action run_current_action(const struct run *run)
 {
     return run->running ? run->plan.action : ACT_WAIT;
 }
@@ -71,7 +71,7 @@ static enum run_outcome step_outcome(struct run *run, const struct view *view)
     const struct step *step = &run->plan.steps[run->at];
     if (run->phase == RUN_BROKEN)
         return OUTCOME_FAILED;
-    enum await condition = step_await(view, step, &run->memory);
+    enum await condition = step_check_condition(view, step, &run->memory);
     if (condition == AWAIT_FAILED) {
         err_set(&run->failure, ERR_REFUSED, "the awaited condition can no longer be met");
         return OUTCOME_FAILED;
@@ -112,7 +112,7 @@ void run_operation_ended(struct run *run, enum err_code code, const struct err *
 }
 
 /* If the first step is only a condition, wait for the next regular cycle to avoid a busy loop. */
-void run_no_operation(struct run *run, struct effects *effects)
+void run_step_has_no_operation(struct run *run, struct effects *effects)
 {
     run->phase = RUN_AWAITING;
     effects->cycle_now = run->at > 0;

@@ -30,10 +30,10 @@ struct run {
 };
 
 /* Return the running plan and its current step, or NULL if no plan is running. */
-const struct plan *run_plan(const struct run *run);
-const struct step *run_step(const struct run *run);
+const struct plan *run_current_plan(const struct run *run);
+const struct step *run_current_step(const struct run *run);
 /* Returns the action of the running plan, or ACT_WAIT if there is none. */
-enum action run_action(const struct run *run);
+enum action run_current_action(const struct run *run);
 
 /* Begins run->plan, which has at least one step. Nothing may be running. */
 void run_begin(struct run *run, const struct view *view, struct effects *effects);
@@ -45,4 +45,4 @@ void run_interrupt(struct run *run, const struct view *view, struct effects *eff
 void run_operation_ended(struct run *run, enum err_code code, const struct err *err,
                          struct effects *effects);
 /* Reports that the current step has no operation, only a condition. */
-void run_no_operation(struct run *run, struct effects *effects);
+void run_step_has_no_operation(struct run *run, struct effects *effects);

@@ -50,7 +50,7 @@ static void keep_worse_disk_stall(struct stall_verdict *found, const struct view
 static int64_t fsync_limit_ms(const struct view *view)
 {
     bool is_next =
-        stall_wants_verification(view) || (view->pg.in_recovery && view->guard.has_deadline);
+        stall_self_test_is_requested(view) || (view->pg.in_recovery && view->guard.has_deadline);
     return is_next ? view->policy.ttl_ms / 2 : stall_replace_after_ms(view, STALL_WAL);
 }
 
@@ -107,7 +107,7 @@ bool stall_leader_is_stalled(const struct view *view)
     return view->lease.owns_key && view->guard.tree_alive && stall_find(view).blocks;
 }
 
-bool stall_wants_verification(const struct view *view)
+bool stall_self_test_is_requested(const struct view *view)
 {
     const struct peer *leader = view_peer(view, view->dcs.leader);
     return view->pg.state == PG_UP && view->pg.in_recovery && view_other_leads(view) &&
@@ -116,14 +116,14 @@ bool stall_wants_verification(const struct view *view)
 
 /* If this standby was stalled too, it waits a full stall timeout before it replaces the leader,
  * which may be about to recover as well. */
-bool stall_is_verified(const struct view *view)
+bool stall_standby_passed_self_test(const struct view *view)
 {
     const struct stall_facts *facts = &view->pg.stall;
     bool passed =
         facts->verified_at.ms != 0 && mono_diff(view->now, facts->verified_at) < VERIFIED_MS;
     bool steady = facts->stalled_at.ms == 0 || mono_diff(view->now, facts->stalled_at) >=
                                                    stall_replace_after_ms(view, STALL_WAL);
-    return stall_wants_verification(view) && passed && steady && !stall_is_suspected(view);
+    return stall_self_test_is_requested(view) && passed && steady && !stall_is_suspected(view);
 }
 
 /* A stalled standby that holds the leader key gives up only if another member can take over. None
@@ -137,7 +137,7 @@ bool stall_blocks_promotion(const struct view *view)
 void stall_fill_member(const struct view *view, struct member *member)
 {
     member->stalled = stall_leader_is_stalled(view);
-    member->verified = stall_is_verified(view);
+    member->verified = stall_standby_passed_self_test(view);
     if (stall_blocks_promotion(view))
         tags_forbid_failover(&member->tags);
 }
@@ -153,11 +153,11 @@ static bool peer_passed_self_test(const struct peer *peer)
 
 /* In asynchronous mode this holds only for a leader in recovery, which has acknowledged no commits.
  * One that does not answer queries and has a deadline may have been promoted since (L4). */
-bool stall_standbys_have_all(const struct view *view)
+bool stall_standbys_have_all_commits(const struct view *view)
 {
-    if (!sync_in_force(&view->dcs.sync))
+    if (!sync_mode_is_active(&view->dcs.sync))
         return view->pg.in_recovery && (view->pg.state == PG_UP || !view->guard.has_deadline);
-    return view->pg.state != PG_UP || view->pg.in_recovery || sync_is_covered(view);
+    return view->pg.state != PG_UP || view->pg.in_recovery || sync_key_is_enforced(view);
 }
 
 /* Have enough quorum standbys passed the self-test to elect one of them? Each needs a working disk,
@@ -177,7 +177,7 @@ static const struct peer *find_self_tested_successor(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (peer_passed_self_test(&view->dcs.peers[i]) &&
-            view_peer_is_ready(view, &view->dcs.peers[i]))
+            view_peer_can_take_over(view, &view->dcs.peers[i]))
             return &view->dcs.peers[i];
     return NULL;
 }
@@ -189,10 +189,10 @@ static const char *replacement_obstacle(const struct view *view)
         return "the cluster is paused; to replace it, run \"pgvigilctl failover\"";
     if (view->policy.stall_timeout_ms == 0)
         return "primary_stall_timeout is 0; to replace it, run \"pgvigilctl failover\"";
-    if (!stall_standbys_have_all(view))
+    if (!stall_standbys_have_all_commits(view))
         return "the standbys may lack acknowledged commits; to accept that, run \"pgvigilctl "
                "failover\"";
-    if (sync_in_force(&view->dcs.sync) && view->dcs.sync.standbys.n == 0)
+    if (sync_mode_is_active(&view->dcs.sync) && view->dcs.sync.standbys.n == 0)
         return "there is no synchronous standby; to accept the loss of commits, stop this member "
                "and run \"pgvigilctl failover\"";
     if (find_self_tested_successor(view) == NULL || !enough_voters_passed_self_test(view))
@@ -212,7 +212,7 @@ static const char *const cause_texts[] = {
     [STALL_KILLED] = "PostgreSQL was killed, but some of its processes do not exit",
 };
 
-const char *stall_text(enum stall_cause cause)
+const char *stall_cause_text(enum stall_cause cause)
 {
     return cause_texts[cause];
 }
@@ -236,7 +236,7 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
                 stall.blocks ? ", so this member cannot serve" : "", outlook);
 }
 
-const struct peer *stall_successor(const struct view *view)
+const struct peer *stall_find_successor(const struct view *view)
 {
     return replacement_obstacle(view) == NULL ? find_self_tested_successor(view) : NULL;
 }

@@ -40,21 +40,21 @@ bool stall_is_suspected(const struct view *view);
  * can take over. */
 bool stall_leader_is_stalled(const struct view *view);
 /* Is the leader stalled, so that this standby must test that it can connect and write to disk? */
-bool stall_wants_verification(const struct view *view);
+bool stall_self_test_is_requested(const struct view *view);
 /* This standby has just passed the self-test, and has not been stalled itself recently. */
-bool stall_is_verified(const struct view *view);
+bool stall_standby_passed_self_test(const struct view *view);
 
 /* This member is stalled, and must leave a promotion to others. */
 bool stall_blocks_promotion(const struct view *view);
 
 /* Killing this leader loses no acknowledged commit (S1). */
-bool stall_standbys_have_all(const struct view *view);
+bool stall_standbys_have_all_commits(const struct view *view);
 /* The standby that can replace this stalled leader without a request; NULL: the leader stays. */
-const struct peer *stall_successor(const struct view *view);
+const struct peer *stall_find_successor(const struct view *view);
 /* How long a stall must last before the leader is replaced. */
 int64_t stall_replace_after_ms(const struct view *view, enum stall_cause cause);
 
-const char *stall_text(enum stall_cause cause);
+const char *stall_cause_text(enum stall_cause cause);
 /* Sets the stalled and verified flags in the member key, and nofailover on a stalled standby. */
 void stall_fill_member(const struct view *view, struct member *member);
 void stall_raise_alarm(struct alarms *alarms, const struct view *view);

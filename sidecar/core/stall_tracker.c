@@ -16,8 +16,8 @@ static void track_hung_wal_stream(struct stall_tracker *tracker, struct stall_fa
     facts->stream_since = outlived ? tracker->stream_since : (struct mono){ 0 };
 }
 
-void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
-                 const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
+void stall_tracker_add_sample(struct stall_tracker *tracker, struct stall_facts *facts,
+                              const struct stall_sample *sample, struct mono at, int64_t ttl_ms)
 {
     bool unchanged = sample->position == tracker->last.position;
     mono_track_since(&facts->wal_since, unchanged && sample->wal_waits, at);
@@ -31,10 +31,10 @@ void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
     tracker->last = *sample;
 }
 
-void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts)
+void stall_tracker_reset(struct stall_tracker *tracker, struct stall_facts *facts)
 {
     const struct stall_sample nothing = { .position = tracker->last.position };
-    stall_track(tracker, facts, &nothing, (struct mono){ 0 }, 0);
+    stall_tracker_add_sample(tracker, facts, &nothing, (struct mono){ 0 }, 0);
 }
 
 void stall_facts_restart_timing(struct stall_facts *facts, struct mono resumed_at)

@@ -29,10 +29,10 @@ struct stall_tracker {
     struct mono stream_since; /* the sample's `stream` is unchanged */
 };
 
-void stall_track(struct stall_tracker *tracker, struct stall_facts *facts,
-                 const struct stall_sample *sample, struct mono at, int64_t ttl_ms);
+void stall_tracker_add_sample(struct stall_tracker *tracker, struct stall_facts *facts,
+                              const struct stall_sample *sample, struct mono at, int64_t ttl_ms);
 /* Discards the earlier samples. Call it after progress, or when the server is shutting down. */
-void stall_track_reset(struct stall_tracker *tracker, struct stall_facts *facts);
+void stall_tracker_reset(struct stall_tracker *tracker, struct stall_facts *facts);
 /*
  * Restarts the timing of every wait, because the sidecar did not run until `resumed_at` and could
  * not have seen a test finish. A suspected stall stays suspected, which keeps the leader from

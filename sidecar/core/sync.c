@@ -23,7 +23,7 @@ static bool reports_stopped(const struct peer *peer)
            peer->member.state == MEMBER_CRASHED || peer->member.state == MEMBER_CREATING_REPLICA;
 }
 
-bool sync_lags(const struct view *view, const struct peer *peer)
+bool sync_standby_lags(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
     int64_t max_lag = view->policy.max_lag_on_syncnode;
@@ -60,14 +60,14 @@ static bool should_replace_with_candidate(const struct view *view, const struct 
     return strcmp(present->name[first], peer->member.name) == 0;
 }
 
-const char *sync_fault(const struct view *view, const char *name)
+const char *sync_standby_fault(const struct view *view, const char *name)
 {
     const struct peer *peer = view_peer(view, name);
     if (peer == NULL)
         return "is no longer a member";
     if (peer->member.tags.nosync)
         return "is tagged nosync or asked to leave /sync";
-    if (!cascade_is_direct(view, name))
+    if (!cascade_streams_from_leader(view, name))
         return "is tagged nostream or replicatefrom";
     bool gone = view_walsender(view, name) == NULL;
     if (gone && reports_stopped(peer))
@@ -82,11 +82,11 @@ const char *sync_fault(const struct view *view, const char *name)
 /* Returns the reason why this member must leave /sync, or NULL if it stays. */
 static const char *removal_reason(const struct view *view, const char *name)
 {
-    const char *fault = sync_fault(view, name);
+    const char *fault = sync_standby_fault(view, name);
     if (fault != NULL)
         return fault;
     const struct peer *peer = view_peer(view, name);
-    if (sync_lags(view, peer) && sync_has_joiner(view))
+    if (sync_standby_lags(view, peer) && sync_has_standby_to_add(view))
         return "lags more than maximum_lag_on_syncnode, and another standby can replace it";
     if (should_replace_with_candidate(view, peer))
         return "is not a failover candidate, and another standby can replace it";
@@ -184,7 +184,8 @@ void sync_note_failures(struct view *view)
         return;
     for (size_t i = 0; i < standbys->n; i++) {
         const char *name = standbys->name[i];
-        if (sync_fault(view, name) != NULL || sync_lags(view, view_peer(view, name)))
+        if (sync_standby_fault(view, name) != NULL ||
+            sync_standby_lags(view, view_peer(view, name)))
             put_on_probation(&view->memory, view->now, name);
     }
 }
@@ -267,14 +268,14 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
     const struct walsender *sender = view_walsender(view, peer->member.name);
     if (!peer->has_key || peer->member.state != MEMBER_RUNNING || peer->member.tags.nosync)
         return false;
-    if (!cascade_is_direct(view, peer->member.name))
+    if (!cascade_streams_from_leader(view, peer->member.name))
         return false;
     /* A member must be in /failsafe before it joins /sync, which lets it become leader (L6). */
     if (view->policy.failsafe && !names_has(&view->dcs.failsafe, peer->member.name))
         return false;
     if (sender == NULL || !sender->streaming || !sender->only_one || !sender->holds_slot)
         return false;
-    if (is_in_backoff(view, sender) || peer->replay_owed || sync_lags(view, peer))
+    if (is_in_backoff(view, sender) || peer->replay_owed || sync_standby_lags(view, peer))
         return false;
     return sender->flush != LSN_NONE &&
            sender->flush + (lsn_t)max_lag_to_join_bytes(view) >= view->pg.position;
@@ -308,12 +309,12 @@ static const struct peer *best_standby_to_add(const struct view *view, const str
     return best;
 }
 
-bool sync_has_joiner(const struct view *view)
+bool sync_has_standby_to_add(const struct view *view)
 {
     return best_standby_to_add(view, &view->dcs.sync.standbys) != NULL;
 }
 
-bool sync_expects_joiner(const struct view *view)
+bool sync_expects_standby_soon(const struct view *view)
 {
     if (!view->policy.sync_on || view->dcs.sync.standbys.n > 0 ||
         mono_diff(view->now, view->memory.promoted_at) >= SYNC_EXPECTED_MS)
@@ -343,7 +344,7 @@ static void add_higher_priority_standby(const struct view *view, struct names *e
         names_add(expanded, joiner->member.name);
 }
 
-struct names sync_with_joiners(const struct view *view)
+struct names sync_set_with_new_standbys(const struct view *view)
 {
     struct names expanded = view->dcs.sync.standbys;
     if ((int)expanded.n == view->policy.sync_count)
@@ -365,11 +366,11 @@ enum sync_names_kind sync_names_kind_for(const struct view *view, const struct n
                                                             : SYNC_NAMES_EMPTY;
 }
 
-bool sync_is_covered(const struct view *view)
+bool sync_key_is_enforced(const struct view *view)
 {
-    const struct commit_rule recorded = sync_rule(&view->dcs.sync);
+    const struct commit_rule recorded = sync_state_commit_rule(&view->dcs.sync);
     const struct commit_rule enforced =
-        sync_names_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any);
+        sync_names_commit_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any);
     if (recorded.needed == 0)
         return recorded.names.n == 0;
     return view->pg.primary.sync_names == SYNC_NAMES_PLACEHOLDER ||
@@ -387,11 +388,12 @@ static lsn_t confirmed_flush_lsn(const struct view *view, const char *name)
     return counts ? sender->flush : LSN_NONE;
 }
 
-lsn_t sync_confirmed(const struct view *view)
+lsn_t sync_confirmed_lsn(const struct view *view)
 {
-    struct commit_rule rule = sync_rule(&view->dcs.sync);
+    struct commit_rule rule = sync_state_commit_rule(&view->dcs.sync);
     int enforced =
-        sync_names_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any).needed;
+        sync_names_commit_rule(&view->pg.primary.sync_names_list, view->pg.primary.sync_names_any)
+            .needed;
     if (view->dcs.sync.quorum > 0 && enforced > rule.needed)
         rule.needed = enforced;
     lsn_t confirmed = LSN_NONE;
@@ -408,7 +410,7 @@ lsn_t sync_confirmed(const struct view *view)
 
 bool sync_commits_need_wakeup(const struct view *view)
 {
-    const struct commit_rule rule = sync_rule(&view->dcs.sync);
+    const struct commit_rule rule = sync_state_commit_rule(&view->dcs.sync);
     int complete = 0;
     for (size_t i = 0; i < rule.names.n; i++) {
         const struct walsender *sender = view_walsender(view, rule.names.name[i]);
@@ -424,7 +426,7 @@ static bool standby_delays_commits(const struct view *view, const struct peer *p
            mono_diff(view->now, peer->progress_at) > view->policy.ttl_ms / 2;
 }
 
-const struct peer *sync_stalled(const struct view *view)
+const struct peer *sync_find_stalled_standby(const struct view *view)
 {
     int stuck = 0;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
@@ -439,7 +441,7 @@ const struct peer *sync_stalled(const struct view *view)
 }
 
 /* A standby that shuts down also sets nosync, but is still connected then, so it does not count. */
-bool sync_awaits_clone(const struct view *view)
+bool sync_standby_needs_clone(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];

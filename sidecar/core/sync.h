@@ -22,13 +22,13 @@ enum {
  * Returns the reason why this member cannot be a synchronous standby now. NULL means that it can,
  * and implies that it is a peer.
  */
-const char *sync_fault(const struct view *view, const char *name);
+const char *sync_standby_fault(const struct view *view, const char *name);
 
 /*
  * The peer is more than maximum_lag_on_syncnode behind: in replay if remote_apply is configured or
  * a commit waits for its replay, otherwise in flushing.
  */
-bool sync_lags(const struct view *view, const struct peer *peer);
+bool sync_standby_lags(const struct view *view, const struct peer *peer);
 
 /*
  * Called on the primary in each cycle. Puts members of /sync that fail or lag on probation, for a
@@ -45,18 +45,18 @@ struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_R
  * Returns the standbys of /sync and those that may join them now: at most synchronous_node_count,
  * or one more if that one is to replace a member with a lower sync_priority.
  */
-struct names sync_with_joiners(const struct view *view);
+struct names sync_set_with_new_standbys(const struct view *view);
 
 /* The peer streams from its slot and has caught up, so commits could wait for it now. */
 bool sync_may_join(const struct view *view, const struct peer *peer);
 
 /* Is there a standby outside /sync that may join it now? */
-bool sync_has_joiner(const struct view *view);
+bool sync_has_standby_to_add(const struct view *view);
 
 /*
  * Just promoted, with no synchronous standby, and a member is running that may join at any moment.
  */
-bool sync_expects_joiner(const struct view *view);
+bool sync_expects_standby_soon(const struct view *view);
 
 /*
  * Records the result of a plan to add standbys, which ended at `step`. A standby that did not flush
@@ -76,11 +76,11 @@ const struct sync_backoff *sync_find_backoff(const struct view *view);
 enum sync_names_kind sync_names_kind_for(const struct view *view, const struct names *standbys);
 
 /* Does synchronous_standby_names enforce at least the rule in /sync (S2)? */
-bool sync_is_covered(const struct view *view);
+bool sync_key_is_enforced(const struct view *view);
 
 /* The highest position that enough standbys of /sync have flushed to acknowledge a commit (S7).
  * LSN_NONE if /sync names none, or too few of them are connected. */
-lsn_t sync_confirmed(const struct view *view);
+lsn_t sync_confirmed_lsn(const struct view *view);
 
 /* Do commits wait although enough standbys of /sync have replayed all WAL (S5)? */
 bool sync_commits_need_wakeup(const struct view *view);
@@ -89,7 +89,7 @@ bool sync_commits_need_wakeup(const struct view *view);
  * On the primary: returns a standby that delays commits, or was removed from the set because its
  * replay delayed them. NULL if there is none.
  */
-const struct peer *sync_stalled(const struct view *view);
+const struct peer *sync_find_stalled_standby(const struct view *view);
 
 /* Does a standby in /sync need a clone? It may not clone until it has been removed (S2). */
-bool sync_awaits_clone(const struct view *view);
+bool sync_standby_needs_clone(const struct view *view);

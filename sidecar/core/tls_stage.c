@@ -56,7 +56,7 @@ static enum tls_stage next_stage(const struct tls_state *state, const struct tls
     if (state->stage == TLS_STAGE_ON || view->etcd_secure ||
         any_member_reached_stage(view, TLS_STAGE_ON))
         return TLS_STAGE_ON;
-    if (view->external && (starts_with_tls(view) || tls_may_switch(state, view)))
+    if (view->external && (starts_with_tls(view) || tls_etcd_may_switch(state, view)))
         return TLS_STAGE_ON;
     if (state->stage == TLS_STAGE_VERIFIED || any_member_reached_stage(view, TLS_STAGE_VERIFIED) ||
         view->in_settings || mono_true_for(state->offered_since, view->now, TLS_STEADY_MS))
@@ -95,7 +95,7 @@ static enum tls_rest next_rest_api_stage(const struct tls_state *state, const st
     return ready || count.https > 0 ? TLS_REST_HTTPS : TLS_REST_HTTP;
 }
 
-struct tls_state tls_step(struct tls_state state, const struct tls_view *view)
+struct tls_state tls_next_state(struct tls_state state, const struct tls_view *view)
 {
     mono_track_since(&state.offered_since,
                      is_ready_for_tls(view) && all_members_reached_stage(view, TLS_STAGE_OFFERED) &&
@@ -110,12 +110,12 @@ struct tls_state tls_step(struct tls_state state, const struct tls_view *view)
     return state;
 }
 
-bool tls_offers(const struct tls_state *state, const struct tls_view *view)
+bool tls_postgres_offers_tls(const struct tls_state *state, const struct tls_view *view)
 {
     return state->stage >= TLS_STAGE_VERIFIED || (view->require && certificate_is_valid(view));
 }
 
-bool tls_may_switch(const struct tls_state *state, const struct tls_view *view)
+bool tls_etcd_may_switch(const struct tls_state *state, const struct tls_view *view)
 {
     return state->stage >= TLS_STAGE_VERIFIED &&
            all_members_reached_stage(view, TLS_STAGE_VERIFIED);
@@ -142,7 +142,8 @@ static void raise_tls_pending_alarm(const struct tls_view *view, struct alarms *
                     "TLS is being turned on; etcd's members restart one at a time while all vote");
 }
 
-void tls_alarms(const struct tls_state *state, const struct tls_view *view, struct alarms *alarms)
+void tls_raise_alarms(const struct tls_state *state, const struct tls_view *view,
+                      struct alarms *alarms)
 {
     bool wanted = view->require || state->stage >= TLS_STAGE_VERIFIED;
     const char *other_ca_member =

@@ -50,10 +50,11 @@ struct tls_state {
     struct mono https_since;   /* since when all member keys have an https URL; 0: they do not */
 };
 
-struct tls_state tls_step(struct tls_state state, const struct tls_view *view);
+struct tls_state tls_next_state(struct tls_state state, const struct tls_view *view);
 /* Does PostgreSQL use the certificate? */
-bool tls_offers(const struct tls_state *state, const struct tls_view *view);
+bool tls_postgres_offers_tls(const struct tls_state *state, const struct tls_view *view);
 /* May etcd's members change to TLS? */
-bool tls_may_switch(const struct tls_state *state, const struct tls_view *view);
+bool tls_etcd_may_switch(const struct tls_state *state, const struct tls_view *view);
 /* Raises the alarms `plaintext` and `tls-refused` where they apply. */
-void tls_alarms(const struct tls_state *state, const struct tls_view *view, struct alarms *alarms);
+void tls_raise_alarms(const struct tls_state *state, const struct tls_view *view,
+                      struct alarms *alarms);

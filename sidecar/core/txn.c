@@ -53,14 +53,14 @@ void txn_put_renewal_record(struct txn *txn, const struct lease *lease, struct m
     txn_put(txn, TXN_RENEWED, 0);
 }
 
-void txn_renew(struct txn *txn, const struct lease *lease, struct mono now)
+void txn_add_renewal(struct txn *txn, const struct lease *lease, struct mono now)
 {
     txn_expect(txn, TXN_LEADER, TXN_CREATE_REVISION, lease->create_revision);
     txn_expect(txn, TXN_LEADER, TXN_LEASE, lease->id);
     txn_put_renewal_record(txn, lease, now);
 }
 
-void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision)
+void txn_put_confirmed_position(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision)
 {
     txn_expect(txn, TXN_SYNC, TXN_MOD_REVISION, sync_revision);
     txn_expect(txn, TXN_CONFIRMED, TXN_MOD_REVISION, confirmed_revision);

@@ -84,10 +84,10 @@ void txn_put_holder(struct txn *txn, int64_t lease_id, enum txn_holder_flag flag
 void txn_put_renewal_record(struct txn *txn, const struct lease *lease, struct mono now);
 
 /* Adds the end of a lease renewal: checks the leader key and writes the renewal record (L1). */
-void txn_renew(struct txn *txn, const struct lease *lease, struct mono now);
+void txn_add_renewal(struct txn *txn, const struct lease *lease, struct mono now);
 /* Adds the confirmed position to a renewal (S7). It was computed with /sync at `sync_revision`, and
  * replaces the one at `confirmed_revision`, so that a delayed request cannot move it back. */
-void txn_confirm(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision);
+void txn_put_confirmed_position(struct txn *txn, int64_t sync_revision, int64_t confirmed_revision);
 /* Adds the leader's write of /failsafe over `failsafe_revision` (L6). A delayed request must not
  * undo a later one, nor apply after another process has adopted the key (L7). */
 void txn_put_failsafe(struct txn *txn, const struct lease *lease, int64_t failsafe_revision);

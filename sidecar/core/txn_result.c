@@ -6,7 +6,7 @@ enum {
     PAUSE_MS = 50,
 };
 
-int64_t txn_attempt_ms(const struct txn_attempts *attempts, struct mono now)
+int64_t txn_attempt_timeout_ms(const struct txn_attempts *attempts, struct mono now)
 {
     int64_t left_ms = mono_diff(attempts->deadline, now);
     if (left_ms > ATTEMPT_MS)
@@ -24,12 +24,13 @@ struct mono txn_attempt_failed(struct txn_attempts *attempts, enum err_code code
     return mono_before(next, attempts->deadline) ? next : MONO_NEVER;
 }
 
-enum err_code txn_failure(const struct txn_attempts *attempts, enum err_code code)
+enum err_code txn_final_error(const struct txn_attempts *attempts, enum err_code code)
 {
     return attempts->in_doubt ? ERR_TIMEOUT : code;
 }
 
-int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_found *found, size_t n)
+int64_t txn_earlier_attempt_revision(const struct txn_attempts *attempts,
+                                     const struct txn_found *found, size_t n)
 {
     int64_t revision = 0;
     if (!attempts->in_doubt)
@@ -46,17 +47,17 @@ int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_fou
     return revision;
 }
 
-void write_doubt_sent(struct write_doubt *doubt, int64_t compared)
+void write_doubt_note_sent(struct write_doubt *doubt, int64_t compared)
 {
     *doubt = (struct write_doubt){ .unanswered = true, .compared = compared };
 }
 
-void write_doubt_applied(struct write_doubt *doubt)
+void write_doubt_note_applied(struct write_doubt *doubt)
 {
     doubt->unanswered = false;
 }
 
-bool write_doubt_remains(const struct write_doubt *doubt, int64_t revision)
+bool write_outcome_is_unknown(const struct write_doubt *doubt, int64_t revision)
 {
     return doubt->unanswered && revision == doubt->compared;
 }

@@ -16,11 +16,11 @@ struct txn_attempts {
     bool in_doubt; /* an earlier attempt had no reply and may have applied */
 };
 
-int64_t txn_attempt_ms(const struct txn_attempts *attempts, struct mono now);
+int64_t txn_attempt_timeout_ms(const struct txn_attempts *attempts, struct mono now);
 /* An attempt failed with `code`. Returns when to send the next one; MONO_NEVER: give up. */
 struct mono txn_attempt_failed(struct txn_attempts *attempts, enum err_code code, struct mono now);
 /* The result after giving up: ERR_TIMEOUT if the transaction may have applied, otherwise `code`. */
-enum err_code txn_failure(const struct txn_attempts *attempts, enum err_code code);
+enum err_code txn_final_error(const struct txn_attempts *attempts, enum err_code code);
 
 /* The state in which a failed comparison found one of the keys to be written. */
 struct txn_found {
@@ -34,8 +34,8 @@ struct txn_found {
  * After a failed comparison: the revision at which an earlier attempt applied all `n` writes. 0:
  * none did, and the result is ERR_CONFLICT.
  */
-int64_t txn_applied_at(const struct txn_attempts *attempts, const struct txn_found *found,
-                       size_t n);
+int64_t txn_earlier_attempt_revision(const struct txn_attempts *attempts,
+                                     const struct txn_found *found, size_t n);
 
 /* A conditional write that got no response may still be applied, until the key's revision differs
  * from the one that the write compared (L6). All zero: nothing is in doubt. */
@@ -45,6 +45,6 @@ struct write_doubt {
 };
 
 /* Notes that a write was sent. `compared` is the key's mod_revision, or 0 if it is absent. */
-void write_doubt_sent(struct write_doubt *doubt, int64_t compared);
-void write_doubt_applied(struct write_doubt *doubt);
-bool write_doubt_remains(const struct write_doubt *doubt, int64_t revision);
+void write_doubt_note_sent(struct write_doubt *doubt, int64_t compared);
+void write_doubt_note_applied(struct write_doubt *doubt);
+bool write_outcome_is_unknown(const struct write_doubt *doubt, int64_t revision);

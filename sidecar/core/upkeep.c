@@ -7,35 +7,37 @@ static bool leads_as_primary(const struct view *view)
     return view_is_primary(view) && view_self_leads(view);
 }
 
-/* A standby leader gets DUTY_FOLLOW, because the remote primary archives its WAL. */
-enum upkeep_duty archive_duty(const struct view *view)
+/* A standby leader gets TASK_ROLE_FOLLOW, because the remote primary archives its WAL. */
+enum task_role archive_task_role(const struct view *view)
 {
     if (view->pg.state != PG_UP)
-        return DUTY_NONE;
+        return TASK_ROLE_NONE;
     if (leads_as_primary(view))
-        return DUTY_LEAD;
-    bool follows = (view->pg.in_recovery && view_other_leads(view)) || remote_self_leads(view);
-    return follows ? DUTY_FOLLOW : DUTY_NONE;
+        return TASK_ROLE_LEAD;
+    bool follows =
+        (view->pg.in_recovery && view_other_leads(view)) || is_running_standby_leader(view);
+    return follows ? TASK_ROLE_FOLLOW : TASK_ROLE_NONE;
 }
 
 /* The primary sets passwords only after the bootstrap, which creates the roles itself. */
-enum upkeep_duty passwords_duty(const struct view *view)
+enum task_role password_task_role(const struct view *view)
 {
     bool initialized = view->dcs.config_exists && view->dcs.initialize != 0;
-    return initialized && leads_as_primary(view) ? DUTY_LEAD : DUTY_FOLLOW;
+    return initialized && leads_as_primary(view) ? TASK_ROLE_LEAD : TASK_ROLE_FOLLOW;
 }
 
 /* The primary creates the declared objects even during the bootstrap: post_bootstrap may use
  * them. */
-enum upkeep_duty declared_duty(const struct view *view)
+enum task_role declared_objects_task_role(const struct view *view)
 {
-    return view->pg.state == PG_UP && leads_as_primary(view) ? DUTY_LEAD : DUTY_NONE;
+    return view->pg.state == PG_UP && leads_as_primary(view) ? TASK_ROLE_LEAD : TASK_ROLE_NONE;
 }
 
-enum upkeep_duty pooler_role_duty(const struct view *view)
+enum task_role pooler_user_task_role(const struct view *view)
 {
     bool writable = view->pg.state == PG_UP && !view->pg.in_recovery;
-    return writable && view_self_leads(view) && view->dcs.config_exists ? DUTY_LEAD : DUTY_NONE;
+    return writable && view_self_leads(view) && view->dcs.config_exists ? TASK_ROLE_LEAD
+                                                                        : TASK_ROLE_NONE;
 }
 
 enum archive_slot_action archive_slot_action(const struct archive_slot_facts *facts)

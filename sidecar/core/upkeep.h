@@ -3,16 +3,16 @@
  * upkeep"). */
 #include "sidecar/core/view.h"
 
-enum upkeep_duty {
-    DUTY_NONE,   /* not running, or between two roles */
-    DUTY_FOLLOW, /* does the task's work for a member that does not lead */
-    DUTY_LEAD,   /* does the task's work for the whole cluster */
+enum task_role {
+    TASK_ROLE_NONE,   /* not running, or between two roles */
+    TASK_ROLE_FOLLOW, /* does the task's work for a member that does not lead */
+    TASK_ROLE_LEAD,   /* does the task's work for the whole cluster */
 };
 
-enum upkeep_duty archive_duty(const struct view *view);
-enum upkeep_duty passwords_duty(const struct view *view);
-enum upkeep_duty declared_duty(const struct view *view);
-enum upkeep_duty pooler_role_duty(const struct view *view);
+enum task_role archive_task_role(const struct view *view);
+enum task_role password_task_role(const struct view *view);
+enum task_role declared_objects_task_role(const struct view *view);
+enum task_role pooler_user_task_role(const struct view *view);
 
 /* The slot that retains the WAL which this member may have to archive for another primary. */
 struct archive_slot_facts {

@@ -20,7 +20,7 @@ bool view_holds_lease(const struct view *view)
     return lease_is_held(&view->lease, view->now);
 }
 
-bool view_may_reacquire(const struct view *view)
+bool view_may_reacquire_key(const struct view *view)
 {
     const struct lease_holder *holder = &view->dcs.holder;
     if (!view_is_primary(view) || view->dcs.leader_exists || !view_holds_lease(view) ||
@@ -136,7 +136,7 @@ static bool history_contains_confirmed(const struct view *view)
 }
 
 /* A member whose history lacks the confirmed position must not become primary (S7). */
-bool view_has_confirmed(const struct view *view)
+bool view_has_confirmed_wal(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
     if (!view->dcs.confirmed_exists)
@@ -147,10 +147,10 @@ bool view_has_confirmed(const struct view *view)
     return end >= view->dcs.confirmed_lsn && history_contains_confirmed(view);
 }
 
-bool view_may_have_confirmed(const struct view *view)
+bool view_may_have_confirmed_wal(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    return !view_has_confirmed(view) && pg->state == PG_DOWN && pg->down.was_primary &&
+    return !view_has_confirmed_wal(view) && pg->state == PG_DOWN && pg->down.was_primary &&
            !pg->down.wal_read && history_contains_confirmed(view);
 }
 
@@ -163,7 +163,7 @@ bool view_leader_is_primary(const struct view *view)
 
 /* A holder record older than the leader key shows that Patroni created the key, because pgvigil
  * writes both in one transaction (L7). */
-bool view_has_stale_records(const struct view *view)
+bool view_has_stale_leader_records(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     return dcs->holder.exists && dcs->holder.mod_revision < dcs->leader_create_revision &&
@@ -189,14 +189,14 @@ bool view_just_promoted(const struct view *view)
     return view_just_promoted_left_ms(view) > 0;
 }
 
-bool view_peer_is_ready(const struct view *view, const struct peer *peer)
+bool view_peer_can_take_over(const struct view *view, const struct peer *peer)
 {
     const struct member *member = &peer->member;
     if (!peer->has_key || member->state != MEMBER_RUNNING || member->role != MEMBER_ROLE_REPLICA)
         return false;
     if (member->tags.nofailover || member->tags.nostream || member->pause)
         return false;
-    if (sync_in_force(&view->dcs.sync))
+    if (sync_mode_is_active(&view->dcs.sync))
         return names_has(&view->dcs.sync.standbys, member->name);
     /*
      * A handover must lose no commits. Streaming is not required while the primary is starting,
@@ -243,7 +243,7 @@ const struct peer *view_ready_successor(const struct view *view)
     const struct peer *best = NULL;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        if (!view_peer_is_ready(view, peer))
+        if (!view_peer_can_take_over(view, peer))
             continue;
         if (best == NULL || is_better_successor(view, peer, best))
             best = peer;
@@ -260,7 +260,7 @@ static bool has_all_commits(const struct view *view)
     const struct failover_request *request = &view->dcs.failover;
     if (memory->cleared_for != 0)
         return memory->complete;
-    if (sync_in_force(&view->dcs.sync))
+    if (sync_mode_is_active(&view->dcs.sync))
         return !memory->outside_sync;
     return request->exists && !request->scheduled && !memory->no_handover &&
            request->leader[0] != '\0' && strcmp(request->candidate, view->self) == 0;

@@ -242,12 +242,12 @@ bool view_failover_due(const struct view *view);
  * /failsafe has acknowledged this primary (L6), or fencing is suspended and the holder record
  * belongs to that suspension (L8).
  */
-bool view_may_reacquire(const struct view *view);
+bool view_may_reacquire_key(const struct view *view);
 const struct peer *view_peer(const struct view *view, const char *name); /* NULL when unknown */
 /* Another member holds the leader key and runs as primary or standby leader. */
 bool view_leader_is_primary(const struct view *view);
 /* A Patroni member runs as primary, and the last pgvigil leader's records are still in etcd. */
-bool view_has_stale_records(const struct view *view);
+bool view_has_stale_leader_records(const struct view *view);
 /*
  * Returns the member to take a base backup from. Members tagged `clonefrom` that stream on the
  * leader's timeline are preferred: the one named by `replicatefrom`, or else the most advanced. If
@@ -259,13 +259,13 @@ const struct walsender *view_walsender(const struct view *view, const char *name
  * until an administrator has accepted the etcd cluster. */
 bool view_distrusts_dcs(const struct view *view);
 /* The local timeline history contains the confirmed position, and local WAL reaches it (S7). */
-bool view_has_confirmed(const struct view *view);
+bool view_has_confirmed_wal(const struct view *view);
 /*
  * The local history contains the confirmed position, but the last checkpoint of this stopped
  * primary lies before it. The WAL after the checkpoint has not been read yet, and may reach the
  * position.
  */
-bool view_may_have_confirmed(const struct view *view);
+bool view_may_have_confirmed_wal(const struct view *view);
 /* pre_promote failed within the last ttl. Meanwhile the leader key is left to the other
  * candidates. */
 bool view_pre_promote_failed(const struct view *view);
@@ -277,7 +277,7 @@ bool view_just_promoted(const struct view *view);
 /* Milliseconds until view_just_promoted() turns false; 0 if it is false already. */
 int64_t view_just_promoted_left_ms(const struct view *view);
 /* Is the peer a running, eligible standby that is in /sync or, without /sync, has little lag? */
-bool view_peer_is_ready(const struct view *view, const struct peer *peer);
+bool view_peer_can_take_over(const struct view *view, const struct peer *peer);
 const struct peer *view_ready_successor(const struct view *view);
 /* This member may be promoted next, and the archive may have commits that it lacks (I2). */
 bool view_needs_archive(const struct view *view);

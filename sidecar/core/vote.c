@@ -12,16 +12,16 @@ static int64_t leader_race_id(const struct dcs_view *dcs)
     return holder > dcs->sync.mod_revision ? holder : dcs->sync.mod_revision;
 }
 
-bool vote_is_wanted(const struct view *view)
+bool vote_is_quorum_voter(const struct view *view)
 {
     return view->dcs.sync.quorum > 0 && sync_lists_member(&view->dcs.sync, view->self);
 }
 
 /* Votes only without an upstream, or it could still confirm a commit of a frozen former primary. */
-struct vote vote_cast(const struct view *view)
+struct vote vote_own_final_position(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    if (!vote_is_wanted(view) || view->dcs.leader_exists || pg->state != PG_UP ||
+    if (!vote_is_quorum_voter(view) || view->dcs.leader_exists || pg->state != PG_UP ||
         pg->standby.upstream[0] != '\0')
         return (struct vote){ .position = LSN_NONE };
     return (struct vote){ .revision = leader_race_id(&view->dcs),
@@ -38,10 +38,10 @@ static bool peer_reported_no_more_wal(const struct view *view, const struct peer
 }
 
 /* One of any quorum + 1 voters has every acknowledged commit, and so has the last leader (S1). */
-int vote_missing(const struct view *view)
+int vote_count_missing(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
-    if (!vote_is_wanted(view) || strcmp(sync->leader, view->self) == 0)
+    if (!vote_is_quorum_voter(view) || strcmp(sync->leader, view->self) == 0)
         return 0;
     int missing = sync->quorum;
     for (size_t i = 0; i < view->dcs.n_peers && missing > 0; i++) {
@@ -55,7 +55,7 @@ int vote_missing(const struct view *view)
     return missing;
 }
 
-bool vote_is_out_of_reach(const struct view *view)
+bool vote_too_few_voters_respond(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     int reachable = 0;
@@ -66,7 +66,7 @@ bool vote_is_out_of_reach(const struct view *view)
     return reachable < sync->quorum;
 }
 
-bool vote_can_elect(const struct view *view)
+bool vote_enough_voters_running(const struct view *view)
 {
     const struct sync_state *sync = &view->dcs.sync;
     int running = 0;

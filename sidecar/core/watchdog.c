@@ -13,7 +13,7 @@ int watchdog_timeout_s(const struct policy *policy, int64_t safety_margin_s)
 
 int watchdog_slack_ms(const struct policy *policy)
 {
-    return (int)lease_margin_ms(policy->ttl_ms, policy->cpu_limited) - RESET_MS;
+    return (int)lease_fence_margin_ms(policy->ttl_ms, policy->cpu_limited) - RESET_MS;
 }
 
 /* Hands over to a ready standby. Without one the primary keeps running, because the guard still

@@ -55,7 +55,7 @@ static void finish_operation(struct actor *actor, const struct etcd_outcome *out
     struct operation *operation = &actor->operation;
     const char *what = member_action_name(operation->action);
     struct mono now = loop_now(actor->io->loop);
-    observer_forget_list(actor->observer);
+    observer_invalidate_member_list(actor->observer);
     if (outcome->code == ERR_OK || outcome->failure != ETCD_FAIL_UNHEALTHY)
         operation->unhealthy_refusals = 0;
     else if (operation->unhealthy_refusals < MEMBER_REFUSALS_MAX)
@@ -194,7 +194,8 @@ void actor_give_up_raft_leadership(struct actor *actor)
 
 static void start_etcd(struct actor *actor, enum etcd_begin begin, const char *initial_cluster)
 {
-    etcd_child_start(actor->io->child, begin, listens_choose(actor->listens), initial_cluster);
+    etcd_child_start(actor->io->child, begin, listens_choose_protocols(actor->listens),
+                     initial_cluster);
 }
 
 /* Formats etcd's --initial-cluster. etcd compares only the URLs, but the names must be unique. */
@@ -234,7 +235,7 @@ static void start_as_learner(struct actor *actor)
 static void start_new_cluster(struct actor *actor, enum etcd_begin begin)
 {
     start_etcd(actor, begin, NULL);
-    observer_forget_list(actor->observer);
+    observer_invalidate_member_list(actor->observer);
     recovery_complete(actor->recovery);
 }
 
@@ -285,7 +286,7 @@ static struct etcd_call *start_etcd_request(struct actor *actor,
                                   on_membership_changed, actor);
     }
     if (decision->action == MEMBER_MOVE) {
-        observer_record_defrag_turn(actor->observer, view->me.id);
+        observer_record_defrag_attempt(actor->observer, view->me.id);
         return start_raft_leader_transfer(actor, decision->target);
     }
     if (decision->action == MEMBER_DISARM)
@@ -295,9 +296,9 @@ static struct etcd_call *start_etcd_request(struct actor *actor,
         return etcd_compact(etcd, view->me.revision, options, on_operation_done, actor);
     }
     actor->defragged_at = view->now;
-    observer_record_defrag_turn(actor->observer, decision->target);
+    observer_record_defrag_attempt(actor->observer, decision->target);
     options = (struct etcd_options){ DEFRAG_MS, endpoint_of(actor, decision->target) };
-    observer_forget_sizes(actor->observer);
+    observer_invalidate_db_sizes(actor->observer);
     return etcd_defragment(etcd, options, on_operation_done, actor);
 }
 
@@ -313,7 +314,7 @@ bool actor_busy(const struct actor *actor)
     return actor->operation.action != MEMBER_WAIT || member_disk_busy(actor->io->disk);
 }
 
-void actor_begin(struct actor *actor, const struct member_decision *decision)
+void actor_start_action(struct actor *actor, const struct member_decision *decision)
 {
     struct operation *operation = &actor->operation;
     if (actor->io->view->me.leader != actor->io->view->me.id)
@@ -336,14 +337,14 @@ bool actor_moves_raft_leadership(const struct actor *actor)
     return actor->operation.action == MEMBER_MOVE;
 }
 
-void actor_fill(const struct actor *actor, struct member_view *view)
+void actor_fill_view(const struct actor *actor, struct member_view *view)
 {
     view->peers[view->self].status.tries = actor->tries;
     view->tried_id = actor->tried_id;
     view->unhealthy_refusals = actor->operation.unhealthy_refusals;
-    view->may_move = member_is_due(actor->moved_at, view->now, MEMBER_MOVE_MS);
-    view->may_compact = member_is_due(actor->compacted_at, view->now, COMPACT_EVERY_MS);
-    view->may_defrag = member_is_due(actor->defragged_at, view->now, DEFRAG_EVERY_MS);
+    view->may_move = member_interval_elapsed(actor->moved_at, view->now, MEMBER_MOVE_MS);
+    view->may_compact = member_interval_elapsed(actor->compacted_at, view->now, COMPACT_EVERY_MS);
+    view->may_defrag = member_interval_elapsed(actor->defragged_at, view->now, DEFRAG_EVERY_MS);
 }
 
 struct actor *actor_new(const struct actor_spec *spec)

@@ -21,9 +21,9 @@ struct actor *actor_new(const struct actor_spec *spec);
 void actor_free(struct actor *actor);
 
 /* Fills in the view's counts of earlier attempts, and which rate-limited actions may run again. */
-void actor_fill(const struct actor *actor, struct member_view *view);
+void actor_fill_view(const struct actor *actor, struct member_view *view);
 /* Starts the decided action, unless one is in progress or a failed one is waiting for its retry. */
-void actor_begin(struct actor *actor, const struct member_decision *decision);
+void actor_start_action(struct actor *actor, const struct member_decision *decision);
 bool actor_busy(const struct actor *actor);
 /* For a shutdown: if this member is the raft leader, begins to move leadership to a healthy voter,
  * preferably a witness. */

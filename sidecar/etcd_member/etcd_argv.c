@@ -15,7 +15,7 @@ enum {
     SNAPSHOT_COUNT = 10000,
 };
 
-const struct config_member *etcd_argv_self(const struct config_managed_etcd *managed)
+const struct config_member *etcd_argv_own_member(const struct config_managed_etcd *managed)
 {
     for (size_t at = 0; managed->name != NULL && at < managed->n; at++) {
         if (strcmp(managed->members[at].name, managed->name) == 0)
@@ -120,7 +120,7 @@ static void add_tuning_args(struct etcd_argv *argv, const struct etcd_argv_spec 
 
 void etcd_argv_build(const struct etcd_argv_spec *spec, struct etcd_argv *ret_argv)
 {
-    const struct config_member *configured = etcd_argv_self(spec->managed);
+    const struct config_member *configured = etcd_argv_own_member(spec->managed);
     assert(configured != NULL);
     char peer_url[LIMIT_URL], client_url[LIMIT_URL];
     (void)text_copy(peer_url, sizeof(peer_url), configured->peer_url);

@@ -92,7 +92,7 @@ static void notify_change(struct etcd_child *child)
 static void spawn_guard(void *arg)
 {
     struct spawn_job *job = arg;
-    if (job->if_missing && guard_client_listens(job->socket))
+    if (job->if_missing && guard_is_listening(job->socket))
         return;
     (void)dir_make_all(job->dir, 0700, NULL);
     struct mono give_up = mono_add(clock_mono(), KILL_TREE_MS);
@@ -444,7 +444,7 @@ bool etcd_child_stop(struct etcd_child *child)
     if (!child->stop_sent) {
         child->stop_sent = true;
         guard_stop(child->guard, NULL, NULL);
-        guard_handed_over(child->guard, NULL, NULL);
+        guard_report_handover(child->guard, NULL, NULL);
     }
     return status->child == GUARD_CHILD_NONE && !child->starting;
 }
@@ -469,7 +469,7 @@ struct etcd_child *etcd_child_new(const struct etcd_child_spec *spec)
         socket = own;
     }
     child->guard = guard_client_new(spec->loop, socket, on_guard_status, child);
-    guard_client_identify(child->guard, spec->config->managed.data_dir, spec->config->prefix);
+    guard_client_set_identity(child->guard, spec->config->managed.data_dir, spec->config->prefix);
     if (child->own)
         start_guard_spawn_job(child, true);
     return child;

@@ -206,10 +206,10 @@ static void fill_view(struct etcd_member *member)
     /* A stop request from the guard means that etcd's container is stopping (G2). */
     view->stopping = member->stopping || etcd_child_stop_requested(member->io.child);
     view->we_lead_postgres = member->postgres_leader_here;
-    observer_fill(member->observer, view);
-    listens_fill(member->listens, view);
-    actor_fill(member->actor, view);
-    recovery_fill(&member->recovery, view);
+    observer_fill_view(member->observer, view);
+    listens_fill_view(member->listens, view);
+    actor_fill_view(member->actor, view);
+    recovery_update_view(&member->recovery, view);
 }
 
 static void cycle(void *arg)
@@ -219,10 +219,10 @@ static void cycle(void *arg)
     fill_view(member);
     member->decision = member_decide(&member->view);
     log_decision(member);
-    actor_begin(member->actor, &member->decision);
+    actor_start_action(member->actor, &member->decision);
     int64_t interval_ms = cycle_interval_ms(member);
     observer_poll(member->observer, interval_ms, member->published.no_space);
-    listens_probe(member->listens);
+    listens_probe_client_port(member->listens);
     publish_status(member);
     source_arm_with_slack(member->timer, interval_ms, interval_ms == MEMBER_IDLE_MS ? SLACK_MS : 0);
 }
@@ -293,7 +293,7 @@ void etcd_member_set_tls(struct etcd_member *member, struct etcd_member_tls tls)
 {
     if (!listens_set_tls(member->listens, tls))
         return;
-    observer_refresh_list(member->observer);
+    observer_refresh_member_list(member->observer);
     request_cycle(member);
 }
 
@@ -325,7 +325,7 @@ static void on_recover(void *arg, const struct api_control_request *request,
     api_pending_reply(pending, status, text_str(&body));
 }
 
-void etcd_member_install(struct etcd_member *member, struct api_control *control)
+void etcd_member_install_recover_handler(struct etcd_member *member, struct api_control *control)
 {
     control->ops[API_ETCD_RECOVER] = (struct api_op){ on_recover, member };
 }

@@ -74,4 +74,4 @@ bool etcd_member_stop(struct etcd_member *member);
 int etcd_member_recover(struct etcd_member *member, struct recovery_request request,
                         struct text *ret_body);
 /* Installs etcd_member_recover as the handler for API_ETCD_RECOVER. */
-void etcd_member_install(struct etcd_member *member, struct api_control *control);
+void etcd_member_install_recover_handler(struct etcd_member *member, struct api_control *control);

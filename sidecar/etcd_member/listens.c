@@ -50,7 +50,7 @@ bool listens_set_tls(struct listens *listens, struct etcd_member_tls tls)
     return changed;
 }
 
-enum member_listens listens_choose(struct listens *listens)
+enum member_listens listens_choose_protocols(struct listens *listens)
 {
     const struct member_view *view = listens->io->view;
     bool secure = !view->tls.negotiates || member_url_is_secure(view->peers[view->self].peer_url);
@@ -65,7 +65,7 @@ enum member_listens listens_choose(struct listens *listens)
 static void probe_client_port(struct listens *listens, bool secure, http_done_fn *done)
 {
     char base[LIMIT_URL], url[LIMIT_URL + 16];
-    const struct config_member *self = etcd_argv_self(&listens->io->config->managed);
+    const struct config_member *self = etcd_argv_own_member(&listens->io->config->managed);
     (void)text_copy(base, sizeof(base), self->client_url);
     member_url_set_scheme(base, secure);
     (void)snprintf(url, sizeof(url), "%s/version", base);
@@ -110,7 +110,7 @@ static void on_tls_probe(void *arg, const struct http_result *result)
     probe_client_port(listens, false, on_plaintext_probe);
 }
 
-void listens_probe(struct listens *listens)
+void listens_probe_client_port(struct listens *listens)
 {
     const struct member_view *view = listens->io->view;
     const struct listens_watch *watch = &listens->watch;
@@ -121,7 +121,7 @@ void listens_probe(struct listens *listens)
         probe_client_port(listens, true, on_tls_probe);
 }
 
-void listens_fill(const struct listens *listens, struct member_view *view)
+void listens_fill_view(const struct listens *listens, struct member_view *view)
 {
     const struct member_disk_facts *facts = member_disk_facts(listens->io->disk);
     view->tls = (struct member_tls){

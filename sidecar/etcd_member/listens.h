@@ -21,8 +21,8 @@ void listens_free(struct listens *listens);
 /* Returns true if the stage has changed in a way that the cycle must act on. */
 bool listens_set_tls(struct listens *listens, struct etcd_member_tls tls);
 /* Chooses the protocols for the next start of etcd, and assumes that it is started with them. */
-enum member_listens listens_choose(struct listens *listens);
+enum member_listens listens_choose_protocols(struct listens *listens);
 /* Tests which protocols etcd's client port accepts, if a test is due. */
-void listens_probe(struct listens *listens);
+void listens_probe_client_port(struct listens *listens);
 /* Fills in view->tls, and sets the peer URLs in the view to http or https. */
-void listens_fill(const struct listens *listens, struct member_view *view);
+void listens_fill_view(const struct listens *listens, struct member_view *view);

@@ -15,8 +15,8 @@ enum {
     SOON_MS = 30,            /* poll interval after a known change */
     FAILING_MS = 2500,       /* etcd counts as unresponsive after this long */
     SUSPECT_MS = 500,        /* poll interval while there are signs of a problem */
-    STATUS_IDLE_MS = 60000,  /* can be long, because etcd_on_health_hint reports problems */
-    STATUS_FILLED_MS = 5000, /* etcd_on_health_hint does not report a database that fills up */
+    STATUS_IDLE_MS = 60000,  /* can be long, because etcd_set_health_listener reports problems */
+    STATUS_FILLED_MS = 5000, /* etcd_set_health_listener does not report a database that fills up */
     LIST_IDLE_MS = 60000,
     PEER_IDLE_MS = 2000,
     TRAFFIC_POLL_MS = 1000,
@@ -106,7 +106,7 @@ static int64_t poll_interval_ms(int64_t idle_ms, int64_t interval_ms)
     return interval_ms < MEMBER_IDLE_MS ? interval_ms : idle_ms;
 }
 
-bool member_is_due(struct mono last, struct mono now, int64_t every_ms)
+bool member_interval_elapsed(struct mono last, struct mono now, int64_t every_ms)
 {
     return last.ms == INT64_MAX || mono_diff(now, last) >= every_ms;
 }
@@ -119,7 +119,7 @@ static struct mono now_of(const struct observer *observer)
 /* --- our own etcd --- */
 
 /* Directs etcd requests to the local member when it begins to serve, and again whenever it shows no
- * problem. Its failures are then noticed at once (etcd_on_health_hint). */
+ * problem. Its failures are then noticed at once (etcd_set_health_listener). */
 static void prefer_local_endpoint(struct observer *observer,
                                   const struct etcd_status_result *result)
 {
@@ -165,7 +165,7 @@ static void note_status_failure(struct observer *observer, const char *why)
         log_debug("etcd-member: could not read the status: %s", why);
         observer->status.failing_since = observer->status.asked;
     }
-    if (member_is_due(observer->status.failing_since, now_of(observer), FAILING_MS))
+    if (member_interval_elapsed(observer->status.failing_since, now_of(observer), FAILING_MS))
         mark_local_etcd_unresponsive(observer);
 }
 
@@ -208,7 +208,7 @@ static void poll_status(struct observer *observer, int64_t interval_ms)
     }
     int64_t every_ms = status_poll_interval_ms(observer, interval_ms);
     if (!observer->io->view->guard.running || observer->status.call != NULL ||
-        !member_is_due(observer->status.asked, now, every_ms))
+        !member_interval_elapsed(observer->status.asked, now, every_ms))
         return;
     observer->status.asked = now;
     observer->status.idle = !observer->status.wanted;
@@ -245,7 +245,8 @@ static void poll_member_list(struct observer *observer, int64_t interval_ms)
     bool ours = observer->status.answered.ms != INT64_MAX && !observer->status.result.learner;
     int64_t every_ms =
         observer->list.wanted ? SOON_MS : poll_interval_ms(LIST_IDLE_MS, interval_ms);
-    if (observer->list.call != NULL || !member_is_due(observer->list.asked, now, every_ms))
+    if (observer->list.call != NULL ||
+        !member_interval_elapsed(observer->list.asked, now, every_ms))
         return;
     observer->list.asked = now;
     observer->list.wanted = false;
@@ -285,7 +286,7 @@ static void poll_peer_status(struct observer *observer, struct peer_watch *peer,
 {
     struct mono now = now_of(observer);
     if (peer->call != NULL ||
-        !member_is_due(peer->asked, now, poll_interval_ms(PEER_IDLE_MS, interval_ms)))
+        !member_interval_elapsed(peer->asked, now, poll_interval_ms(PEER_IDLE_MS, interval_ms)))
         return;
     peer->asked = now;
     peer->call =
@@ -322,7 +323,7 @@ static void poll_db_size(struct observer *observer, struct peer_watch *peer, boo
     struct mono now = now_of(observer);
     int64_t every_ms = no_space ? SIZES_QUICK_MS : SIZES_MS;
     if (!is_raft_leader(observer) || peer->status != NULL ||
-        !member_is_due(peer->status_asked, now, every_ms))
+        !member_interval_elapsed(peer->status_asked, now, every_ms))
         return;
     peer->status_asked = now;
     peer->status =
@@ -409,10 +410,10 @@ static void poll_peer_traffic(struct observer *observer)
         return;
     }
     if (observer->status.answered.ms == INT64_MAX || traffic->call != NULL ||
-        !member_is_due(traffic->asked, now, TRAFFIC_POLL_MS))
+        !member_interval_elapsed(traffic->asked, now, TRAFFIC_POLL_MS))
         return;
     char url[LIMIT_URL + 16];
-    const struct config_member *self = etcd_argv_self(&observer->io->config->managed);
+    const struct config_member *self = etcd_argv_own_member(&observer->io->config->managed);
     (void)snprintf(url, sizeof(url), "%s/metrics", self->client_url);
     traffic->asked = now;
     traffic->call =
@@ -445,10 +446,11 @@ static void poll_disk(struct observer *observer)
         !down && observer->status.answered.ms != INT64_MAX && !observer->io->view->markers_complete;
     bool has_error =
         observer->io->view->disk_error[0] != '\0'; /* A new scan lets a failed job be retried. */
-    bool due =
-        observer->scan_wanted ||
-        ((down || markers_due || has_error) && member_is_due(observer->scanned, now, SCAN_MS)) ||
-        (pgdata_is_missing(observer) && member_is_due(observer->scanned, now, SCAN_PGDATA_MS));
+    bool due = observer->scan_wanted ||
+               ((down || markers_due || has_error) &&
+                member_interval_elapsed(observer->scanned, now, SCAN_MS)) ||
+               (pgdata_is_missing(observer) &&
+                member_interval_elapsed(observer->scanned, now, SCAN_PGDATA_MS));
     if (!due || member_disk_busy(observer->io->disk))
         return;
     observer->scan_wanted = false;
@@ -480,7 +482,8 @@ static bool awaits_peer_reports(const struct observer *observer, const struct me
     for (size_t at = 0; at < view->n; at++)
         if (at != view->self && observer->peers[at].attempts_left > 0)
             return true;
-    return !observer->list.known && observer->list.attempts_left > 0 && member_others_vote(view);
+    return !observer->list.known && observer->list.attempts_left > 0 &&
+           member_others_have_quorum(view);
 }
 
 static void fill_member_list(const struct observer *observer, struct member_view *view)
@@ -503,7 +506,7 @@ static void fill_member_list(const struct observer *observer, struct member_view
 
 static bool may_defrag(const struct peer_watch *watch, struct mono now)
 {
-    return member_is_due(watch->defragged_at, now, MEMBER_NOSPACE_DEFRAG_MS);
+    return member_interval_elapsed(watch->defragged_at, now, MEMBER_NOSPACE_DEFRAG_MS);
 }
 
 static void fill_db_sizes(const struct observer *observer, struct member_view *view)
@@ -576,7 +579,7 @@ static void fill_own_status(const struct observer *observer, struct member_view 
     status->wants_to_join = member_wants_to_join(view);
 }
 
-void observer_fill(const struct observer *observer, struct member_view *view)
+void observer_fill_view(const struct observer *observer, struct member_view *view)
 {
     etcd_child_fill(observer->io->child, &view->guard);
     for (size_t at = 0; at < view->n; at++) {
@@ -616,25 +619,25 @@ int observer_endpoint(const struct observer *observer, size_t at)
     return observer->peers[at].endpoint;
 }
 
-void observer_refresh_list(struct observer *observer)
+void observer_refresh_member_list(struct observer *observer)
 {
     observer->list.wanted = true;
 }
 
-void observer_forget_list(struct observer *observer)
+void observer_invalidate_member_list(struct observer *observer)
 {
     observer->list.call = etcd_call_free(observer->list.call);
     observer->list.wanted = true;
     observer->list.is_quorum = false;
 }
 
-void observer_forget_sizes(struct observer *observer)
+void observer_invalidate_db_sizes(struct observer *observer)
 {
     for (size_t at = 0; at < observer->io->view->n; at++)
         observer->peers[at].status_at = observer->peers[at].status_asked = MONO_NEVER;
 }
 
-void observer_record_defrag_turn(struct observer *observer, uint64_t id)
+void observer_record_defrag_attempt(struct observer *observer, uint64_t id)
 {
     const struct member_view *view = observer->io->view;
     for (size_t at = 0; at < view->n && view->me.no_space; at++) {
@@ -671,7 +674,7 @@ struct observer *observer_new(const struct member_io *io, struct member_view *vi
     observer->io = io;
     observer->began = now_of(observer);
     const struct config_managed_etcd *managed = &io->config->managed;
-    const struct config_member *self = etcd_argv_self(managed);
+    const struct config_member *self = etcd_argv_own_member(managed);
     view->n = managed->n;
     for (size_t at = 0; at < managed->n; at++) {
         init_peer(observer, at, &view->peers[at]);
@@ -685,13 +688,13 @@ struct observer *observer_new(const struct member_io *io, struct member_view *vi
     observer->list.attempts_left = POLL_ATTEMPTS;
     observer->scanned = now_of(observer);
     observer->traffic.asked = MONO_NEVER;
-    etcd_on_health_hint(io->etcd, on_health_hint, observer);
+    etcd_set_health_listener(io->etcd, on_health_hint, observer);
     return observer;
 }
 
 void observer_free(struct observer *observer)
 {
-    etcd_on_health_hint(observer->io->etcd, NULL, NULL);
+    etcd_set_health_listener(observer->io->etcd, NULL, NULL);
     etcd_call_free(observer->status.call);
     etcd_call_free(observer->list.call);
     http_call_free(observer->traffic.call);

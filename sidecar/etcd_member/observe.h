@@ -13,7 +13,7 @@ struct observer *observer_new(const struct member_io *io, struct member_view *vi
 void observer_free(struct observer *observer);
 
 /* Fills in what was polled. Call it first, with view->now and view->stopping already set. */
-void observer_fill(const struct observer *observer, struct member_view *view);
+void observer_fill_view(const struct observer *observer, struct member_view *view);
 /* Sends the requests that are due, given that the cycle runs every `interval_ms`. */
 void observer_poll(struct observer *observer, int64_t interval_ms, bool no_space);
 
@@ -24,15 +24,15 @@ int observer_endpoint(const struct observer *observer, size_t at);
 bool observer_peer_wants_to_join(const struct observer *observer);
 
 /* Reads the member list again soon. */
-void observer_refresh_list(struct observer *observer);
+void observer_refresh_member_list(struct observer *observer);
 /* Rereads the member list soon, and distrusts the cached one, which predates an operation. */
-void observer_forget_list(struct observer *observer);
+void observer_invalidate_member_list(struct observer *observer);
 /* Polls all peers again; a rebuild waits for their new responses (E4). */
 void observer_repoll_peers(struct observer *observer);
 /* Polls the database sizes again, because a defragmentation makes them obsolete. */
-void observer_forget_sizes(struct observer *observer);
+void observer_invalidate_db_sizes(struct observer *observer);
 /* Records an attempt to defragment member `id` under NOSPACE, whatever the result (E5). */
-void observer_record_defrag_turn(struct observer *observer, uint64_t id);
+void observer_record_defrag_attempt(struct observer *observer, uint64_t id);
 
 /* True if `last` is MONO_NEVER or at least `every_ms` ago. */
-bool member_is_due(struct mono last, struct mono now, int64_t every_ms);
+bool member_interval_elapsed(struct mono last, struct mono now, int64_t every_ms);

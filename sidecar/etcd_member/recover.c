@@ -37,7 +37,7 @@ static void explain_refusal(const struct member_view *view, const struct recover
                             struct text *why)
 {
     const struct member_peer_status *us = &view->peers[view->self].status;
-    bool quorum = member_others_vote(view);
+    bool quorum = member_others_have_quorum(view);
     const struct member_peer *rebuilder = find_rebuilding_peer(view);
     /* If there are two quorums, a member of one may leave it for the other. */
     bool ours = view->me.answers && view->me.leader != 0 &&
@@ -87,7 +87,8 @@ static void format_recovery_check(struct text *to, const struct member_view *vie
 {
     text_add(to, "{\"node\": ");
     json_write_string(to, view->peers[view->self].name);
-    text_addf(to, ", \"quorum\": %s, \"refused\": ", member_others_vote(view) ? "true" : "false");
+    text_addf(
+        to, ", \"quorum\": %s, \"refused\": ", member_others_have_quorum(view) ? "true" : "false");
     if (why->len > 0)
         json_write_string(to, text_str(why));
     else
@@ -153,7 +154,7 @@ static void cancel_conflicting_rebuild(struct recovery *recovery, struct member_
     if (view->request != MEMBER_REQUEST_REBUILD || view->awaits_peers)
         return;
     const struct member_peer *rebuilder = recovery->agreed ? NULL : find_rebuilding_peer(view);
-    bool quorum = member_others_vote(view);
+    bool quorum = member_others_have_quorum(view);
     recovery->agreed = true;
     if (!quorum && rebuilder == NULL)
         return;
@@ -163,7 +164,7 @@ static void cancel_conflicting_rebuild(struct recovery *recovery, struct member_
     recovery->rebuild_since = MONO_NEVER;
 }
 
-void recovery_fill(struct recovery *recovery, struct member_view *view)
+void recovery_update_view(struct recovery *recovery, struct member_view *view)
 {
     struct member_peer_status *us = &view->peers[view->self].status;
     bool advertised = recovery->rebuild_since.ms != MONO_NEVER.ms &&

@@ -27,6 +27,6 @@ int recovery_request(struct recovery *recovery, const struct member_view *view,
                      struct recovery_request request, struct mono now, struct text *ret_body);
 /* Puts the request into the otherwise complete view. Ends a request to join that is fulfilled, and
  * cancels a rebuild if other members have a quorum or are rebuilding one. */
-void recovery_fill(struct recovery *recovery, struct member_view *view);
+void recovery_update_view(struct recovery *recovery, struct member_view *view);
 /* Clears the request. Call it when etcd is started as a new cluster. */
 void recovery_complete(struct recovery *recovery);

@@ -49,11 +49,11 @@ static void client_fail_pending_requests(struct guard_client *client)
             continue;
         /* The guard kills a tool on disconnection. Other requests may have taken effect. */
         if (request->is_run)
-            request_end(request, ERR_CANCELLED,
-                        "lost the connection to the guard while the command was running");
+            request_complete(request, ERR_CANCELLED,
+                             "lost the connection to the guard while the command was running");
         else
-            request_end(request, ERR_TIMEOUT,
-                        "lost the connection to the guard before it responded");
+            request_complete(request, ERR_TIMEOUT,
+                             "lost the connection to the guard before it responded");
     }
     source_trigger(client->dispatch);
 }
@@ -218,7 +218,7 @@ static bool handle_reply(struct guard_client *client, struct frame *frame)
 {
     struct proto_reply reply;
     char *text = NULL;
-    if (!frame_read(frame, &reply, sizeof(reply)) || !frame_string(frame, &text))
+    if (!frame_read(frame, &reply, sizeof(reply)) || !frame_read_string(frame, &text))
         return false;
     if (reply.code == PROTO_OTHER_DATA || reply.code == PROTO_OTHER_SCOPE) {
         log_error("guard: %s: %s; give each instance its own guard socket", client->path, text);
@@ -237,7 +237,7 @@ static bool handle_reply(struct guard_client *client, struct frame *frame)
     if (ok && request->is_run)
         request->by = mono_add(request->run.deadline, RUN_SLACK_MS);
     else
-        request_end(request, request_code(reply.code), text);
+        request_complete(request, request_err_from_proto(reply.code), text);
     client_arm_timeout(client);
     source_trigger(client->dispatch);
     return true;
@@ -252,11 +252,11 @@ static bool handle_exit(struct guard_client *client, struct frame *frame)
     if (request == NULL || !request->is_run)
         return true;
     request->wait_status = ended.wait_status;
-    request_end(request,
-                ended.end == PROTO_END_EXITED     ? ERR_OK
-                : ended.end == PROTO_END_DEADLINE ? ERR_TIMEOUT
-                                                  : ERR_CANCELLED,
-                "");
+    request_complete(request,
+                     ended.end == PROTO_END_EXITED     ? ERR_OK
+                     : ended.end == PROTO_END_DEADLINE ? ERR_TIMEOUT
+                                                       : ERR_CANCELLED,
+                     "");
     client_arm_timeout(client);
     source_trigger(client->dispatch);
     return true;
@@ -369,7 +369,7 @@ const char *guard_failure_text(const struct guard_status *status, char ret_text[
     return ret_text;
 }
 
-void guard_client_set_gone(struct guard_client *client, unsigned losses)
+void guard_client_set_all_exited(struct guard_client *client, unsigned losses)
 {
     struct guard_status *status = &client->status;
     if (client->fd >= 0 || status->disconnect_count != losses)

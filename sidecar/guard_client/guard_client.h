@@ -71,9 +71,9 @@ const struct guard_status *guard_client_status(const struct guard_client *client
  * status or signal. "" while a postmaster runs and after a clean exit. Returns `ret_text`. */
 const char *guard_failure_text(const struct guard_status *status, char ret_text[GUARD_FAILURE_MAX]);
 /* Marks the guard and all its processes as exited, until a guard connects again. Call it once
- * guard_client_tree_gone has proven that. `losses` is disconnect_count from before the proof; the
- * call is ignored if a guard has connected since. */
-void guard_client_set_gone(struct guard_client *client, unsigned losses);
+ * guard_client_check_lock_free has proven that. `losses` is disconnect_count from before the proof;
+ * the call is ignored if a guard has connected since. */
+void guard_client_set_all_exited(struct guard_client *client, unsigned losses);
 
 /* Each request times out after 2 s unless stated otherwise. `done` then receives ERR_TIMEOUT, as it
  * does if the connection is lost before the reply. `done` may be NULL; it runs exactly once from
@@ -113,13 +113,13 @@ void guard_start(struct guard_client *client, const struct guard_start *start, g
  * guard_run also do (G3). Call before changing anything in PGDATA; the status then shows
  * `lock_held`. ERR_REFUSED means that the lock is held elsewhere, and the message names the holder.
  */
-void guard_hold_lock(struct guard_client *client, guard_done_fn *done, void *arg);
+void guard_acquire_lock(struct guard_client *client, guard_done_fn *done, void *arg);
 /* Signals only the child, not its descendants. */
 void guard_signal(struct guard_client *client, int signum, guard_done_fn *done, void *arg);
 /* Kills the child and all its descendants. The status reports when they are gone (G1). */
 void guard_kill(struct guard_client *client, guard_done_fn *done, void *arg);
 /* Tells the guard that the handover is complete, so that a requested stop may proceed. */
-void guard_handed_over(struct guard_client *client, guard_done_fn *done, void *arg);
+void guard_report_handover(struct guard_client *client, guard_done_fn *done, void *arg);
 /* Asks the guard to shut down, as a stop signal does (G2). For a guard that we started. */
 void guard_stop(struct guard_client *client, guard_done_fn *done, void *arg);
 

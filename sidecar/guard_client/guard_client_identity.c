@@ -47,7 +47,8 @@ static struct proto_identity identity_of(const char *data_dir, const char *prefi
     return identity;
 }
 
-void guard_client_identify(struct guard_client *client, const char *data_dir, const char *prefix)
+void guard_client_set_identity(struct guard_client *client, const char *data_dir,
+                               const char *prefix)
 {
     client->identity = identity_of(data_dir, prefix);
     client->identified = true;

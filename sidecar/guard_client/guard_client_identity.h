@@ -24,7 +24,8 @@ enum guard_serves {
 void guard_canonical_path(const char *path, char ret_path[LIMIT_PATH]);
 /* Sets the data directory and scope that the handshake names. Call right after guard_client_new. If
  * the guard serves another instance, the client's status becomes `fenced`. */
-void guard_client_identify(struct guard_client *client, const char *data_dir, const char *prefix);
+void guard_client_set_identity(struct guard_client *client, const char *data_dir,
+                               const char *prefix);
 /* Returns whether the guard serves `instance`, without displacing its sidecar. Older guards do not
  * know their instance, so their postmaster is inspected instead. */
 enum guard_serves guard_serves(const char *socket_path, const struct guard_instance *instance);

@@ -64,8 +64,8 @@ struct request *requests_find(struct requests *requests, uint32_t id);
 /* Fails the overdue requests with ERR_TIMEOUT. Returns true if there were any. */
 bool requests_time_out(struct requests *requests, struct mono now);
 void request_run_callback(const struct request *ended);
-void request_end(struct request *request, enum err_code code, const char *text);
-enum err_code request_code(int32_t proto_code);
+void request_complete(struct request *request, enum err_code code, const char *text);
+enum err_code request_err_from_proto(int32_t proto_code);
 /* Sends the watchdog settings. Fails with ERR_SYSTEM if the device does not work, and with
  * ERR_INVALID if the guard is too old. */
 void request_send_watchdog_settings(struct guard_client *client,

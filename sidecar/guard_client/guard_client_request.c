@@ -55,7 +55,7 @@ bool requests_time_out(struct requests *requests, struct mono now)
     for (struct request *request = requests->first; request; request = request->next) {
         if (request->ended || mono_before(now, request->by))
             continue;
-        request_end(request, ERR_TIMEOUT, "the request to the guard timed out");
+        request_complete(request, ERR_TIMEOUT, "the request to the guard timed out");
         some = true;
     }
     return some;
@@ -75,13 +75,13 @@ void request_run_callback(const struct request *ended)
     }
 }
 
-void request_end(struct request *request, enum err_code code, const char *text)
+void request_complete(struct request *request, enum err_code code, const char *text)
 {
     request->ended = true;
     (void)err_set(&request->err, code, "%s", text);
 }
 
-enum err_code request_code(int32_t proto_code)
+enum err_code request_err_from_proto(int32_t proto_code)
 {
     switch (proto_code) {
     case PROTO_OK:
@@ -111,9 +111,9 @@ static struct request *requests_add(struct guard_client *client, guard_done_fn *
     request->arg = arg;
     *at = request;
     if (!client->status.connected)
-        request_end(request, ERR_UNREACHABLE, "no guard is connected");
+        request_complete(request, ERR_UNREACHABLE, "no guard is connected");
     else if (waiting >= REQUESTS_MAX)
-        request_end(request, ERR_LIMIT, "too many pending requests to the guard");
+        request_complete(request, ERR_LIMIT, "too many pending requests to the guard");
     return request;
 }
 
@@ -132,10 +132,10 @@ static void request_send(struct guard_client *client, struct request *request,
     if (request->ended)
         len = 0;
     else if (len == 0)
-        request_end(request, ERR_LIMIT,
-                    "the command and its environment are too large to send to the guard");
+        request_complete(request, ERR_LIMIT,
+                         "the command and its environment are too large to send to the guard");
     else if (send(client->fd, client->outgoing, len, MSG_DONTWAIT | MSG_NOSIGNAL) != (ssize_t)len)
-        request_end(request, ERR_UNREACHABLE, "could not send the request to the guard");
+        request_complete(request, ERR_UNREACHABLE, "could not send the request to the guard");
     if (request->ended)
         source_trigger(client->dispatch);
     client_arm_timeout(client);
@@ -178,8 +178,8 @@ void request_send_watchdog_settings(struct guard_client *client,
 static void put_program(struct frame_out *frame, const char *const *argv, const char *const *env,
                         const char *cwd)
 {
-    uint32_t argc = frame_count(argv, PROTO_ARGV_MAX);
-    uint32_t envc = frame_count(env, PROTO_ENV_MAX);
+    uint32_t argc = frame_count_strings(argv, PROTO_ARGV_MAX);
+    uint32_t envc = frame_count_strings(env, PROTO_ENV_MAX);
     if (argc > PROTO_ARGV_MAX || envc > PROTO_ENV_MAX) {
         frame->overflow = true;
         return;
@@ -198,8 +198,8 @@ void guard_start(struct guard_client *client, const struct guard_start *start, g
     const struct proto_start body = { .lease_id = start->cookie.lease_id,
                                       .create_revision = start->cookie.create_revision,
                                       .primary = start->primary ? 1 : 0,
-                                      .argc = frame_count(start->argv, PROTO_ARGV_MAX),
-                                      .envc = frame_count(start->env, PROTO_ENV_MAX) };
+                                      .argc = frame_count_strings(start->argv, PROTO_ARGV_MAX),
+                                      .envc = frame_count_strings(start->env, PROTO_ENV_MAX) };
     struct frame_out frame = request_frame(client, PROTO_START, request);
     frame_put(&frame, &body, sizeof(body));
     put_program(&frame, start->argv, start->env, start->cwd);
@@ -217,7 +217,7 @@ void guard_kill(struct guard_client *client, guard_done_fn *done, void *arg)
     send_simple_request(client, PROTO_KILL, NULL, 0, done, arg);
 }
 
-void guard_handed_over(struct guard_client *client, guard_done_fn *done, void *arg)
+void guard_report_handover(struct guard_client *client, guard_done_fn *done, void *arg)
 {
     send_simple_request(client, PROTO_HANDED_OVER, NULL, 0, done, arg);
 }
@@ -227,7 +227,7 @@ void guard_stop(struct guard_client *client, guard_done_fn *done, void *arg)
     send_simple_request(client, PROTO_STOP, NULL, 0, done, arg);
 }
 
-void guard_hold_lock(struct guard_client *client, guard_done_fn *done, void *arg)
+void guard_acquire_lock(struct guard_client *client, guard_done_fn *done, void *arg)
 {
     send_simple_request(client, PROTO_LOCK, NULL, 0, done, arg);
 }
@@ -251,10 +251,10 @@ void guard_run(struct guard_client *client, const struct guard_run *run)
     request->run.env = NULL;
     request->run.cwd = NULL;
     if (busy && !request->ended)
-        request_end(request, ERR_REFUSED, "another command is already running");
+        request_complete(request, ERR_REFUSED, "another command is already running");
     const struct proto_run body = { .deadline_ms = run->deadline.ms,
-                                    .argc = frame_count(run->argv, PROTO_ARGV_MAX),
-                                    .envc = frame_count(run->env, PROTO_ENV_MAX) };
+                                    .argc = frame_count_strings(run->argv, PROTO_ARGV_MAX),
+                                    .envc = frame_count_strings(run->env, PROTO_ENV_MAX) };
     struct frame_out frame = request_frame(client, PROTO_RUN, request);
     frame_put(&frame, &body, sizeof(body));
     put_program(&frame, run->argv, run->env, run->cwd);

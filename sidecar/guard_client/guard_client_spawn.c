@@ -109,7 +109,7 @@ static void build_guard_argv(const struct guard_spawn *spawn, const char **argv)
     argv[count] = NULL;
 }
 
-bool guard_client_listens(const char *path)
+bool guard_is_listening(const char *path)
 {
     struct sockaddr_un address = { .sun_family = AF_UNIX };
     auto_close int fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -121,7 +121,7 @@ bool guard_client_listens(const char *path)
 static enum err_code wait_until_listening(const char *path, struct err *err)
 {
     struct mono give_up = mono_add(clock_mono(), LISTEN_MS);
-    while (!guard_client_listens(path)) {
+    while (!guard_is_listening(path)) {
         if (!mono_before(clock_mono(), give_up))
             return err_set(err, ERR_TIMEOUT, "the guard is not listening on %s", path);
         (void)poll(NULL, 0, LISTEN_RETRY_MS);
@@ -134,7 +134,7 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
     const char *argv[ARGUMENTS + 1];
     char cgroup[LIMIT_PATH];
     int ends[2];
-    if (guard_client_listens(spawn->socket_path))
+    if (guard_is_listening(spawn->socket_path))
         return ERR_OK;
     make_own_cgroup(cgroup, sizeof(cgroup));
     build_guard_argv(spawn, argv);
@@ -211,7 +211,7 @@ static enum err_code lock_is_free(const char *path, struct stat *ret_lock, struc
     return err_set(err, ERR_CONFLICT, "a guard or one of its child processes holds %s", path);
 }
 
-enum err_code guard_client_tree_gone(const char *lock_path, struct err *err)
+enum err_code guard_client_check_lock_free(const char *lock_path, struct err *err)
 {
     struct stat lock;
     return lock_is_free(lock_path, &lock, err);
@@ -235,10 +235,10 @@ enum err_code guard_client_kill_tree(const char *lock_path, struct mono give_up,
     }
 }
 
-enum err_code guard_client_ensure(const struct guard_spawn *spawn, struct mono give_up,
-                                  struct err *err)
+enum err_code guard_client_ensure_running(const struct guard_spawn *spawn, struct mono give_up,
+                                          struct err *err)
 {
-    if (guard_client_listens(spawn->socket_path))
+    if (guard_is_listening(spawn->socket_path))
         return ERR_OK;
     if (spawn->lock_path != NULL) {
         enum err_code code = guard_client_kill_tree(spawn->lock_path, give_up, err);

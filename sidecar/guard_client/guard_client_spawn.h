@@ -17,7 +17,7 @@ struct guard_spawn {
 };
 
 /* Returns true if a guard listens on the socket, even one that is suspended by SIGSTOP. */
-bool guard_client_listens(const char *socket_path);
+bool guard_is_listening(const char *socket_path);
 
 /* Starts a detached guard: in its own session, not as the sidecar's child, and in its own cgroup if
  * possible. It logs to the sidecar's stderr. Returns once the guard listens. Does nothing if a
@@ -29,8 +29,8 @@ enum err_code guard_client_spawn(const struct guard_spawn *spawn, struct err *er
 /* If no guard listens on the socket, kills the processes that a dead guard left behind, waiting
  * until `give_up` at most, and only then starts a new guard. Called at startup and whenever the
  * guard has died. */
-enum err_code guard_client_ensure(const struct guard_spawn *spawn, struct mono give_up,
-                                  struct err *err);
+enum err_code guard_client_ensure_running(const struct guard_spawn *spawn, struct mono give_up,
+                                          struct err *err);
 
 /* Kills every process that has the lock file open, until the lock can be acquired. The guard and
  * all its descendants share the descriptor, so this proves that they are gone (G1). Returns
@@ -41,4 +41,4 @@ enum err_code guard_client_kill_tree(const char *lock_path, struct mono give_up,
 /* Tests whether the lock is free, without killing anything; this also works across PID namespaces.
  * Returns ERR_CONFLICT if it is held, and ERR_NOT_FOUND, which proves nothing, if the file does not
  * exist. */
-enum err_code guard_client_tree_gone(const char *lock_path, struct err *err);
+enum err_code guard_client_check_lock_free(const char *lock_path, struct err *err);

@@ -44,7 +44,7 @@ static enum err_code ensure_guard(const struct supervisor *supervisor, struct er
                                        .lock_dir = supervisor->lock_dir[0] != '\0'
                                                        ? supervisor->lock_dir
                                                        : NULL };
-    return guard_client_ensure(&guard, mono_add(clock_mono(), TREE_GONE_MS), err);
+    return guard_client_ensure_running(&guard, mono_add(clock_mono(), TREE_GONE_MS), err);
 }
 
 static enum err_code make_directories(const char *path, struct err *err)
@@ -69,7 +69,7 @@ static enum err_code start_own_guard(const struct supervisor *supervisor, const 
     enum err_code code = make_directories(state_dir, err);
     if (code != ERR_OK)
         return code;
-    if (guard_client_listens(supervisor->socket))
+    if (guard_is_listening(supervisor->socket))
         log_info("guard: reconnecting to the running guard at %s", supervisor->socket);
     return ensure_guard(supervisor, err);
 }
@@ -85,7 +85,8 @@ enum err_code supervisor_new(const struct supervisor_spec *spec, const struct co
         (void)text_copy(supervisor->socket, LIMIT_PATH, config->postgres_socket);
     } else {
         (void)snprintf(supervisor->socket, LIMIT_PATH, "%s/guard.sock", config->state_dir);
-        if (config->postgresql.data_dir != NULL && data_dir_is_fixed(config->postgresql.data_dir))
+        if (config->postgresql.data_dir != NULL &&
+            data_dir_is_unrenamable(config->postgresql.data_dir))
             (void)text_copy(supervisor->lock_dir, LIMIT_PATH, config->postgresql.data_dir);
         enum err_code code = start_own_guard(supervisor, config->state_dir, err);
         if (code != ERR_OK) {
@@ -95,7 +96,7 @@ enum err_code supervisor_new(const struct supervisor_spec *spec, const struct co
     }
     supervisor->client =
         guard_client_new(spec->loop, supervisor->socket, spec->status_changed, spec->arg);
-    guard_client_identify(supervisor->client, config->postgresql.data_dir, config->prefix);
+    guard_client_set_identity(supervisor->client, config->postgresql.data_dir, config->prefix);
     *ret_supervisor = supervisor;
     return ERR_OK;
 }
@@ -141,7 +142,7 @@ static void poll_lock_work(void *arg)
     struct supervisor *supervisor = arg;
     struct mono give_up =
         mono_add(clock_mono(), supervisor->lock_seen_held ? LOCK_POLL_TIMEOUT_MS : 0);
-    while ((supervisor->code = guard_client_tree_gone(supervisor->lock, &supervisor->err)) ==
+    while ((supervisor->code = guard_client_check_lock_free(supervisor->lock, &supervisor->err)) ==
                ERR_CONFLICT &&
            mono_before(clock_mono(), give_up))
         (void)poll(NULL, 0, LOCK_POLL_INTERVAL_MS);
@@ -154,7 +155,7 @@ static void poll_lock_done(void *arg)
     if (supervisor->code == ERR_OK && supervisor->lock_seen_held) {
         log_info("guard: the guard has exited and no process holds %s; PostgreSQL is down",
                  supervisor->lock);
-        guard_client_set_gone(supervisor->client, supervisor->losses);
+        guard_client_set_all_exited(supervisor->client, supervisor->losses);
     } else if (supervisor->code == ERR_CONFLICT) {
         supervisor->lock_seen_held = true;
         supervisor->spec.request_cycle(supervisor->spec.arg);
@@ -175,7 +176,7 @@ static void start_lock_poll(struct supervisor *supervisor, const struct guard_st
         loop_work(supervisor->spec.loop, poll_lock_work, poll_lock_done, NULL, supervisor);
 }
 
-void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_view)
+void supervisor_update_view(struct supervisor *supervisor, struct guard_view *ret_view)
 {
     const struct guard_status *status = guard_client_status(supervisor->client);
     if (!supervisor->ours)
@@ -203,7 +204,7 @@ struct guard_facts supervisor_facts(const struct supervisor *supervisor)
     };
 }
 
-void supervisor_warn_silent(const struct supervisor *supervisor)
+void supervisor_warn_exit_unconfirmed(const struct supervisor *supervisor)
 {
     log_warn("guard: %s; suspending lease renewal until the guard confirms that PostgreSQL "
              "has exited",
@@ -212,7 +213,7 @@ void supervisor_warn_silent(const struct supervisor *supervisor)
                  : "the guard is not responding");
 }
 
-void supervisor_replace(struct supervisor *supervisor)
+void supervisor_replace_guard(struct supervisor *supervisor)
 {
     if (supervisor->job != NULL)
         return;

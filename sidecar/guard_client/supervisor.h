@@ -26,8 +26,8 @@ struct supervisor *supervisor_free(struct supervisor *supervisor);
 struct guard_client *supervisor_client(const struct supervisor *supervisor);
 
 /* Fills in the guard's part of the view. Call in every cycle. */
-void supervisor_observe(struct supervisor *supervisor, struct guard_view *ret_view);
+void supervisor_update_view(struct supervisor *supervisor, struct guard_view *ret_view);
 struct guard_facts supervisor_facts(const struct supervisor *supervisor);
 /* Log that PostgreSQL's exit is still unconfirmed, and replace a dead guard, respectively. */
-void supervisor_warn_silent(const struct supervisor *supervisor);
-void supervisor_replace(struct supervisor *supervisor);
+void supervisor_warn_exit_unconfirmed(const struct supervisor *supervisor);
+void supervisor_replace_guard(struct supervisor *supervisor);

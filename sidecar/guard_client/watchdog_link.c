@@ -80,8 +80,8 @@ static struct proto_watchdog settings_from_config(const struct config_watchdog *
     return settings;
 }
 
-void watchdog_link_observe(struct watchdog_link *link, const struct config_watchdog *config,
-                           struct view *view)
+void watchdog_link_update(struct watchdog_link *link, const struct config_watchdog *config,
+                          struct view *view)
 {
     const struct guard_status *status = guard_client_status(link->client);
     const struct proto_watchdog settings = settings_from_config(config, &view->policy);

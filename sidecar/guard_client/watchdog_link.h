@@ -15,7 +15,7 @@ struct watchdog_link *watchdog_link_new(struct loop *loop, struct guard_client *
 struct watchdog_link *watchdog_link_free(struct watchdog_link *link);
 
 /* Sends changed settings, and sets the watchdog's fields of view->guard. Call in every cycle. */
-void watchdog_link_observe(struct watchdog_link *link, const struct config_watchdog *config,
-                           struct view *view);
+void watchdog_link_update(struct watchdog_link *link, const struct config_watchdog *config,
+                          struct view *view);
 /* Returns why the device does not work, or "" if it works or is off. */
 const char *watchdog_link_error(const struct watchdog_link *link);

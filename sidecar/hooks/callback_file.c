@@ -84,5 +84,5 @@ enum err_code callback_file_write(const char *state_dir, const struct callback_r
                   (json_int_t)state->server.child, "unfinished", callback_name(state->unfinished),
                   "pid", record->pid, "started", process_start_time(record->pid));
     json_write(&text, json);
-    return file_publish(state_dir, CALLBACK_FILE, &text, err);
+    return file_replace_in_directory(state_dir, CALLBACK_FILE, &text, err);
 }

@@ -223,13 +223,13 @@ void callbacks_update(struct callbacks *callbacks, enum member_role role)
     const struct machine *machine = callbacks->spec.machine;
     const struct guard_status *guard = guard_client_status(callbacks->spec.guard);
     struct member member = { .role = role };
-    callback_watch_reload(&callbacks->reload, machine->view);
+    callback_note_reload_trigger(&callbacks->reload, machine->view);
     if (!callbacks->loaded)
         return;
     machine_fill_member(machine, &member);
     const struct callback_facts facts = { { guard->guard_since.ms, (int64_t)guard->children },
                                           member.role,
-                                          run_action(&machine->run) };
+                                          run_current_action(&machine->run) };
     enum callback_kind kind;
     while ((kind = callback_next(&callbacks->state, machine->view, &facts)) != CALLBACK_NONE)
         enqueue_callback(callbacks, kind);
@@ -244,7 +244,7 @@ static void on_reload_script_done(void *arg, enum err_code code, const struct er
     callbacks->reloading = script_free(callbacks->reloading);
 }
 
-void callbacks_reloaded(struct callbacks *callbacks)
+void callbacks_notify_reload(struct callbacks *callbacks)
 {
     bool due = callbacks->reload.wanted && callbacks->state.phase == CALLBACK_RUNNING;
     callbacks->reload.wanted = false;

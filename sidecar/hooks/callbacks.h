@@ -23,6 +23,6 @@ struct callbacks *callbacks_free(struct callbacks *callbacks);
  * advances. */
 void callbacks_update(struct callbacks *callbacks, enum member_role role);
 /* Runs on_reload if it is due. Call it after a plan has reloaded PostgreSQL. */
-void callbacks_reloaded(struct callbacks *callbacks);
+void callbacks_notify_reload(struct callbacks *callbacks);
 /* During shutdown: true once the queued callbacks, such as on_stop, have finished or timed out. */
 bool callbacks_drained(struct callbacks *callbacks);

@@ -169,7 +169,7 @@ static void free_script_op(struct step_op *base)
     free(op);
 }
 
-bool steps_script_has(enum step_kind kind)
+bool steps_script_handles(enum step_kind kind)
 {
     return kind == STEP_PRE_PROMOTE || kind == STEP_BEFORE_STOP;
 }

@@ -41,5 +41,5 @@ void scripts_add_alarm(const struct scripts *scripts, struct alarms *alarms);
 void scripts_forget_failures(struct scripts *scripts);
 
 /* The operations of STEP_PRE_PROMOTE and STEP_BEFORE_STOP. Freeing one kills its script. */
-bool steps_script_has(enum step_kind kind);
+bool steps_script_handles(enum step_kind kind);
 struct step_op *steps_script_start(struct scripts *scripts, const struct step_call *call);

@@ -188,7 +188,7 @@ static void query_last_leader_lease(struct cluster *cluster, struct mono now)
 static bool last_leader_lease_has_expired(struct cluster *cluster, const struct dcs_view *view,
                                           struct mono now)
 {
-    if (holder_expiry_needs_query(&cluster->expiry, view))
+    if (holder_expiry_needs_lease_query(&cluster->expiry, view))
         query_last_leader_lease(cluster, now);
     struct mono gone_at = holder_expiry_time(&cluster->expiry, view, cluster->spec.ttl_ms);
     if (!mono_before(now, gone_at))
@@ -221,14 +221,15 @@ static void fill_switchover_schedule(const struct cluster *cluster,
     request->stale = late_ms >= SCHEDULE_WINDOW_MS;
 }
 
-void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret_view)
+void cluster_fill_view(struct cluster *cluster, struct mono now, struct dcs_view *ret_view)
 {
     *ret_view = cluster->parsed.view;
     ret_view->loaded = cluster->state->loaded;
     ret_view->reachable =
         cluster->state->has_linearizable &&
         mono_diff(now, cluster->state->linearizable_at) <= cluster->spec.ttl_ms / 2;
-    ret_view->same_cluster = ret_view->loaded; /* record_check_identity may clear it later */
+    ret_view->same_cluster =
+        ret_view->loaded; /* state_record_check_etcd_identity may clear it later */
     ret_view->age_ms = mono_diff(now, cluster->state->last_message_at);
     ret_view->renewed_ttl_ms = cluster->expiry.renewed_ttl_ms;
     if (cluster_value(cluster, KEY_RENEWED) != NULL)
@@ -309,7 +310,7 @@ struct wall cluster_last_seen(const struct cluster *cluster)
 static void on_lease_query_timer(void *arg)
 {
     struct cluster *cluster = arg;
-    source_trigger(cluster->changed); /* the next cluster_fill repeats the query */
+    source_trigger(cluster->changed); /* the next cluster_fill_view repeats the query */
 }
 
 /* Returns how long the watch may be silent before it is checked for lag. The leader writes to etcd

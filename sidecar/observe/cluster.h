@@ -37,7 +37,7 @@ void cluster_set_ttl(struct cluster *cluster, int64_t ttl_ms);
 
 /* Fills etcd's part of the view, except for the peers' responses (observe/peers.h). It also queries
  * whether the last leader's unreleased lease still exists (L7), at most every 500 ms. */
-void cluster_fill(struct cluster *cluster, struct mono now, struct dcs_view *ret_view);
+void cluster_fill_view(struct cluster *cluster, struct mono now, struct dcs_view *ret_view);
 /* Returns etcd's cluster ID and /sync revision, to compare with state.json once `loaded` (S6). */
 struct dcs_identity cluster_identity(const struct cluster *cluster);
 

@@ -84,8 +84,8 @@ static void read_confirmed_position(const struct etcd_table *table, struct dcs_v
         return;
     view->confirmed_exists = true;
     struct err err;
-    if (confirmed_from_json(entry->value, entry->len, &view->confirmed, &view->confirmed_lsn,
-                            &err) == ERR_OK)
+    if (confirmed_lsn_from_json(entry->value, entry->len, &view->confirmed, &view->confirmed_lsn,
+                                &err) == ERR_OK)
         return;
     warn_unparsable_key(entry, &err);
     view->confirmed = (struct timeline){ 0 };

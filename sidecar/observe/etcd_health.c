@@ -69,7 +69,7 @@ struct etcd_health *etcd_health_new(const struct etcd_health_spec *spec)
     health->endpoint = ETCD_ANY;
     health->timer = loop_timer(spec->loop, request_status, health);
     source_arm_in(health->timer, URGENT_MS);
-    etcd_on_health_hint(spec->etcd, on_etcd_anomaly, health);
+    etcd_set_health_listener(spec->etcd, on_etcd_anomaly, health);
     return health;
 }
 
@@ -77,7 +77,7 @@ struct etcd_health *etcd_health_free(struct etcd_health *health)
 {
     if (health == NULL)
         return NULL;
-    etcd_on_health_hint(health->spec.etcd, NULL, NULL);
+    etcd_set_health_listener(health->spec.etcd, NULL, NULL);
     etcd_call_free(health->call);
     source_free(health->timer);
     free(health);

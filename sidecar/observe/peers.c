@@ -122,7 +122,7 @@ static void query_member(struct peers *peers, const struct member *member, int64
     query->call = http_start(peers->spec.http, &request, on_answer, query);
 }
 
-void peers_ask(struct peers *peers, const struct dcs_view *view, int64_t min_interval_ms)
+void peers_request_status(struct peers *peers, const struct dcs_view *view, int64_t min_interval_ms)
 {
     for (size_t peer = 0; peer < view->n_peers; peer++) {
         const struct member *member = &view->peers[peer].member;
@@ -152,7 +152,7 @@ static void fill_peer(const struct query *query, struct mono now, struct peer *p
         peer->timeline = (struct timeline){ .tli = query->answer.timeline };
 }
 
-void peers_fill(const struct peers *peers, struct mono now, struct dcs_view *view)
+void peers_fill_view(const struct peers *peers, struct mono now, struct dcs_view *view)
 {
     for (size_t at = 0; at < view->n_peers; at++) {
         struct peer *peer = &view->peers[at];

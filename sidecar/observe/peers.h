@@ -29,9 +29,10 @@ struct peers *peers_free(struct peers *peers);
 
 /* Queries every peer in the view that has an api_url, unless a request to it is in progress or was
  * sent within `min_interval_ms`. */
-void peers_ask(struct peers *peers, const struct dcs_view *view, int64_t min_interval_ms);
+void peers_request_status(struct peers *peers, const struct dcs_view *view,
+                          int64_t min_interval_ms);
 /* Fills asked, answered, in_recovery, position and timeline of the peers. An answer counts for 2 s
  * from when its request was sent. */
-void peers_fill(const struct peers *peers, struct mono now, struct dcs_view *view);
+void peers_fill_view(const struct peers *peers, struct mono now, struct dcs_view *view);
 /* True if no request is in progress. */
 bool peers_idle(const struct peers *peers);

@@ -64,5 +64,5 @@ struct postgres {
 };
 
 /* Defined in postgres_facts.c. */
-void facts_fill(struct postgres *postgres);
-bool postgres_replay_held(const struct postgres *postgres);
+void postgres_fill_facts(struct postgres *postgres);
+bool postgres_replay_paused_for_restart(const struct postgres *postgres);

@@ -52,7 +52,7 @@ static void start_lookup(struct listen_name *listen, bool starting)
     char name[LIMIT_URL];
     listen->lookup = own_address_free(listen->lookup);
     if (listen->server->paths.local_host[0] == '/' ||
-        !config_listen_name(listen->server->config->postgresql.listen, name)) {
+        !config_listen_host_name(listen->server->config->postgresql.listen, name)) {
         listen->name[0] = '\0';
         return;
     }
@@ -64,7 +64,7 @@ static void start_lookup(struct listen_name *listen, bool starting)
     listen->lookup = own_address_start(listen->server->loop, name, on_address, listen);
 }
 
-void listen_name_starting(struct listen_name *listen)
+void listen_name_use_configured(struct listen_name *listen)
 {
     (void)pg_paths_set_address(listen->server->config, &listen->server->paths); /* validated */
     start_lookup(listen, true);

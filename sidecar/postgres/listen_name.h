@@ -12,7 +12,7 @@ struct listen_name *listen_name_new(struct pg_server *server, loop_fn *moved, vo
 void listen_name_free(struct listen_name *listen);
 
 /* Call before a server starts: switches to the address in postgresql.listen. */
-void listen_name_starting(struct listen_name *listen);
+void listen_name_use_configured(struct listen_name *listen);
 /* Restores the server's address from postgresql.conf, if it runs or the name is unresolved. */
 void listen_name_load(struct listen_name *listen, const struct conf_state *recorded);
 /* Returns the host for programs that connect to the local server and may check its certificate. */

@@ -45,7 +45,7 @@ struct pooler_role {
 static void finish_setup(struct pooler_role *role, const char *failure)
 {
     role->ready = failure == NULL;
-    upkeep_due_in(&role->upkeep, RETRY_MS);
+    upkeep_schedule_in(&role->upkeep, RETRY_MS);
     if (role->ready)
         log_info("pooler: set up the role " POOLER_ROLE);
     else if (!role->warned)
@@ -83,8 +83,9 @@ static void on_connected(void *arg, const struct session_answer *answer)
 void pooler_role_update(struct pooler_role *role, const struct view *view)
 {
     struct upkeep *upkeep = &role->upkeep;
-    (void)upkeep_assign(upkeep, pooler_role_duty(view));
-    const char *wanted = upkeep->duty == DUTY_LEAD ? upkeep->server->config->pooler_password : NULL;
+    (void)upkeep_set_role(upkeep, pooler_user_task_role(view));
+    const char *wanted =
+        upkeep->role == TASK_ROLE_LEAD ? upkeep->server->config->pooler_password : NULL;
     if (!text_equal(wanted, role->password)) {
         upkeep_cancel(upkeep);
         upkeep->due = view->now;

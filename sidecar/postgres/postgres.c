@@ -19,14 +19,14 @@ static void on_probed(void *arg);
 static void on_saved_conf_read(void *arg, json_t *saved)
 {
     struct postgres *postgres = arg;
-    fallback_loaded(postgres->conf, saved);
+    fallback_set_saved_conf(postgres->conf, saved);
 }
 
 static void on_datadir_scanned(void *arg)
 {
     struct postgres *postgres = arg;
     postgres->pending.round = 0; /* the minimum parameter values in pg_control may have changed */
-    conf_scanned(postgres->conf);
+    conf_load_role_from_scan(postgres->conf);
 }
 
 static void on_postmaster_replaced(void *arg)
@@ -50,7 +50,7 @@ static void init_server(struct postgres *postgres, const struct postgres_parts *
         log_error("configuration: %s", err.text);
     server->stale = loop_defer(parts->loop, parts->stale, parts->arg);
     server->tools = tools_new(parts->loop, parts->guard, parts->config->postgresql.bin_dir);
-    tools_set_names(server->tools, &parts->config->postgresql);
+    tools_set_program_names(server->tools, &parts->config->postgresql);
     server->probe = probe_new(parts->loop, &server->config, &server->paths, on_probed, postgres);
 }
 
@@ -101,7 +101,7 @@ struct postgres *postgres_free(struct postgres *postgres)
     free(postgres->postmaster);
     pg_conf_free(postgres->conf);
     datadir_scan_free(postgres->scan);
-    wal_pins_end(&postgres->pins);
+    wal_pins_cancel_job(&postgres->pins);
     probe_free(postgres->server.probe);
     tools_free(postgres->server.tools);
     source_free(postgres->server.stale);
@@ -192,7 +192,7 @@ static bool is_standby_start_slow(const struct postgres *postgres)
 /* PostgreSQL pauses replay indefinitely at WAL from a primary with higher settings (such as
  * max_connections), even if they have since been lowered. The control file has those values. A
  * rescan makes them the minimums of this member's parameters, so lower ones become pending a
- * restart (postgres_replay_held). */
+ * restart (postgres_replay_paused_for_restart). */
 static void rescan_if_replay_paused(struct postgres *postgres, const struct pg_facts *facts)
 {
     lsn_t paused_at = facts->paused ? facts->replayed : LSN_NONE;
@@ -210,8 +210,8 @@ static void on_probed(void *arg)
     postgres->fingerprint = fingerprint;
     if (probe->queryable)
         update_followers(postgres, probe);
-    postmaster_probed(postgres->postmaster);
-    conf_probed(postgres->conf);
+    postmaster_on_probe_result(postgres->postmaster);
+    conf_on_probe_result(postgres->conf);
     stall_watch_probed(postgres->stall);
     rescan_if_replay_paused(postgres, &probe->facts);
     upstream_check_if_stuck(&postgres->upstream,
@@ -239,7 +239,7 @@ static void fill_starting_view(const struct postgres *postgres, struct pg_view *
     if (!pg->in_recovery || !scan->dir_known || !scan->result.control_known)
         return;
     pg->timeline = scan->result.timeline;
-    pg->position = controldata_position(&scan->result.control);
+    pg->position = controldata_wal_position(&scan->result.control);
     pg->in_backup = scan_result_in_backup(&scan->result);
 }
 
@@ -256,8 +256,8 @@ static void fill_running_view(const struct postgres *postgres, struct pg_view *p
                     : scan->result.control_known ? scan->result.control.system_id
                                                  : 0;
     pg->unobserved = probe->unobserved;
-    pg->primary.shutdown_at = postmaster_starts(postgres->postmaster)->shutdown_at;
-    pg->standby.replay_held = postgres_replay_held(postgres);
+    pg->primary.shutdown_at = postmaster_start_history(postgres->postmaster)->shutdown_at;
+    pg->standby.replay_held = postgres_replay_paused_for_restart(postgres);
     pg->standby.follow_stuck = is_replication_stuck(postgres) && !pg->standby.streaming;
     pg->standby.starved = is_starved_of_wal(postgres);
     pg->standby.upstream_check = postgres->upstream.check;
@@ -274,7 +274,7 @@ static bool slots_differ(struct postgres *postgres, const struct view *view)
     const struct settings *settings = postgres->server.settings;
     const struct probe_state *probe = probe_state(postgres->server.probe);
     if (!settings->use_slots || view->pg.state != PG_UP ||
-        (view->pg.in_recovery && !remote_self_leads(view)) || !probe->queryable)
+        (view->pg.in_recovery && !is_running_standby_leader(view)) || !probe->queryable)
         return false;
     slots_plan(postgres->slots, view->now, &probe->facts, settings->member_slots_ttl_s, &plan);
     return plan.n_create > 0 || plan.n_drop > 0;
@@ -305,7 +305,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
         pg.state = state;
     }
     pg.state_since = postgres->server.state_since;
-    pg.start_failures = postmaster_starts(postgres->postmaster)->failures;
+    pg.start_failures = postmaster_start_history(postgres->postmaster)->failures;
     pg.no_space = mono_before(view->now, postgres->activity.no_space_until);
     view->pg = pg;
     conf_fill_view(postgres->conf, view);
@@ -320,18 +320,18 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     declared_update(postgres->declared, view);
     probe_set_members(postgres->server.probe, &view->dcs);
     slots_update_members(postgres->slots, view, postgres->server.settings->member_slots_ttl_s);
-    slots_manage_streamed(postgres->slots, &probe_state(postgres->server.probe)->facts);
+    slots_manage_active_member_slots(postgres->slots, &probe_state(postgres->server.probe)->facts);
     slot_upkeep_run(postgres->slot_upkeep, view);
     view->pg.slots_differ = slots_differ(postgres, view);
     const struct probe_state *probe = probe_state(postgres->server.probe);
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
-    passwords_observe(postgres->passwords, view);
+    passwords_check_if_due(postgres->passwords, view);
 }
 
 const struct pg_facts *postgres_facts(const struct postgres *postgres)
 {
     /* Built on demand. The inputs do not change within one iteration of the loop. */
-    facts_fill((struct postgres *)(uintptr_t)postgres);
+    postgres_fill_facts((struct postgres *)(uintptr_t)postgres);
     return &postgres->facts;
 }
 
@@ -365,7 +365,7 @@ struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres)
     return postgres->slot_upkeep;
 }
 
-void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage)
+void postgres_get_storage_usage(const struct postgres *postgres, struct storage_usage *ret_usage)
 {
     *ret_usage = *retention_usage(postgres->retention);
     ret_usage->archive_pending = archiver_backlog(postgres->archiver);

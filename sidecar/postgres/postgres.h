@@ -63,7 +63,7 @@ uint64_t postgres_segment_size(const struct postgres *postgres);
 struct passwords *postgres_passwords(const struct postgres *postgres);
 struct archiver *postgres_archiver(const struct postgres *postgres);
 struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
-void postgres_storage(const struct postgres *postgres, struct storage_usage *ret_usage);
+void postgres_get_storage_usage(const struct postgres *postgres, struct storage_usage *ret_usage);
 
 /* Returns the copy of etcd's /config in patroni.dynamic.json, or NULL if there is none. The result
  * is borrowed until the next iteration of the loop. */

@@ -25,7 +25,7 @@ struct postmaster *postmaster_new(const struct postmaster_spec *spec)
     return postmaster;
 }
 
-const struct start_history *postmaster_starts(const struct postmaster *postmaster)
+const struct start_history *postmaster_start_history(const struct postmaster *postmaster)
 {
     return &postmaster->starts;
 }
@@ -38,7 +38,7 @@ static void record_postmaster_exit(struct postmaster *postmaster, const struct g
     bool wanted = starts->stop_requested || guard->killed_by_deadline || guard->stop_requested;
     starts->stop_requested = false;
     if (starts->answered && wanted)
-        fallback_stopped(postmaster->spec.conf);
+        fallback_discard_values(postmaster->spec.conf);
     if (starts->answered || wanted)
         return;
     struct pg_activity *activity = postmaster->spec.activity;
@@ -143,7 +143,7 @@ static void update_pg_state(struct postmaster *postmaster)
     if (state == server->state)
         return;
     server->state = state;
-    datadir_forget_wal(postmaster->spec.scan);
+    datadir_forget_wal_checks(postmaster->spec.scan);
     postmaster->starts.shutdown_at = LSN_NONE;
     server->state_since = loop_now(server->loop);
     if (state == PG_DOWN)
@@ -174,7 +174,7 @@ void postmaster_note_shutdown(struct postmaster *postmaster, lsn_t checkpoint)
     postmaster->starts.shutdown_at = checkpoint;
 }
 
-void postmaster_probed(struct postmaster *postmaster)
+void postmaster_on_probe_result(struct postmaster *postmaster)
 {
     if (probe_state(postmaster->spec.server->probe)->answered && !postmaster->starts.answered) {
         postmaster->starts.answered = true;

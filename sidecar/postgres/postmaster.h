@@ -26,10 +26,10 @@ struct postmaster_spec {
 
 /* Release the result with free(). */
 struct postmaster *postmaster_new(const struct postmaster_spec *spec);
-const struct start_history *postmaster_starts(const struct postmaster *postmaster);
+const struct start_history *postmaster_start_history(const struct postmaster *postmaster);
 
 /* Applies the guard's latest status. `unmanaged`: probe a server that the guard did not start. */
 void postmaster_refresh(struct postmaster *postmaster, bool unmanaged);
-void postmaster_probed(struct postmaster *postmaster);
+void postmaster_on_probe_result(struct postmaster *postmaster);
 void postmaster_note_stop_requested(struct postmaster *postmaster);
 void postmaster_note_shutdown(struct postmaster *postmaster, lsn_t checkpoint);

@@ -15,7 +15,7 @@ static const char list_installations[] =
     " /usr/lib/postgresql[0-9]*/bin /usr/local/pgsql/bin /opt/bitnami/postgresql/bin;"
     " do case :$PATH: in *:\"$d\":*) ;; *) show other \"$d\";; esac; done; exit 0";
 
-struct tool_spec programs_lookup(const struct pg_server *server)
+struct tool_spec programs_lookup_command(const struct pg_server *server)
 {
     static const char *const search[] = { "-c", list_installations, NULL };
     static const char *const version[] = { "--version", NULL };
@@ -28,7 +28,7 @@ enum err_code programs_store_lookup(const struct pg_server *server,
                                     const struct tool_result *result, int major, struct err *err)
 {
     struct installation found;
-    enum err_code code = tool_check_result(result, programs_lookup(server).program, err);
+    enum err_code code = tool_check_result(result, programs_lookup_command(server).program, err);
     if (code != ERR_OK)
         return code;
     if (tools_is_configured(server->tools)) {
@@ -54,8 +54,8 @@ bool programs_match_version(const struct pg_server *server, int major)
     return version != 0 && (major == 0 || version_major(version) == major);
 }
 
-enum err_code programs_check(const struct pg_server *server, int major, const char *owner,
-                             struct err *err)
+enum err_code programs_check_version(const struct pg_server *server, int major, const char *owner,
+                                     struct err *err)
 {
     if (tools_version(server->tools) == 0 || programs_match_version(server, major)) {
         alarm_clear(server->alarms, ALARM_VERSION_MISMATCH);

@@ -5,9 +5,9 @@
 #include "sidecar/postgres/server.h"
 
 /* Returns the command that locates the programs. The caller adds the deadline and the callback. */
-struct tool_spec programs_lookup(const struct pg_server *server);
+struct tool_spec programs_lookup_command(const struct pg_server *server);
 
-/* Parses the output of the programs_lookup command, and stores the version and directory in
+/* Parses the output of the programs_lookup_command command, and stores the version and directory in
  * server->tools. Among several installations, one of version `major` (0: any) is preferred. */
 enum err_code programs_store_lookup(const struct pg_server *server,
                                     const struct tool_result *result, int major, struct err *err);
@@ -17,5 +17,5 @@ bool programs_match_version(const struct pg_server *server, int major);
 
 /* Compares the programs with the major version that `owner` ("the data directory") has, and raises
  * or clears version-mismatch. A version that is not known is not refused. Errors: ERR_REFUSED. */
-enum err_code programs_check(const struct pg_server *server, int major, const char *owner,
-                             struct err *err);
+enum err_code programs_check_version(const struct pg_server *server, int major, const char *owner,
+                                     struct err *err);

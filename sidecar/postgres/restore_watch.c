@@ -58,7 +58,7 @@ static void end_bypass_if_due(struct restore_watch *watch, struct view *view, bo
     watch->needed = !healthy;
     view->pg.standby.wal_missing = false; /* the archive may have the missing WAL */
     upstream_reset(watch->upstream);
-    conf_compare(watch->conf);
+    conf_compare_with_disk(watch->conf);
 }
 
 /* Lets recovery read the backup repository, but only while the upstream lacks the next WAL, or if
@@ -82,7 +82,7 @@ static void update_repository_use(struct restore_watch *watch, struct view *view
         view->pg.standby.wal_missing = false;
         upstream_reset(watch->upstream);
     }
-    conf_compare(watch->conf);
+    conf_compare_with_disk(watch->conf);
 }
 
 /* Limits recovery to the newest timeline that this cluster has archived (the archive ledger). Until
@@ -97,7 +97,7 @@ static void update_newest_timeline(struct restore_watch *watch)
     watch->archive.newest_timeline = ledger->tli;
     conf_set_archive(watch->conf, watch->archive);
     if (watch->archive.from_repository)
-        conf_compare(watch->conf);
+        conf_compare_with_disk(watch->conf);
 }
 
 void restore_watch_update(struct restore_watch *watch, struct view *view)
@@ -126,7 +126,7 @@ void restore_watch_update(struct restore_watch *watch, struct view *view)
     if (watch->archive.bypassed)
         end_bypass_if_due(watch, view, healthy);
     view->pg.standby.archive_skipped = watch->archive.bypassed || watch->returning;
-    bool only_source = remote_is_source(view) && !view->policy.remote_streams;
+    bool only_source = remote_is_wal_source(view) && !view->policy.remote_streams;
     if ((watch->needed && !watch->promoting) || only_source)
         return;
     view->pg.standby.restore_stalled_ms = watch->stalled_ms;
@@ -136,8 +136,8 @@ void restore_watch_update(struct restore_watch *watch, struct view *view)
     if (!conf_reads_archive(watch->conf))
         return;
     const char *const args[] = { "-c", FIND_RESTORE_COMMAND, watch->server->paths.data, NULL };
-    watch->tool = pg_server_run(watch->server, "/bin/sh", args, CHECK_TIMEOUT_MS,
-                                on_restore_command_checked, watch);
+    watch->tool = pg_server_run_program(watch->server, "/bin/sh", args, CHECK_TIMEOUT_MS,
+                                        on_restore_command_checked, watch);
 }
 
 void restore_watch_bypass(struct restore_watch *watch)

@@ -17,8 +17,8 @@ int pg_server_version(const struct pg_server *server)
     return running != 0 ? running : installed;
 }
 
-struct session *pg_server_session_with(const struct pg_server *server,
-                                       struct session_options options)
+struct session *pg_server_session_with_options(const struct pg_server *server,
+                                               struct session_options options)
 {
     options.host = server->paths.local_host;
     options.port = &server->paths.port;
@@ -30,7 +30,7 @@ struct session *pg_server_session_with(const struct pg_server *server,
 
 struct session *pg_server_session(const struct pg_server *server, const char *settings)
 {
-    return pg_server_session_with(server, (struct session_options){ .settings = settings });
+    return pg_server_session_with_options(server, (struct session_options){ .settings = settings });
 }
 
 void pg_server_conninfo(const struct pg_server *server, const char *peer,
@@ -39,13 +39,13 @@ void pg_server_conninfo(const struct pg_server *server, const char *peer,
     struct conf_target adapted = *target;
     struct config_login login;
     if (server->settings->standby.active)
-        conf_use_remote(&server->config->postgresql, peer, &adapted, &login);
+        conf_use_remote_login(&server->config->postgresql, peer, &adapted, &login);
     conf_conninfo(&server->paths, &adapted, ret_conninfo);
 }
 
-struct tool_call *pg_server_run(const struct pg_server *server, const char *program,
-                                const char *const *args, int64_t timeout_ms, tool_done_fn *done,
-                                void *arg)
+struct tool_call *pg_server_run_program(const struct pg_server *server, const char *program,
+                                        const char *const *args, int64_t timeout_ms,
+                                        tool_done_fn *done, void *arg)
 {
     struct mono deadline = mono_add(loop_now(server->loop), timeout_ms);
     return tools_run(
@@ -59,11 +59,12 @@ struct tool_call *pg_server_psql(const struct pg_server *server, const char *con
 {
     auto_arguments struct arguments arguments = { .n = 0 };
     arguments_add_psql_query(&arguments, conninfo, sql);
-    return pg_server_run(server, "psql", (const char *const *)arguments.item, timeout_ms, done,
-                         arg);
+    return pg_server_run_program(server, "psql", (const char *const *)arguments.item, timeout_ms,
+                                 done, arg);
 }
 
-struct conf_target pg_server_as_reader(const struct pg_server *server, const char *application_name)
+struct conf_target pg_server_file_reader_target(const struct pg_server *server,
+                                                const char *application_name)
 {
     const struct config_postgresql *pg = &server->config->postgresql;
     return (struct conf_target){ .login =

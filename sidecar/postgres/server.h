@@ -35,8 +35,8 @@ int pg_server_version(const struct pg_server *server);
 
 /* Creates a session to the local server, filling in the address and the login of `options`.
  * application_name defaults to that of background work, "pgvigil_sweep". */
-struct session *pg_server_session_with(const struct pg_server *server,
-                                       struct session_options options);
+struct session *pg_server_session_with_options(const struct pg_server *server,
+                                               struct session_options options);
 /* Creates a local session for background work. `settings` is "-c name=value ...", or NULL. */
 struct session *pg_server_session(const struct pg_server *server, const char *settings);
 
@@ -45,12 +45,12 @@ void pg_server_conninfo(const struct pg_server *server, const char *peer,
                         const struct conf_target *target, struct text *ret_conninfo);
 /* Returns a connection target whose login may read another server's files: the rewind role, or else
  * the superuser. The caller adds the address. */
-struct conf_target pg_server_as_reader(const struct pg_server *server,
-                                       const char *application_name);
+struct conf_target pg_server_file_reader_target(const struct pg_server *server,
+                                                const char *application_name);
 /* Runs `program` through the guard (tools_run), with a timeout instead of a deadline. */
-struct tool_call *pg_server_run(const struct pg_server *server, const char *program,
-                                const char *const *args, int64_t timeout_ms, tool_done_fn *done,
-                                void *arg);
+struct tool_call *pg_server_run_program(const struct pg_server *server, const char *program,
+                                        const char *const *args, int64_t timeout_ms,
+                                        tool_done_fn *done, void *arg);
 /* Queries another server with psql, so that name resolution does not block the loop. */
 struct tool_call *pg_server_psql(const struct pg_server *server, const char *conninfo,
                                  const char *sql, int64_t timeout_ms, tool_done_fn *done,

@@ -181,7 +181,7 @@ struct stall_watch {
     struct disk_check disk;
     struct session *commit, *fsync;
     struct policy policy; /* copied in the last cycle */
-    bool verifies;        /* this standby should test its own disk (stall_wants_verification) */
+    bool verifies;        /* this standby should test its own disk (stall_self_test_is_requested) */
     struct mono updated_at, resumed_at;
 
     /* State that is reset for each new postmaster. */
@@ -217,7 +217,7 @@ static void on_committed(void *arg, const struct session_answer *answer)
 {
     struct stall_watch *watch = arg;
     if (answer->code != ERR_TIMEOUT && is_probe_unanswered(watch))
-        stall_track_reset(&watch->run.tracker, &watch->run.facts);
+        stall_tracker_reset(&watch->run.tracker, &watch->run.facts);
     watch->run.commit_at = mono_add(current_time(watch), SILENT_MS);
     session_close(watch->commit);
 }
@@ -339,11 +339,12 @@ static void sample_probe_result(struct stall_watch *watch)
         /* After an error, for example during a shutdown, the last sample no longer counts. */
         bool refused = !probe->answered || mono_before(probe->viewed_at, probe->answered_at);
         if (refused && !is_probe_unanswered(watch) && !session_busy(watch->commit))
-            stall_track_reset(&run->tracker, &run->facts);
+            stall_tracker_reset(&run->tracker, &run->facts);
         return;
     }
     run->sampled_at = probe->viewed_at;
-    stall_track(&run->tracker, &run->facts, &probe->stall, probe->viewed_at, watch->policy.ttl_ms);
+    stall_tracker_add_sample(&run->tracker, &run->facts, &probe->stall, probe->viewed_at,
+                             watch->policy.ttl_ms);
     /* A WAL sender is gone. Test connections now, before its standby is blamed for not
      * reconnecting. */
     if (probe->view.n_walsenders < run->n_walsenders)
@@ -404,14 +405,14 @@ static void reset_if_standbys_advance(struct stall_watch *watch, const struct vi
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         received += view->dcs.peers[i].member.receive_lsn;
     if (received > watch->run.received && !view->pg.in_recovery && is_probe_unanswered(watch))
-        stall_track_reset(&watch->run.tracker, &watch->run.facts);
+        stall_tracker_reset(&watch->run.tracker, &watch->run.facts);
     watch->run.received = received;
 }
 
 void stall_watch_update(struct stall_watch *watch, struct view *view)
 {
     struct stall_facts *facts = &watch->run.facts;
-    bool verifies = stall_wants_verification(view);
+    bool verifies = stall_self_test_is_requested(view);
     if (verifies && !watch->verifies)
         watch->run.disk_at = view->now;
     watch->verifies = verifies;

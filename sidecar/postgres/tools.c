@@ -68,7 +68,7 @@ void tools_set_bin_dir(struct tools *tools, const char *bin_dir)
     tools->path = text_take(&path);
 }
 
-void tools_set_names(struct tools *tools, const struct config_postgresql *pg)
+void tools_set_program_names(struct tools *tools, const struct config_postgresql *pg)
 {
     json_decref(tools->names);
     tools->names =

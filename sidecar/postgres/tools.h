@@ -40,7 +40,7 @@ struct tools *tools_new(struct loop *loop, struct guard_client *guard, const cha
 struct tools *tools_free(struct tools *tools);
 
 /* Copies postgresql.bin_name, the configured names of PostgreSQL's programs. */
-void tools_set_names(struct tools *tools, const struct config_postgresql *pg);
+void tools_set_program_names(struct tools *tools, const struct config_postgresql *pg);
 /* Sets the directory of PostgreSQL's programs, for the calls that are made from now on. */
 void tools_set_bin_dir(struct tools *tools, const char *bin_dir);
 const char *tools_bin_dir(const struct tools *tools); /* "": not known yet */

@@ -1,9 +1,9 @@
 #include "sidecar/postgres/upkeep.h"
 
-bool upkeep_assign(struct upkeep *upkeep, enum upkeep_duty duty)
+bool upkeep_set_role(struct upkeep *upkeep, enum task_role role)
 {
-    bool changed = duty != upkeep->duty;
-    upkeep->duty = duty;
+    bool changed = role != upkeep->role;
+    upkeep->role = role;
     return changed;
 }
 
@@ -13,7 +13,7 @@ bool upkeep_is_due(const struct upkeep *upkeep, struct mono now)
     return !busy && !mono_before(now, upkeep->due);
 }
 
-void upkeep_due_in(struct upkeep *upkeep, int64_t ms)
+void upkeep_schedule_in(struct upkeep *upkeep, int64_t ms)
 {
     upkeep->due = mono_add(loop_now(upkeep->server->loop), ms);
 }

@@ -26,7 +26,7 @@ void address_format(const char *url, char ret_address[LIMIT_URL])
 
 void addresses_of_config(const struct config *config, struct addresses *ret_addresses)
 {
-    const struct config_member *self = etcd_argv_self(&config->managed);
+    const struct config_member *self = etcd_argv_own_member(&config->managed);
     const struct config_etcd *etcd = &config->etcd;
     struct addresses *to = ret_addresses;
     *to = (struct addresses){ .external = etcd->external };
@@ -159,7 +159,7 @@ static bool infer_move_from_state_file(const struct config *config, struct addre
         char remembered[LIMIT_URL], configured[LIMIT_URL];
         address_format(json_string_at(members, member->name), remembered);
         address_format(member->api_url, configured);
-        if (remembered[0] != '\0' && !relocation_clearly_differs(remembered, configured))
+        if (remembered[0] != '\0' && !relocation_addresses_clearly_differ(remembered, configured))
             return false;
         found |= remembered[0] != '\0';
     }
@@ -175,7 +175,7 @@ bool former_addresses_find(const struct config *config, const struct addresses *
     bool etcd_knows = config->managed.name != NULL &&
                       (address_record_read(config->managed.marker_dir, &beside_etcd) ||
                        infer_addresses_from_etcd_data(config, now, &beside_etcd));
-    if (etcd_knows && (!recorded || relocation_is_needed(&beside_etcd, now, false)))
+    if (etcd_knows && (!recorded || relocation_address_has_changed(&beside_etcd, now, false)))
         *ret_former = beside_etcd;
     /* Only the Helm chart is sure to use the same address in state.json and in the member list. */
     bool may_guess = config->managed.name != NULL || getenv("KUBERNETES_SERVICE_HOST") != NULL;

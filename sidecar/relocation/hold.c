@@ -100,7 +100,7 @@ static enum hold_state check_addresses(struct hold *hold)
     bool in_pod = getenv("KUBERNETES_SERVICE_HOST") != NULL;
     bool known = hold->config->check_addresses &&
                  former_addresses_find(hold->config, &hold->now, &hold->former);
-    bool changed = known && relocation_is_needed(former, &hold->now, in_pod);
+    bool changed = known && relocation_address_has_changed(former, &hold->now, in_pod);
     bool was_local = known && !changed && former->local[0] != '\0' &&
                      strcmp(own_address_of(former), own_address_of(&hold->now)) == 0;
     char host[LIMIT_URL];
@@ -117,10 +117,10 @@ static enum hold_state check_addresses(struct hold *hold)
 
 static void explain_refusal(const struct hold *hold, enum relocation as, struct text *why)
 {
-    const char *shared = relocation_shared_etcd(&hold->former, &hold->now);
+    const char *shared = relocation_shared_etcd_address(&hold->former, &hold->now);
     if (hold->status != HOLD_CHANGED)
         text_add(why, hold->status == HOLD_FOREIGN
-                          ? alarm_first(&hold->state.alarms)
+                          ? alarm_most_urgent_message(&hold->state.alarms)
                           : "the sidecar is starting or stopping; try again");
     else if (as == RELOCATION_COPY && shared != NULL && hold->now.external)
         text_addf(
@@ -146,11 +146,12 @@ static void reply_with_relocation_check(const struct hold *hold, enum relocation
     char path[LIMIT_PATH];
     const char *data = hold->config->postgresql.data_dir;
     bool was_primary = data != NULL && !file_exists(path_join(path, data, "standby.signal"));
-    auto_json json_t *facts = json_pack(
-        "{s:s,s:b,s:s*,s:s*,s:b,s:b}", "name", hold->config->name, "held", true, "refused",
-        why->len > 0 ? text_str(why) : NULL, "former",
-        text_equal(hold->former.rest, FORMER_ADDRESS_UNKNOWN) ? NULL : hold->former.rest,
-        "rebuilds", relocation_rebuilds(&hold->former, &hold->now, as), "was_primary", was_primary);
+    auto_json json_t *facts =
+        json_pack("{s:s,s:b,s:s*,s:s*,s:b,s:b}", "name", hold->config->name, "held", true,
+                  "refused", why->len > 0 ? text_str(why) : NULL, "former",
+                  text_equal(hold->former.rest, FORMER_ADDRESS_UNKNOWN) ? NULL : hold->former.rest,
+                  "rebuilds", relocation_rebuilds_etcd(&hold->former, &hold->now, as),
+                  "was_primary", was_primary);
     auto_text struct text body = text_new(LIMIT_HTTP_BODY);
     json_write_python(&body, facts);
     api_pending_reply(pending, 200, text_str(&body));
@@ -161,7 +162,7 @@ static void reply_with_relocation_check(const struct hold *hold, enum relocation
 static enum err_code apply_relocation(struct hold *hold, enum relocation as, struct err *err)
 {
     enum err_code code = address_record_write(hold->config, &hold->former, err);
-    if (code == ERR_OK && relocation_rebuilds(&hold->former, &hold->now, as))
+    if (code == ERR_OK && relocation_rebuilds_etcd(&hold->former, &hold->now, as))
         code = detach_volumes(hold->config, as, err);
     return code == ERR_OK ? address_record_write(hold->config, &hold->now, err) : code;
 }
@@ -213,7 +214,7 @@ static void raise_address_alarm(struct hold *hold)
                     own_address_of(&hold->now));
     log_with(LOG_LEVEL_WARN,
              (struct log_fields){ .alarm = alarm_name(ALARM_ADDRESS_CHANGED), .outcome = "raised" },
-             "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_first(alarms));
+             "alarm %s: %s", alarm_name(ALARM_ADDRESS_CHANGED), alarm_most_urgent_message(alarms));
 }
 
 static void on_details(void *arg, const struct api_control_request *request,

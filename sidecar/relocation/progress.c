@@ -16,7 +16,8 @@ static json_t *former_members(const struct dcs_memory *known)
 static void add_postgres_facts(json_t *facts, const struct view *view)
 {
     const struct pg_view *pg = &view->pg;
-    bool leads = (view_is_primary(view) && view_self_leads(view)) || remote_self_leads(view);
+    bool leads =
+        (view_is_primary(view) && view_self_leads(view)) || is_running_standby_leader(view);
     json_object_update_new(facts,
                            json_pack("{s:b,s:b,s:b}", "leads", leads && pg->state == PG_UP, "empty",
                                      pg->state == PG_DOWN && pg->dir == DATA_DIR_EMPTY,

@@ -74,7 +74,7 @@ static void announce_role(struct announcer *announcer, bool leads)
 
 static void announce_standby_leader(struct announcer *announcer)
 {
-    bool leads = remote_self_leads(announcer->machine->view);
+    bool leads = is_running_standby_leader(announcer->machine->view);
     if (leads == announcer->standby_leader_logged)
         return;
     announcer->standby_leader_logged = leads;
@@ -176,7 +176,7 @@ void announcer_update(struct announcer *announcer, const struct alarms *alarms)
     const struct view *view = announcer->machine->view;
     /* Reacquiring the leader key (L6, L8) is not a role change. */
     bool leads = view_is_primary(view) && view->pg.state == PG_UP &&
-                 (view_self_leads(view) || view_may_reacquire(view));
+                 (view_self_leads(view) || view_may_reacquire_key(view));
     announce_role(announcer, leads);
     announce_standby_leader(announcer);
     announce_no_sync_standby(announcer, leads);

@@ -29,7 +29,7 @@ static void check_member_limits(const struct cluster *cluster, struct alarms *al
 void limit_alarm_add(const struct cluster *cluster, const struct pooler_polls *polls,
                      struct alarms *alarms)
 {
-    const char *refused = pooler_polls_refused(polls);
+    const char *refused = pooler_polls_last_refused_name(polls);
     if (refused != NULL)
         alarm_raise(
             alarms, ALARM_LIMIT_EXCEEDED,

@@ -29,7 +29,7 @@ struct member member_key_self(const struct config *config)
 
 /* Fills in the timeline and WAL positions. A stopping server keeps its last timeline, because
  * clients of /cluster such as check_patroni expect one. */
-void member_key_positions(const struct pg_facts *facts, struct member *member)
+void member_key_fill_positions(const struct pg_facts *facts, struct member *member)
 {
     if (facts->queryable || facts->state == MEMBER_STOPPING)
         member->timeline = facts->timeline;
@@ -107,7 +107,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
     member.state = facts->state;
     member.role = facts->role;
     (void)text_copy(member.version, sizeof(member.version), PATRONI_VERSION);
-    member_key_positions(facts, &member);
+    member_key_fill_positions(facts, &member);
     machine_fill_member(machine, &member);
     auto_json json_t *extras = member_key_extras(config, facts, scheduled);
     add_timeline_fork_point(machine->view, extras);

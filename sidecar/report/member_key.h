@@ -16,7 +16,7 @@ void member_key_publish(struct publish *publish, const struct config *config,
                         const char *scheduled);
 void member_key_publish_witness(struct publish *publish, const struct config *config);
 
-void member_key_positions(const struct pg_facts *facts, struct member *member);
+void member_key_fill_positions(const struct pg_facts *facts, struct member *member);
 json_t *member_key_pending_restart(const struct pg_facts *facts); /* new reference */
 /* Returns a new reference to the additional fields for member_to_json. */
 json_t *member_key_extras(const struct config *config, const struct pg_facts *facts,

@@ -126,7 +126,7 @@ static void fill_walsenders(const struct pg_facts *facts, struct snapshot *shot)
 static void fill_storage(struct snapshot *shot)
 {
     struct storage_usage *usage = &shot->state.storage;
-    postgres_storage(shot->spec.postgres, usage);
+    postgres_get_storage_usage(shot->spec.postgres, usage);
     list_reserve(shot->slots, shot->slots_capacity, usage->n_slots);
     for (size_t i = 0; i < usage->n_slots; i++)
         shot->slots[i] = usage->slots[i];
@@ -192,10 +192,11 @@ static bool is_brief_routine_action(enum action action)
 
 static void fill_running_plan(const struct snapshot *shot, struct api_state *state)
 {
-    const struct plan *plan = run_plan(&shot->spec.machine->run);
+    const struct plan *plan = run_current_plan(&shot->spec.machine->run);
     state->running =
         plan != NULL && !is_brief_routine_action(plan->action) ? action_name(plan->action) : NULL;
-    state->running_step = plan != NULL ? step_name(run_step(&shot->spec.machine->run)->kind) : NULL;
+    state->running_step =
+        plan != NULL ? step_name(run_current_step(&shot->spec.machine->run)->kind) : NULL;
 }
 
 /* Refreshes the strings that are valid only until control returns to the loop. A watch event may
@@ -210,7 +211,7 @@ static void refresh_borrowed_strings(struct snapshot *shot)
     fill_dcs(shot);
     state->log_lines_lost = log_dropped();
     if (shot->spec.control_local != NULL)
-        state->scheduled_restart = control_local_scheduled(shot->spec.control_local);
+        state->scheduled_restart = control_local_scheduled_restart(shot->spec.control_local);
     if (shot->spec.etcd_member == NULL) {
         state->etcd = (struct api_etcd){ .warning = etcd_health_warning(shot->spec.etcd_health) };
         return;

@@ -48,7 +48,7 @@ static void on_state_written(void *arg, enum err_code code, const struct dcs_mem
     const struct recorder *recorder = arg;
     (void)memory;
     /* A full or read-only volume fails every write, so log only the first failure. */
-    if (code != ERR_OK && !record_is_failing(recorder->spec.record))
+    if (code != ERR_OK && !state_record_write_is_failing(recorder->spec.record))
         log_error("state: %s; this member cannot become primary until the state file is written. "
                   "Check that its volume is writable and not full",
                   err->text);
@@ -58,7 +58,7 @@ static void on_state_written(void *arg, enum err_code code, const struct dcs_mem
     recorder->spec.send(recorder->spec.arg, &event);
 }
 
-void recorder_write(struct recorder *recorder)
+void recorder_write_state_file(struct recorder *recorder)
 {
     state_file_write(recorder->file, &recorder->spec.record->writing, on_state_written, recorder);
 }

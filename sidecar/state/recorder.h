@@ -17,4 +17,4 @@ struct recorder_spec {
 struct recorder *recorder_new(const struct recorder_spec *spec);
 struct recorder *recorder_free(struct recorder *recorder);
 /* Starts writing state.json, and reports the outcome to the state machine. */
-void recorder_write(struct recorder *recorder);
+void recorder_write_state_file(struct recorder *recorder);

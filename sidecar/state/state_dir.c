@@ -144,7 +144,7 @@ static bool may_use_shared_dir(const char *dir, const struct config *config)
     if (owner == STATE_OWNER_OTHER || owner == STATE_OWNER_COPIED)
         return false;
     bool neighbour = owner == STATE_OWNER_NONE && config->postgres_socket == NULL &&
-                     state_owner_is_neighbour(dir, config);
+                     state_owner_is_other_instance(dir, config);
     enum guard_serves serves =
         query_guard_instance(config, path_join(path, dir, "guard.sock"), false);
     return serves == GUARD_SERVES_UNKNOWN ? !neighbour : serves != GUARD_SERVES_OTHER_DATA;
@@ -172,7 +172,7 @@ static enum err_code claim_default_dir(struct config *config, struct err *err)
     default_state_dirs(data_dir, &dirs);
     if (!file_exists(dirs.own) && state_dir_fallback_exists(data_dir))
         return claim_fallback_dir(config, err);
-    bool shared = !file_exists(dirs.own) && !state_is_inside(dirs.shared, data_dir) &&
+    bool shared = !file_exists(dirs.own) && !state_dir_is_inside_data_dir(dirs.shared, data_dir) &&
                   (file_exists(dirs.shared) || config->postgres_socket != NULL ||
                    !socket_path_fits(dirs.own));
     auto_close int shared_lock = shared ? lock_directory(dirs.shared) : -1;
@@ -181,7 +181,7 @@ static enum err_code claim_default_dir(struct config *config, struct err *err)
     bool stays = file_exists(dirs.own) ||
                  (shared && (access(dirs.shared, W_OK) == 0 ||
                              state_owner_read(dirs.shared, config) != STATE_OWNER_NONE));
-    if (!stays && data_dir_is_fixed(data_dir) && !path_has_writable_parent(dirs.own))
+    if (!stays && data_dir_is_unrenamable(data_dir) && !path_has_writable_parent(dirs.own))
         return claim_fallback_dir(config, err);
     auto_close int own_lock = shared ? -1 : lock_directory(dirs.own);
     (void)own_lock;
@@ -214,10 +214,11 @@ static enum err_code check_dirs_outside_pgdata(const struct config *config, stru
         const char *key, *path;
     } rows[] = { { "pgvigil.state_dir", config->state_dir },
                  { "pgvigil.etcd.data_dir", config->managed.data_dir } };
-    if (data_dir == NULL || !data_dir_is_fixed(data_dir))
+    if (data_dir == NULL || !data_dir_is_unrenamable(data_dir))
         return ERR_OK;
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if (is_configured(config, rows[i].key) && state_is_inside(rows[i].path, data_dir))
+        if (is_configured(config, rows[i].key) &&
+            state_dir_is_inside_data_dir(rows[i].path, data_dir))
             return err_set(err, ERR_INVALID,
                            "%s: %s is inside the data directory, which a clone replaces; choose "
                            "a directory outside it",
@@ -243,7 +244,7 @@ enum err_code state_dir_claim(struct config *config, struct err *err)
     return ERR_OK;
 }
 
-void state_dir_keep(const struct config *running, struct config *config)
+void state_dir_keep_on_reload(const struct config *running, struct config *config)
 {
     if (!is_configured(config, "pgvigil.state_dir") && !is_configured(running, "pgvigil.state_dir"))
         use_state_dir(config, running->state_dir);

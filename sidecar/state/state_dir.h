@@ -12,4 +12,4 @@
  * no suitable directory. */
 enum err_code state_dir_claim(struct config *config, struct err *err);
 /* On reload: applies the choices made for `running` to a newly loaded configuration. */
-void state_dir_keep(const struct config *running, struct config *config);
+void state_dir_keep_on_reload(const struct config *running, struct config *config);

@@ -15,7 +15,7 @@
 
 enum { CANDIDATES = 3 };
 
-bool state_is_inside(const char *dir, const char *data_dir)
+bool state_dir_is_inside_data_dir(const char *dir, const char *data_dir)
 {
     char inner[LIMIT_PATH] = "", outer[LIMIT_PATH] = "";
     guard_canonical_path(dir, inner);
@@ -43,7 +43,7 @@ static bool format_candidate_dir(const char *data_dir, int index, char ret_dir[L
     (void)snprintf(ret_dir, LIMIT_PATH, "%.512s%s/%.16s-%02x%02x%02x%02x", base,
                    index == 0 ? "" : "/.pgvigil", strrchr(data_dir, '/') + 1, hash[0], hash[1],
                    hash[2], hash[3]);
-    return !state_is_inside(ret_dir, data_dir);
+    return !state_dir_is_inside_data_dir(ret_dir, data_dir);
 }
 
 static bool find_candidate_dir(const char *data_dir, bool (*fits)(const char *),

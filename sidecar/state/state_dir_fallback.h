@@ -7,7 +7,7 @@
 #include "base/limits.h"
 
 /* True if `dir` is the data directory or below it, where a clone or rewind would replace it. */
-bool state_is_inside(const char *dir, const char *data_dir);
+bool state_dir_is_inside_data_dir(const char *dir, const char *data_dir);
 /* True if a fallback state directory for `data_dir` exists already. */
 bool state_dir_fallback_exists(const char *data_dir);
 /* Returns the directory that exists, or else the first that can be created. ERR_INVALID: none

@@ -111,7 +111,7 @@ static bool lists_as_peer(const char *dir, const struct config *config)
     return json_string_at(json_object_get(state, "members"), config->name) != NULL;
 }
 
-bool state_owner_is_neighbour(const char *dir, const struct config *config)
+bool state_owner_is_other_instance(const char *dir, const struct config *config)
 {
     char path[LIMIT_PATH];
     const char *const own_dirs[] = { config->postgresql.data_dir, config->postgresql.config_dir,

@@ -16,4 +16,4 @@ enum state_owner state_owner_read(const char *dir, const struct config *config);
 enum err_code state_owner_write(const char *dir, const struct config *config, struct err *err);
 /* True if `dir`, a shared state directory without owner.json, seems to belong to another instance,
  * judging by its guard sockets, its state.json and the data directories beside it. */
-bool state_owner_is_neighbour(const char *dir, const struct config *config);
+bool state_owner_is_other_instance(const char *dir, const struct config *config);

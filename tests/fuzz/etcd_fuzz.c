@@ -39,7 +39,7 @@ struct http_call *http_call_free(struct http_call *call)
     return NULL;
 }
 
-struct http_call *http_call_release(struct http_call *call)
+struct http_call *http_call_abandon(struct http_call *call)
 {
     return http_call_free(call);
 }

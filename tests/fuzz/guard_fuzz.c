@@ -24,7 +24,7 @@ void os_log(const char *format, ...)
     (void)format;
 }
 
-void guard_stop_requested(struct guard *guard, const char *why)
+void guard_begin_stop(struct guard *guard, const char *why)
 {
     (void)why;
     guard->stop.requested = true;
@@ -37,7 +37,8 @@ bool guard_signal_child(struct guard *guard, int signum)
     return false;
 }
 
-enum proto_code child_lock(struct child *child, const char *path, char *text, size_t size)
+enum proto_code child_acquire_lock_file(struct child *child, const char *path, char *text,
+                                        size_t size)
 {
     (void)child;
     (void)path;
@@ -48,7 +49,7 @@ enum proto_code child_lock(struct child *child, const char *path, char *text, si
 
 enum proto_code child_lock_directory(struct child *child, const char *path, char *text, size_t size)
 {
-    return child_lock(child, path, text, size);
+    return child_acquire_lock_file(child, path, text, size);
 }
 
 /* Words that lie in the frame and end there; AddressSanitizer sees it if not. */
@@ -163,7 +164,7 @@ static void serve(struct guard *guard, int fd)
     struct frame request;
     const struct proto_status status = { .child = (int32_t)guard->child.state };
     while (server_receive(&guard->server, os_now(), &request)) {
-        guard_request(guard, &request);
+        guard_handle_request(guard, &request);
         server_flush(&guard->server, &status, os_now());
         drain(fd);
     }

@@ -19,9 +19,9 @@ static void fuzz_control(const char *text)
     if (controldata_parse(text, &control, &err) != ERR_OK)
         return;
     FUZZ_HOLDS(control.state < CONTROL_STATE_MAX);
-    FUZZ_HOLDS(controldata_position(&control) >= control.checkpoint);
+    FUZZ_HOLDS(controldata_wal_position(&control) >= control.checkpoint);
     (void)controldata_timeline(&control);
-    FUZZ_HOLDS(!controldata_clean(&control) || control.state == CONTROL_SHUT_DOWN ||
+    FUZZ_HOLDS(!controldata_is_shut_down(&control) || control.state == CONTROL_SHUT_DOWN ||
                control.state == CONTROL_SHUT_DOWN_IN_RECOVERY);
 }
 

@@ -63,9 +63,9 @@ static bool form_confirmed(const char *bytes, size_t len, struct text *to)
 {
     struct timeline timeline;
     lsn_t lsn = LSN_NONE;
-    if (confirmed_from_json(bytes, len, &timeline, &lsn, NULL) != ERR_OK)
+    if (confirmed_lsn_from_json(bytes, len, &timeline, &lsn, NULL) != ERR_OK)
         return false;
-    confirmed_write(to, &timeline, lsn);
+    confirmed_lsn_write(to, &timeline, lsn);
     return true;
 }
 

@@ -362,7 +362,7 @@ static bool waits_in_vain(const struct sim *sim, const struct pg *pg)
 static bool may_wake(const struct sim *sim, int i)
 {
     const struct node *node = &sim->node[i];
-    const struct step *step = run_step(&node->machine.run);
+    const struct step *step = run_current_step(&node->machine.run);
     bool busy = step != NULL && step->kind != STEP_CHECKPOINT && step->kind != STEP_AWAIT_REPLAY;
     return is_supervised(sim, i) && node->alive && sim_lives(sim, i, PROC_SIDECAR) &&
            node->keeper.lease.owns_key && !busy;

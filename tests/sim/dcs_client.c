@@ -16,7 +16,7 @@ static void send_attempt(struct sim *sim, int i, struct txn_call *call)
     call->sent_us = sim->now_us;
     call->request.ctx = call->id = ++sim->node[i].requests.last_id;
     call->request.member = dcs_any_member(sim);
-    call->request.timeout_us = MS(txn_attempt_ms(&call->attempts, node_clock(sim, i)));
+    call->request.timeout_us = MS(txn_attempt_timeout_ms(&call->attempts, node_clock(sim, i)));
     dcs_send(sim, &call->request);
 }
 
@@ -35,7 +35,7 @@ static int64_t applied_at(const struct sim *sim, const struct txn_call *call, in
         return 0;
     for (size_t at = 0; at < call->txn.n_writes; at++)
         found[at] = dcs_found(kv, &call->request, &call->txn.writes[at]);
-    return txn_applied_at(&call->attempts, found, call->txn.n_writes);
+    return txn_earlier_attempt_revision(&call->attempts, found, call->txn.n_writes);
 }
 
 static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *reply)
@@ -54,7 +54,7 @@ static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *re
             return;
         }
         call->id = 0;
-        call->done(sim, i, txn_failure(&call->attempts, reply->code), &applied);
+        call->done(sim, i, txn_final_error(&call->attempts, reply->code), &applied);
         return;
     }
     observe_dcs(sim, i, reply->rev);

@@ -14,14 +14,14 @@ static void on_written(struct sim *sim, int i, enum err_code code,
     const struct lease *lease = &sim->node[i].keeper.lease;
     if (code != ERR_OK)
         return;
-    write_doubt_applied(&sim->node[i].requests.failsafe_write);
+    write_doubt_note_applied(&sim->node[i].requests.failsafe_write);
     if (lease->inherited || mono_before(applied->now, lease->failsafe_until))
         fault_moment(sim, i, AFTER_NAMING);
 }
 
 bool failsafe_committed(const struct node *node)
 {
-    return !write_doubt_remains(&node->requests.failsafe_write, node->cache.failsafe.mod);
+    return !write_outcome_is_unknown(&node->requests.failsafe_write, node->cache.failsafe.mod);
 }
 
 static void publish_members(struct sim *sim, int i)
@@ -30,13 +30,13 @@ static void publish_members(struct sim *sim, int i)
     if (node->requests.call[SLOT_FAILSAFE].id != 0 || !view_is_primary(&node->view) ||
         !view_self_leads(&node->view) || !node->view.dcs.reachable)
         return;
-    struct names names = failsafe_members(&node->view);
+    struct names names = failsafe_members_to_list(&node->view);
     if (set_of(&names) == node->cache.failsafe.names && failsafe_committed(node))
         return;
     struct txn txn;
     txn_init(&txn, node_name(i));
     txn_put_failsafe(&txn, &node->keeper.lease, node->cache.failsafe.mod);
-    write_doubt_sent(&node->requests.failsafe_write, node->cache.failsafe.mod);
+    write_doubt_note_sent(&node->requests.failsafe_write, node->cache.failsafe.mod);
     struct request request = { .purpose = FOR_FAILSAFE,
                                .txn = &txn,
                                .given = { .failsafe = set_of(&names) } };
@@ -91,7 +91,7 @@ static void on_asked(struct sim *sim, const struct event *event)
     memcpy(ask.name, node_name(asker), sizeof("n1"));
     node->view.now = node_clock(sim, self);
     node->view.lease = node->keeper.lease;
-    enum action running = run_action(&node->machine.run);
+    enum action running = run_current_action(&node->machine.run);
     bool yes = failsafe_check_request(&node->view, running, &ask, why) == FAILSAFE_ACCEPTED;
     if (yes)
         node_send(sim, self,

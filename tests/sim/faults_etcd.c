@@ -308,7 +308,8 @@ static struct accept_answer answer_of(const struct sim *sim, int i, int j)
     struct accept_answer answer = { .known_dead = !runs };
     (void)text_copy(answer.name, LIMIT_NAME, node_name(j));
     if (link_up(sim, i, j) && link_up(sim, j, i) && sim_lives(sim, j, PROC_SIDECAR) && node->alive)
-        answer.leading = leading_own_status(&node->view, &node->keeper.lease, node_clock(sim, j));
+        answer.leading =
+            own_leadership_status(&node->view, &node->keeper.lease, node_clock(sim, j));
     return answer;
 }
 
@@ -325,7 +326,7 @@ static bool accepts_at(struct sim *sim, int i)
     for (int j = 0; j < sim->n; j++) {
         struct accept_answer answer = answer_of(sim, i, j);
         char why[ACCEPT_REASON_MAX];
-        if (accept_is_safe(view, &answer, 1, why))
+        if (etcd_accept_is_safe(view, &answer, 1, why))
             continue;
         say_line(sim, i, "accept: %s -> refused", why);
         allowed = false;

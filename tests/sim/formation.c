@@ -214,7 +214,8 @@ static void turn(struct sim *sim, struct formation *f, int node)
     world_fill(f, node, view);
     place->word.wants_to_join = member_wants_to_join(view);
     view->peers[node].status.wants_to_join = place->word.wants_to_join;
-    if (view->request == MEMBER_REQUEST_REBUILD && !view->awaits_peers && member_others_vote(view))
+    if (view->request == MEMBER_REQUEST_REBUILD && !view->awaits_peers &&
+        member_others_have_quorum(view))
         place->order = view->request = MEMBER_REQUEST_NONE; /* as membership_check_rebuild() does */
     struct member_decision decision = member_decide(view);
     bool news = place->rule != decision.rule || decision.action != MEMBER_WAIT;

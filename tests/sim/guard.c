@@ -58,7 +58,7 @@ void guard_tell(struct sim *sim, int node)
 static bool passed(struct sim *sim, int node)
 {
     struct guard *guard = &sim->guard[node];
-    if (!deadline_check(&guard->deadline, node_clock(sim, node)))
+    if (!deadline_check_expiry(&guard->deadline, node_clock(sim, node)))
         return false;
     if (!guard->killing) {
         guard->killing = true;
@@ -91,7 +91,7 @@ static void on_offer(struct sim *sim, const struct event *event)
     struct mono at = { event->arg[0] };
     struct guard_cookie cookie = { event->arg[1], event->arg[2] };
     (void)passed(sim, event->host);
-    if (deadline_offer(&guard->deadline, node_clock(sim, event->host), at, cookie) == DEADLINE_OK)
+    if (deadline_extend(&guard->deadline, node_clock(sim, event->host), at, cookie) == DEADLINE_OK)
         guard_arm(sim, event->host);
     guard_tell(sim, event->host);
 }
@@ -112,7 +112,7 @@ void guard_tree_gone(struct sim *sim, int node)
 {
     struct guard *guard = &sim->guard[node];
     if (!guard->blind)
-        deadline_child_gone(&guard->deadline);
+        deadline_on_child_gone(&guard->deadline);
     guard->blind = false;
     guard->former.fencing_suspended = false;
     guard->killing = false;
@@ -126,7 +126,7 @@ static void on_connect(struct sim *sim, const struct event *event)
         return;
     guard->conn++;
     guard->connected = sim->node[event->host].alive;
-    deadline_new_sidecar(&guard->deadline);
+    deadline_on_sidecar_change(&guard->deadline);
     sim->node[event->host].guard_connected = true;
     step_postgres_cut(sim, event->host);
     guard_tell(sim, event->host);
@@ -211,7 +211,7 @@ void guard_stop(struct sim *sim, int node, int64_t grace_ms)
 static void on_former_deadline(struct sim *sim, const struct event *event)
 {
     struct guard *guard = &sim->guard[event->host];
-    if (guard->blind && deadline_check(&guard->former, node_clock(sim, event->host)))
+    if (guard->blind && deadline_check_expiry(&guard->former, node_clock(sim, event->host)))
         pg_kill_tree(sim, event->host);
 }
 

@@ -7,7 +7,7 @@ static void on_timer(struct sim *sim, const struct event *event)
     struct node *node = &sim->node[event->host];
     if (node->requests.timer != event->arg[0])
         return;
-    keeper_timer(&node->keeper, node_clock(sim, event->host));
+    keeper_on_timer(&node->keeper, node_clock(sim, event->host));
     keeper_run(sim, event->host);
 }
 
@@ -18,9 +18,9 @@ static void on_grant(struct sim *sim, int i, int64_t ctx, const struct reply *re
     if (ctx == node->requests.grant) {
         if (grant.id != 0)
             observe_heard(sim, i, sim->now_us - MS(5), reply->rev);
-        keeper_granted(&node->keeper, &grant, node_clock(sim, i));
+        keeper_on_lease_granted(&node->keeper, &grant, node_clock(sim, i));
     } else if (ctx == node->requests.move_grant) {
-        keeper_move_granted(&node->keeper, &grant);
+        keeper_on_new_lease_granted(&node->keeper, &grant);
     }
     keeper_run(sim, i);
 }
@@ -32,7 +32,8 @@ static void on_renewal(struct sim *sim, int i, const struct keeper_reply *reply)
                                          .fencing_suspended = node->cache.holder.lifted,
                                          .mod_revision = node->cache.holder.mod };
     bool leads = node->keeper.lease.owns_key;
-    enum lease_verdict verdict = keeper_renewed(&node->keeper, reply, &holder, node_clock(sim, i));
+    enum lease_verdict verdict =
+        keeper_on_renewal_reply(&node->keeper, reply, &holder, node_clock(sim, i));
     if (leads && verdict != LEASE_CONFIRMED && verdict != LEASE_VERDICT_MAX)
         say_line(sim, i, "renewal: %s", lease_verdict_name(verdict));
     keeper_run(sim, i);
@@ -41,7 +42,7 @@ static void on_renewal(struct sim *sim, int i, const struct keeper_reply *reply)
 static void on_moved(struct sim *sim, int i, enum err_code code,
                      const struct lease_acquisition *applied)
 {
-    keeper_move_ended(&sim->node[i].keeper, code, applied->revision, applied->now);
+    keeper_on_key_move_ended(&sim->node[i].keeper, code, applied->revision, applied->now);
     keeper_run(sim, i);
 }
 
@@ -152,8 +153,8 @@ void keeper_before_cycle(struct sim *sim, int i)
 void keeper_after_cycle(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    keeper_set_standby(&node->keeper, remote_needs_no_deadline(&node->view));
+    keeper_set_standby_leader(&node->keeper, standby_leader_needs_no_deadline(&node->view));
     keeper_suspend_renewal(&node->keeper, node->machine.guard.renewal_suspended, node->view.now);
-    keeper_alive(&node->keeper, node->view.now);
+    keeper_note_sidecar_progress(&node->keeper, node->view.now);
     keeper_run(sim, i);
 }

@@ -143,14 +143,14 @@ static void on_cycle(struct sim *sim, const struct event *event)
         check_demoted(sim, i);
     publish(sim, i);
     if (view_is_primary(&node->view) && view_self_leads(&node->view))
-        confirmed_note_boundary(&node->boundaries, node->seen.flush);
+        confirmed_add_record_boundary(&node->boundaries, node->seen.flush);
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_PLAN });
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACT });
     if (!node->alive)
         return;
     failsafe_cycle(sim, i);
     pooler_after_cycle(sim, i);
-    cycle_at(sim, i, MS(machine_next_cycle(&node->machine).in_ms));
+    cycle_at(sim, i, MS(machine_next_cycle_timing(&node->machine).in_ms));
     /* The view was behind, and the product's next probe reports the waiting commits. */
     if (sim->pg[i].n_waiters > 0 && node->view.pg.primary.waiters == 0)
         cycle_at(sim, i, MS(333));

@@ -179,7 +179,7 @@ static void ask_holder(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct kv *kv = &node->cache;
-    if (!holder_expiry_needs_query(&node->expiry, &node->view.dcs) || node->holder_asking ||
+    if (!holder_expiry_needs_lease_query(&node->expiry, &node->view.dcs) || node->holder_asking ||
         sim->now_us - node->holder_asked_us < MS(100))
         return;
     int64_t late_us = source_delay_us(sim, i, SOURCE_HOLDER_LEASE);
@@ -364,7 +364,7 @@ static void on_peer_asked(struct sim *sim, const struct event *event)
     const struct pg *pg = &sim->pg[self];
     if (!sim->node[self].alive || pg->state != PG_UP)
         return; /* an answer without a position is none */
-    struct vote vote = vote_cast(&sim->node[self].view);
+    struct vote vote = vote_own_final_position(&sim->node[self].view);
     bool votes = vote.position != LSN_NONE && !sim_cannot_vote(sim, self);
     struct event answer = { .fn = on_peer_answer,
                             .host = asker,

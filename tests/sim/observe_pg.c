@@ -140,7 +140,7 @@ static lsn_t final_position(const struct sim *sim, int i)
     const struct node *node = &sim->node[i];
     const struct pg *seen = &node->seen;
     bool follows = seen->upstream != NODE_NONE || sim->pg[i].upstream != NODE_NONE ||
-                   run_action(&node->machine.run) == ACT_FOLLOW;
+                   run_current_action(&node->machine.run) == ACT_FOLLOW;
     bool detached = seen->state == PG_UP && seen->in_recovery && !follows && !seen->connected;
     return detached && seen->backlog == 0 ? seen->flush : LSN_NONE;
 }

@@ -45,7 +45,8 @@ static void poll(struct sim *sim, int node)
     const struct event event = { .fn = on_poll,
                                  .host = node,
                                  .proc = PROC_SIDECAR,
-                                 .arg = { drained ? follow_pause(&pooler->follow) : 0 } };
+                                 .arg = { drained ? follow_pause_to_acknowledge(&pooler->follow)
+                                                  : 0 } };
     if (reaches(sim, node))
         sim_at(sim, delay_us(sim), &event);
 }
@@ -62,8 +63,8 @@ static void think(struct sim *sim)
 {
     struct sim_pooler *pooler = &sim->pooler;
     enum intent before = pooler->follow.intent;
-    enum target_change change = follow_update(&pooler->follow, pooler->sightings, (size_t)sim->n,
-                                              pooler_clock(sim), HOLD_MS);
+    enum target_change change = follow_apply_member_reports(
+        &pooler->follow, pooler->sightings, (size_t)sim->n, pooler_clock(sim), HOLD_MS);
     bool holds = pooler->follow.intent == INTENT_HOLD;
     if (change != TARGET_SAME || pooler->follow.intent != before)
         say_line(sim, -1, "pooler: %s, primary %s", holds ? "holds" : "serves",
@@ -107,7 +108,7 @@ void pooler_fill(struct sim *sim, int node)
 {
     struct view *view = &sim->node[node].view;
     view->policy.pooler_pause_ms = sim->pooler.exists ? PAUSE_MS : 0;
-    view->poolers = poolers_observe(&sim->pooler.member[node].roster, view->now);
+    view->poolers = poolers_expire_and_summarize(&sim->pooler.member[node].roster, view->now);
 }
 
 /* P1. A process that was frozen ends the step in its first cycle, before this looks. */
@@ -115,7 +116,7 @@ static void check_pause(struct sim *sim, int node)
 {
     const struct run *run = &sim->node[node].machine.run;
     int64_t *since_us = &sim->pooler.member[node].pausing_us;
-    if (!run->running || run_step(run)->kind != STEP_PAUSE_POOLERS) {
+    if (!run->running || run_current_step(run)->kind != STEP_PAUSE_POOLERS) {
         *since_us = 0;
         return;
     }
@@ -137,7 +138,7 @@ void pooler_after_cycle(struct sim *sim, int node)
     check_pause(sim, node);
     __auto_type member = &sim->pooler.member[node];
     struct pooler_report report =
-        poolers_report(&sim->node[node].view, &sim->node[node].machine.run);
+        poolers_build_report(&sim->node[node].view, &sim->node[node].machine.run);
     bool news = report.server != member->told.server || report.pause != member->told.pause ||
                 report.leader_revision != member->told.leader_revision;
     bool due = sim->now_us - member->polled_us >= MS(POOLER_POLL_MS - CYCLE_IDLE_MS);
@@ -192,7 +193,7 @@ static void change_mood(struct sim *sim)
         return;
     /* Its successor knows only the primary in PgBouncer's configuration. */
     memset(pooler->sightings, 0, sizeof(pooler->sightings));
-    pooler->follow = follow_start(&pooler->follow.target, pooler_clock(sim));
+    pooler->follow = follow_initial_state(&pooler->follow.target, pooler_clock(sim));
     pooler->held_us = 0;
 }
 
@@ -212,5 +213,5 @@ void pooler_init(struct sim *sim)
     memset(pooler, 0, sizeof(*pooler));
     pooler->exists = sim->seed % 7 < 2;
     pooler->rng = rng_seed(~sim->seed);
-    pooler->follow = follow_start(&(struct target){ .port = 0 }, pooler_clock(sim));
+    pooler->follow = follow_initial_state(&(struct target){ .port = 0 }, pooler_clock(sim));
 }

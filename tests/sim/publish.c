@@ -8,7 +8,7 @@ static void fill_state(const struct node *node, const struct pg *pg, struct kv_m
 {
     member->role =
         pg->in_recovery || pg->state == PG_DOWN ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
-    if (remote_self_leads(&node->view))
+    if (is_running_standby_leader(&node->view))
         member->role = MEMBER_ROLE_STANDBY_LEADER;
     switch (pg->state) {
     case PG_DOWN:

@@ -64,11 +64,11 @@ static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *re
     if (attempt->id != ctx)
         return;
     if (reply->code == ERR_OK)
-        lease_sequence_reply(&attempt->sequence,
-                             &(struct lease_reply){ .member_id = (uint64_t)reply->member + 1,
-                                                    .term = reply->term,
-                                                    .sent = attempt->sent,
-                                                    .ttl_s = reply->ttl_s });
+        lease_sequence_record_reply(&attempt->sequence,
+                                    &(struct lease_reply){ .member_id = (uint64_t)reply->member + 1,
+                                                           .term = reply->term,
+                                                           .sent = attempt->sent,
+                                                           .ttl_s = reply->ttl_s });
     if (reply->code != ERR_OK || attempt->sequence.stage >= LEASE_COMPLETE)
         finish(sim, i, attempt, reply);
     else
@@ -80,11 +80,12 @@ static void add_confirmed(const struct node *node, struct attempt *attempt)
 {
     const struct view *view = &node->view;
     const struct kv *kv = &node->cache;
-    lsn_t lsn = node->keeper.skips_confirmed ? LSN_NONE : confirmed_next(&node->boundaries, view);
+    lsn_t lsn =
+        node->keeper.skips_confirmed ? LSN_NONE : confirmed_lsn_to_publish(&node->boundaries, view);
     if (lsn == LSN_NONE)
         return;
-    txn_confirm(&attempt->txn, view->dcs.sync.mod_revision,
-                kv->confirmed.exists ? kv->confirmed.mod : 0);
+    txn_put_confirmed_position(&attempt->txn, view->dcs.sync.mod_revision,
+                               kv->confirmed.exists ? kv->confirmed.mod : 0);
     attempt->given = (struct given){ .branch = node->seen.branch, .lsn = lsn };
 }
 
@@ -108,7 +109,7 @@ void renew_start(struct sim *sim, int i, bool first, renew_done_fn *done)
     attempt->sequence = lease_sequence_begin((uint64_t)member + 1, term);
     txn_init(&attempt->txn, node_name(i));
     if (lease->owns_key) {
-        txn_renew(&attempt->txn, lease, node_clock(sim, i));
+        txn_add_renewal(&attempt->txn, lease, node_clock(sim, i));
         add_confirmed(node, attempt);
     }
     send_next(sim, i, attempt);

@@ -58,7 +58,7 @@ static void begin_plan(struct sim *sim, int i)
 static void start_step(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    const struct step *step = run_step(&node->machine.run);
+    const struct step *step = run_current_step(&node->machine.run);
     if (node->machine.run.at > 0 && crashes_here(sim)) {
         sim->counters.fault[0]++;
         sidecar_crash(sim, i, rng_range(&sim->rng, MS(100), MS(900)));

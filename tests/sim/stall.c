@@ -32,7 +32,7 @@ void stall_observe(struct sim *sim, int i)
     mono_track_since(&facts->connect_since, stalled && !pg->disk_hangs, view->now);
     mono_track_since(&facts->killed_since, sim->node[i].guard_seen_dying && !view->guard.exiting,
                      view->now);
-    if (!stalled && stall_wants_verification(view))
+    if (!stalled && stall_self_test_is_requested(view))
         facts->verified_at = view->now;
     if (stall_find(view).cause != STALL_NONE)
         facts->stalled_at = view->now;

@@ -32,7 +32,7 @@ static void start_revoke(struct sim *sim, int i)
                                .ctx = node->runner.op };
     request.late_us = rng_chance(&sim->rng, 150) ? rng_tail(&sim->rng, 0, SECONDS(12)) : 0;
     dcs_send(sim, &request);
-    dcs_step_revoking(op, &node->keeper, node_clock(sim, i));
+    dcs_step_revoke_sent(op, &node->keeper, node_clock(sim, i));
     keeper_run(sim, i);
 }
 
@@ -123,7 +123,7 @@ bool step_dcs(struct sim *sim, int i, const struct step *step)
 {
     struct node *node = &sim->node[i];
     struct dcs_step *op = &node->requests.step;
-    if (!dcs_step_handles(step->kind))
+    if (!dcs_step_handles_kind(step->kind))
         return false;
     enum err_code code = step_dcs_build(sim, i, step, &node->keeper, op);
     keeper_run(sim, i);
@@ -133,7 +133,7 @@ bool step_dcs(struct sim *sim, int i, const struct step *step)
                                    .given = { .branch = node->seen.branch,
                                               .author = i,
                                               .accepts_loss = node->runner.accepts_loss,
-                                              .retake = view_may_reacquire(&node->view) ||
+                                              .retake = view_may_reacquire_key(&node->view) ||
                                                         node->view.memory.pause.reclaims } };
         txn_send(sim, i, SLOT_STEP, &request, op->deadline, on_txn);
     } else if (code == ERR_OK && op->revokes) {

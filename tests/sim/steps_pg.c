@@ -30,7 +30,7 @@ static enum outcome write_standby(struct sim *sim, int i, const struct step *ste
     if (pg->unmanaged) /* its lock file stops the new postmaster */
         return REFUSED;
     pg->sync_names_disk = (struct sync_names){ .kind = SYNC_NAMES_EMPTY };
-    pg->follows_remote = remote_is_remote_name(step->name);
+    pg->follows_remote = is_remote_primary_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     return DONE;
 }
@@ -55,8 +55,8 @@ static enum outcome guard_start(struct sim *sim, int i, bool primary, struct gua
     if (sim->pg[i].dir != DATA_DIR_VALID || pg_tree_alive(&sim->pg[i]))
         return REFUSED;
     enum deadline_verdict verdict =
-        deadline_start(&sim->guard[i].deadline, node_clock(sim, i), primary,
-                       primary ? cookie : (struct guard_cookie){ 0 });
+        deadline_admit_start(&sim->guard[i].deadline, node_clock(sim, i), primary,
+                             primary ? cookie : (struct guard_cookie){ 0 });
     if (verdict != DEADLINE_OK) {
         say_line(sim, i, "guard: refuses to start: %s", deadline_verdict_text(verdict));
         return REFUSED;
@@ -382,7 +382,7 @@ static enum outcome stop_unmanaged(struct sim *sim, int i, const struct step *st
 static enum outcome follow(struct sim *sim, int i, const struct step *step)
 {
     struct pg *pg = &sim->pg[i];
-    pg->follows_remote = remote_is_remote_name(step->name);
+    pg->follows_remote = is_remote_primary_name(step->name);
     pg->upstream = pg->follows_remote ? NODE_NONE : node_index(step->name);
     pg->refused_us = 0;
     return pg->state == PG_UP || pg->state == PG_STARTING ? DONE : REFUSED;
@@ -582,7 +582,7 @@ static void on_op(struct sim *sim, const struct event *event)
 {
     int i = event->host;
     struct runner *runner = &sim->node[i].runner;
-    const struct step *step = run_step(&sim->node[i].machine.run);
+    const struct step *step = run_current_step(&sim->node[i].machine.run);
     if (step == NULL || runner->op != (uint32_t)event->arg[0])
         return;
     /* The guard runs the tools, in the order in which it was asked. */
@@ -607,7 +607,7 @@ static void on_op(struct sim *sim, const struct event *event)
 static void on_torn(struct sim *sim, const struct event *event)
 {
     const struct runner *runner = &sim->node[event->host].runner;
-    const struct step *step = run_step(&sim->node[event->host].machine.run);
+    const struct step *step = run_current_step(&sim->node[event->host].machine.run);
     if (step != NULL && runner->op == (uint32_t)event->arg[0] &&
         !pg_tree_alive(&sim->pg[event->host]) && source(sim, event->host, step->name) != NULL)
         sim->pg[event->host].torn = true;

@@ -78,7 +78,7 @@ enum member_vote_need member_vote_need(const struct member_view *view);
  * Do other members vote in a quorum? This also uses their sidecars' reports, because our own etcd
  * cannot tell when it alone is cut off.
  */
-bool member_others_vote(const struct member_view *view);
+bool member_others_have_quorum(const struct member_view *view);
 
 /* Returns the marker file contents for MEMBER_WRITE_MARKER, MEMBER_WRITE_JOIN_MARKER or
  * MEMBER_RECORD_REQUEST. */

@@ -76,7 +76,7 @@ const struct member_peer *member_peer_of_entry(const struct member_view *view,
     return NULL;
 }
 
-bool member_started(const struct member_listed *listed)
+bool member_has_started(const struct member_listed *listed)
 {
     return listed->name[0] != '\0';
 }
@@ -125,7 +125,7 @@ const struct member_peer *member_in_other_quorum(const struct member_view *view)
     return NULL;
 }
 
-bool member_others_vote(const struct member_view *view)
+bool member_others_have_quorum(const struct member_view *view)
 {
     bool vote = view->list.current;
     for (size_t at = 0; at < view->n; at++) {

@@ -94,7 +94,7 @@ bool member_rule_no_quorum(const struct member_view *view, struct member_decisio
         names);
 }
 
-bool member_rule_learner(const struct member_view *view, struct member_decision *decision)
+bool member_rule_wait_as_learner(const struct member_view *view, struct member_decision *decision)
 {
     return view->me.learner &&
            member_set_decision(decision, MEMBER_WAIT, "learner, waiting for promotion to voter");
@@ -107,7 +107,7 @@ bool member_rule_promote(const struct member_view *view, struct member_decision 
         return false;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
-        if (!listed->learner || !member_started(listed))
+        if (!listed->learner || !member_has_started(listed))
             continue;
         const struct member_peer *peer = member_peer_of_entry(view, listed);
         if (peer == NULL || !peer->answered || !peer->status.running)
@@ -136,8 +136,8 @@ bool member_rule_remove_failed_learner(const struct member_view *view,
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         const struct member_listed *entry = member_entry_of_peer(view, peer);
-        if (!asks_to_join(view, at) || entry == NULL || member_started(entry) || !entry->learner ||
-            peer->status.tries < MEMBER_TRIES)
+        if (!asks_to_join(view, at) || entry == NULL || member_has_started(entry) ||
+            !entry->learner || peer->status.tries < MEMBER_TRIES)
             continue;
         decision->target = entry->id;
         return member_set_decision(decision, MEMBER_REMOVE, "%s could not start as member %llx",
@@ -161,7 +161,7 @@ static bool peer_belongs_to_cluster(const struct member_view *view, const struct
 }
 
 /* All members but the first join as learners, in the order of the configuration (E1). */
-bool member_rule_add(const struct member_view *view, struct member_decision *decision)
+bool member_rule_add_learner(const struct member_view *view, struct member_decision *decision)
 {
     if (!member_is_raft_leader(view) || count_learners(view) >= view->max_learners)
         return false;
@@ -194,7 +194,7 @@ static const char *find_removal_blocker(const struct member_view *view,
 {
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
-        if (listed == old || !member_started(listed))
+        if (listed == old || !member_has_started(listed))
             continue;
         const struct member_peer *peer = member_peer_of_entry(view, listed);
         if (peer != NULL && asks_to_join(view, (size_t)(peer - view->peers)))
@@ -220,7 +220,7 @@ static const struct member_peer *find_member_that_lost_data(const struct member_
     for (size_t at = 0; at < view->n; at++) {
         const struct member_peer *peer = &view->peers[at];
         const struct member_listed *old = member_entry_of_peer(view, peer);
-        if (!asks_to_join(view, at) || old == NULL || !member_started(old) ||
+        if (!asks_to_join(view, at) || old == NULL || !member_has_started(old) ||
             !peer_belongs_to_cluster(view, peer))
             continue;
         *ret_old = old;
@@ -231,7 +231,8 @@ static const struct member_peer *find_member_that_lost_data(const struct member_
 
 /* Removes the old etcd member of a node that has lost its data and asks to join again (E3). No
  * member may have heard from the old one for 10 s, and a quorum must remain. */
-bool member_rule_replace(const struct member_view *view, struct member_decision *decision)
+bool member_rule_replace_emptied_member(const struct member_view *view,
+                                        struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
     const struct member_peer *peer =
@@ -246,7 +247,8 @@ bool member_rule_replace(const struct member_view *view, struct member_decision 
         peer->name);
 }
 
-bool member_rule_await_replacement(const struct member_view *view, struct member_decision *decision)
+bool member_rule_replacement_blocked(const struct member_view *view,
+                                     struct member_decision *decision)
 {
     const struct member_listed *old = NULL;
     const struct member_peer *peer =
@@ -263,12 +265,12 @@ bool member_rule_await_replacement(const struct member_view *view, struct member
 }
 
 /* Updates this member's peer URL in etcd's member list after it changed in the configuration. */
-bool member_rule_url(const struct member_view *view, struct member_decision *decision)
+bool member_rule_update_peer_url(const struct member_view *view, struct member_decision *decision)
 {
     if (!view->list.current || view->me.learner)
         return false;
     const struct member_listed *entry = member_entry_by_id(view, view->me.id);
-    if (entry == NULL || !member_started(entry) || entry->learner ||
+    if (entry == NULL || !member_has_started(entry) || entry->learner ||
         strcmp(entry->peer_url, member_own_peer(view)->peer_url) == 0)
         return false;
     return member_set_decision(decision, MEMBER_UPDATE,

@@ -22,7 +22,7 @@ bool member_rule_guard_unreachable(const struct member_view *view, struct member
                        view->guard.last_error[0] != '\0' ? ": " : "", view->guard.last_error);
 }
 
-bool member_rule_disk(const struct member_view *view, struct member_decision *decision)
+bool member_rule_check_data_dir(const struct member_view *view, struct member_decision *decision)
 {
     if (view->disk_error[0] != '\0')
         return member_warn(decision, "cannot use the etcd data directory: %s", view->disk_error);
@@ -42,7 +42,7 @@ static bool rebuild_is_recorded(const struct member_view *view)
 
 /* Carries out an administrator's recovery request (E4). It was checked when it arrived, but a
  * sidecar that has just started may not have heard from a working quorum yet. */
-bool member_rule_recover(const struct member_view *view, struct member_decision *decision)
+bool member_rule_recover_quorum(const struct member_view *view, struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
     bool joins = view->request == MEMBER_REQUEST_JOIN;
@@ -74,7 +74,7 @@ bool member_rule_etcd_exiting(const struct member_view *view, struct member_deci
            member_set_decision(decision, MEMBER_WAIT, "etcd is stopping");
 }
 
-bool member_rule_program(const struct member_view *view, struct member_decision *decision)
+bool member_rule_check_etcd_binary(const struct member_view *view, struct member_decision *decision)
 {
     if (view->guard.program_known)
         return false;
@@ -85,7 +85,8 @@ bool member_rule_program(const struct member_view *view, struct member_decision 
 
 /* Moves the etcd data aside if the quorum was rebuilt without this member (E4). Also removes a
  * marker file that names the replaced cluster, which would keep this member from being added. */
-bool member_rule_superseded(const struct member_view *view, struct member_decision *decision)
+bool member_rule_discard_superseded_data(const struct member_view *view,
+                                         struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
     const struct member_peer *newer = member_with_newer_generation(view);
@@ -143,7 +144,8 @@ static bool others_are_a_majority(const struct member_view *view)
 /* Moves the data of a removed member aside, because it never returns under its old ID (E3). If the
  * marker file does not identify the data, as after a restore, etcd shows the removal by exiting
  * with status 0. */
-bool member_rule_removed(const struct member_view *view, struct member_decision *decision)
+bool member_rule_discard_removed_data(const struct member_view *view,
+                                      struct member_decision *decision)
 {
     const struct member_peer_status *us = &member_own_peer(view)->status;
     if (!us->data || !others_are_a_majority(view) || us->cluster_id != view->list.cluster_id)
@@ -301,7 +303,7 @@ bool member_rule_join(const struct member_view *view, struct member_decision *de
     if (!view->list.current)
         return false;
     const struct member_listed *entry = member_entry_of_peer(view, member_own_peer(view));
-    if (entry == NULL || member_started(entry))
+    if (entry == NULL || member_has_started(entry))
         return false;
     if (entry->id == view->tried_id && member_own_peer(view)->status.tries >= MEMBER_TRIES)
         return member_set_decision(decision, MEMBER_WAIT,
@@ -326,7 +328,8 @@ bool member_rule_bootstrap(const struct member_view *view, struct member_decisio
 }
 
 /* Waits for all members' status as long as it is unknown whether a cluster exists. */
-bool member_rule_await_peers(const struct member_view *view, struct member_decision *decision)
+bool member_rule_wait_for_peer_status(const struct member_view *view,
+                                      struct member_decision *decision)
 {
     struct peer_summary found = summarize_peer_status(view);
     if (found.all_answered || found.with_data != NULL || view->list.current)
@@ -348,7 +351,7 @@ bool member_rule_all_data_lost(const struct member_view *view, struct member_dec
         found.with_leftovers->status.pgdata ? "PGDATA" : "a marker file");
 }
 
-bool member_rule_await_add(const struct member_view *view, struct member_decision *decision)
+bool member_rule_wait_to_be_added(const struct member_view *view, struct member_decision *decision)
 {
     struct peer_summary found = summarize_peer_status(view);
     if (!view->list.current && found.with_data == NULL)

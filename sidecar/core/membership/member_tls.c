@@ -123,7 +123,8 @@ bool member_rule_tls_restart(const struct member_view *view, struct member_decis
            member_set_decision(decision, MEMBER_END, "restarting etcd so that it accepts only TLS");
 }
 
-bool member_rule_tls_url(const struct member_view *view, struct member_decision *decision)
+bool member_rule_switch_peer_url_to_https(const struct member_view *view,
+                                          struct member_decision *decision)
 {
     if (!view->tls.may_switch || view->tls.listens != MEMBER_LISTENS_BOTH ||
         !is_our_turn_to_restart(view))

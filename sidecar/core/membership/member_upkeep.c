@@ -9,7 +9,7 @@ enum { ROUTINE_DEFRAG_BYTES = 64 << 20 };
 static bool is_healthy_voter(const struct member_view *view, const struct member_listed *listed)
 {
     const struct member_peer *peer = member_peer_of_entry(view, listed);
-    return !listed->learner && member_started(listed) && listed->id != view->me.id &&
+    return !listed->learner && member_has_started(listed) && listed->id != view->me.id &&
            peer != NULL && peer->answered && peer->status.voter;
 }
 
@@ -75,12 +75,12 @@ bool member_rule_move_raft_leader(const struct member_view *view, struct member_
  * leader counts a quorum of voters as connected (E1). One failed dial, such as to an outdated
  * address, marks a voter inactive until it next connects, even while raft messages flow. Each
  * member keeps its own record, so another raft leader can add the member. */
-bool member_rule_move_after_refusals(const struct member_view *view,
-                                     struct member_decision *decision)
+bool member_rule_move_leader_if_add_refused(const struct member_view *view,
+                                            struct member_decision *decision)
 {
     struct member_decision add = { .action = MEMBER_WAIT };
     if (view->unhealthy_refusals < MEMBER_REFUSALS_MAX || !view->may_move ||
-        !member_rule_add(view, &add))
+        !member_rule_add_learner(view, &add))
         return false;
     const struct member_listed *to = choose_raft_successor(view);
     if (to == NULL)
@@ -163,7 +163,8 @@ bool member_rule_nospace_defrag(const struct member_view *view, struct member_de
     return view->me.no_space && member_is_raft_leader(view) && decide_defrag(view, decision);
 }
 
-bool member_rule_disarm(const struct member_view *view, struct member_decision *decision)
+bool member_rule_disarm_nospace_alarm(const struct member_view *view,
+                                      struct member_decision *decision)
 {
     if (!view->me.no_space || !member_is_raft_leader(view) || !all_healthy(view))
         return false;

@@ -30,7 +30,8 @@ static bool address_has_changed(const char *former, const char *now, bool in_pod
 }
 
 /* Compares only this member's own address, because the original also sees other members move. */
-bool relocation_is_needed(const struct addresses *former, const struct addresses *now, bool in_pod)
+bool relocation_address_has_changed(const struct addresses *former, const struct addresses *now,
+                                    bool in_pod)
 {
     bool peer_identifies =
         former->peer[0] != '\0' && now->peer[0] != '\0' && !is_loopback(now->peer);
@@ -47,7 +48,8 @@ static bool is_separate_loopback(const struct addresses *former, const struct ad
            strcasecmp(former->rest, now->rest) != 0;
 }
 
-const char *relocation_shared_etcd(const struct addresses *former, const struct addresses *now)
+const char *relocation_shared_etcd_address(const struct addresses *former,
+                                           const struct addresses *now)
 {
     if (now->external && strcmp(former->prefix, now->prefix) != 0)
         return NULL;
@@ -59,12 +61,12 @@ const char *relocation_shared_etcd(const struct addresses *former, const struct 
     return NULL;
 }
 
-bool relocation_rebuilds(const struct addresses *former, const struct addresses *now,
-                         enum relocation as)
+bool relocation_rebuilds_etcd(const struct addresses *former, const struct addresses *now,
+                              enum relocation as)
 {
     if (as == RELOCATION_COPY)
         return true;
-    return !now->external && now->n > 1 && relocation_shared_etcd(former, now) == NULL;
+    return !now->external && now->n > 1 && relocation_shared_etcd_address(former, now) == NULL;
 }
 
 bool relocation_is_clone_of_member(const struct addresses *former, const struct addresses *now)
@@ -81,7 +83,7 @@ static bool host_is_prefix_of(const char *name, const char *full)
     return strncasecmp(name, full, len) == 0 && (full[len] == '.' || full[len] == ':');
 }
 
-bool relocation_clearly_differs(const char *one, const char *other)
+bool relocation_addresses_clearly_differ(const char *one, const char *other)
 {
     if (is_ip_address(one) != is_ip_address(other))
         return false;

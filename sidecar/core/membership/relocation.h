@@ -22,17 +22,19 @@ enum relocation {
 };
 
 /* Were the volumes last used at another address? In a pod, only a changed host name counts. */
-bool relocation_is_needed(const struct addresses *former, const struct addresses *now, bool in_pod);
+bool relocation_address_has_changed(const struct addresses *former, const struct addresses *now,
+                                    bool in_pod);
 
 /* An etcd address that a copy would share with the original; NULL: none. */
-const char *relocation_shared_etcd(const struct addresses *former, const struct addresses *now);
+const char *relocation_shared_etcd_address(const struct addresses *former,
+                                           const struct addresses *now);
 
 /*
  * Whether etcd's data is discarded and a new cluster is created. After a move, etcd's members find
  * each other only through a member that has kept its address.
  */
-bool relocation_rebuilds(const struct addresses *former, const struct addresses *now,
-                         enum relocation as);
+bool relocation_rebuilds_etcd(const struct addresses *former, const struct addresses *now,
+                              enum relocation as);
 
 /*
  * The volumes' etcd address is now configured for another member, so they are a clone of that
@@ -44,4 +46,4 @@ bool relocation_is_clone_of_member(const struct addresses *former, const struct 
  * Whether two addresses certainly differ although they come from different settings. A name may
  * stand for any IP address, and a name without its domain for the full one.
  */
-bool relocation_clearly_differs(const char *one, const char *other);
+bool relocation_addresses_clearly_differ(const char *one, const char *other);

@@ -143,8 +143,8 @@ void conf_conninfo(const struct pg_paths *paths, const struct conf_target *targe
                             target->version);
 }
 
-void conf_use_remote(const struct config_postgresql *pg, const char *peer,
-                     struct conf_target *target, struct config_login *ret_login)
+void conf_use_remote_login(const struct config_postgresql *pg, const char *peer,
+                           struct conf_target *target, struct config_login *ret_login)
 {
     const struct config_login *own = target->login, *remote = &pg->remote, *role = own;
     if (remote->username != NULL && !target->superuser)
@@ -153,7 +153,7 @@ void conf_use_remote(const struct config_postgresql *pg, const char *peer,
         role = &pg->remote_rewind;
     bool has_tls =
         remote->sslmode != NULL || remote->sslrootcert != NULL || remote->sslcert != NULL;
-    *ret_login = remote_is_remote_name(peer) && has_tls ? *remote : *own;
+    *ret_login = is_remote_primary_name(peer) && has_tls ? *remote : *own;
     ret_login->username = role->username;
     target->login = ret_login;
     target->primary |= strchr(target->host, ',') != NULL;
@@ -288,11 +288,11 @@ static void add_standby_settings(struct text *conf, const struct conf_input *inp
         .no_session_options = true,
         .version = input->server_version,
     };
-    if (input->settings->standby.active || remote_is_remote_name(role->upstream))
-        conf_use_remote(&input->config->postgresql, role->upstream, &upstream, &login);
+    if (input->settings->standby.active || is_remote_primary_name(role->upstream))
+        conf_use_remote_login(&input->config->postgresql, role->upstream, &upstream, &login);
     if (role->upstream_host[0] != '\0')
         streaming_conninfo(input->paths, upstream, &conninfo);
-    if (remote_is_remote_name(role->upstream))
+    if (is_remote_primary_name(role->upstream))
         (void)text_copy(slot, sizeof(slot), input->remote_slot != NULL ? input->remote_slot : "");
     else if (role->upstream_host[0] != '\0' && input->settings->use_slots)
         member_slot_name(input->config->name, slot);

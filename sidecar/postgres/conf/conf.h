@@ -96,8 +96,8 @@ void conf_conninfo(const struct pg_paths *paths, const struct conf_target *targe
  * logins to connect to each other. The remote's TLS options apply only if `peer` is the remote. On
  * entry target->login is one of the logins in `pg`; on return it points to `ret_login`, which
  * borrows its strings from `pg`. */
-void conf_use_remote(const struct config_postgresql *pg, const char *peer,
-                     struct conf_target *target, struct config_login *ret_login);
+void conf_use_remote_login(const struct config_postgresql *pg, const char *peer,
+                           struct conf_target *target, struct config_login *ret_login);
 
 /* Extracts the host and port from "postgres://host:port/database". False if the URL is invalid. */
 bool conf_parse_url(const char *url, char ret_host[LIMIT_URL], int *ret_port);

@@ -34,7 +34,7 @@ void fallback_update_alarm(struct pg_conf *conf)
 static bool choose_fallback(struct pg_conf *conf, const char *reason)
 {
     json_t *saved = conf->fallback.saved;
-    auto_json json_t *wanted = fallback_wanted_parameters(conf);
+    auto_json json_t *wanted = fallback_configured_parameters(conf);
     auto_json json_t *values = fallback_values_in_use(conf);
     struct revert_input input = fallback_revert_input(conf, wanted);
     bool repeated = text_equal_ignoring_numbers(input.reason, reason);
@@ -42,11 +42,12 @@ static bool choose_fallback(struct pg_conf *conf, const char *reason)
     bool more = revert_add_implicated(&input, values);
     if (more)
         json_object_set_new(saved, "fallback",
-                            json_pack("{s:o,s:O,s:s}", "rejected", revert_rejected(wanted, values),
-                                      "values", values, "reason", reason));
+                            json_pack("{s:o,s:O,s:s}", "rejected",
+                                      revert_replaced_values(wanted, values), "values", values,
+                                      "reason", reason));
     else if (repeated) /* the fallback has not helped, so those values were not the cause */
         json_object_del(saved, "fallback");
-    reject_forget(conf, false); /* parameters rejected earlier may be valid now */
+    reject_clear_rejections(conf, false); /* parameters rejected earlier may be valid now */
     fallback_update_alarm(conf);
     return more;
 }
@@ -73,7 +74,7 @@ static void handle_start_failure(void *arg)
     char buffer[GUARD_FAILURE_MAX];
     const char *reason = guard_failure_text(guard_client_status(conf->server->guard), buffer);
     auto_json json_t *attempt = take(fallback->attempt);
-    auto_json json_t *wanted = fallback_wanted_parameters(conf);
+    auto_json json_t *wanted = fallback_configured_parameters(conf);
     hide_hba_option(buffer);
     if (reason[0] == '\0')
         reason = "see the server log";
@@ -87,7 +88,7 @@ static void handle_start_failure(void *arg)
         return;
     fallback->due = hba_start_failed(conf, reason) || choose_fallback(conf, reason);
     if (!fallback->due)
-        hba_retry(conf);
+        hba_retry_configured_files(conf);
 }
 
 void fallback_start_failed(struct pg_conf *conf)
@@ -96,7 +97,7 @@ void fallback_start_failed(struct pg_conf *conf)
     source_arm_in(conf->fallback.failure_text_timer, FAILURE_TEXT_WAIT_MS);
 }
 
-bool fallback_awaits_cause(const struct pg_conf *conf)
+bool fallback_waits_for_start_error(const struct pg_conf *conf)
 {
     return conf->fallback.failed;
 }
@@ -105,13 +106,13 @@ void fallback_guard_changed(struct pg_conf *conf)
 {
     /* No server runs, so the whole node was restarted, possibly with another image. */
     if (conf->fallback.inherited && !conf->server->running)
-        fallback_stopped(conf);
+        fallback_discard_values(conf);
     conf->fallback.inherited = false;
     if (conf->fallback.failed && guard_client_status(conf->server->guard)->failure[0] != '\0')
         handle_start_failure(conf);
 }
 
-bool fallback_after_recovery(struct pg_conf *conf, const char *output)
+bool fallback_on_recovery_failure(struct pg_conf *conf, const char *output)
 {
     char reason[GUARD_FAILURE_MAX];
     const char *fatal = strstr(output, "FATAL:");
@@ -120,10 +121,10 @@ bool fallback_after_recovery(struct pg_conf *conf, const char *output)
         return false;
     snprintf(reason, sizeof(reason), "%.*s", (int)strcspn(fatal, "\n"), fatal);
     text_make_printable(reason);
-    return reject_output(conf, output) || choose_fallback(conf, reason);
+    return reject_settings_from_output(conf, output) || choose_fallback(conf, reason);
 }
 
-void fallback_stopped(struct pg_conf *conf)
+void fallback_discard_values(struct pg_conf *conf)
 {
     if (json_object_del(conf->fallback.saved, "fallback") == 0)
         conf->checked = false;
@@ -182,11 +183,11 @@ static void save_if_changed(struct pg_conf *conf)
     fallback->saving = loop_work(conf->server->loop, write_saved_conf, on_saved, free_job, job);
 }
 
-void fallback_starting(struct pg_conf *conf)
+void fallback_record_start_attempt(struct pg_conf *conf)
 {
     struct fallback *fallback = &conf->fallback;
     json_decref(fallback->attempt);
-    fallback->attempt = fallback_wanted_parameters(conf);
+    fallback->attempt = fallback_configured_parameters(conf);
     auto_json json_t *values = fallback_values_in_use(conf);
     fallback->substituted = json_object_size(values) > 0;
     fallback->reconciled = true;
@@ -212,7 +213,7 @@ static void record_running_values(struct pg_conf *conf, const struct probe_state
 {
     const struct revert_input input = fallback_revert_input(conf, NULL);
     conf->fallback.reconciled = true;
-    if (input.started || fallback_recorded(conf, "rejected") != NULL)
+    if (input.started || fallback_saved_field(conf, "rejected") != NULL)
         return;
     for (size_t i = 0; i < probe->n_settings; i++) {
         const struct probe_setting *setting = &probe->settings[i];
@@ -221,7 +222,7 @@ static void record_running_values(struct pg_conf *conf, const struct probe_state
     }
 }
 
-void fallback_probed(struct pg_conf *conf)
+void fallback_on_probe_result(struct pg_conf *conf)
 {
     const struct probe_state *probe = probe_state(conf->server->probe);
     struct fallback *fallback = &conf->fallback;
@@ -236,7 +237,7 @@ void fallback_probed(struct pg_conf *conf)
     save_if_changed(conf);
 }
 
-void fallback_loaded(struct pg_conf *conf, json_t *saved)
+void fallback_set_saved_conf(struct pg_conf *conf, json_t *saved)
 {
     if (conf->fallback.saved != NULL || saved == NULL)
         return;
@@ -245,12 +246,12 @@ void fallback_loaded(struct pg_conf *conf, json_t *saved)
     fallback_update_alarm(conf);
 }
 
-void fallback_begin(struct pg_conf *conf)
+void fallback_init(struct pg_conf *conf)
 {
     conf->fallback.failure_text_timer = loop_timer(conf->server->loop, handle_start_failure, conf);
 }
 
-void fallback_end(struct pg_conf *conf)
+void fallback_done(struct pg_conf *conf)
 {
     struct fallback *fallback = &conf->fallback;
     source_free(fallback->failure_text_timer);

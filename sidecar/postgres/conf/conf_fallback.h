@@ -22,23 +22,23 @@ struct fallback {
     struct mono save_after;
 };
 
-void fallback_begin(struct pg_conf *conf);
-void fallback_end(struct pg_conf *conf);
+void fallback_init(struct pg_conf *conf);
+void fallback_done(struct pg_conf *conf);
 /* Adopts the result of conf_saved_read(), which is borrowed and may be NULL, on the first call. */
-void fallback_loaded(struct pg_conf *conf, json_t *saved);
+void fallback_set_saved_conf(struct pg_conf *conf, json_t *saved);
 /* Replaces the values in `parameters` that made a start fail, while fallback values are in use. */
 void fallback_apply(const struct pg_conf *conf, const struct parameter_node *node,
                     struct parameters *parameters);
 
-void fallback_starting(struct pg_conf *conf);
+void fallback_record_start_attempt(struct pg_conf *conf);
 void fallback_start_failed(struct pg_conf *conf);
 /* True after a failed start, while the guard may still report PostgreSQL's error message. */
-bool fallback_awaits_cause(const struct pg_conf *conf);
+bool fallback_waits_for_start_error(const struct pg_conf *conf);
 /* Drops the fallback values after a requested shutdown, as a missing file may exist by now. */
-void fallback_stopped(struct pg_conf *conf);
+void fallback_discard_values(struct pg_conf *conf);
 void fallback_guard_changed(struct pg_conf *conf);
-void fallback_probed(struct pg_conf *conf);
+void fallback_on_probe_result(struct pg_conf *conf);
 void fallback_update_alarm(struct pg_conf *conf);
 /* Chooses fallback values after single-user crash recovery has failed with `output`. Returns true
  * if the caller should write the files again and retry. */
-bool fallback_after_recovery(struct pg_conf *conf, const char *output);
+bool fallback_on_recovery_failure(struct pg_conf *conf, const char *output);

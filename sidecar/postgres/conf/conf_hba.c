@@ -33,14 +33,14 @@ static void mark_unverified(struct pg_conf *conf, const char *name, const char *
     json_object_update_recursive(conf->fallback.saved, flag);
 }
 
-void hba_writing(struct pg_conf *conf, const struct conf_files *files)
+void hba_before_write(struct pg_conf *conf, const struct conf_files *files)
 {
     conf->hba.untried = false;
     mark_unverified(conf, "pg_hba.conf", files->hba);
     mark_unverified(conf, "pg_ident.conf", files->ident);
 }
 
-void hba_retry(struct pg_conf *conf)
+void hba_retry_configured_files(struct pg_conf *conf)
 {
     session_close(conf->hba.session);
     conf->hba = (struct hba_check){ .session = conf->hba.session, .untried = true };
@@ -64,7 +64,7 @@ static void reject_hba_files(struct pg_conf *conf, const char *reason)
                     ? "Keeping the last valid pg_hba.conf and pg_ident.conf; correct or revert "
                       "postgresql.pg_hba or postgresql.pg_ident (line 2 is the first entry)"
                     : "Correct it before PostgreSQL is restarted");
-    conf_compare(conf);
+    conf_compare_with_disk(conf);
 }
 
 bool hba_start_failed(struct pg_conf *conf, const char *reason)
@@ -121,14 +121,14 @@ static bool files_are_loaded(const struct pg_conf *conf)
            !conf->writing && conf->compare == NULL && !conf->files_differ && !conf->reload_due;
 }
 
-void hba_probed(struct pg_conf *conf)
+void hba_on_probe_result(struct pg_conf *conf)
 {
     struct hba_check *hba = &conf->hba;
     const struct probe_state *probe = probe_state(conf->server->probe);
     struct mono now = loop_now(conf->server->loop);
     if (hba->suspected && probe->queryable) { /* a running server can validate the files */
-        hba_retry(conf);
-        conf_compare(conf);
+        hba_retry_configured_files(conf);
+        conf_compare_with_disk(conf);
     }
     if (hba->verified || hba->rejected || !(probe->queryable || probe->stale) ||
         !files_are_loaded(conf) || session_busy(hba->session) || mono_before(now, hba->not_before))
@@ -136,16 +136,16 @@ void hba_probed(struct pg_conf *conf)
     session_run(hba->session, check_sql, CHECK_MS, on_hba_validated, conf);
 }
 
-void hba_begin(struct pg_conf *conf)
+void hba_check_init(struct pg_conf *conf)
 {
     const struct session_options options = {
         .application_name = "pgvigil",
         .settings = "-c statement_timeout=2500",
     };
-    conf->hba.session = pg_server_session_with(conf->server, options);
+    conf->hba.session = pg_server_session_with_options(conf->server, options);
 }
 
-void hba_end(struct pg_conf *conf)
+void hba_check_done(struct pg_conf *conf)
 {
     session_free(conf->hba.session);
 }

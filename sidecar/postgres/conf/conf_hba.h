@@ -16,15 +16,15 @@ struct hba_check {
     struct mono not_before;
 };
 
-void hba_begin(struct pg_conf *conf);
-void hba_end(struct pg_conf *conf);
+void hba_check_init(struct pg_conf *conf);
+void hba_check_done(struct pg_conf *conf);
 /* Puts the last valid pg_hba.conf and pg_ident.conf into `files`, if the new ones were rejected. */
-void hba_apply(const struct pg_conf *conf, struct conf_files *files);
+void hba_apply_fallback(const struct pg_conf *conf, struct conf_files *files);
 /* Call before `files` are written. Flags a changed pg_hba.conf or pg_ident.conf as unvalidated. */
-void hba_writing(struct pg_conf *conf, const struct conf_files *files);
+void hba_before_write(struct pg_conf *conf, const struct conf_files *files);
 /* Ends the fallback, so that the configured files are written and validated again. */
-void hba_retry(struct pg_conf *conf);
+void hba_retry_configured_files(struct pg_conf *conf);
 /* Handles a failed start. True if the next will use the last valid pg_hba.conf and
  * pg_ident.conf. */
 bool hba_start_failed(struct pg_conf *conf, const char *reason);
-void hba_probed(struct pg_conf *conf);
+void hba_on_probe_result(struct pg_conf *conf);

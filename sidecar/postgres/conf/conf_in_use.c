@@ -6,11 +6,11 @@
 #include "sidecar/postgres/conf/conf_internal.h"
 
 /* Returns the configured parameters as a new object, built as for a primary whatever the role. */
-json_t *fallback_wanted_parameters(const struct pg_conf *conf)
+json_t *fallback_configured_parameters(const struct pg_conf *conf)
 {
     const struct parameter_node node = { .primary = true,
                                          .server_version = pg_server_version(conf->server),
-                                         .last_valid = reject_last_valid(conf) };
+                                         .last_valid = reject_last_valid_values(conf) };
     struct parameters parameters;
     json_t *values = json_object();
     parameters_build(conf->server->settings, conf->server->config, &node, &parameters, NULL);
@@ -20,14 +20,14 @@ json_t *fallback_wanted_parameters(const struct pg_conf *conf)
     return values;
 }
 
-json_t *fallback_recorded(const struct pg_conf *conf, const char *key)
+json_t *fallback_saved_field(const struct pg_conf *conf, const char *key)
 {
     return json_object_get(json_object_get(conf->fallback.saved, "fallback"), key);
 }
 
 struct revert_input fallback_revert_input(const struct pg_conf *conf, json_t *wanted)
 {
-    const char *reason = json_string_value(fallback_recorded(conf, "reason"));
+    const char *reason = json_string_value(fallback_saved_field(conf, "reason"));
     return (struct revert_input){
         .wanted = wanted,
         .good = json_object_get(conf->fallback.saved, "parameters"),
@@ -50,7 +50,7 @@ static json_t *values_from_old_format(const struct pg_conf *conf, json_t *wanted
     void *next;
     json_object_foreach_safe(values, next, name, value)
     {
-        if (json_object_get(fallback_recorded(conf, "rejected"), name) == NULL)
+        if (json_object_get(fallback_saved_field(conf, "rejected"), name) == NULL)
             json_object_del(values, name);
     }
     return values;
@@ -60,14 +60,14 @@ static json_t *values_from_old_format(const struct pg_conf *conf, json_t *wanted
  * unchanged. */
 json_t *fallback_values_in_use(const struct pg_conf *conf)
 {
-    json_t *rejected = fallback_recorded(conf, "rejected");
+    json_t *rejected = fallback_saved_field(conf, "rejected");
     if (json_object_size(rejected) == 0)
         return json_object();
-    auto_json json_t *wanted = fallback_wanted_parameters(conf);
-    auto_json json_t *now = revert_rejected(wanted, rejected);
+    auto_json json_t *wanted = fallback_configured_parameters(conf);
+    auto_json json_t *now = revert_replaced_values(wanted, rejected);
     if (!json_equal(now, rejected))
         return json_object();
-    json_t *values = fallback_recorded(conf, "values");
+    json_t *values = fallback_saved_field(conf, "values");
     return json_is_object(values) ? json_copy(values) : values_from_old_format(conf, wanted);
 }
 
@@ -77,8 +77,8 @@ void fallback_apply(const struct pg_conf *conf, const struct parameter_node *nod
     auto_json json_t *replacement = fallback_values_in_use(conf);
     if (json_object_size(replacement) == 0)
         return;
-    auto_json json_t *wanted = fallback_wanted_parameters(conf);
-    auto_json json_t *values = revert_apply(wanted, replacement);
+    auto_json json_t *wanted = fallback_configured_parameters(conf);
+    auto_json json_t *values = revert_apply_replacements(wanted, replacement);
     /* Built again so that a standby's minimum values and our fixed parameters still apply. */
     struct settings settings = *conf->server->settings;
     settings.parameters = settings.dcs_parameters = values;
@@ -105,19 +105,19 @@ static void use_saved_file(const struct pg_conf *conf, const char *name, char **
     *content = mem_strdup(fallback_saved_file(conf, name));
 }
 
-void hba_apply(const struct pg_conf *conf, struct conf_files *files)
+void hba_apply_fallback(const struct pg_conf *conf, struct conf_files *files)
 {
     use_saved_file(conf, "pg_hba.conf", &files->hba);
     use_saved_file(conf, "pg_ident.conf", &files->ident);
 }
 
-const json_t *reject_last_valid(const struct pg_conf *conf)
+const json_t *reject_last_valid_values(const struct pg_conf *conf)
 {
     const json_t *accepted = json_object_get(conf->fallback.saved, "accepted");
     return accepted != NULL ? accepted : json_object_get(conf->fallback.saved, "parameters");
 }
 
-void reject_apply(const struct pg_conf *conf, struct parameters *parameters)
+void reject_replace_parameters(const struct pg_conf *conf, struct parameters *parameters)
 {
     size_t kept = 0;
     for (size_t i = 0; i < parameters->n; i++) {
@@ -135,7 +135,7 @@ void reject_apply(const struct pg_conf *conf, struct parameters *parameters)
     parameters->n = kept;
 }
 
-void reject_get_evidence(const struct pg_conf *conf, struct conf_evidence *ret_evidence)
+void reject_get_user_file_errors(const struct pg_conf *conf, struct conf_evidence *ret_evidence)
 {
     *ret_evidence = conf->rejects.users;
     ret_evidence->rejected = json_deep_copy(conf->rejects.users.rejected);

@@ -48,8 +48,8 @@ void conf_compare_user_files(struct pg_conf *conf); /* only postgresql.conf and 
 void conf_update_role(struct pg_conf *conf);
 
 /* conf_in_use.c: the saved values that replace rejected parameters and authentication files. */
-json_t *fallback_wanted_parameters(const struct pg_conf *conf);
-json_t *fallback_recorded(const struct pg_conf *conf, const char *key);
+json_t *fallback_configured_parameters(const struct pg_conf *conf);
+json_t *fallback_saved_field(const struct pg_conf *conf, const char *key);
 struct revert_input fallback_revert_input(const struct pg_conf *conf, json_t *wanted);
 /* Returns a new object that maps each reverted parameter to its fallback value, or to null. */
 json_t *fallback_values_in_use(const struct pg_conf *conf);

@@ -10,18 +10,18 @@
 #include "sidecar/postgres/conf/conf_internal.h"
 #include "sidecar/postgres/conf/conf_survey.h"
 
-void reject_begin(struct conf_rejects *rejects)
+void conf_rejects_init(struct conf_rejects *rejects)
 {
     *rejects = (struct conf_rejects){ .ours = json_object(), .users.rejected = json_object() };
 }
 
-void reject_end(struct conf_rejects *rejects)
+void conf_rejects_done(struct conf_rejects *rejects)
 {
     json_decref(rejects->ours);
     json_decref(rejects->users.rejected);
 }
 
-void reject_forget(struct pg_conf *conf, bool users_too)
+void reject_clear_rejections(struct pg_conf *conf, bool users_too)
 {
     json_object_clear(conf->rejects.ours);
     conf->checked = false;
@@ -38,7 +38,7 @@ static bool reject_own_parameter(struct pg_conf *conf, const char *name, bool un
     struct parameters parameters;
     conf_parameters(conf, !conf->role.standby, &parameters);
     const char *value = parameters_get(&parameters, name);
-    const char *last = json_string_at(reject_last_valid(conf), name);
+    const char *last = json_string_at(reject_last_valid_values(conf), name);
     bool found = value != NULL;
     if (found)
         json_object_set_new(conf->rejects.ours, name,
@@ -143,7 +143,7 @@ static bool reject_from_error_line(struct pg_conf *conf, char *line, json_t *see
     return unknown ? reject_unknown_parameter(conf, name) : reject_invalid_value(conf, name);
 }
 
-bool reject_output(struct pg_conf *conf, const char *output)
+bool reject_settings_from_output(struct pg_conf *conf, const char *output)
 {
     auto_json json_t *seen = json_object();
     bool more = false;
@@ -180,7 +180,7 @@ static bool reject_from_row(struct pg_conf *conf, const PGresult *rows, int row,
     return true;
 }
 
-bool reject_rows(struct pg_conf *conf, const PGresult *rows)
+bool reject_settings_from_rows(struct pg_conf *conf, const PGresult *rows)
 {
     auto_json json_t *seen = json_object();
     bool blocked = false;

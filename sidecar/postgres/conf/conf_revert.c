@@ -191,7 +191,7 @@ static bool concerns_extension(const char *reason, const char *name, const char 
 
 static bool revert_implicated(const struct revert_input *input, json_t *values, bool extensions)
 {
-    auto_json json_t *used = revert_apply(input->wanted, values);
+    auto_json json_t *used = revert_apply_replacements(input->wanted, values);
     auto_json json_t *names = json_copy(used);
     const char *name, *reason = input->reason;
     json_t *unused;
@@ -216,7 +216,7 @@ static bool revert_implicated(const struct revert_input *input, json_t *values, 
  * a successful start to revert to. SSL is deliberately not turned off on a guess. */
 static bool omit_implicated(const struct revert_input *input, json_t *values)
 {
-    auto_json json_t *used = revert_apply(input->wanted, values);
+    auto_json json_t *used = revert_apply_replacements(input->wanted, values);
     auto_text struct text others = text_new(LIMIT_FILE);
     bool more = mentions_list_item(input->reason, json_string_at(used, LIBRARIES), &others);
     if (more)
@@ -239,7 +239,7 @@ bool revert_add_implicated(const struct revert_input *input, json_t *values)
     return !input->started && omit_implicated(input, values);
 }
 
-json_t *revert_apply(json_t *wanted, json_t *values)
+json_t *revert_apply_replacements(json_t *wanted, json_t *values)
 {
     json_t *used = json_copy(wanted);
     const char *name;
@@ -253,7 +253,7 @@ json_t *revert_apply(json_t *wanted, json_t *values)
     return used;
 }
 
-json_t *revert_rejected(json_t *wanted, json_t *values)
+json_t *revert_replaced_values(json_t *wanted, json_t *values)
 {
     json_t *rejected = json_object();
     const char *name;

@@ -17,9 +17,9 @@ struct revert_input {
  * the configured one, or to null if the parameter is omitted. */
 
 /* Returns a new object: the parameters `wanted`, with the replacements in `values` applied. */
-json_t *revert_apply(json_t *wanted, json_t *values);
+json_t *revert_apply_replacements(json_t *wanted, json_t *values);
 /* Returns a new object: the values in `wanted` that `values` replaces; null for any not set. */
-json_t *revert_rejected(json_t *wanted, json_t *values);
+json_t *revert_replaced_values(json_t *wanted, json_t *values);
 /* After a failed start with `values`: adds the parameters that the error implicates to `values`.
  * False if there are no new ones. */
 bool revert_add_implicated(const struct revert_input *input, json_t *values);

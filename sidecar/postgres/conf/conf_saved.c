@@ -71,7 +71,7 @@ static json_t *read_auth_files(const struct pg_paths *paths, bool managed_too)
     return files;
 }
 
-json_t *conf_saved_unmanaged(const struct pg_paths *paths)
+json_t *conf_read_unmanaged_auth_files(const struct pg_paths *paths)
 {
     return read_auth_files(paths, false);
 }
@@ -89,7 +89,7 @@ json_t *conf_saved_read(const struct pg_paths *paths)
         saved = read_auth_files(paths, true);
         add_parameters(paths, saved);
     }
-    json_object_update_new(saved, conf_saved_unmanaged(paths));
+    json_object_update_new(saved, conf_read_unmanaged_auth_files(paths));
     return saved;
 }
 

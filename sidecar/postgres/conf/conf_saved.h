@@ -20,4 +20,4 @@ json_t *conf_saved_read(const struct pg_paths *paths);
 enum err_code conf_saved_write(const struct pg_paths *paths, const char *json, struct err *err);
 /* Returns a new object with pg_hba.conf and pg_ident.conf, each only if pgvigil did not write
  * it. */
-json_t *conf_saved_unmanaged(const struct pg_paths *paths);
+json_t *conf_read_unmanaged_auth_files(const struct pg_paths *paths);

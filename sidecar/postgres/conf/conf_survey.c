@@ -281,7 +281,7 @@ struct conf_survey *conf_survey_free(struct conf_survey *survey)
     return NULL;
 }
 
-const char *conf_survey_value(const struct conf_survey *survey, const char *name)
+const char *conf_survey_effective_value(const struct conf_survey *survey, const char *name)
 {
     const struct conf_entry *ours = conf_scan_find(&survey->ours, name);
     const struct conf_entry *later = conf_scan_find(&survey->auto_scan, name);

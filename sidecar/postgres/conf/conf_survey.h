@@ -42,7 +42,7 @@ struct conf_survey *conf_survey_free(struct conf_survey *survey);
 
 /* Returns the value that a generated setting has after a reload, allowing for an override in
  * postgresql.auto.conf. NULL if pgvigil does not generate the setting. */
-const char *conf_survey_value(const struct conf_survey *survey, const char *name);
+const char *conf_survey_effective_value(const struct conf_survey *survey, const char *name);
 /* Returns "name=value", the key of a setting in conf_evidence.rejected. The caller frees it. */
 char *conf_setting_key(const char *name, const char *value);
 bool conf_is_recovery_setting(const char *name);

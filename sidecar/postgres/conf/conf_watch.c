@@ -108,7 +108,7 @@ static void record_valid_settings(struct pg_conf *conf, const PGresult *rows)
             record_value(base, json_object_get(saved, "base"), rows, row, error);
         else if (strcmp(owner, "ours") == 0 &&
                  parameters_find(conf->server->settings->parameters, name) != NULL)
-            record_value(accepted, reject_last_valid(conf), rows, row, error);
+            record_value(accepted, reject_last_valid_values(conf), rows, row, error);
     }
     json_object_set(saved, "accepted", accepted);
     if (conf->watch.survey->copy == NULL && !conf->files_differ)
@@ -123,9 +123,9 @@ static void on_validated(void *arg, const struct session_answer *answer)
     bool complete = answer->code == ERR_OK && PQnfields(answer->result) > ROW_PENDING;
     if (complete && !watch->due && !conf->writing) { /* else the files may have changed meanwhile */
         text_clear(&watch->errors);
-        watch->due = reject_rows(conf, answer->result);
+        watch->due = reject_settings_from_rows(conf, answer->result);
         if (watch->due)
-            conf_compare(conf);
+            conf_compare_with_disk(conf);
         else
             record_valid_settings(conf, answer->result);
         update_alarm(conf);
@@ -179,7 +179,7 @@ static void on_tick(void *arg)
     }
 }
 
-void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey)
+void watch_set_file_contents(struct pg_conf *conf, struct conf_survey *survey)
 {
     struct conf_watch *watch = &conf->watch;
     struct names names;
@@ -190,7 +190,8 @@ void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey)
     }
     conf_survey_free(watch->survey);
     watch->survey = survey;
-    const char *sync_lists_member = conf_survey_value(survey, "synchronous_standby_names");
+    const char *sync_lists_member =
+        conf_survey_effective_value(survey, "synchronous_standby_names");
     bool placeholder = sync_lists_member != NULL &&
                        sync_names_parse(sync_lists_member, &names, &any) == SYNC_NAMES_PLACEHOLDER;
     if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
@@ -208,7 +209,7 @@ void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey)
 static void on_compared(struct pg_conf *conf, struct conf_survey *survey)
 {
     struct conf_watch *watch = &conf->watch;
-    watch_surveyed(conf, survey);
+    watch_set_file_contents(conf, survey);
     if (!watch->due || conf->server->state != PG_UP || conf->fallback.saved == NULL ||
         session_busy(watch->session) || !watch->may_query)
         return;
@@ -216,7 +217,7 @@ static void on_compared(struct pg_conf *conf, struct conf_survey *survey)
     session_run(watch->session, validate_sql, QUERY_MS, on_validated, conf);
 }
 
-void watch_reloaded(struct pg_conf *conf, bool soon)
+void watch_on_reload(struct pg_conf *conf, bool soon)
 {
     conf->watch.due = true;
     if (soon)
@@ -225,10 +226,11 @@ void watch_reloaded(struct pg_conf *conf, bool soon)
 
 const char *watch_written_value(const struct pg_conf *conf, const char *name)
 {
-    return conf->watch.survey != NULL ? conf_survey_value(conf->watch.survey, name) : NULL;
+    return conf->watch.survey != NULL ? conf_survey_effective_value(conf->watch.survey, name)
+                                      : NULL;
 }
 
-void watch_begin(struct pg_conf *conf)
+void conf_watch_init(struct pg_conf *conf)
 {
     struct conf_watch *watch = &conf->watch;
     watch->compared = on_compared;
@@ -239,7 +241,7 @@ void watch_begin(struct pg_conf *conf)
     source_arm_with_slack(watch->timer, TICK_MS, TICK_SLACK_MS);
 }
 
-void watch_end(struct pg_conf *conf)
+void conf_watch_done(struct pg_conf *conf)
 {
     struct conf_watch *watch = &conf->watch;
     source_free(watch->timer);

@@ -13,7 +13,7 @@ struct pg_conf;
 
 struct conf_watch {
     struct conf_survey *survey; /* the files as last written or compared; NULL: not yet */
-    /* Receives the result of conf_compare(), and takes ownership of the survey. */
+    /* Receives the result of conf_compare_with_disk(), and takes ownership of the survey. */
     void (*compared)(struct pg_conf *conf, struct conf_survey *survey);
     struct source *timer;
     struct session *session;
@@ -27,13 +27,13 @@ struct conf_watch {
     bool confirming; /* a CHECKPOINT that will confirm `commits_wait` is running */
 };
 
-void watch_begin(struct pg_conf *conf);
-void watch_end(struct pg_conf *conf);
+void conf_watch_init(struct pg_conf *conf);
+void conf_watch_done(struct pg_conf *conf);
 /* Takes ownership of `survey`, the latest contents of the files. If changed, they get validated. */
-void watch_surveyed(struct pg_conf *conf, struct conf_survey *survey);
+void watch_set_file_contents(struct pg_conf *conf, struct conf_survey *survey);
 /* Call after a reload was requested. `soon`: validate the files at once, because nothing urgent is
  * in progress. */
-void watch_reloaded(struct pg_conf *conf, bool soon);
+void watch_on_reload(struct pg_conf *conf, bool soon);
 
 /* Returns the value that the files on disk give a generated setting; NULL if it is not known. */
 const char *watch_written_value(const struct pg_conf *conf, const char *name);

@@ -211,7 +211,7 @@ static bool file_differs(const char *path, const char *content)
            (file_read(path, &text, NULL) != ERR_OK || strcmp(text_str(&text), content) != 0);
 }
 
-bool conf_others_differ(const struct pg_paths *paths, const struct conf_files *files)
+bool conf_auxiliary_files_differ(const struct pg_paths *paths, const struct conf_files *files)
 {
     char path[LIMIT_PATH];
     return file_differs(paths->pgpass, files->pgpass) ||

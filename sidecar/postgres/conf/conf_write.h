@@ -41,7 +41,7 @@ enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_
                                 struct err *err);
 
 /* True if the password file, pg_hba.conf, pg_ident.conf or patroni.dynamic.json differs on disk. */
-bool conf_others_differ(const struct pg_paths *paths, const struct conf_files *files);
+bool conf_auxiliary_files_differ(const struct pg_paths *paths, const struct conf_files *files);
 
 /* A lock that serializes writers of the configuration files. A step that times out leaves its write
  * running in the thread pool. On a hung disk, its retries would fill the pool and finish in any

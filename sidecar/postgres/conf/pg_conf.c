@@ -27,11 +27,11 @@ static void update_remote_recovery(struct pg_conf *conf)
         standby->recovery_min_apply_delay, "primary_slot_name", standby->primary_slot_name);
 }
 
-bool conf_follow_remote(struct pg_conf *conf)
+bool conf_update_remote_address(struct pg_conf *conf)
 {
     const struct standby_cluster *standby = &conf->server->settings->standby;
     struct conf_role *role = &conf->role;
-    if (!standby->active || conf->writing || !remote_is_remote_name(role->upstream) ||
+    if (!standby->active || conf->writing || !is_remote_primary_name(role->upstream) ||
         (strcmp(role->upstream_host, standby->host) == 0 && role->upstream_port == standby->port))
         return false;
     memcpy(role->upstream_host, standby->host, sizeof(role->upstream_host));
@@ -41,7 +41,7 @@ bool conf_follow_remote(struct pg_conf *conf)
 
 static void on_address_moved(void *arg)
 {
-    conf_compare(arg);
+    conf_compare_with_disk(arg);
 }
 
 struct pg_conf *pg_conf_new(struct pg_server *server, struct datadir_scan *scan, struct http *http)
@@ -55,10 +55,10 @@ struct pg_conf *pg_conf_new(struct pg_server *server, struct datadir_scan *scan,
     conf->listen = listen_name_new(server, on_address_moved, conf);
     conf->upstream_address = upstream_address_new(server, http, &conf->role);
     update_remote_recovery(conf);
-    fallback_begin(conf);
-    hba_begin(conf);
-    reject_begin(&conf->rejects);
-    watch_begin(conf);
+    fallback_init(conf);
+    hba_check_init(conf);
+    conf_rejects_init(&conf->rejects);
+    conf_watch_init(conf);
     return conf;
 }
 
@@ -68,10 +68,10 @@ void pg_conf_free(struct pg_conf *conf)
     free(conf->upstream_address);
     json_decref(conf->remote_recovery);
     source_free(conf->compare);
-    fallback_end(conf);
-    hba_end(conf);
-    watch_end(conf);
-    reject_end(&conf->rejects);
+    fallback_done(conf);
+    hba_check_done(conf);
+    conf_watch_done(conf);
+    conf_rejects_done(&conf->rejects);
     text_done(conf->warned);
     free(conf->warned);
     free(conf);
@@ -103,7 +103,7 @@ void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync)
     conf->slot_sync = sync;
 }
 
-void conf_set_pgpass(struct pg_conf *conf, conf_pgpass_fn *fill, const void *arg)
+void conf_set_pgpass_callback(struct pg_conf *conf, conf_pgpass_fn *fill, const void *arg)
 {
     conf->fill_pgpass = fill;
     conf->pgpass_arg = arg;
@@ -121,10 +121,10 @@ void conf_set_reload_due(struct pg_conf *conf, bool due)
 
 static void recheck_configuration(struct pg_conf *conf)
 {
-    hba_retry(conf);
+    hba_retry_configured_files(conf);
     fallback_update_alarm(conf);
-    reject_forget(conf, false);
-    conf_compare(conf);
+    reject_clear_rejections(conf, false);
+    conf_compare_with_disk(conf);
     probe_refresh_settings(conf->server->probe);
 }
 
@@ -136,20 +136,20 @@ void conf_settings_changed(struct pg_conf *conf)
 
 void conf_config_changed(struct pg_conf *conf)
 {
-    reject_forget(conf, true);
+    reject_clear_rejections(conf, true);
     /* The administrator may have edited a file so that the sidecar can connect again. */
     if (conf->server->state == PG_STARTING)
         conf->reload_due = true;
     recheck_configuration(conf);
 }
 
-void conf_probed(struct pg_conf *conf)
+void conf_on_probe_result(struct pg_conf *conf)
 {
     conf_update_role(conf);
-    fallback_probed(conf);
-    hba_probed(conf);
-    if (!conf->writing && upstream_address_probed(conf->upstream_address))
-        conf_compare(conf);
+    fallback_on_probe_result(conf);
+    hba_on_probe_result(conf);
+    if (!conf->writing && upstream_address_refresh(conf->upstream_address))
+        conf_compare_with_disk(conf);
 }
 
 /* True if SIGHUP is safe: any reply, even an error, shows that the postmaster has its handler. */
@@ -173,7 +173,7 @@ void conf_fill_view(struct pg_conf *conf, struct view *view)
     upstream_address_resolve_members(conf->upstream_address, view);
 }
 
-void conf_remember_role(struct pg_conf *conf)
+void conf_save_previous_role(struct pg_conf *conf)
 {
     conf->previous_role = conf->role;
 }
@@ -188,21 +188,21 @@ void conf_begin_write(struct pg_conf *conf)
     conf->writing = true;
 }
 
-void conf_choose_address(struct pg_conf *conf)
+void conf_use_listen_address(struct pg_conf *conf)
 {
-    listen_name_starting(conf->listen);
+    listen_name_use_configured(conf->listen);
 }
 
 void conf_prepare_write(struct pg_conf *conf, bool starting, struct conf_files *ret_files)
 {
-    upstream_address_writing(conf->upstream_address, starting);
+    upstream_address_before_write(conf->upstream_address, starting);
     conf_generate(conf, ret_files);
-    hba_writing(conf, ret_files);
+    hba_before_write(conf, ret_files);
     if (starting)
-        fallback_starting(conf);
+        fallback_record_start_attempt(conf);
 }
 
-void conf_surveyed(struct pg_conf *conf, struct conf_survey *survey)
+void conf_record_written_files(struct pg_conf *conf, struct conf_survey *survey)
 {
     if (survey == NULL)
         return;
@@ -211,7 +211,7 @@ void conf_surveyed(struct pg_conf *conf, struct conf_survey *survey)
                  "edited file is kept as %s/" CONF_EDITED "*. Use \"pgvigilctl edit-config\" or "
                  "postgresql.base.conf instead",
                  conf->server->paths.conf_dir);
-    watch_surveyed(conf, survey);
+    watch_set_file_contents(conf, survey);
 }
 
 bool conf_validated(const struct pg_conf *conf)
@@ -224,7 +224,7 @@ void conf_set_validated(struct pg_conf *conf, bool validated)
     conf->checked = validated;
 }
 
-void conf_written(struct pg_conf *conf, bool succeeded)
+void conf_record_write_result(struct pg_conf *conf, bool succeeded)
 {
     if (!succeeded) {
         conf->role = conf->previous_role;
@@ -247,5 +247,5 @@ void conf_end_write(struct pg_conf *conf, bool unfinished, bool failed)
     /* A scan that finished during the write was not applied, so scan again. */
     if (unfinished || failed)
         datadir_changed(conf->scan);
-    conf_compare(conf);
+    conf_compare_with_disk(conf);
 }

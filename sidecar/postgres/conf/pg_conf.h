@@ -29,7 +29,7 @@ bool conf_reads_archive(const struct pg_conf *conf);
 bool conf_writes_restore_command(const struct pg_conf *conf);
 const char *conf_local_host(const struct pg_conf *conf); /* for local connections */
 
-/* ---- inputs from other modules, which take effect at the next conf_compare ---- */
+/* ---- inputs from other modules, which take effect at the next conf_compare_with_disk ---- */
 
 struct conf_archive {
     bool bypassed;        /* restore_command is left out */
@@ -41,10 +41,10 @@ void conf_set_archive(struct pg_conf *conf, struct conf_archive archive);
 void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync); /* see conf_input */
 /* `fill` replaces the password file whenever the files are generated. */
 typedef void conf_pgpass_fn(const void *arg, struct conf_files *files);
-void conf_set_pgpass(struct pg_conf *conf, conf_pgpass_fn *fill, const void *arg);
+void conf_set_pgpass_callback(struct pg_conf *conf, conf_pgpass_fn *fill, const void *arg);
 
 /* Starts comparing the generated configuration with the files on disk, in the thread pool. */
-void conf_compare(struct pg_conf *conf);
+void conf_compare_with_disk(struct pg_conf *conf);
 /* True while the files are being compared or written. */
 bool conf_busy(const struct pg_conf *conf);
 /* Records whether the server needs a reload because it may have missed a change of the files. */
@@ -55,29 +55,29 @@ void conf_set_reload_due(struct pg_conf *conf, bool due);
 void conf_settings_changed(struct pg_conf *conf);
 void conf_config_changed(struct pg_conf *conf);
 /* Loads the role settings from the postgresql.conf that a data directory scan has just read. */
-void conf_scanned(struct pg_conf *conf);
-void conf_probed(struct pg_conf *conf);
+void conf_load_role_from_scan(struct pg_conf *conf);
+void conf_on_probe_result(struct pg_conf *conf);
 /* Applies a changed standby_cluster host or port to the upstream. True if it had changed. */
-bool conf_follow_remote(struct pg_conf *conf);
+bool conf_update_remote_address(struct pg_conf *conf);
 /* Once per cycle. Adds the state of the files to view->pg. */
 void conf_fill_view(struct pg_conf *conf, struct view *view);
 
 /* ---- calls by a step that writes the files, in the order in which they are made ---- */
 
 /* Saves the current role settings, which are restored if the files cannot be written. */
-void conf_remember_role(struct pg_conf *conf);
+void conf_save_previous_role(struct pg_conf *conf);
 void conf_set_role(struct pg_conf *conf, const struct conf_role *role);
 /* Until conf_end_write, the files are not compared, and a scan does not replace the role. */
 void conf_begin_write(struct pg_conf *conf);
-void conf_choose_address(struct pg_conf *conf); /* from postgresql.listen */
+void conf_use_listen_address(struct pg_conf *conf); /* from postgresql.listen */
 /* Generates the files that are about to be written. `starting`: a server start will follow. */
 void conf_prepare_write(struct pg_conf *conf, bool starting, struct conf_files *ret_files);
 /* Takes ownership of `survey` (may be NULL), which describes the files that were just written. */
-void conf_surveyed(struct pg_conf *conf, struct conf_survey *survey);
+void conf_record_written_files(struct pg_conf *conf, struct conf_survey *survey);
 /* Whether `postgres -C` has accepted the current settings. */
 bool conf_validated(const struct pg_conf *conf);
 void conf_set_validated(struct pg_conf *conf, bool validated);
-void conf_written(struct pg_conf *conf, bool succeeded);
+void conf_record_write_result(struct pg_conf *conf, bool succeeded);
 /* Ends a step's write. `unfinished`: it still runs in the thread pool. `failed`: the step
  * failed. */
 void conf_end_write(struct pg_conf *conf, bool unfinished, bool failed);

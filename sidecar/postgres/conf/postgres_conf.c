@@ -48,8 +48,8 @@ void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters
         .newest_timeline = conf->archive.newest_timeline,
         .server_version = pg_server_version(conf->server),
         .remote =
-            !primary && remote_is_remote_name(conf->role.upstream) ? conf->remote_recovery : NULL,
-        .last_valid = reject_last_valid(conf),
+            !primary && is_remote_primary_name(conf->role.upstream) ? conf->remote_recovery : NULL,
+        .last_valid = reject_last_valid_values(conf),
     };
     if (conf->found->control_known)
         node.floors = (struct parameter_floors){
@@ -64,7 +64,7 @@ void conf_parameters(const struct pg_conf *conf, bool primary, struct parameters
     fallback_apply(conf, &node, ret_parameters);
     log_warnings_once(conf->warned, text_str(&warnings));
     text_done(&warnings);
-    reject_apply(conf, ret_parameters);
+    reject_replace_parameters(conf, ret_parameters);
 }
 
 char *conf_parameter(const struct pg_conf *conf, bool primary, const char *name)
@@ -122,8 +122,8 @@ void conf_generate(const struct pg_conf *conf, struct conf_files *ret_files)
         .server_version = pg_server_version(conf->server),
     };
     conf_render(&input, ret_files);
-    reject_get_evidence(conf, &ret_files->evidence);
-    hba_apply(conf, ret_files);
+    reject_get_user_file_errors(conf, &ret_files->evidence);
+    hba_apply_fallback(conf, ret_files);
     conf->fill_pgpass(conf->pgpass_arg, ret_files);
     parameters_done(&parameters);
 }
@@ -144,8 +144,8 @@ static void compare_files(void *arg)
     job->differs = job->survey->differs;
     if (job->users_only)
         return;
-    job->differs |= conf_others_differ(&job->paths, &job->files);
-    job->unmanaged = conf_saved_unmanaged(&job->paths);
+    job->differs |= conf_auxiliary_files_differ(&job->paths, &job->files);
+    job->unmanaged = conf_read_unmanaged_auth_files(&job->paths);
 }
 
 static void on_compared(void *arg)
@@ -157,7 +157,7 @@ static void on_compared(void *arg)
     if (conf->compare_again || conf->writing) {
         conf->compare_again = false;
         free_job(job);
-        conf_compare(conf);
+        conf_compare_with_disk(conf);
         return;
     }
     if (job->users_only)
@@ -197,7 +197,7 @@ static void start_comparing(struct pg_conf *conf, bool users_only)
     conf->compare = loop_work(conf->server->loop, compare_files, on_compared, free_job, job);
 }
 
-void conf_compare(struct pg_conf *conf)
+void conf_compare_with_disk(struct pg_conf *conf)
 {
     start_comparing(conf, false);
 }
@@ -210,14 +210,14 @@ void conf_compare_user_files(struct pg_conf *conf)
 static void role_changed(struct pg_conf *conf)
 {
     conf->role_known = true;
-    conf_compare(conf);
+    conf_compare_with_disk(conf);
     pg_server_changed(conf->server);
 }
 
 /* After a restart of the sidecar, recovers the role settings from postgresql.conf. Later calls keep
  * the settings in memory while the server runs. A synchronous_standby_names that pgvigil did not
  * write is reported as foreign until a step writes the file (S2). */
-void conf_scanned(struct pg_conf *conf)
+void conf_load_role_from_scan(struct pg_conf *conf)
 {
     const struct datadir *dir = &conf->found->dir;
     struct conf_role *role = &conf->role;
@@ -227,7 +227,7 @@ void conf_scanned(struct pg_conf *conf)
     conf->sync_names_disk_list = dir->conf.sync_names_list;
     conf->sync_names_disk_any = dir->conf.sync_names_any;
     if (conf->role_known && conf->server->running) {
-        conf_compare(conf);
+        conf_compare_with_disk(conf);
         return;
     }
     listen_name_load(conf->listen, &dir->conf);

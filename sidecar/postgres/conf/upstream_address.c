@@ -73,7 +73,7 @@ struct upstream_address *upstream_address_new(const struct pg_server *server, st
 static bool follows_member(const struct conf_role *role)
 {
     return role->standby && role->upstream_host[0] != '\0' &&
-           !remote_is_remote_name(role->upstream);
+           !is_remote_primary_name(role->upstream);
 }
 
 const char *upstream_address_list(const struct upstream_address *address)
@@ -114,7 +114,7 @@ static bool update_addresses(struct upstream_address *address, bool unreachable)
     return true;
 }
 
-void upstream_address_writing(struct upstream_address *address, bool starting)
+void upstream_address_before_write(struct upstream_address *address, bool starting)
 {
     if (!follows_member(address->role))
         address->host[0] = '\0';
@@ -124,7 +124,7 @@ void upstream_address_writing(struct upstream_address *address, bool starting)
 
 /* Looks the upstream up again, but not while the standby streams: DNS caches can alternate between
  * a replaced pod's old and new address. */
-bool upstream_address_probed(struct upstream_address *address)
+bool upstream_address_refresh(struct upstream_address *address)
 {
     const struct probe_state *probe = probe_state(address->server->probe);
     bool streams = probe->queryable && probe->view.standby.streaming;

@@ -22,9 +22,9 @@ const char *upstream_address_list(const struct upstream_address *address);
  * outage. */
 void upstream_address_load(struct upstream_address *address, const struct conf_state *conf);
 /* Call before the files are written. Resolves the upstream if it is new or a start will follow. */
-void upstream_address_writing(struct upstream_address *address, bool starting);
+void upstream_address_before_write(struct upstream_address *address, bool starting);
 /* Call after a probe round, outside a write. Refreshes the addresses; true if they have changed. */
-bool upstream_address_probed(struct upstream_address *address);
+bool upstream_address_refresh(struct upstream_address *address);
 /* Once per cycle: resolves every data member's name, because any of them can become the
  * upstream. */
 void upstream_address_resolve_members(struct upstream_address *address, const struct view *view);

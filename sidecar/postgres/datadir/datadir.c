@@ -53,7 +53,7 @@ static enum data_dir classify_data_dir(const struct pg_paths *paths, struct data
     const char *obstacle = data_dir_problem(paths->data);
     if (obstacle != NULL)
         return report_broken(dir, obstacle, paths->data);
-    if (!paths->fixed && data_dir_is_fixed(paths->data))
+    if (!paths->fixed && data_dir_is_unrenamable(paths->data))
         return report_broken(dir,
                              "has become a mount point or symbolic link, or its parent is not "
                              "writable for this user; undo that or restart the sidecar",
@@ -119,7 +119,7 @@ void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
             file_exists_in(paths->data, "recovery.signal") && file_exists(paths->post_bootstrap);
         dir.backup_label = file_exists_in(paths->data, "backup_label");
         dir.rewinding = file_exists(paths->rewinding);
-        spool_newest_complete(paths, dir.newest_segment);
+        wal_newest_complete_segment(paths, dir.newest_segment);
         conf_state_read(paths, &dir.conf);
     }
     *ret = dir;
@@ -148,7 +148,7 @@ enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err
                    pid, paths->data);
 }
 
-char *datadir_config(const struct pg_paths *paths)
+char *datadir_read_dynamic_config(const struct pg_paths *paths)
 {
     char path[LIMIT_PATH];
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
@@ -194,7 +194,7 @@ enum err_code datadir_wal_end(const struct pg_paths *paths, const struct control
     lsn_t start = control->redo; /* after pg_rewind, this is the source's redo point */
     struct timeline timeline;
     struct stat st;
-    enum err_code code = wal_backup_start(paths, &start, err);
+    enum err_code code = wal_read_backup_start_lsn(paths, &start, err);
     if (code == ERR_OK || code == ERR_NOT_FOUND)
         code = datadir_history(paths, controldata_timeline(control), &timeline, err);
     if (code != ERR_OK)
@@ -205,7 +205,7 @@ enum err_code datadir_wal_end(const struct pg_paths *paths, const struct control
         lsn_t at = ret_end->position;
         wal_file_name((struct wal_file){ segment_timeline(&timeline, at + size), at / size }, size,
                       name);
-        if (!wal_segment_is_current(wal, name, size))
+        if (!wal_segment_matches_name(wal, name, size))
             return ERR_OK;
         if (stat(path_join(path, wal, name), &st) == 0 && st.st_mtime > ret_end->changed_s)
             ret_end->changed_s = st.st_mtime;

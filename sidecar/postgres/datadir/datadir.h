@@ -35,7 +35,7 @@ enum err_code datadir_check_unused(const struct pg_paths *paths, struct err *err
 
 /* Returns the copy of etcd's /config that pgvigil or Patroni last saved in the data directory, or
  * NULL. The caller frees it. Blocks. */
-char *datadir_config(const struct pg_paths *paths);
+char *datadir_read_dynamic_config(const struct pg_paths *paths);
 
 /* The history of a timeline from <data>/pg_wal. Timeline 1 has none. Blocks.
  * Errors: ERR_NOT_FOUND (not there yet), ERR_PROTOCOL, ERR_SYSTEM. */

@@ -77,7 +77,7 @@ enum err_code pg_paths_init(const struct config *config, struct pg_paths *ret_pa
     const char *slash = strrchr(paths.data, '/');
     snprintf(paths.parent, sizeof(paths.parent), "%.*s",
              slash == paths.data ? 1 : (int)(slash - paths.data), paths.data);
-    paths.fixed = data_dir_is_fixed(paths.data);
+    paths.fixed = data_dir_is_unrenamable(paths.data);
     snprintf(paths.staging, sizeof(paths.staging), "%.*s%s", PG_PATHS_MAX_LEN, paths.data,
              paths.fixed ? "/" STAGING_DIR_NAME : ".new");
     path_join(paths.staging_data, paths.staging, "data");

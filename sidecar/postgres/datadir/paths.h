@@ -21,7 +21,7 @@
 struct pg_paths {
     char data[LIMIT_PATH]; /* PGDATA, without a trailing slash */
     char parent[LIMIT_PATH];
-    bool fixed;                /* PGDATA cannot be renamed; see data_dir_is_fixed */
+    bool fixed;                /* PGDATA cannot be renamed; see data_dir_is_unrenamable */
     char conf_dir[LIMIT_PATH]; /* postgresql.conf, pg_hba.conf, pg_ident.conf */
     char state_dir[LIMIT_PATH];
     char pgpass[LIMIT_PATH];

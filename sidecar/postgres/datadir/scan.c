@@ -179,8 +179,8 @@ static void run_controldata(struct datadir_scan *scan)
     const char *const args[] = { staged ? scan->spec.server->paths.staging_data
                                         : scan->spec.server->paths.data,
                                  NULL };
-    scan->tool =
-        pg_server_run(scan->spec.server, "pg_controldata", args, CONTROL_MS, on_controldata, scan);
+    scan->tool = pg_server_run_program(scan->spec.server, "pg_controldata", args, CONTROL_MS,
+                                       on_controldata, scan);
 }
 
 /* Checks the programs' major version, then runs pg_controldata. One of another version would report
@@ -190,7 +190,7 @@ static void check_version_and_read_control(struct datadir_scan *scan)
     struct scan_result *result = &scan->partial;
     struct err err = { .code = ERR_OK };
     if (result->dir.dir == DATA_DIR_STAGED ||
-        programs_check(scan->spec.server, result->dir.major, "the data directory", &err) ==
+        programs_check_version(scan->spec.server, result->dir.major, "the data directory", &err) ==
             ERR_OK) {
         run_controldata(scan);
         return;
@@ -228,10 +228,10 @@ static void on_programs_located(void *arg, const struct tool_result *result)
 
 static void locate_programs(struct datadir_scan *scan)
 {
-    struct tool_spec spec = programs_lookup(scan->spec.server);
+    struct tool_spec spec = programs_lookup_command(scan->spec.server);
     scan->partial.programs_located = true;
-    scan->tool = pg_server_run(scan->spec.server, spec.program, spec.args, CONTROL_MS,
-                               on_programs_located, scan);
+    scan->tool = pg_server_run_program(scan->spec.server, spec.program, spec.args, CONTROL_MS,
+                                       on_programs_located, scan);
 }
 
 static void inspect_directory(void *arg)
@@ -240,7 +240,7 @@ static void inspect_directory(void *arg)
     datadir_inspect(&job->paths, &job->dir);
     if (job->dir.dir != DATA_DIR_VALID)
         return;
-    job->config = datadir_config(&job->paths);
+    job->config = datadir_read_dynamic_config(&job->paths);
     job->saved = conf_saved_read(&job->paths);
 }
 
@@ -343,19 +343,19 @@ void datadir_rescan(struct datadir_scan *scan)
 
 void datadir_changed(struct datadir_scan *scan)
 {
-    datadir_forget_wal(scan);
+    datadir_forget_wal_checks(scan);
     datadir_rescan(scan);
     pg_server_changed(scan->spec.server);
 }
 
-void datadir_note_wal(struct datadir_scan *scan, lsn_t verified_to)
+void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to)
 {
     scan->wal_read = true;
     scan->wal_verified_to = verified_to;
     pg_server_changed(scan->spec.server);
 }
 
-void datadir_note_fork(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at)
+void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at)
 {
     scan->fork_checked = true;
     scan->ends_by = ends_by;
@@ -363,7 +363,7 @@ void datadir_note_fork(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues
     pg_server_changed(scan->spec.server);
 }
 
-void datadir_forget_wal(struct datadir_scan *scan)
+void datadir_forget_wal_checks(struct datadir_scan *scan)
 {
     scan->wal_read = scan->fork_checked = false;
 }
@@ -384,8 +384,8 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
         return;
     pg->system_id = scan->state.result.control.system_id;
     pg->timeline = scan->state.result.timeline;
-    pg->position = controldata_position(&scan->state.result.control);
-    pg->down.clean_stop = controldata_clean(&scan->state.result.control);
+    pg->position = controldata_wal_position(&scan->state.result.control);
+    pg->down.clean_stop = controldata_is_shut_down(&scan->state.result.control);
     pg->down.was_primary = scan_result_was_primary(&scan->state.result);
     pg->down.rewinding = scan->state.result.dir.rewinding;
     pg->down.restoring = scan->state.result.dir.restoring;

@@ -114,12 +114,13 @@ static bool files_are_unchanged(const struct declared_file *file)
 
 static enum err_code read_password(struct declared_file *file, struct task *task, struct err *err)
 {
-    const char *path = task_text(task, "password_file");
+    const char *path = task_string_option(task, "password_file");
     if (path != NULL)
         (void)save_file_stamp(file, path);
     enum err_code code = path != NULL
                              ? password_read_file(path, &task->password, err)
-                             : password_clean(task_text(task, "password"), &task->password, err);
+                             : password_trim_and_validate(task_string_option(task, "password"),
+                                                          &task->password, err);
     if (code != ERR_OK)
         return code;
     unsigned char hash[TASK_FINGERPRINT_SIZE / 2];
@@ -194,7 +195,7 @@ static void poll_later(struct declared *declared)
 static void retry_later(struct declared *declared)
 {
     int64_t delay_ms = retry_delay_ms(declared);
-    upkeep_due_in(&declared->upkeep, delay_ms);
+    upkeep_schedule_in(&declared->upkeep, delay_ms);
     source_arm_in(declared->timer, delay_ms < POLL_MS ? delay_ms : POLL_MS);
 }
 
@@ -287,7 +288,7 @@ static void on_timer(void *arg)
 
 static void deactivate(struct declared *declared)
 {
-    declared->upkeep.duty = DUTY_NONE;
+    declared->upkeep.role = TASK_ROLE_NONE;
     declared->finished = false;
     declared->revision[0] = '\0';
     upkeep_cancel(&declared->upkeep);
@@ -303,10 +304,11 @@ static bool has_roles_file(const struct declared *declared)
 
 void declared_update(struct declared *declared, const struct view *view)
 {
-    enum upkeep_duty duty = has_roles_file(declared) ? declared_duty(view) : DUTY_NONE;
-    if (!upkeep_assign(&declared->upkeep, duty))
+    enum task_role role =
+        has_roles_file(declared) ? declared_objects_task_role(view) : TASK_ROLE_NONE;
+    if (!upkeep_set_role(&declared->upkeep, role))
         return;
-    if (duty == DUTY_NONE) {
+    if (role == TASK_ROLE_NONE) {
         deactivate(declared);
         return;
     }
@@ -324,7 +326,7 @@ void declared_reload(struct declared *declared)
         source_arm_in(declared->timer, 0);
 }
 
-bool declared_pending(const struct declared *declared)
+bool declared_first_pass_pending(const struct declared *declared)
 {
     return has_roles_file(declared) && !declared->finished;
 }

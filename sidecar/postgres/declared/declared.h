@@ -18,6 +18,6 @@ void declared_update(struct declared *declared, const struct view *view);
 void declared_reload(struct declared *declared);
 /* True if roles_file is set and no pass has ended, with or without failures, since this member
  * became the primary. */
-bool declared_pending(const struct declared *declared);
+bool declared_first_pass_pending(const struct declared *declared);
 /* Copies the last reconciled revision of the roles file, and the last error, into `facts`. */
 void declared_fill_facts(const struct declared *declared, struct pg_facts *facts);

@@ -177,7 +177,7 @@ static void use_database(struct pass *pass, const char *database)
                                              .application_name = "pgvigil_roles",
                                              .settings = settings };
     session_free(pass->session);
-    pass->session = pg_server_session_with(pass->spec.server, options);
+    pass->session = pg_server_session_with_options(pass->spec.server, options);
     pass->database = database;
 }
 
@@ -194,7 +194,7 @@ static void start_current_task(void *arg)
     pass->present = false;
     if (task->problem != NULL) {
         fail_task(pass, task->problem, NULL);
-    } else if (pass->spec.bootstrap && task_flag(task, "after_bootstrap", false)) {
+    } else if (pass->spec.bootstrap && task_bool_option(task, "after_bootstrap", false)) {
         skip_dependents(pass);
         next_task(pass);
     } else if (pass->skipped[pass->task_index] || (needs_ledger && pass->no_ledger)) {

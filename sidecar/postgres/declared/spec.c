@@ -197,7 +197,8 @@ static void add_memberships(struct declared_spec *spec, enum task_kind kind, str
 {
     size_t at;
     const json_t *group;
-    if (role.kind != TASK_ROLE || role.problem != NULL || task_flag(&role, "password_only", false))
+    if (role.kind != TASK_ROLE || role.problem != NULL ||
+        task_bool_option(&role, "password_only", false))
         return;
     if (kind == TASK_REVOKE) {
         add_task(spec, kind, role.name, role.entry);
@@ -294,12 +295,12 @@ struct declared_spec *declared_spec_free(struct declared_spec *spec)
     return NULL;
 }
 
-const char *task_text(const struct task *task, const char *key)
+const char *task_string_option(const struct task *task, const char *key)
 {
     return json_string_at(task->entry, key);
 }
 
-bool task_flag(const struct task *task, const char *key, bool fallback)
+bool task_bool_option(const struct task *task, const char *key, bool fallback)
 {
     const json_t *value = json_object_get(task->entry, key);
     return json_is_boolean(value) ? json_is_true(value) : fallback;
@@ -307,8 +308,9 @@ bool task_flag(const struct task *task, const char *key, bool fallback)
 
 bool task_has_password(const struct task *task)
 {
-    return task_text(task, "password") != NULL || task_text(task, "password_file") != NULL ||
-           task_text(task, "password_error") != NULL;
+    return task_string_option(task, "password") != NULL ||
+           task_string_option(task, "password_file") != NULL ||
+           task_string_option(task, "password_error") != NULL;
 }
 
 void task_describe(const struct task *task, struct text *to)

@@ -39,8 +39,8 @@ enum err_code declared_spec_new(json_t *tree, const char *const *reserved,
 struct declared_spec *declared_spec_free(struct declared_spec *spec);
 
 /* Look up a key in the task's entry. If it is absent, they return NULL or `fallback`. */
-const char *task_text(const struct task *task, const char *key);
-bool task_flag(const struct task *task, const char *key, bool fallback);
+const char *task_string_option(const struct task *task, const char *key);
+bool task_bool_option(const struct task *task, const char *key, bool fallback);
 bool task_has_password(const struct task *task);
 /* Appends the task's object for a message: `role "a"`, `extension "b" in database "c"`. */
 void task_describe(const struct task *task, struct text *to);

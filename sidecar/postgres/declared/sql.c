@@ -30,7 +30,7 @@ static void add_sql(struct text *sql, const char *pattern, ...)
 
 static void add_extension_query(const struct task *task, struct text *sql)
 {
-    const char *schema = task_text(task, "schema");
+    const char *schema = task_string_option(task, "schema");
     add_sql(sql,
             "SELECT e.oid IS NOT NULL AS present, e.extversion AS version,"
             " (SELECT nspname FROM pg_namespace WHERE oid = e.extnamespace) AS schema, w.target,"
@@ -138,12 +138,12 @@ static void change_role(const struct task *task, const struct task_facts *facts,
         { "inherit", "rolinherit", "INHERIT", true },
     };
     bool present = json_true_at(facts->state, "present");
-    bool keep_existing = task_flag(task, "keep_existing", false) && !facts->bootstrap;
-    if (task_flag(task, "password_only", false) && (present || keep_existing))
+    bool keep_existing = task_bool_option(task, "keep_existing", false) && !facts->bootstrap;
+    if (task_bool_option(task, "password_only", false) && (present || keep_existing))
         return;
     auto_text struct text options = text_new(LIMIT_REASON);
     for (size_t i = 0; i < sizeof(attributes) / sizeof(attributes[0]); i++) {
-        bool wanted = task_flag(task, attributes[i].key, attributes[i].fallback);
+        bool wanted = task_bool_option(task, attributes[i].key, attributes[i].fallback);
         if (!present || wanted != json_true_at(facts->state, attributes[i].column))
             text_addf(&options, " %s%s", wanted ? "" : "NO", attributes[i].keyword);
     }
@@ -164,13 +164,13 @@ static enum err_code change_password(const struct task *task, const struct task_
 {
     const json_t *state = facts->state;
     /* Ignore on-change for a role without a password: it may just have been recreated. */
-    bool on_change =
-        text_equal(task_text(task, "password_policy"), "on-change") &&
-        (json_string_at(state, "rolpassword") != NULL || task_flag(task, "password_only", false));
+    bool on_change = text_equal(task_string_option(task, "password_policy"), "on-change") &&
+                     (json_string_at(state, "rolpassword") != NULL ||
+                      task_bool_option(task, "password_only", false));
     bool same = text_equal(json_string_at(state, "fingerprint"), task->fingerprint);
     if (!json_true_at(state, "present") || (same && (on_change || json_true_at(state, "intact"))))
         return ERR_OK;
-    bool keep_existing = on_change && task_flag(task, "keep_existing", false) &&
+    bool keep_existing = on_change && task_bool_option(task, "keep_existing", false) &&
                          !facts->bootstrap && !json_true_at(state, "recorded");
     if (!keep_existing && password_matches(task->name, task->password,
                                            json_string_at(state, "rolpassword")) != PASSWORD_SAME) {
@@ -220,7 +220,7 @@ static void change_grant(const struct task *task, const json_t *state, struct te
 {
     const json_t *membership = json_object_get(state, "membership");
     /* Since PostgreSQL 16 the role's INHERIT attribute does not affect existing memberships. */
-    bool inherit = task_flag(task, "inherit", true);
+    bool inherit = task_bool_option(task, "inherit", true);
     if (!json_true_at(state, "options")) {
         if (!json_is_object(membership))
             add_sql(sql, "GRANT %I TO %I;", task->item, task->name);
@@ -247,8 +247,10 @@ static void add_locale(struct text *sql, const char *provider, const char *local
 
 static void change_database(const struct task *task, const json_t *state, struct text *sql)
 {
-    const char *owner = task_text(task, "owner"), *template = task_text(task, "template");
-    const char *encoding = task_text(task, "encoding"), *locale = task_text(task, "locale");
+    const char *owner = task_string_option(task, "owner"),
+               *template = task_string_option(task, "template");
+    const char *encoding = task_string_option(task, "encoding"),
+               *locale = task_string_option(task, "locale");
     if (json_true_at(state, "present")) {
         if (owner != NULL && !text_equal(owner, json_string_at(state, "owner")))
             add_sql(sql, "ALTER DATABASE %I OWNER TO %I", task->name, owner);
@@ -265,20 +267,21 @@ static void change_database(const struct task *task, const json_t *state, struct
     if (encoding != NULL)
         add_sql(sql, " ENCODING %L", encoding);
     if (locale != NULL)
-        add_locale(sql, task_text(task, "locale_provider"), locale);
+        add_locale(sql, task_string_option(task, "locale_provider"), locale);
 }
 
 /* Appends SQL to create, update or move an extension. Names the schema, to avoid pg_catalog. */
 static enum err_code change_extension(const struct task *task, const json_t *state,
                                       struct text *sql, struct err *err)
 {
-    const char *version = task_text(task, "version"), *target = json_string_at(state, "target");
+    const char *version = task_string_option(task, "version"),
+               *target = json_string_at(state, "target");
     bool present = json_true_at(state, "present");
     if (target == NULL || (!present && !json_true_at(state, "available")))
         return err_set(err, ERR_INVALID,
                        "PostgreSQL does not have its files; correct the name, or install them on "
                        "every member (Helm: postgres.image)");
-    bool moves = present && task_text(task, "schema") != NULL &&
+    bool moves = present && task_string_option(task, "schema") != NULL &&
                  !text_equal(target, json_string_at(state, "schema"));
     if ((!present || moves) && !json_true_at(state, "target_exists"))
         add_sql(sql, "CREATE SCHEMA %I; GRANT USAGE ON SCHEMA %I TO PUBLIC;", target, target);

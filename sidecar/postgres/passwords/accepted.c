@@ -79,7 +79,7 @@ static void schedule_save(struct accepted *accepted)
     source_arm_in(accepted->due, 0);
 }
 
-struct accepted *accepted_new(struct loop *loop, const char *state_dir)
+struct accepted *accepted_passwords_new(struct loop *loop, const char *state_dir)
 {
     struct accepted *accepted = mem_struct(struct accepted);
     auto_text struct text content = text_new(LIMIT_FILE);
@@ -93,7 +93,7 @@ struct accepted *accepted_new(struct loop *loop, const char *state_dir)
     return accepted;
 }
 
-struct accepted *accepted_free(struct accepted *accepted)
+struct accepted *accepted_passwords_free(struct accepted *accepted)
 {
     if (accepted == NULL)
         return NULL;
@@ -109,13 +109,13 @@ const char *accepted_password(const struct accepted *accepted, const char *role)
     return json_string_at(json_object_get(accepted->roles, role), "password");
 }
 
-const char *accepted_verifier(const struct accepted *accepted, const char *role)
+const char *accepted_password_verifier(const struct accepted *accepted, const char *role)
 {
     return json_string_at(json_object_get(accepted->roles, role), "verifier");
 }
 
-void accepted_put(struct accepted *accepted, const char *role, const char *password,
-                  const char *verifier)
+void accepted_passwords_set(struct accepted *accepted, const char *role, const char *password,
+                            const char *verifier)
 {
     auto_json json_t *entry = json_pack("{s:s,s:s*}", "password", password, "verifier", verifier);
     if (json_equal(entry, json_object_get(accepted->roles, role)))
@@ -124,7 +124,7 @@ void accepted_put(struct accepted *accepted, const char *role, const char *passw
     schedule_save(accepted);
 }
 
-void accepted_clear(struct accepted *accepted)
+void accepted_passwords_clear(struct accepted *accepted)
 {
     if (json_object_size(accepted->roles) == 0)
         return;

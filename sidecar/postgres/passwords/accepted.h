@@ -7,15 +7,15 @@
 struct accepted;
 
 /* Reads the file, which blocks: call it at startup. A missing or damaged file counts as empty. */
-struct accepted *accepted_new(struct loop *loop, const char *state_dir);
-struct accepted *accepted_free(struct accepted *accepted);
+struct accepted *accepted_passwords_new(struct loop *loop, const char *state_dir);
+struct accepted *accepted_passwords_free(struct accepted *accepted);
 
 /* Returns the role's last known working password, or NULL. Borrowed until the next change. */
 const char *accepted_password(const struct accepted *accepted, const char *role);
-const char *accepted_verifier(const struct accepted *accepted, const char *role);
+const char *accepted_password_verifier(const struct accepted *accepted, const char *role);
 
 /* Records that `password` is in effect for `role`, and saves the file in the thread pool.
  * `verifier` is NULL if the password was used but never compared with the server's. */
-void accepted_put(struct accepted *accepted, const char *role, const char *password,
-                  const char *verifier);
-void accepted_clear(struct accepted *accepted);
+void accepted_passwords_set(struct accepted *accepted, const char *role, const char *password,
+                            const char *verifier);
+void accepted_passwords_clear(struct accepted *accepted);

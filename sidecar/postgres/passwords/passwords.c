@@ -69,7 +69,7 @@ static const char *previous_password_of(const struct passwords *passwords,
 
 static bool is_leader(const struct passwords *passwords)
 {
-    return passwords->upkeep.duty == DUTY_LEAD;
+    return passwords->upkeep.role == TASK_ROLE_LEAD;
 }
 
 static struct mono current_time(const struct passwords *passwords)
@@ -121,7 +121,7 @@ static void switch_passwords(struct passwords *passwords, const char *output)
         switched = true;
     }
     if (switched)
-        conf_compare(passwords->conf);
+        conf_compare_with_disk(passwords->conf);
 }
 
 void passwords_tool_exited(struct passwords *passwords, const char *output)
@@ -177,7 +177,7 @@ static bool is_password_in_effect(const struct passwords *passwords,
                                   const struct config_login *login, const char *stored)
 {
     const char *role = login->username, *previous = previous_password_of(passwords, login);
-    if (text_equal(stored, accepted_verifier(passwords->accepted, role)))
+    if (text_equal(stored, accepted_password_verifier(passwords->accepted, role)))
         return previous == NULL;
     enum password_match match = password_matches(role, login->password, stored);
     /* If a standby cannot check a new verifier, it assumes that it belongs to the newly configured
@@ -196,9 +196,9 @@ static enum password_action decide_password_action(struct passwords *passwords, 
     /* Members work without the superuser's password, so an administrator may have replaced it long
      * ago. The first configured password is therefore only recorded, to detect later changes. */
     bool foreign = at == SUPERUSER && !passwords->new_data &&
-                   accepted_verifier(passwords->accepted, role) == NULL;
+                   accepted_password_verifier(passwords->accepted, role) == NULL;
     if (foreign && accepted_password(passwords->accepted, role) == NULL)
-        accepted_put(passwords->accepted, role, login->password, NULL);
+        accepted_passwords_set(passwords->accepted, role, login->password, NULL);
     const char *previous = previous_password_of(passwords, login);
     bool in_force = state->set || is_password_in_effect(passwords, login, stored);
     if (in_force || !is_leader(passwords))
@@ -227,10 +227,10 @@ static void record_password_in_effect(struct passwords *passwords, size_t at, co
         log_info("passwords: set the password of role %s", login->username);
     else if (rotated)
         log_info("passwords: the new password of role %s is in force", login->username);
-    accepted_put(passwords->accepted, login->username, login->password, stored);
+    accepted_passwords_set(passwords->accepted, login->username, login->password, stored);
     passwords->roles[at] = (struct role_state){ .try_new = false };
     if (rotated)
-        conf_compare(passwords->conf);
+        conf_compare_with_disk(passwords->conf);
 }
 
 static void report_mismatch(struct passwords *passwords, size_t at, enum password_action action)
@@ -268,7 +268,8 @@ static void reconcile_role_password(struct passwords *passwords, size_t at, cons
     if (is_leader(passwords) && login->password_file != NULL) {
         schedule_check(passwords, RECHECK_MS);
         if (!usable && !passwords->roles[at].set)
-            own_role_add_sql(sql, &passwords->upkeep.server->config->postgresql, login->username);
+            role_add_create_sql(sql, &passwords->upkeep.server->config->postgresql,
+                                login->username);
     }
     enum password_action action = decide_password_action(passwords, at, stored);
     switch (action) {
@@ -296,7 +297,7 @@ static void restart_check(struct passwords *passwords, int64_t in_ms)
     upkeep_cancel(&passwords->upkeep);
     for (size_t at = 0; at < ROLES; at++)
         passwords->roles[at].set = false;
-    upkeep_due_in(&passwords->upkeep, in_ms);
+    upkeep_schedule_in(&passwords->upkeep, in_ms);
 }
 
 static void report_failure(struct passwords *passwords, const struct session_answer *answer)
@@ -366,10 +367,10 @@ static void on_verifiers_read(void *arg, const struct session_answer *answer)
     reconcile_passwords(arg, answer, on_written);
 }
 
-void passwords_observe(struct passwords *passwords, const struct view *view)
+void passwords_check_if_due(struct passwords *passwords, const struct view *view)
 {
     switch_if_not_streaming(passwords, view);
-    if (upkeep_assign(&passwords->upkeep, passwords_duty(view)) || view->pg.state != PG_UP) {
+    if (upkeep_set_role(&passwords->upkeep, password_task_role(view)) || view->pg.state != PG_UP) {
         forget_failures(passwords);
         restart_check(passwords, SOON_MS);
     }
@@ -388,7 +389,8 @@ void passwords_update_config(struct passwords *passwords, struct config *config)
         const struct config_login *former = passwords_login(passwords, at);
         if (former != NULL && !text_equal(former->password, logins[at]->password)) {
             if (accepted_password(passwords->accepted, former->username) == NULL)
-                accepted_put(passwords->accepted, former->username, former->password, NULL);
+                accepted_passwords_set(passwords->accepted, former->username, former->password,
+                                       NULL);
             passwords->roles[at] = (struct role_state){ .try_new = false };
         }
     }
@@ -402,7 +404,7 @@ void passwords_update_config(struct passwords *passwords, struct config *config)
 
 void passwords_forget(struct passwords *passwords)
 {
-    accepted_clear(passwords->accepted);
+    accepted_passwords_clear(passwords->accepted);
     passwords->new_data = true;
     restart_check(passwords, 0);
 }
@@ -410,13 +412,13 @@ void passwords_forget(struct passwords *passwords)
 struct passwords *passwords_new(const struct pg_server *server, struct pg_conf *conf)
 {
     struct passwords *passwords = mem_struct(struct passwords);
-    passwords->upkeep = (struct upkeep){ .server = server, .duty = DUTY_FOLLOW };
+    passwords->upkeep = (struct upkeep){ .server = server, .role = TASK_ROLE_FOLLOW };
     passwords->conf = conf;
     /* This session's commits do not wait for a synchronous standby (session_settings.c), because
      * the standby may need the new password to connect. */
     passwords->upkeep.session = pg_server_session(server, "-c statement_timeout=4000");
-    passwords->accepted = accepted_new(server->loop, server->paths.state_dir);
-    conf_set_pgpass(conf, fill_pgpass, passwords);
+    passwords->accepted = accepted_passwords_new(server->loop, server->paths.state_dir);
+    conf_set_pgpass_callback(conf, fill_pgpass, passwords);
     return passwords;
 }
 
@@ -425,7 +427,7 @@ struct passwords *passwords_free(struct passwords *passwords)
     if (passwords == NULL)
         return NULL;
     upkeep_done(&passwords->upkeep);
-    accepted_free(passwords->accepted);
+    accepted_passwords_free(passwords->accepted);
     free(passwords);
     return NULL;
 }

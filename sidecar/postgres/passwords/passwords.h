@@ -13,7 +13,7 @@ struct passwords *passwords_free(struct passwords *passwords);
 /* Fills previous_password in the logins of `config`. Call it before `config` comes into use. */
 void passwords_update_config(struct passwords *passwords, struct config *config);
 /* Call in every cycle, once the view is complete. Starts a check of the passwords if one is due. */
-void passwords_observe(struct passwords *passwords, const struct view *view);
+void passwords_check_if_due(struct passwords *passwords, const struct view *view);
 /* If a tool's output shows that a password was refused, switches between the previous and the new
  * password for the next tool. */
 void passwords_tool_exited(struct passwords *passwords, const char *output);

@@ -112,7 +112,7 @@ static void add_rewind_grants(struct text *sql, const char *name)
         text_addf(sql, "GRANT EXECUTE ON FUNCTION pg_catalog.%s TO %s;", functions[i], name);
 }
 
-void own_role_add_sql(struct text *sql, const struct config_postgresql *pg, const char *role)
+void role_add_create_sql(struct text *sql, const struct config_postgresql *pg, const char *role)
 {
     if (text_equal(role, pg->superuser.username))
         return;

@@ -27,4 +27,4 @@ bool role_password_add_sql(struct text *sql, const struct session *session, cons
 /* Appends SQL that creates pgvigil's replication or rewind role if it is missing, and gives it the
  * attributes and privileges that Patroni does, but no password. Adds nothing for the superuser.
  * Idempotent. */
-void own_role_add_sql(struct text *sql, const struct config_postgresql *pg, const char *role);
+void role_add_create_sql(struct text *sql, const struct config_postgresql *pg, const char *role);

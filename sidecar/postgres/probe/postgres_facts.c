@@ -22,7 +22,7 @@ static enum member_state member_state_of(const struct postgres *postgres)
     case PG_UP:
         return MEMBER_RUNNING;
     case PG_STARTING:
-        return postmaster_starts(postgres->postmaster)->answered &&
+        return postmaster_start_history(postgres->postmaster)->answered &&
                        probe_state(postgres->server.probe)->stale
                    ? MEMBER_STATE_UNKNOWN
                    : MEMBER_STARTING;
@@ -33,13 +33,13 @@ static enum member_state member_state_of(const struct postgres *postgres)
     }
     if (unmanaged_running(postgres->unmanaged))
         return answers_queries(postgres) ? MEMBER_RUNNING : MEMBER_STARTING;
-    if (postmaster_starts(postgres->postmaster)->failures > 0)
+    if (postmaster_start_history(postgres->postmaster)->failures > 0)
         return MEMBER_START_FAILED;
     if (postgres->server.settings->pause) /* an immediate shutdown looks like a crash */
         return MEMBER_STOPPED;
     const struct scan_result *found = &datadir_scan_state(postgres->scan)->result;
-    if (found->control_known && !controldata_clean(&found->control) &&
-        postmaster_starts(postgres->postmaster)->answered)
+    if (found->control_known && !controldata_is_shut_down(&found->control) &&
+        postmaster_start_history(postgres->postmaster)->answered)
         return MEMBER_CRASHED;
     return MEMBER_STOPPED;
 }
@@ -50,7 +50,8 @@ static enum member_role member_role_of(const struct postgres *postgres,
     const struct scan_state *scan = datadir_scan_state(postgres->scan);
     bool standby = postgres->server.state == PG_UP ? probe->view.in_recovery
                                                    : conf_role(postgres->conf)->standby;
-    if (postgres->server.state != PG_DOWN && standby && remote_watch_leads(postgres->remote))
+    if (postgres->server.state != PG_DOWN && standby &&
+        remote_watch_is_standby_leader(postgres->remote))
         return MEMBER_ROLE_STANDBY_LEADER;
     if (answers_queries(postgres))
         return probe->view.in_recovery ? MEMBER_ROLE_REPLICA : MEMBER_ROLE_PRIMARY;
@@ -130,7 +131,7 @@ static bool is_raised_standby_minimum(const struct pg_pending *pending)
     return false;
 }
 
-bool postgres_replay_held(const struct postgres *postgres)
+bool postgres_replay_paused_for_restart(const struct postgres *postgres)
 {
     const struct pg_facts *facts = &postgres->facts;
     if (postgres->server.state != PG_UP || !facts->in_recovery || !facts->paused)
@@ -184,7 +185,7 @@ static void report_replay_paused(const struct postgres *postgres, struct pg_fact
     if (facts->last_error[0] != '\0' || !facts->queryable || !facts->paused)
         return;
     text_copy(facts->last_error, sizeof(facts->last_error),
-              postgres_replay_held(postgres)
+              postgres_replay_paused_for_restart(postgres)
                   ? "replay is paused because the primary has higher parameter settings than "
                     "this standby; a restart applies them"
                   : "replay is paused by request or at a recovery target; run SELECT "
@@ -209,7 +210,7 @@ static void report_not_streaming(const struct postgres *postgres, const struct p
              role->upstream, role->upstream_host, role->upstream_port);
 }
 
-void facts_fill(struct postgres *postgres)
+void postgres_fill_facts(struct postgres *postgres)
 {
     const struct probe_state *probe = probe_state(postgres->server.probe);
     struct pg_facts *facts = &postgres->facts;

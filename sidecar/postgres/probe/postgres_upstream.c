@@ -47,7 +47,7 @@ static void upstream_slot_name(const struct upstream *upstream, char ret_slot[LI
 {
     const char *remote = upstream->server->settings->standby.primary_slot_name;
     ret_slot[0] = '\0';
-    if (!remote_is_remote_name(conf_role(upstream->conf)->upstream)) {
+    if (!is_remote_primary_name(conf_role(upstream->conf)->upstream)) {
         if (upstream->server->settings->use_slots)
             member_slot_name(upstream->server->config->name, ret_slot);
     } else if (remote != NULL &&
@@ -112,7 +112,7 @@ static void check_upstream_wal(struct upstream *upstream)
 {
     char slot[LIMIT_NAME];
     auto_text struct text sql = text_new(WAL_CHECK_SQL_MAX);
-    const struct conf_target target = pg_server_as_reader(upstream->server, NULL);
+    const struct conf_target target = pg_server_file_reader_target(upstream->server, NULL);
     upstream_slot_name(upstream, slot);
     wal_check_sql(upstream->next, slot, &sql);
     query_upstream(upstream, target, text_str(&sql), on_wal_checked);
@@ -178,7 +178,7 @@ static void find_local_wal_end(void *arg)
 {
     struct files_job *job = arg;
     lsn_t start;
-    job->has_label = wal_backup_start(&job->paths, &start, NULL) == ERR_OK;
+    job->has_label = wal_read_backup_start_lsn(&job->paths, &start, NULL) == ERR_OK;
     job->code = datadir_wal_end(&job->paths, &job->control, &job->end, &job->err);
 }
 
@@ -228,8 +228,8 @@ static void on_controldata(void *arg, const struct tool_result *result)
 static void run_controldata(struct upstream *upstream)
 {
     const char *const args[] = { upstream->server->paths.data, NULL };
-    upstream->tool = pg_server_run(upstream->server, "pg_controldata", args, CHECK_TIMEOUT_MS,
-                                   on_controldata, upstream);
+    upstream->tool = pg_server_run_program(upstream->server, "pg_controldata", args,
+                                           CHECK_TIMEOUT_MS, on_controldata, upstream);
 }
 
 void upstream_reset(struct upstream *upstream)

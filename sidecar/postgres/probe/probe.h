@@ -38,7 +38,8 @@ struct probe_state {
     /* Only the fields that the server reports are set: role, timeline, positions, replication state
      * and waiting commits. */
     struct pg_view view;
-    struct pg_facts facts;   /* state, role, pending and progress are filled in by facts_fill */
+    struct pg_facts
+        facts; /* state, role, pending and progress are filled in by postgres_fill_facts */
     unsigned settings_round; /* number of times `settings` was read; 0: not yet */
     size_t n_settings;       /* command-line parameters, and those that are pending a restart */
     struct probe_setting *settings;

@@ -192,7 +192,7 @@ static enum want connect_start(struct session *session)
     text_addf(&options, " %s", session->settings != NULL ? session->settings : "");
     snprintf(port, sizeof(port), "%d", *session->port);
     char name[LIMIT_URL];
-    bool named = !local && config_listen_name(pg->listen, name);
+    bool named = !local && config_listen_host_name(pg->listen, name);
     add_keyword(&keywords, "host", named ? name : local_tls_host_name(session->host));
     add_keyword(&keywords, "hostaddr",
                 local ? NULL : session->host); /* the name is not looked up */

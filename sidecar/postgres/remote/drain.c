@@ -125,8 +125,9 @@ static void query_remote_hosts(struct drain *drain)
         pg_server_conninfo(drain->server, REMOTE_NAME, &target, &conninfo);
         arguments_add(&arguments, "%s", text_str(&conninfo));
     }
-    drain->tool = pg_server_run(drain->server, "/bin/sh", (const char *const *)arguments.item,
-                                QUERY_TIMEOUT_MS, on_remote_answers, drain);
+    drain->tool =
+        pg_server_run_program(drain->server, "/bin/sh", (const char *const *)arguments.item,
+                              QUERY_TIMEOUT_MS, on_remote_answers, drain);
 }
 
 /* Where a test fetch is stored. PostgreSQL empties pgsql_tmp at each start, and backups omit it. */
@@ -172,10 +173,11 @@ static void on_fetched(void *arg, const struct tool_result *result)
     struct drain *drain = arg;
     const struct fetch fetch = parse_fetch_result(result);
     char name[WAL_NAME_MAX];
-    log_debug("promotion: fetching %s: %s", archive_end_file(&drain->search, name), result->output);
+    log_debug("promotion: fetching %s: %s", archive_end_next_file(&drain->search, name),
+              result->output);
     if (result->code == ERR_TIMEOUT && drain->timeouts < DOUBLINGS_MAX)
         drain->timeouts++;
-    enum archive_verdict verdict = archive_end_step(&drain->search, &fetch);
+    enum archive_verdict verdict = archive_end_handle_fetch(&drain->search, &fetch);
     bool first = drain->seen.archive == ARCHIVE_UNCHECKED;
     drain->searching = verdict == ARCHIVE_UNCHECKED;
     if (!drain->searching)
@@ -198,7 +200,7 @@ static void fetch_next_archive_file(struct drain *drain, const struct view *view
     drain->searching = true;
     text_add(&command, "PGVIGIL_FETCH=");
     archive_expand_command(drain->server->settings->standby.restore_command, FETCHED,
-                           archive_end_file(&drain->search, name), &command);
+                           archive_end_next_file(&drain->search, name), &command);
     const char *const args[] = { "-c", fetch_script, drain->server->paths.data, name, NULL };
     const char *const env[] = { text_str(&command), NULL };
     const struct tool_spec spec = {
@@ -255,7 +257,7 @@ static void continue_checks(struct drain *drain, const struct view *view)
 void drain_update(struct drain *drain, struct view *view)
 {
     track_position(drain, view);
-    bool waits = view->policy.promoting && remote_self_leads(view);
+    bool waits = view->policy.promoting && is_running_standby_leader(view);
     /* The guard runs one command at a time and a reload needs it. The reload may also change
      * restore_command. */
     if (!waits || (view->pg.pending_reload && drain->searching))

@@ -104,11 +104,11 @@ void remote_watch_update(struct remote_watch *watch, struct view *view)
 {
     watch->leads = view_self_leads(view) && view->pg.in_recovery &&
                    (!cluster_kind(view)->leader_is_primary || watch->leads);
-    if (conf_follow_remote(watch->conf)) {
+    if (conf_update_remote_address(watch->conf)) {
         probe_reset_streaming(watch->server->probe);
         upstream_reset(watch->upstream);
         reset_watch(watch);
-        conf_compare(watch->conf);
+        conf_compare_with_disk(watch->conf);
     }
     if (!remote_history_is_needed(view))
         reset_watch(watch);
@@ -120,7 +120,7 @@ void remote_watch_update(struct remote_watch *watch, struct view *view)
     drain_update(watch->drain, view);
 }
 
-bool remote_watch_leads(const struct remote_watch *watch)
+bool remote_watch_is_standby_leader(const struct remote_watch *watch)
 {
     return watch->leads;
 }

@@ -12,4 +12,4 @@ void remote_watch_free(struct remote_watch *watch);
  * server cannot continue replication, queries the remote for its timeline history. */
 void remote_watch_update(struct remote_watch *watch, struct view *view);
 /* True while the role is standby_leader, until the promotion is complete. */
-bool remote_watch_leads(const struct remote_watch *watch);
+bool remote_watch_is_standby_leader(const struct remote_watch *watch);

@@ -381,7 +381,7 @@ static void query_primary(struct slot_fetch *fetch, const char *host, int port)
     const struct pg_server *server = fetch->server;
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     auto_text struct text sql = text_new(4096);
-    struct conf_target target = pg_server_as_reader(server, "pgvigil_upstream");
+    struct conf_target target = pg_server_file_reader_target(server, "pgvigil_upstream");
     target.host = host;
     target.port = port;
     conf_conninfo(&server->paths, &target, &conninfo);
@@ -400,7 +400,8 @@ struct slot_fetch *slot_fetch_start(const struct pg_server *server,
     fetch->spec = *spec;
     fetch->timer = loop_timer(server->loop, on_timer, fetch);
     fetch->session = pg_server_session(server, "-c statement_timeout=10000");
-    fetch->anchor = pg_server_session_with(server, (struct session_options){ .replication = true });
+    fetch->anchor =
+        pg_server_session_with_options(server, (struct session_options){ .replication = true });
     if (conf_parse_url(spec->conn_url, host, &port))
         query_primary(fetch, host, port);
     else

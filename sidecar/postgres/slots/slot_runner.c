@@ -188,7 +188,7 @@ static void reset_backoff(struct task_states *states)
     }
 }
 
-void slot_runner_retry(struct slot_runner *runner)
+void slot_runner_reset_backoff(struct slot_runner *runner)
 {
     reset_backoff(&runner->others);
     reset_backoff(&runner->advances);
@@ -245,14 +245,14 @@ static void run_sql(struct lane *lane, const struct pg_facts *facts)
     auto_text struct text sql = text_new(BATCH_BYTES);
     const struct slot_task *task = first_task(lane);
     bool slow = needs_decoding(task);
-    slot_sql_add(&sql, &lane->batch, facts);
+    slot_sql_add_batch(&sql, &lane->batch, facts);
     const struct session_options options = {
         .database = slow ? task->slot.database : NULL,
         .replication = task->action == SLOT_ENABLE_FAILOVER,
         .settings = slow ? "-c statement_timeout=600000" : "-c statement_timeout=2500",
     };
     if (task->slot.logical)
-        lane->upkeep.session = pg_server_session_with(lane->runner->server, options);
+        lane->upkeep.session = pg_server_session_with_options(lane->runner->server, options);
     send_sql(lane, text_str(&sql),
              task->action == SLOT_ENABLE_FAILOVER ? on_consumer_terminated : on_batch_result);
 }
@@ -445,7 +445,7 @@ static void drop_outdated_work(struct slot_runner *runner, const struct slot_inp
 {
     struct mono now = input->view->now;
     struct lane *lane = &runner->physical;
-    if (slots_duty(input) != DUTY_FOLLOW || !input->facts->streaming)
+    if (slots_task_role(input) != TASK_ROLE_FOLLOW || !input->facts->streaming)
         runner->fetch = slot_fetch_free(runner->fetch);
     if (mono_diff(now, runner->files_at) > FILES_MS || view_self_leads(input->view))
         runner->files.n = 0;

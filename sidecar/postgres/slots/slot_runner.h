@@ -16,7 +16,7 @@ struct slot_runner *slot_runner_free(struct slot_runner *runner);
 void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
                      const struct slot_tasks *tasks);
 /* Retries failed tasks without delay. Call it after a change that may have removed their cause. */
-void slot_runner_retry(struct slot_runner *runner);
+void slot_runner_reset_backoff(struct slot_runner *runner);
 /* Stops slot synchronization. Call in every cycle of a promotion; see slot_sql_stop_sync. */
 void slot_runner_stop_sync(struct slot_runner *runner);
 

@@ -35,7 +35,8 @@ static void add_advance_slots_sql(struct text *sql, const struct slot_tasks *tas
               tasks->item[0].slot.logical ? "confirmed_flush_lsn" : "restart_lsn");
 }
 
-void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct pg_facts *facts)
+void slot_sql_add_batch(struct text *sql, const struct slot_tasks *tasks,
+                        const struct pg_facts *facts)
 {
     const struct slot_task *task = &tasks->item[0];
     const char *name = task->slot.name;

@@ -7,7 +7,8 @@
 /* Appends the statement for a batch: one task, or several SLOT_ADVANCE or SLOT_WAKE_SYNC tasks. The
  * statement for SLOT_ENABLE_FAILOVER only disconnects the consumer; run slot_sql_enable_failover()
  * next if it returns a row. */
-void slot_sql_add(struct text *sql, const struct slot_tasks *tasks, const struct pg_facts *facts);
+void slot_sql_add_batch(struct text *sql, const struct slot_tasks *tasks,
+                        const struct pg_facts *facts);
 /* Appends the replication command that enables `failover`. It waits until the slot is inactive. */
 void slot_sql_enable_failover(struct text *sql, const char *name);
 

@@ -32,7 +32,7 @@ void slot_upkeep_settings_changed(struct slot_upkeep *upkeep)
 {
     const struct settings *settings = upkeep->server->settings;
     slot_specs_read(settings->slots, &upkeep->specs, NULL);
-    slot_runner_retry(upkeep->runner);
+    slot_runner_reset_backoff(upkeep->runner);
 }
 
 struct slot_upkeep *slot_upkeep_new(const struct pg_server *server, struct pg_conf *conf,
@@ -79,7 +79,7 @@ void slot_upkeep_set_failsafe_slots(struct slot_upkeep *upkeep, const json_t *sl
         status_slots_from_json(slots, &upkeep->status);
 }
 
-void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct status *positions)
+void slot_upkeep_set_member_lsns(struct slot_upkeep *upkeep, const struct status *positions)
 {
     upkeep->acknowledged = positions;
 }
@@ -87,11 +87,11 @@ void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct statu
 static void track_slots(struct slot_upkeep *upkeep, const struct slot_input *input)
 {
     const struct slot_records records = { upkeep->members, upkeep->managed, &upkeep->seen };
-    enum upkeep_duty duty = slots_duty(input);
+    enum task_role role = slots_task_role(input);
     slot_tracking_update(&records, input);
-    if (duty != DUTY_NONE)
+    if (role != TASK_ROLE_NONE)
         slots_save(records.managed);
-    if (duty == DUTY_FOLLOW)
+    if (role == TASK_ROLE_FOLLOW)
         slots_save(records.members);
 }
 
@@ -103,7 +103,7 @@ static void update_parameters(struct slot_upkeep *upkeep, const struct slot_inpu
         return;
     upkeep->parameters = wanted;
     conf_set_slot_parameters(upkeep->conf, wanted.feedback, wanted.sync);
-    conf_compare(upkeep->conf);
+    conf_compare_with_disk(upkeep->conf);
 }
 
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
@@ -130,7 +130,7 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
         .await_clones = mono_diff(view->now, view->pg.state_since) < AWAIT_CLONES_MS,
     };
     if (input.facts->postmaster_start_us != upkeep->postmaster_start_us)
-        slot_runner_retry(upkeep->runner);
+        slot_runner_reset_backoff(upkeep->runner);
     upkeep->postmaster_start_us = input.facts->postmaster_start_us;
     track_slots(upkeep, &input);
     update_parameters(upkeep, &input);
@@ -145,8 +145,8 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view)
     if (upkeep->parameters.sync && view->pg.state == PG_UP && view->pg.in_recovery &&
         view_self_leads(view))
         slot_runner_stop_sync(upkeep->runner);
-    if (slots_duty(&input) == DUTY_LEAD && settings->config != NULL)
-        slot_rules_status(&input, &upkeep->published);
+    if (slots_task_role(&input) == TASK_ROLE_LEAD && settings->config != NULL)
+        slot_rules_build_status(&input, &upkeep->published);
     else if (view_self_leads(view))
         status_copy(&upkeep->published, &upkeep->status); /* republish /status unchanged */
     view->pg.standby.slot_files_due = slot_runner_wants_restart(upkeep->runner);
@@ -157,7 +157,7 @@ const struct status *slot_upkeep_status(const struct slot_upkeep *upkeep)
     return &upkeep->published;
 }
 
-void slot_upkeep_take_files(struct slot_upkeep *upkeep, struct slot_files *ret_files)
+void slot_upkeep_take_staged_files(struct slot_upkeep *upkeep, struct slot_files *ret_files)
 {
     slot_runner_take_files(upkeep->runner, ret_files);
 }

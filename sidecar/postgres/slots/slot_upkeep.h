@@ -20,7 +20,7 @@ void slot_upkeep_set_status(struct slot_upkeep *upkeep, const char *value, int64
 /* Passes the leader's slot LSNs from POST /failsafe, used while etcd is unreachable. */
 void slot_upkeep_set_failsafe_slots(struct slot_upkeep *upkeep, const json_t *slots);
 /* Passes the WAL positions that members report to this leader in failsafe mode; borrowed. */
-void slot_upkeep_set_acknowledged(struct slot_upkeep *upkeep, const struct status *positions);
+void slot_upkeep_set_member_lsns(struct slot_upkeep *upkeep, const struct status *positions);
 
 /* Plans and runs slot tasks. Call in every cycle, after slots_update_members. */
 void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view);
@@ -28,4 +28,4 @@ void slot_upkeep_run(struct slot_upkeep *upkeep, struct view *view);
 /* Returns the slots to publish in /status as the leader; each cycle updates them in place. */
 const struct status *slot_upkeep_status(const struct slot_upkeep *upkeep);
 /* Transfers the staged slot files to the step that starts a standby. */
-void slot_upkeep_take_files(struct slot_upkeep *upkeep, struct slot_files *ret_files);
+void slot_upkeep_take_staged_files(struct slot_upkeep *upkeep, struct slot_files *ret_files);

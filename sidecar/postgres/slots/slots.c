@@ -107,7 +107,7 @@ struct slots *slots_free(struct slots *slots)
     return NULL;
 }
 
-void slots_cancel(struct slots *slots)
+void slots_cancel_save_callback(struct slots *slots)
 {
     slots->done = NULL;
 }

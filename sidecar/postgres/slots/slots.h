@@ -37,9 +37,10 @@ void slots_update_members(struct slots *slots, const struct view *view, int64_t 
 
 /* On a standby, after slots_update_members(): adds the absent members in the leader's retain_slots,
  * which this process may never have seen. */
-void slots_add_retained(struct slots *slots, const struct view *view, const struct status *status);
+void slots_add_retained_members(struct slots *slots, const struct view *view,
+                                const struct status *status);
 /* Keeps a member's slot from expiring, until the next slots_update_members. */
-void slots_pin(struct slots *slots, const char *name);
+void slots_exempt_from_expiry(struct slots *slots, const char *name);
 
 struct slot_member {
     char name[LIMIT_NAME]; /* name of the member's slot */
@@ -55,7 +56,7 @@ bool slots_member_at(const struct slots *slots, size_t index, struct mono now, i
 void slots_manage_by_member_name(struct slots *slots, const struct pg_facts *facts);
 /* Starts managing each slot that its member streams from, even if Patroni created it before a
  * migration. */
-void slots_manage_streamed(struct slots *slots, const struct pg_facts *facts);
+void slots_manage_active_member_slots(struct slots *slots, const struct pg_facts *facts);
 
 /* Lists the slots to create and drop on a primary. `now` is the time of the last
  * slots_update_members(). An absent member's slot is kept for `ttl_s`, and then dropped once it is
@@ -74,11 +75,11 @@ bool slots_expire_now(struct slots *slots, const char *name);
 typedef void slots_done_fn(void *arg, enum err_code code, const struct err *err);
 void slots_save_plan(struct slots *slots, const struct slot_plan *plan, slots_done_fn *done,
                      void *arg);
-void slots_cancel(struct slots *slots);
+void slots_cancel_save_callback(struct slots *slots);
 /* Stop managing slots that no longer exist. The file is updated with the next write. */
-void slots_forget(struct slots *slots, const char *name);
-void slots_forget_absent(struct slots *slots, const struct pg_facts *facts);
-void slots_mark_managed(struct slots *slots, const char *name);
+void slots_stop_managing(struct slots *slots, const char *name);
+void slots_stop_managing_absent(struct slots *slots, const struct pg_facts *facts);
+void slots_start_managing(struct slots *slots, const char *name);
 /* Writes the file if the set of managed slots has changed, unless a write is in progress. */
 void slots_save(struct slots *slots);
 

@@ -37,7 +37,7 @@ void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err)
     op_fail(op, code, "%s", err != NULL && err->text[0] != '\0' ? err->text : err_code_name(code));
 }
 
-bool op_failed(struct pg_op *op, enum err_code code, const struct err *err)
+bool op_fail_if_error(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (code != ERR_OK)
         op_fail_with(op, code, err);
@@ -46,7 +46,7 @@ bool op_failed(struct pg_op *op, enum err_code code, const struct err *err)
 
 void op_finish(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         op_done(op);
 }
 
@@ -179,7 +179,7 @@ static void start_task(struct pg_op *op, const struct op_task *spec)
     *task = *spec;
     task->op = op;
     task->paths = op->server->paths;
-    task->no_server = op_no_server(op);
+    task->no_server = op_is_locked_without_server(op);
     task->refuse_manual_restore =
         task->no_server && op->writes && !op->reinit && op->step.kind != STEP_BASE_BACKUP &&
         op->step.kind != STEP_INITDB && op->step.kind != STEP_INSTALL_NEW_CLUSTER;
@@ -193,7 +193,8 @@ void op_work(struct pg_op *op, op_work_fn *work, op_after_fn *after)
     start_task(op, &(struct op_task){ .work = work, .after = after });
 }
 
-void op_work_on(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work, op_after_fn *after)
+void op_work_with_job(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work,
+                      op_after_fn *after)
 {
     start_task(op, &(struct op_task){ .work_on = work, .job = job, .drop = drop, .after = after });
 }
@@ -227,14 +228,14 @@ static void run_tool(struct pg_op *op, struct tool_spec spec, op_line_fn *line, 
     op->tool = tools_run(op->server->tools, &spec);
 }
 
-void op_tool(struct pg_op *op, const char *program, const char *const *args, const char *const *env,
-             op_line_fn *line, op_tool_fn *after)
+void op_run_tool(struct pg_op *op, const char *program, const char *const *args,
+                 const char *const *env, op_line_fn *line, op_tool_fn *after)
 {
     run_tool(op, (struct tool_spec){ .program = program, .args = args, .env = env }, line, after);
 }
 
-void op_command(struct pg_op *op, const char *program, const char *const *args,
-                const char *const *env, op_line_fn *line, op_tool_fn *after)
+void op_run_command(struct pg_op *op, const char *program, const char *const *args,
+                    const char *const *env, op_line_fn *line, op_tool_fn *after)
 {
     const struct tool_spec spec = {
         .program = program, .args = args, .env = env, .inherits = true
@@ -255,7 +256,7 @@ void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_to
     auto_text struct text conninfo = text_new(CONF_CONNINFO_MAX);
     op_conninfo(op, target, &conninfo);
     arguments_add_psql_query(&arguments, text_str(&conninfo), sql);
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after);
+    op_run_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after);
 }
 
 /* ---- the guard ---- */
@@ -300,7 +301,7 @@ void op_kill(struct pg_op *op, op_after_fn *after)
 
 void op_report_handed_over(struct pg_op *op)
 {
-    guard_handed_over(op->server->guard, on_guard, new_ticket(op, op_finish));
+    guard_report_handover(op->server->guard, on_guard, new_ticket(op, op_finish));
 }
 
 void op_suspend_fencing(struct pg_op *op)
@@ -308,7 +309,7 @@ void op_suspend_fencing(struct pg_op *op)
     guard_suspend_deadline(op->server->guard, op->cookie, on_guard, new_ticket(op, op_finish));
 }
 
-void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after)
+void op_start_postmaster(struct pg_op *op, const struct guard_start *start, op_after_fn *after)
 {
     guard_start(op->server->guard, start, on_guard, new_ticket(op, after));
 }
@@ -391,7 +392,7 @@ static void after_lock(struct pg_op *op, enum err_code code, const struct err *e
 static void lock_and_begin(struct pg_op *op)
 {
     if (op->writes && !lock_is_ours(op))
-        guard_hold_lock(op->server->guard, on_guard, new_ticket(op, after_lock));
+        guard_acquire_lock(op->server->guard, on_guard, new_ticket(op, after_lock));
     else
         op->begin(op);
 }

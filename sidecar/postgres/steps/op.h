@@ -82,7 +82,7 @@ void op_fail(struct pg_op *op, enum err_code code, const char *format, ...)
 /* Fails the operation with `code` and the text of `err`. */
 void op_fail_with(struct pg_op *op, enum err_code code, const struct err *err);
 /* Fails the operation unless `code` is ERR_OK. Returns whether it has failed. */
-bool op_failed(struct pg_op *op, enum err_code code, const struct err *err);
+bool op_fail_if_error(struct pg_op *op, enum err_code code, const struct err *err);
 op_after_fn op_finish; /* op_done or op_fail_with, depending on the code */
 op_answer_fn op_finish_query;
 op_after_fn op_finish_and_rescan; /* after a change of the data directory */
@@ -100,15 +100,16 @@ void op_set_last_error(struct pg_op *op, const char *text);
 typedef enum err_code op_work_fn(const struct pg_paths *paths, struct err *err);
 typedef enum err_code op_job_fn(const struct pg_paths *paths, void *job, struct err *err);
 void op_work(struct pg_op *op, op_work_fn *work, op_after_fn *after);
-void op_work_on(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work, op_after_fn *after);
+void op_work_with_job(struct pg_op *op, void *job, loop_fn *drop, op_job_fn *work,
+                      op_after_fn *after);
 
 /* Runs a program until the operation's deadline. `args` and `env` are NULL-terminated. */
-void op_tool(struct pg_op *op, const char *program, const char *const *args, const char *const *env,
-             op_line_fn *line, op_tool_fn *after);
-/* Like op_tool, but inherits the user's environment, such as the locale and credentials. For user
- * commands and initdb. */
-void op_command(struct pg_op *op, const char *program, const char *const *args,
-                const char *const *env, op_line_fn *line, op_tool_fn *after);
+void op_run_tool(struct pg_op *op, const char *program, const char *const *args,
+                 const char *const *env, op_line_fn *line, op_tool_fn *after);
+/* Like op_run_tool, but inherits the user's environment, such as the locale and credentials. For
+ * user commands and initdb. */
+void op_run_command(struct pg_op *op, const char *program, const char *const *args,
+                    const char *const *env, op_line_fn *line, op_tool_fn *after);
 
 /* Builds the connection string for member step.name, whose address replaces that in `target`. */
 void op_conninfo(const struct pg_op *op, struct conf_target target, struct text *ret_conninfo);
@@ -117,7 +118,7 @@ void op_psql(struct pg_op *op, struct conf_target target, const char *sql, op_to
 
 void op_signal(struct pg_op *op, int signum, op_after_fn *after);
 void op_kill(struct pg_op *op, op_after_fn *after);
-void op_start(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
+void op_start_postmaster(struct pg_op *op, const struct guard_start *start, op_after_fn *after);
 
 /* Steps that consist of one request to the guard: report that the handover is complete, and
  * suspend the fencing deadline (L8). */
@@ -142,7 +143,7 @@ static inline const struct guard_status *op_guard(const struct pg_op *op)
 }
 
 /* True if the guard holds PGDATA's lock and has no child. */
-static inline bool op_no_server(const struct pg_op *op)
+static inline bool op_is_locked_without_server(const struct pg_op *op)
 {
     return op_guard(op)->child == GUARD_CHILD_NONE && op_guard(op)->lock_held;
 }

@@ -37,7 +37,7 @@ static void spool_remaining_files(struct pg_op *op)
     char *redo_file = mem_new(WAL_NAME_MAX);
     if (op->found->control_known)
         controldata_redo_file(&op->found->control, redo_file);
-    op_work_on(op, redo_file, free, save_to_spool, op_finish);
+    op_work_with_job(op, redo_file, free, save_to_spool, op_finish);
 }
 
 static void after_archive_command(struct pg_op *op, const struct tool_result *result)
@@ -63,7 +63,7 @@ static void run_archive_command(struct pg_op *op, const char *command)
                           &script);
     const char *const args[] = { "-c", text_str(&script), op->server->paths.data, NULL };
     op->deadline = mono_add(loop_now(op->server->loop), COMMAND_MS);
-    op_command(op, "/bin/sh", args, NULL, NULL, after_archive_command);
+    op_run_command(op, "/bin/sh", args, NULL, NULL, after_archive_command);
 }
 
 /* True if the current segment starts past the timeline fork. It is not in the cluster's history,
@@ -78,7 +78,7 @@ static bool is_past_fork(struct pg_op *op)
 
 static void after_next_file_found(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (op_failed(op, code, err))
+    if (op_fail_if_error(op, code, err))
         return;
     *op_state(op, struct archiving) = *(struct archiving *)op->job;
     if (current_file(op)[0] == '\0') {
@@ -111,7 +111,7 @@ static void archive_next_file(struct pg_op *op)
 {
     struct archiving *job = mem_struct(struct archiving);
     *job = *op_state(op, struct archiving);
-    op_work_on(op, job, free, mark_done_and_find_next, after_next_file_found);
+    op_work_with_job(op, job, free, mark_done_and_find_next, after_next_file_found);
 }
 
 /* Archives the .ready files, unless they are another cluster's or pg_rewind was interrupted. */
@@ -154,7 +154,7 @@ static bool is_archiving_enabled(const struct pg_conf *conf)
     return on;
 }
 
-void pg_seal_wal(struct pg_op *op)
+void pg_mark_last_segment_ready(struct pg_op *op)
 {
     const struct scan_result *found = op->found;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !found->control_known ||
@@ -164,5 +164,5 @@ void pg_seal_wal(struct pg_op *op)
     }
     char *name = mem_new(WAL_NAME_MAX);
     controldata_redo_file(&found->control, name);
-    op_work_on(op, name, free, mark_last_segment_ready, op_finish_and_rescan);
+    op_work_with_job(op, name, free, mark_last_segment_ready, op_finish_and_rescan);
 }

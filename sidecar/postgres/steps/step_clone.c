@@ -110,7 +110,7 @@ static enum err_code keep_tablespaces(const struct pg_paths *paths, struct err *
 static void after_tablespaces_kept(struct pg_op *op, enum err_code code, const struct err *err)
 {
     const struct err failure = clone_state(op)->failure;
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         try_next_method(op, &failure);
 }
 
@@ -137,7 +137,7 @@ static enum err_code install_clone(const struct pg_paths *paths, void *arg, stru
     if (code == ERR_OK)
         code = file_remove(paths->rewinding, err);
     if (code == ERR_OK && job->hba != NULL)
-        code = inherited_clean_files(populate_result_path(paths), job->hba, err);
+        code = inherited_remove_source_config(populate_result_path(paths), job->hba, err);
     if (code == ERR_OK)
         code = manual_restore_reset_to_standby(populate_result_path(paths), err);
     if (code == ERR_OK)
@@ -175,8 +175,8 @@ static void after_method(struct pg_op *op, const struct tool_result *result)
     if (code == ERR_OK) {
         struct install_job *job = mem_struct(struct install_job);
         if (op->remote)
-            job->hba = inherited_hba(&op->server->config->bootstrap.pg_hba);
-        op_work_on(op, job, drop_install_job, install_clone, after_install);
+            job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
+        op_work_with_job(op, job, drop_install_job, install_clone, after_install);
     } else if (basebackup && strstr(result->output, "is not empty") != NULL) {
         err_wrap(
             &err,
@@ -231,8 +231,8 @@ static void run_base_backup(struct pg_op *op)
     if (op->server->settings->use_slots && clone_state(op)->slot_available)
         arguments_add(&arguments, "--slot=%s", slot);
     arguments_add_options(&arguments, pg->basebackup, refused);
-    op_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
-            after_method);
+    op_run_tool(op, "pg_basebackup", (const char *const *)arguments.item, NULL, on_output_line,
+                after_method);
 }
 
 /* Before pg_basebackup runs, the source is queried for two things. Its tablespaces are needed to
@@ -243,7 +243,7 @@ static const char slot_is_free[] = "slot";
 
 static void after_tablespaces_recorded(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         run_base_backup(op);
 }
 
@@ -312,9 +312,10 @@ static void after_source_query(struct pg_op *op, const struct tool_result *resul
                       pg_server_version(op->server) / 10000);
         line += len + (line[len] == '\n');
     }
-    op_work_on(op, text_take(&folders), free,
-               *clone->clear_orphans ? move_orphans_and_record_tablespaces : record_tablespaces,
-               after_tablespaces_recorded);
+    op_work_with_job(op, text_take(&folders), free,
+                     *clone->clear_orphans ? move_orphans_and_record_tablespaces
+                                           : record_tablespaces,
+                     after_tablespaces_recorded);
     *clone->clear_orphans = false;
 }
 
@@ -360,8 +361,8 @@ static void run_command(struct pg_op *op, const struct method *method)
     }
     arguments_add_section(&arguments, method->section,
                           method->no_params ? reserved_no_params : reserved);
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_output_line,
-               after_method);
+    op_run_command(op, "/bin/sh", (const char *const *)arguments.item, env, on_output_line,
+                   after_method);
 }
 
 static void run_method(struct pg_op *op)
@@ -414,7 +415,7 @@ static enum err_code prepare_clone(const struct pg_paths *paths, void *arg, stru
  * source. */
 static void after_source_version(struct pg_op *op, const struct tool_result *result)
 {
-    if (pg_retry_older_source(op, result))
+    if (pg_should_retry_for_older_source(op, result))
         query_source_version(op);
     else
         pg_match_source_version(op, result->output, run_method);
@@ -447,14 +448,15 @@ static void begin_method(struct pg_op *op)
     job->by = clone_state(op)->by = populate_mode_of(current_method(op));
     op_set_activity(op, MEMBER_CREATING_REPLICA);
     conf_generate(op->conf, &job->files);
-    op_work_on(op, job, drop_prepare_job, prepare_clone, after_prepare);
+    op_work_with_job(op, job, drop_prepare_job, prepare_clone, after_prepare);
 }
 
 void pg_base_backup(struct pg_op *op, bool *clear_orphans)
 {
     clone_state(op)->clear_orphans = clear_orphans;
     if (find_usable_method(op))
-        pg_ensure_version(op, begin_method); /* the connection string depends on the version */
+        pg_ensure_version_known(op,
+                                begin_method); /* the connection string depends on the version */
     else if (op->step.name[0] != '\0')
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
     else
@@ -516,5 +518,5 @@ void pg_remove_data(struct pg_op *op, bool *clear_orphans)
     job->waldir = configured_waldir(op);
     job->system_id = op->system_id;
     *clear_orphans = op->found->dir.dir != DATA_DIR_VALID;
-    op_work_on(op, job, drop_remove_job, remove_data, op_finish_and_rescan);
+    op_work_with_job(op, job, drop_remove_job, remove_data, op_finish_and_rescan);
 }

@@ -37,7 +37,7 @@ static void drop_write_job(void *arg)
 static void on_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct write_job *job = op->job;
-    conf_surveyed(op->conf, take(job->survey));
+    conf_record_written_files(op->conf, take(job->survey));
     job->after(op, code, err);
 }
 
@@ -46,7 +46,7 @@ static void end_write(struct pg_op *op)
     conf_end_write(op->conf, op->work != NULL, op->code != ERR_OK);
 }
 
-void pg_begin_write(struct pg_op *op)
+void pg_begin_conf_write(struct pg_op *op)
 {
     conf_begin_write(op->conf);
     op->cleanup = end_write;
@@ -74,15 +74,15 @@ static enum err_code write_files(const struct pg_paths *paths, void *arg, struct
 static void start_write(struct pg_op *op, struct write_request request, op_after_fn *after)
 {
     struct write_job *job = mem_struct(struct write_job);
-    pg_begin_write(op);
+    pg_begin_conf_write(op);
     conf_prepare_write(op->conf, request.starting, &job->files);
     if (request.slots != NULL)
-        slot_upkeep_take_files(request.slots, &job->slot_files);
+        slot_upkeep_take_staged_files(request.slots, &job->slot_files);
     job->signal = request.signal;
     job->starting = request.starting;
-    job->exclusive = request.starting && op_no_server(op);
+    job->exclusive = request.starting && op_is_locked_without_server(op);
     job->after = after;
-    op_work_on(op, job, drop_write_job, write_files, on_written);
+    op_work_with_job(op, job, drop_write_job, write_files, on_written);
 }
 
 /* ---- validation with postgres -C ---- */
@@ -103,7 +103,7 @@ static void after_validation(struct pg_op *op, const struct tool_result *result)
     struct err err = { .code = ERR_OK };
     enum err_code code = tool_check_result(result, "postgres -C", &err);
     if (code != ERR_OK && result->code == ERR_OK && write->attempts < CHECKS_MAX &&
-        reject_output(op->conf, result->output)) {
+        reject_settings_from_output(op->conf, result->output)) {
         write_and_validate(op);
         return;
     }
@@ -123,13 +123,13 @@ static void validate_files(struct pg_op *op, enum err_code code, const struct er
         op_state(op, struct checked_write)->after(op, code, err);
         return;
     }
-    pg_make_argv(op, !conf_role(op->conf)->standby, &argv);
+    pg_make_postmaster_argv(op, !conf_role(op->conf)->standby, &argv);
     char **args = argv.item + (strcmp(argv.item[0], "/usr/bin/env") == 0 ? 2 : 1);
     if (argv.n + 2 <= LIMIT_ARGV) {
         argv.item[argv.n++] = mem_strdup("-C");
         argv.item[argv.n++] = mem_strdup("data_directory");
     }
-    op_tool(op, "postgres", (const char *const *)args, NULL, NULL, after_validation);
+    op_run_tool(op, "postgres", (const char *const *)args, NULL, NULL, after_validation);
 }
 
 static void write_and_validate(struct pg_op *op)
@@ -139,7 +139,7 @@ static void write_and_validate(struct pg_op *op)
     start_write(op, write->request, validate_files);
 }
 
-void pg_write_checked(struct pg_op *op, struct write_request request, op_after_fn *after)
+void pg_write_and_validate_conf(struct pg_op *op, struct write_request request, op_after_fn *after)
 {
     *op_state(op, struct checked_write) = (struct checked_write){ request, after };
     write_and_validate(op);
@@ -201,7 +201,7 @@ static void after_errors_read(struct pg_op *op, const struct session_answer *ans
     struct verification *verification = reload_verification(op);
     if (answer->code != ERR_OK)
         handle_query_failure(op, answer);
-    else if (!reject_rows(op->conf, answer->result))
+    else if (!reject_settings_from_rows(op->conf, answer->result))
         op_run_after(op, POLL_MS, poll_settings);
     else if (verification->rewrite != NULL && verification->rewrites++ < REWRITES_MAX)
         verification->rewrite(op);
@@ -209,7 +209,7 @@ static void after_errors_read(struct pg_op *op, const struct session_answer *ans
         op_fail(op, ERR_INVALID,
                 "PostgreSQL ignores its configuration files; see the errors in pg_file_settings");
     else {
-        conf_compare(op->conf); /* leads to another reload, without what was rejected */
+        conf_compare_with_disk(op->conf); /* leads to another reload, without what was rejected */
         verification->then(op);
     }
 }
@@ -322,7 +322,7 @@ static void write_and_reload(struct pg_op *op)
 static void after_reload_verified(struct pg_op *op)
 {
     probe_refresh_settings(op->server->probe);
-    watch_reloaded(op->conf, op->step.kind == STEP_RELOAD);
+    watch_on_reload(op->conf, op->step.kind == STEP_RELOAD);
     if (op->step.kind == STEP_END_REPLAY_BLOCKERS)
         terminate_blocking_sessions(op);
     else
@@ -331,21 +331,21 @@ static void after_reload_verified(struct pg_op *op)
 
 static void after_signal(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (op_failed(op, code, err))
+    if (op_fail_if_error(op, code, err))
         return;
     conf_set_reload_due(op->conf, false);
     pg_verify_reload(op, op->writes ? write_and_reload : NULL, after_reload_verified);
 }
 
-bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err)
+bool op_handle_write_result(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    conf_written(op->conf, code == ERR_OK);
-    return !op_failed(op, code, err);
+    conf_record_write_result(op->conf, code == ERR_OK);
+    return !op_fail_if_error(op, code, err);
 }
 
 static void after_write(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_files_written(op, code, err))
+    if (!op_handle_write_result(op, code, err))
         return;
     conf_set_reload_due(op->conf, true); /* until SIGHUP has been sent */
     if (op->step.kind == STEP_WRITE_CONF)
@@ -358,7 +358,7 @@ static void after_write(struct pg_op *op, enum err_code code, const struct err *
  * writing it would lose an existing synchronous_standby_names. */
 static bool prepare_write_or_fail(struct pg_op *op)
 {
-    conf_remember_role(op->conf);
+    conf_save_previous_role(op->conf);
     if (conf_role_known(op->conf))
         return true;
     op_fail(op, ERR_CONFLICT, "the configuration files have not been read yet");
@@ -382,7 +382,7 @@ void pg_set_sync_names(struct pg_op *op)
 
 /* Changes primary_conninfo with a reload, not a restart. Without step.name, the standby gets no
  * upstream. */
-void pg_follow(struct pg_op *op, struct upstream *upstream)
+void pg_follow_upstream(struct pg_op *op, struct upstream *upstream)
 {
     struct conf_role role = *conf_role(op->conf);
     if (!prepare_write_or_fail(op))
@@ -402,7 +402,7 @@ void pg_follow(struct pg_op *op, struct upstream *upstream)
     if (op->server->state == PG_UP)
         write_and_reload(op);
     else /* no session can verify the reload */
-        pg_write_checked(op, for_reload, after_write);
+        pg_write_and_validate_conf(op, for_reload, after_write);
 }
 
 /* Sets max_standby_*_delay = 0, unless all received WAL is replayed and so nothing blocks
@@ -410,7 +410,7 @@ void pg_follow(struct pg_op *op, struct upstream *upstream)
 static void after_replay_checked(struct pg_op *op, const struct session_answer *answer)
 {
     struct conf_role role = *conf_role(op->conf);
-    if (op_failed(op, answer->code, answer->err))
+    if (op_fail_if_error(op, answer->code, answer->err))
         return;
     if (strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0) {
         op_done(op);
@@ -418,12 +418,12 @@ static void after_replay_checked(struct pg_op *op, const struct session_answer *
     }
     role.cancel_blocking_queries = true;
     conf_set_role(op->conf, &role);
-    pg_begin_write(op);
+    pg_begin_conf_write(op);
     struct write_job *job = mem_struct(struct write_job);
     job->after = after_write;
     job->unsynced = true;
     conf_generate(op->conf, &job->files);
-    op_work_on(op, job, drop_write_job, write_files, on_written);
+    op_work_with_job(op, job, drop_write_job, write_files, on_written);
 }
 
 /* Ends the sessions that block replay, by reloading with max_standby_*_delay = 0. A role change or
@@ -438,13 +438,13 @@ void pg_end_replay_blockers(struct pg_op *op)
 static void write_conf(struct pg_op *op)
 {
     if (prepare_write_or_fail(op))
-        pg_write_checked(op, for_reload, after_write);
+        pg_write_and_validate_conf(op, for_reload, after_write);
 }
 
 void pg_write_conf(struct pg_op *op)
 {
     if (pg_server_version(op->server) == 0) /* the server may be refusing the sidecar's sessions */
-        pg_ensure_version(op, write_conf);
+        pg_ensure_version_known(op, write_conf);
     else
         write_conf(op);
 }

@@ -1,6 +1,6 @@
 #pragma once
 /* Writes the configuration files for the current role, for the steps that start or reload the
- * server. Call conf_remember_role first. */
+ * server. Call conf_save_previous_role first. */
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/steps/op.h"
@@ -12,10 +12,10 @@ struct write_request {
 };
 
 /* Suspends the comparison of the files with the disk (conf_begin_write) until `op` is freed. */
-void pg_begin_write(struct pg_op *op);
+void pg_begin_conf_write(struct pg_op *op);
 /* Writes the files and validates them with `postgres -C`. Rejected parameters are left out, and the
  * files are written again. */
-void pg_write_checked(struct pg_op *op, struct write_request request, op_after_fn *after);
+void pg_write_and_validate_conf(struct pg_op *op, struct write_request request, op_after_fn *after);
 /* Handles the result of a write. On an error, restores the previous role, fails the operation and
  * returns false. */
-bool op_files_written(struct pg_op *op, enum err_code code, const struct err *err);
+bool op_handle_write_result(struct pg_op *op, enum err_code code, const struct err *err);

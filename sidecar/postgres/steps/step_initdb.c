@@ -116,7 +116,7 @@ static enum err_code complete_data_dir(const struct pg_paths *paths, void *arg, 
 
 static void finish_and_rescan(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         op_finish_and_rescan(op, ERR_OK, NULL);
 }
 
@@ -141,7 +141,7 @@ static bool is_custom_method(const struct config_bootstrap *bootstrap)
 
 static bool runs_command(const struct config_bootstrap *bootstrap)
 {
-    return is_custom_method(bootstrap) && !restore_is_method(bootstrap);
+    return is_custom_method(bootstrap) && !restore_is_bootstrap_method(bootstrap);
 }
 
 static char *recovery_settings(const json_t *wanted)
@@ -169,11 +169,11 @@ static void finish_bootstrap(struct pg_op *op)
     job->keep_recovery_conf = method_flag(section, "keep_existing_recovery_conf");
     if (runs_command(&config->bootstrap))
         job->trust = bootstrap_trust_line(&op->server->paths, &config->postgresql.superuser);
-    job->restored = restore_is_method(&op->server->config->bootstrap);
+    job->restored = restore_is_bootstrap_method(&op->server->config->bootstrap);
     job->recovery = recovery_settings(json_object_get(section, "recovery_conf"));
     if (op->server->settings->pg_hba.n == 0)
         job->hba = initial_hba_lines(&op->server->config->bootstrap.pg_hba);
-    op_work_on(op, job, drop_complete_job, complete_data_dir, finish_and_rescan);
+    op_work_with_job(op, job, drop_complete_job, complete_data_dir, finish_and_rescan);
 }
 
 /* ---- initdb ---- */
@@ -220,7 +220,7 @@ static void run_initdb(struct pg_op *op)
     else
         add_defaults(op, &arguments);
     arguments_add_options(&arguments, config->bootstrap.initdb_extra, refused);
-    op_command(op, "initdb", (const char *const *)arguments.item, NULL, NULL, after_initdb);
+    op_run_command(op, "initdb", (const char *const *)arguments.item, NULL, NULL, after_initdb);
 }
 
 /* ---- a user's bootstrap command, as in Patroni ---- */
@@ -263,8 +263,8 @@ static void run_command(struct pg_op *op, const struct method *method)
     }
     arguments_add_section(&arguments, method->section, reserved);
     op_set_activity(op, MEMBER_CUSTOM_BOOTSTRAP);
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
-               after_command);
+    op_run_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
+                   after_command);
 }
 
 struct prepare_job {
@@ -311,7 +311,7 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
         op_fail_with(op, code, err);
     else if (job->exists)
         op_done(op);
-    else if (restore_is_method(bootstrap))
+    else if (restore_is_bootstrap_method(bootstrap))
         restore_run(op, pwfile_path(path, &op->server->paths), finish_bootstrap);
     else if (custom && method.command == NULL)
         op_fail(op, ERR_INVALID, "bootstrap.%s.command is missing", bootstrap->method);
@@ -329,12 +329,12 @@ static void begin_bootstrap(struct pg_op *op)
     conf_generate(op->conf, &job->files);
     job->password = mem_strdup(password);
     job->by = runs_command(&op->server->config->bootstrap) ? POPULATE_BY_COMMAND : POPULATE_BY_TOOL;
-    op_work_on(op, job, drop_prepare_job, prepare_bootstrap, after_prepare);
+    op_work_with_job(op, job, drop_prepare_job, prepare_bootstrap, after_prepare);
 }
 
 void pg_initdb(struct pg_op *op)
 {
-    pg_ensure_version(op, begin_bootstrap);
+    pg_ensure_version_known(op, begin_bootstrap);
 }
 
 void pg_install_new_cluster(struct pg_op *op)

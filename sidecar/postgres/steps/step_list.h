@@ -9,23 +9,24 @@
 #include "sidecar/postgres/unmanaged.h"
 
 op_fn pg_start_primary;
-op_fn pg_initdb, pg_install_new_cluster, pg_create_roles, pg_reach_leader, pg_recover, pg_rewind,
-    pg_read_wal, pg_check_wal_past_fork, pg_trim_wal;
-op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_slots;
-op_fn pg_checkpoint, pg_verify_commit_completes, pg_verify_commit_waits, pg_read_flush,
-    pg_wake_waiters;
-op_fn pg_archive_wal, pg_check_disk_space, pg_set_aside, pg_seal_wal;
+op_fn pg_initdb, pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover,
+    pg_rewind, pg_verify_local_wal, pg_check_wal_past_fork, pg_trim_wal;
+op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;
+op_fn pg_checkpoint, pg_verify_commit_completes, pg_verify_commit_waits, pg_query_flush_lsn,
+    pg_wake_waiting_commits;
+op_fn pg_archive_wal, pg_check_disk_space, pg_move_data_aside, pg_mark_last_segment_ready;
 
 void pg_start_standby(struct pg_op *op, struct slot_upkeep *slots);
 void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster);
 void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster);
 void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged);
 void pg_post_bootstrap(struct pg_op *op, const struct declared *declared);
-void pg_follow(struct pg_op *op, struct upstream *upstream);
+void pg_follow_upstream(struct pg_op *op, struct upstream *upstream);
 void pg_promote(struct pg_op *op, const struct archiver *archiver);
 /* *clear_orphans: the next clone may move away the tablespace files that a lost PGDATA has left.
  * pg_remove_data sets it, and pg_base_backup resets it. */
 void pg_remove_data(struct pg_op *op, bool *clear_orphans);
 void pg_base_backup(struct pg_op *op, bool *clear_orphans);
-/* Computes which member slots pg_slots will create and drop. `now` is the time of the view. */
+/* Computes which member slots pg_apply_slot_plan will create and drop. `now` is the time of the
+ * view. */
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);

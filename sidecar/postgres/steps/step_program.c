@@ -10,7 +10,7 @@
 struct version_check {
     op_fn *then;
     int source_major;
-    bool old_source; /* see pg_retry_older_source */
+    bool old_source; /* see pg_should_retry_for_older_source */
 };
 
 static struct version_check *version_check_state(struct pg_op *op)
@@ -20,7 +20,7 @@ static struct version_check *version_check_state(struct pg_op *op)
 
 /* As in Patroni, parameters that may only be set in etcd go on the command line, so that ALTER
  * SYSTEM cannot override them. */
-void pg_make_argv(const struct pg_op *op, bool primary, struct arguments *ret_argv)
+void pg_make_postmaster_argv(const struct pg_op *op, bool primary, struct arguments *ret_argv)
 {
     struct parameters parameters = { .n = 0 };
     struct arguments *argv = ret_argv;
@@ -37,8 +37,8 @@ void pg_make_argv(const struct pg_op *op, bool primary, struct arguments *ret_ar
 
 static void locate_programs(struct pg_op *op, op_tool_fn *after)
 {
-    const struct tool_spec spec = programs_lookup(op->server);
-    op_tool(op, spec.program, spec.args, NULL, NULL, after);
+    const struct tool_spec spec = programs_lookup_command(op->server);
+    op_run_tool(op, spec.program, spec.args, NULL, NULL, after);
 }
 
 /* Stores the result of the program lookup. On an error, fails the operation and returns false. */
@@ -46,7 +46,7 @@ static bool store_programs(struct pg_op *op, const struct tool_result *result, i
 {
     struct err err = { .code = ERR_OK };
     enum err_code code = programs_store_lookup(op->server, result, major, &err);
-    return !op_failed(op, code, &err);
+    return !op_fail_if_error(op, code, &err);
 }
 
 static void after_programs_located(struct pg_op *op, const struct tool_result *result)
@@ -55,7 +55,7 @@ static void after_programs_located(struct pg_op *op, const struct tool_result *r
         version_check_state(op)->then(op);
 }
 
-void pg_ensure_version(struct pg_op *op, op_fn *then)
+void pg_ensure_version_known(struct pg_op *op, op_fn *then)
 {
     version_check_state(op)->then = then;
     if (programs_match_version(op->server, 0))
@@ -69,7 +69,8 @@ static void check_source_version(struct pg_op *op)
     char owner[LIMIT_NAME + 8];
     struct err err = { .code = ERR_OK };
     (void)snprintf(owner, sizeof(owner), "member %s", op->step.name);
-    if (programs_check(op->server, version_check_state(op)->source_major, owner, &err) == ERR_OK)
+    if (programs_check_version(op->server, version_check_state(op)->source_major, owner, &err) ==
+        ERR_OK)
         version_check_state(op)->then(op);
     else
         op_fail_with(op, err.code, &err);
@@ -105,7 +106,7 @@ void pg_match_source_version(struct pg_op *op, const char *output, op_fn *then)
         locate_programs(op, after_source_programs_located);
 }
 
-bool pg_retry_older_source(struct pg_op *op, const struct tool_result *result)
+bool pg_should_retry_for_older_source(struct pg_op *op, const struct tool_result *result)
 {
     if (version_check_state(op)->old_source ||
         strstr(result->output, "transaction_timeout") == NULL)

@@ -14,7 +14,7 @@ static void identify_leader(struct pg_op *op);
 static void after_identify(struct pg_op *op, const struct tool_result *result)
 {
     struct err err = { .code = ERR_OK };
-    if (pg_retry_older_source(op, result)) {
+    if (pg_should_retry_for_older_source(op, result)) {
         identify_leader(op);
         return;
     }
@@ -47,7 +47,7 @@ static void identify_leader(struct pg_op *op)
     op_conninfo(op, leader, &conninfo);
     arguments_add_psql_query(&arguments, text_str(&conninfo), "IDENTIFY_SYSTEM");
     arguments_add(&arguments, "--command=" PG_SHOW_VERSION);
-    op_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_identify);
+    op_run_tool(op, "psql", (const char *const *)arguments.item, NULL, NULL, after_identify);
 }
 
 static enum err_code write_pgpass(const struct pg_paths *paths, void *files, struct err *err)
@@ -63,11 +63,11 @@ static void drop_files(void *arg)
 
 static void after_pgpass_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
-        pg_ensure_version(op, identify_leader);
+    if (!op_fail_if_error(op, code, err))
+        pg_ensure_version_known(op, identify_leader);
 }
 
-void pg_reach_leader(struct pg_op *op)
+void pg_check_leader_reachable(struct pg_op *op)
 {
     if (op->host[0] == '\0') {
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
@@ -75,5 +75,5 @@ void pg_reach_leader(struct pg_op *op)
     }
     struct conf_files *files = mem_struct(struct conf_files);
     conf_generate(op->conf, files);
-    op_work_on(op, files, drop_files, write_pgpass, after_pgpass_written);
+    op_work_with_job(op, files, drop_files, write_pgpass, after_pgpass_written);
 }

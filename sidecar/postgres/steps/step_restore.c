@@ -23,7 +23,7 @@ static const json_t *restore_section(const struct config_bootstrap *bootstrap)
     return json_object_get(bootstrap->tree, "restore");
 }
 
-bool restore_is_method(const struct config_bootstrap *bootstrap)
+bool restore_is_bootstrap_method(const struct config_bootstrap *bootstrap)
 {
     return text_equal(bootstrap->method, "restore") &&
            json_object_get(restore_section(bootstrap), "command") == NULL;
@@ -152,6 +152,6 @@ void restore_run(struct pg_op *op, const char *password_file, op_fn *restored)
     if (err.code != ERR_OK)
         fail_after_backoff(op, err.text, strlen(err.text));
     else
-        op_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
-                   after_program);
+        op_run_command(op, "/bin/sh", (const char *const *)arguments.item, NULL, on_output_line,
+                       after_program);
 }

@@ -5,7 +5,7 @@
 
 /* Returns whether the built-in restore method is configured. A bootstrap.restore section with a
  * command is a user's own method. */
-bool restore_is_method(const struct config_bootstrap *bootstrap);
+bool restore_is_bootstrap_method(const struct config_bootstrap *bootstrap);
 
 /* Fills <data>.new and calls `restored`, or fails the operation. `password_file` holds the
  * superuser's password, if there is one. */

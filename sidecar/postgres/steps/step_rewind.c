@@ -70,7 +70,7 @@ static enum err_code restore_wal(const struct pg_paths *paths, const struct clea
                                  struct err *err)
 {
     lsn_t start = LSN_NONE, fork = job->fork;
-    if (wal_backup_start(paths, &start, NULL) != ERR_OK)
+    if (wal_read_backup_start_lsn(paths, &start, NULL) != ERR_OK)
         fork = LSN_NONE; /* nothing was rewound */
     return wal_pin_restore(paths, job->segment_size, start, fork, err);
 }
@@ -89,7 +89,7 @@ static enum err_code clean_up_after_rewind(const struct pg_paths *paths, void *a
     if (code == ERR_OK)
         code = wal_mark_done(path_join(wal, paths->data, "pg_wal"), NULL, err);
     if (code == ERR_OK && job->hba != NULL)
-        code = inherited_clean_files(paths->data, job->hba, err);
+        code = inherited_remove_source_config(paths->data, job->hba, err);
     if (code == ERR_OK)
         code = dir_sync_filesystem(paths->data, err);
     return code == ERR_OK ? file_remove(paths->rewinding, err) : code;
@@ -99,13 +99,13 @@ static void after_cleanup(struct pg_op *op, enum err_code code, const struct err
 {
     const struct rewind *rewind = op_state(op, struct rewind);
     datadir_changed(op->scan);
-    if (!op_failed(op, rewind->err.code, &rewind->err))
+    if (!op_fail_if_error(op, rewind->err.code, &rewind->err))
         op_finish(op, code, err);
 }
 
 static void retry_rewind(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         write_files(op);
 }
 
@@ -141,14 +141,14 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
         return;
     }
     bool again = err.code != ERR_OK && (switch_to_superuser(op, result->output) ||
-                                        fallback_after_recovery(op->conf, result->output));
+                                        fallback_on_recovery_failure(op->conf, result->output));
     struct cleanup_job *job = mem_struct(struct cleanup_job);
     job->segment_size = op->found->control.segment_size;
     job->fork = parse_fork_lsn(result->output);
     if (op->remote && err.code == ERR_OK)
-        job->hba = inherited_hba(&op->server->config->bootstrap.pg_hba);
-    op_work_on(op, job, drop_cleanup_job, clean_up_after_rewind,
-               again ? retry_rewind : after_cleanup);
+        job->hba = inherited_build_hba(&op->server->config->bootstrap.pg_hba);
+    op_work_with_job(op, job, drop_cleanup_job, clean_up_after_rewind,
+                     again ? retry_rewind : after_cleanup);
 }
 
 static void on_output_line(struct pg_op *op, const char *line)
@@ -194,8 +194,8 @@ static void run_rewind(struct pg_op *op)
         arguments_add(&arguments, "--no-ensure-shutdown");
     if (conf_writes_restore_command(op->conf))
         arguments_add(&arguments, "--restore-target-wal");
-    op_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
-            after_rewind);
+    op_run_tool(op, "pg_rewind", (const char *const *)arguments.item, NULL, on_output_line,
+                after_rewind);
 }
 
 struct recovery_job {
@@ -257,15 +257,15 @@ static enum err_code prepare_rewind(const struct pg_paths *paths, void *job, str
 static void after_prepare(struct pg_op *op, enum err_code code, const struct err *err)
 {
     struct recovery_job *job = op->job;
-    conf_surveyed(op->conf, take(job->survey));
-    if (!op_failed(op, code, err))
+    conf_record_written_files(op->conf, take(job->survey));
+    if (!op_fail_if_error(op, code, err))
         run_rewind(op);
 }
 
 static struct recovery_job *new_recovery_job(struct pg_op *op)
 {
     struct recovery_job *job = mem_struct(struct recovery_job);
-    job->no_server = op_no_server(op);
+    job->no_server = op_is_locked_without_server(op);
     job->segment_size = op->found->control.segment_size;
     conf_generate(op->conf, &job->files);
     /* The checkpoints of crash recovery would remove WAL that pg_rewind then has to read. */
@@ -279,7 +279,7 @@ static struct recovery_job *new_recovery_job(struct pg_op *op)
 
 static void write_files(struct pg_op *op)
 {
-    op_work_on(op, new_recovery_job(op), drop_recovery_job, prepare_rewind, after_prepare);
+    op_work_with_job(op, new_recovery_job(op), drop_recovery_job, prepare_rewind, after_prepare);
 }
 
 void pg_rewind(struct pg_op *op)
@@ -292,7 +292,8 @@ void pg_rewind(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    pg_ensure_version(op, write_files); /* the parameters in the files depend on the version */
+    pg_ensure_version_known(op,
+                            write_files); /* the parameters in the files depend on the version */
 }
 
 /* ---- crash recovery ahead of pg_rewind ---- */
@@ -308,21 +309,21 @@ static void run_recovery(struct pg_op *op, enum err_code code, const struct err 
 {
     struct recovery_job *job = op->job;
     auto_arguments struct arguments arguments = { .n = 0 };
-    conf_surveyed(op->conf, take(job->survey));
-    if (op_failed(op, code, err))
+    conf_record_written_files(op->conf, take(job->survey));
+    if (op_fail_if_error(op, code, err))
         return;
     arguments_add(&arguments, "--single");
     arguments_add(&arguments, "-D%s", op->server->paths.data);
     arguments_add(&arguments, "--config-file=%s/postgresql.conf", op->server->paths.conf_dir);
     arguments_add(&arguments, "template1");
-    op_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
-            after_recovery);
+    op_run_tool(op, "postgres", (const char *const *)arguments.item, NULL, on_output_line,
+                after_recovery);
 }
 
 static void prepare_recovery(struct pg_op *op)
 {
     op->cleanup = op_rescan;
-    op_work_on(op, new_recovery_job(op), drop_recovery_job, write_for_recovery, run_recovery);
+    op_work_with_job(op, new_recovery_job(op), drop_recovery_job, write_for_recovery, run_recovery);
 }
 
 void pg_recover(struct pg_op *op)
@@ -330,5 +331,5 @@ void pg_recover(struct pg_op *op)
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "cannot run crash recovery while PostgreSQL is running");
     else
-        pg_ensure_version(op, prepare_recovery);
+        pg_ensure_version_known(op, prepare_recovery);
 }

@@ -23,27 +23,27 @@ static void add_role(const struct pg_op *op, struct text *sql, const struct conf
     const struct config_postgresql *pg = &op->server->config->postgresql;
     if (login->username == NULL || text_equal(login->username, pg->superuser.username))
         return;
-    own_role_add_sql(sql, pg, login->username);
+    role_add_create_sql(sql, pg, login->username);
     if (login->password != NULL)
         (void)role_password_add_sql(sql, op->admin, login->username, login->password, NULL);
 }
 
 static void reload_hba(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         op_query(op, "SELECT pg_catalog.pg_reload_conf()", SESSION_ANY, op_finish_query);
 }
 
 static void after_password_set(struct pg_op *op, const struct session_answer *answer)
 {
-    if (!op_failed(op, answer->code, answer->err))
+    if (!op_fail_if_error(op, answer->code, answer->err))
         op_work(op, bootstrap_trust_end, reload_hba);
 }
 
 /* Creates the roles. Runs once connected, so that verifiers use the server's SCRAM iterations. */
 static void create_roles(struct pg_op *op, const struct session_answer *answer)
 {
-    if (op_failed(op, answer->code, answer->err))
+    if (op_fail_if_error(op, answer->code, answer->err))
         return;
     const struct config_postgresql *pg = &op->server->config->postgresql;
     bool trusted = op_state(op, struct role_creation)->trusted;
@@ -70,13 +70,13 @@ static enum err_code check_trust_line(const struct pg_paths *paths, void *arg, s
 static void connect_for_roles(struct pg_op *op, enum err_code code, const struct err *err)
 {
     op_state(op, struct role_creation)->trusted = *(bool *)op->job;
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         op_query(op, "SELECT 1", 1, create_roles);
 }
 
 void pg_create_roles(struct pg_op *op)
 {
-    op_work_on(op, mem_struct(bool), free, check_trust_line, connect_for_roles);
+    op_work_with_job(op, mem_struct(bool), free, check_trust_line, connect_for_roles);
 }
 
 /* STEP_POST_BOOTSTRAP. A marker file records that the command is due. It is therefore repeated only
@@ -125,7 +125,7 @@ static void after_command(struct pg_op *op, const struct tool_result *result)
 static void run_command(struct pg_op *op)
 {
     /* Wait for the roles in roles_file to be created, because the script may use them. */
-    if (declared_pending(op_state(op, struct post_bootstrap)->declared)) {
+    if (declared_first_pass_pending(op_state(op, struct post_bootstrap)->declared)) {
         op_run_after(op, 50, run_command);
         return;
     }
@@ -151,7 +151,7 @@ static void run_command(struct pg_op *op)
     env[0] = text_str(&passfile);
     arguments_add_shell(&arguments, config->bootstrap.post_bootstrap, "post_bootstrap");
     arguments_add(&arguments, "%s", text_str(&conninfo));
-    op_command(op, "/bin/sh", (const char *const *)arguments.item, env, NULL, after_command);
+    op_run_command(op, "/bin/sh", (const char *const *)arguments.item, env, NULL, after_command);
 }
 
 static enum err_code check_marker(const struct pg_paths *paths, void *arg, struct err *err)
@@ -178,5 +178,5 @@ static void after_marker_checked(struct pg_op *op, enum err_code code, const str
 void pg_post_bootstrap(struct pg_op *op, const struct declared *declared)
 {
     op_state(op, struct post_bootstrap)->declared = declared;
-    op_work_on(op, mem_struct(bool), free, check_marker, after_marker_checked);
+    op_work_with_job(op, mem_struct(bool), free, check_marker, after_marker_checked);
 }

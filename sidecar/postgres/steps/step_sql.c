@@ -61,7 +61,7 @@ static void poll_recovery_state(struct pg_op *op)
 
 static void after_promotion_requested(struct pg_op *op, const struct session_answer *answer)
 {
-    if (!op_failed(op, answer->code, answer->err))
+    if (!op_fail_if_error(op, answer->code, answer->err))
         op_run_after(op, PROMOTE_POLL_MS, poll_recovery_state);
 }
 
@@ -101,7 +101,7 @@ void pg_promote(struct pg_op *op, const struct archiver *archiver)
     }
     struct reserve_job *job = mem_struct(struct reserve_job);
     *job = (struct reserve_job){ own, foreign };
-    op_work_on(op, job, free, reserve_timelines, after_timelines_reserved);
+    op_work_with_job(op, job, free, reserve_timelines, after_timelines_reserved);
 }
 
 struct checkpoints {
@@ -158,7 +158,7 @@ static void terminate_probe(struct pg_op *op)
 
 static void after_commit_wait_polled(struct pg_op *op, const struct session_answer *answer)
 {
-    if (op_failed(op, answer->code, answer->err))
+    if (op_fail_if_error(op, answer->code, answer->err))
         return;
     bool waits = strcmp(PQgetvalue(answer->result, 0, 0), "t") == 0;
     bool no_sync_standby = strcmp(PQgetvalue(answer->result, 0, 1), "0") == 0;
@@ -200,7 +200,7 @@ static void after_probe_commit_returned(struct pg_op *op, const struct session_a
 static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *answer)
 {
     lsn_t flush = LSN_NONE;
-    if (op_failed(op, answer->code, answer->err))
+    if (op_fail_if_error(op, answer->code, answer->err))
         return;
     if (!lsn_parse(PQgetvalue(answer->result, 0, 0), &flush)) {
         op_fail(op, ERR_PROTOCOL, "no flush position");
@@ -210,7 +210,7 @@ static void after_flush_lsn_read(struct pg_op *op, const struct session_answer *
     op_done(op);
 }
 
-void pg_read_flush(struct pg_op *op)
+void pg_query_flush_lsn(struct pg_op *op)
 {
     op_query(op, "SELECT pg_current_wal_flush_lsn()", 1, after_flush_lsn_read);
 }
@@ -222,15 +222,15 @@ static void after_sync_standbys_polled(struct pg_op *op, const struct session_an
     if (answer->code != ERR_OK)
         op_fail_with(op, answer->code, answer->err);
     else if (strtol(PQgetvalue(answer->result, 0, 0), NULL, 10) >=
-             sync_names_rule(&op->step.names, op->step.any).needed)
+             sync_names_commit_rule(&op->step.names, op->step.any).needed)
         op_query(op, "SELECT pg_logical_emit_message(true, 'pgvigil', 'wake')", SESSION_ANY,
                  op_finish_query);
     else
-        op_run_after(op, PROBE_POLL_MS, pg_wake_waiters);
+        op_run_after(op, PROBE_POLL_MS, pg_wake_waiting_commits);
 }
 
 /* Wakes waiting commits with a new one, once the WAL senders have reloaded the standby names. */
-void pg_wake_waiters(struct pg_op *op)
+void pg_wake_waiting_commits(struct pg_op *op)
 {
     op_query(op, "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",
              1, after_sync_standbys_polled);
@@ -248,7 +248,7 @@ static void after_slots_changed(struct pg_op *op, const struct session_answer *a
     const struct slot_change *change = op_state(op, struct slot_change);
     if (answer->code == ERR_OK)
         for (size_t i = 0; i < change->plan.n_drop; i++)
-            slots_forget(change->slots, change->plan.drop[i]);
+            slots_stop_managing(change->slots, change->plan.drop[i]);
     probe_run_now(op->server->probe);
     op_finish_query(op, answer);
 }
@@ -277,7 +277,7 @@ static void after_slot_list_saved(void *arg, enum err_code code, const struct er
     const struct slot_change *change = op_state(op, struct slot_change);
     auto_text struct text sql = text_new(1 << 14);
     op->cleanup = NULL;
-    if (op_failed(op, code, err))
+    if (op_fail_if_error(op, code, err))
         return;
     text_add(&sql, "SELECT 1;");
     for (size_t i = 0; i < change->plan.n_create; i++)
@@ -290,7 +290,7 @@ static void after_slot_list_saved(void *arg, enum err_code code, const struct er
 static void cancel_slot_list_save(struct pg_op *op)
 {
     const struct slot_change *change = op_state(op, struct slot_change);
-    slots_cancel(change->slots);
+    slots_cancel_save_callback(change->slots);
 }
 
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now)
@@ -303,7 +303,7 @@ void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now)
 
 /* Creates and drops member slots. Each is first saved as pgvigil's, or it could retain WAL
  * forever. */
-void pg_slots(struct pg_op *op)
+void pg_apply_slot_plan(struct pg_op *op)
 {
     const struct slot_change *change = op_state(op, struct slot_change);
     op->cleanup = cancel_slot_list_save;

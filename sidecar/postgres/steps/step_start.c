@@ -19,7 +19,7 @@ static void after_start(struct pg_op *op, enum err_code code, const struct err *
         op_run_after(op, RETRY_MS, send_start);
         return;
     }
-    if (op_failed(op, code, err))
+    if (op_fail_if_error(op, code, err))
         return;
     conf_set_reload_due(op->conf, false);
     op_done(op);
@@ -29,7 +29,7 @@ static void send_start(struct pg_op *op)
 {
     bool primary = op->step.kind == STEP_START_PRIMARY;
     auto_arguments struct arguments argv = { .n = 0 };
-    pg_make_argv(op, primary, &argv);
+    pg_make_postmaster_argv(op, primary, &argv);
     /* No client may connect to the server, or promote it, before its recovery ends. */
     if (op_state(op, struct write_request)->signal == CONF_SIGNAL_RECOVERY) {
         arguments_add(&argv, "--hot_standby=off");
@@ -44,12 +44,12 @@ static void send_start(struct pg_op *op)
         .primary = primary,
         .cookie = primary ? op->cookie : (struct guard_cookie){ 0 },
     };
-    op_start(op, &start, after_start);
+    op_start_postmaster(op, &start, after_start);
 }
 
 static void after_files_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (op_files_written(op, code, err))
+    if (op_handle_write_result(op, code, err))
         send_start(op);
 }
 
@@ -65,8 +65,8 @@ static void write_files(struct pg_op *op)
     struct write_request *request = op_state(op, struct write_request);
     request->signal = signal_file_for(op);
     request->starting = true;
-    conf_choose_address(op->conf);
-    pg_write_checked(op, *request, after_files_written);
+    conf_use_listen_address(op->conf);
+    pg_write_and_validate_conf(op, *request, after_files_written);
 }
 
 /* Writes the configuration, unless synchronous mode is on and this minor release may ignore
@@ -92,7 +92,7 @@ static void check_version_and_write(struct pg_op *op)
 static void wait_for_scan(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
-    if (!scan->dir_known || fallback_awaits_cause(op->conf)) {
+    if (!scan->dir_known || fallback_waits_for_start_error(op->conf)) {
         op_run_after(op, POLL_MS, wait_for_scan);
         return;
     }
@@ -109,15 +109,15 @@ static void wait_for_scan(struct pg_op *op)
                 op->server->paths.data);
         return;
     }
-    pg_ensure_version(op, check_version_and_write);
+    pg_ensure_version_known(op, check_version_and_write);
 }
 
 static bool prepare_start_or_fail(struct pg_op *op)
 {
-    conf_remember_role(op->conf);
+    conf_save_previous_role(op->conf);
     if (op_guard(op)->child == GUARD_CHILD_NONE) {
         /* keeps a scan from replacing the new role with the one on disk */
-        pg_begin_write(op);
+        pg_begin_conf_write(op);
         return true;
     }
     op_fail(op, ERR_CONFLICT, "PostgreSQL is already running");

@@ -61,7 +61,7 @@ static void after_senders_terminated(struct pg_op *op, const struct tool_result 
     const char *const args[] = { op->server->paths.data, NULL };
     bool standbys_done = result->exit_code == 0 && result->output[0] == '\0';
     if (standbys_done)
-        op_tool(op, "pg_controldata", args, NULL, NULL, stop_archiver_if_due);
+        op_run_tool(op, "pg_controldata", args, NULL, NULL, stop_archiver_if_due);
 }
 
 /* Terminates the WAL senders, and later the archiver, that delay a fast shutdown. Called
@@ -82,7 +82,7 @@ static void expedite_stop(struct pg_op *op)
             text_addf(&spare, "%d ", facts->walsenders[i].pid);
     const char *const args[] = { "-c", TERMINATE_WALSENDERS, op->server->paths.data, NULL };
     const char *const env[] = { text_str(&spare), NULL };
-    op_tool(op, "/bin/sh", args, env, NULL, after_senders_terminated);
+    op_run_tool(op, "/bin/sh", args, env, NULL, after_senders_terminated);
 }
 
 /* Detects that a primary in fast shutdown has finished its shutdown checkpoint (G1). Nothing
@@ -134,20 +134,21 @@ static void after_control_state_read(struct pg_op *op, enum err_code code, const
     (void)err;
     if (code == ERR_OK && *finished && op->tool == NULL &&
         op_guard(op)->child == GUARD_CHILD_RUNNING)
-        op_tool(op, "pg_controldata", args, NULL, NULL, after_controldata);
+        op_run_tool(op, "pg_controldata", args, NULL, NULL, after_controldata);
 }
 
 /* Called repeatedly. Ends the operation once the shutdown checkpoint is complete. */
 static void watch_shutdown(struct pg_op *op)
 {
     if (op->work == NULL && op->tool == NULL)
-        op_work_on(op, mem_struct(bool), free, peek_control_state, after_control_state_read);
+        op_work_with_job(op, mem_struct(bool), free, peek_control_state, after_control_state_read);
 }
 
 static bool is_shut_down(struct pg_op *op)
 {
     const struct postmaster *postmaster = op_state(op, struct stop)->postmaster;
-    return op->step.until_no_commits && postmaster_starts(postmaster)->shutdown_at != LSN_NONE;
+    return op->step.until_no_commits &&
+           postmaster_start_history(postmaster)->shutdown_at != LSN_NONE;
 }
 
 /* Polls until the guard reports that the server is gone or, if the step only needs commits to have
@@ -198,7 +199,7 @@ void pg_stop_fast(struct pg_op *op, struct postmaster *postmaster)
 
 static void after_kill(struct pg_op *op, enum err_code code, const struct err *err)
 {
-    if (!op_failed(op, code, err))
+    if (!op_fail_if_error(op, code, err))
         wait_until_stopped(op);
 }
 
@@ -244,5 +245,5 @@ void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged)
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
     else
-        op_tool(op, "/bin/sh", args, NULL, NULL, after_unmanaged_stop);
+        op_run_tool(op, "/bin/sh", args, NULL, NULL, after_unmanaged_stop);
 }

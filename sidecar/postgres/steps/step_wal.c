@@ -21,7 +21,7 @@
 static void record_verify_timeout(struct pg_op *op)
 {
     if (op_deadline_passed(op))
-        datadir_note_wal(op->scan, LSN_NONE);
+        datadir_set_verified_lsn(op->scan, LSN_NONE);
 }
 
 static void after_waldump(struct pg_op *op, const struct tool_result *result)
@@ -41,7 +41,7 @@ static void after_waldump(struct pg_op *op, const struct tool_result *result)
         log_warn("WAL: could not verify that it reaches the cluster's confirmed position "
                  "%s: %s",
                  lsn_format(op->confirmed, position), err.text);
-    datadir_note_wal(op->scan, code == ERR_OK ? op->confirmed : LSN_NONE);
+    datadir_set_verified_lsn(op->scan, code == ERR_OK ? op->confirmed : LSN_NONE);
     op_done(op);
 }
 
@@ -50,8 +50,8 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
     const struct controldata *control = arg;
     char wal[LIMIT_PATH];
     (void)err;
-    wal_remove_blank(path_join(wal, paths->data, "pg_wal"), control->segment_size,
-                     controldata_position(control));
+    wal_remove_zeroed_segments(path_join(wal, paths->data, "pg_wal"), control->segment_size,
+                               controldata_wal_position(control));
     return ERR_OK;
 }
 
@@ -67,10 +67,10 @@ static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
     arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
     arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
-    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
+    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
 }
 
-void pg_read_wal(struct pg_op *op)
+void pg_verify_local_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);
     const struct controldata *control = &scan->result.control;
@@ -84,13 +84,13 @@ void pg_read_wal(struct pg_op *op)
     /* With a checkpoint on an earlier timeline, the files of two timelines would have to be
      * read. */
     if (control->checkpoint_tli != controldata_timeline(control) || op->confirmed < control->redo) {
-        datadir_note_wal(op->scan, LSN_NONE);
+        datadir_set_verified_lsn(op->scan, LSN_NONE);
         op_done(op);
         return;
     }
     struct controldata *copy = mem_struct(struct controldata);
     *copy = *control;
-    op_work_on(op, copy, free, remove_blank_segments, run_waldump_to_confirmed_lsn);
+    op_work_with_job(op, copy, free, remove_blank_segments, run_waldump_to_confirmed_lsn);
 }
 
 /* STEP_CHECK_WAL_PAST_FORK checks whether a stopped server has WAL past the point where the
@@ -114,8 +114,8 @@ static void record_search_result(struct pg_op *op, enum fact has_record)
     if (ends)
         log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
                  lsn_format(op->step.lsn, position));
-    datadir_note_fork(op->scan, ends ? op->step.lsn : LSN_NONE,
-                      has_record == FACT_TRUE ? op->step.lsn : LSN_NONE);
+    datadir_set_fork_check_result(op->scan, ends ? op->step.lsn : LSN_NONE,
+                                  has_record == FACT_TRUE ? op->step.lsn : LSN_NONE);
 }
 
 static void record_search_timeout(struct pg_op *op)
@@ -154,7 +154,7 @@ static void run_waldump_at_fork(struct pg_op *op, enum err_code code, const stru
     arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
     arguments_add(&arguments, "--timeline=%u", controldata_timeline(&op->found->control));
     arguments_add(&arguments, "--start=%s", lsn_format(op->step.lsn, position));
-    op_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_search);
+    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_search);
 }
 
 /* Checks that the fork's segment exists; pg_waldump would wait 5 s for it. ERR_NOT_FOUND means that
@@ -166,13 +166,13 @@ static enum err_code find_fork_segment(const struct pg_paths *paths, void *arg, 
     const struct controldata *control = &job->control;
     const struct wal_file fork = { controldata_timeline(control),
                                    job->fork / control->segment_size };
-    wal_remove_blank(path_join(wal, paths->data, "pg_wal"), control->segment_size,
-                     controldata_position(control));
+    wal_remove_zeroed_segments(path_join(wal, paths->data, "pg_wal"), control->segment_size,
+                               controldata_wal_position(control));
     if (access(path_join(path, wal, wal_file_name(fork, control->segment_size, name)), F_OK) == 0)
         return ERR_OK;
     bool absent = errno == ENOENT;
     controldata_redo_file(control, name);
-    absent = absent && wal_segment_is_current(wal, name, control->segment_size);
+    absent = absent && wal_segment_matches_name(wal, name, control->segment_size);
     return err_set(err, absent ? ERR_NOT_FOUND : ERR_SYSTEM, "could not open %s", path);
 }
 
@@ -192,7 +192,7 @@ void pg_check_wal_past_fork(struct pg_op *op)
         op_done(op);
         return;
     }
-    op_work_on(op, new_fork_job(op), free, find_fork_segment, run_waldump_at_fork);
+    op_work_with_job(op, new_fork_job(op), free, find_fork_segment, run_waldump_at_fork);
 }
 
 static enum err_code trim_wal_at_fork(const struct pg_paths *paths, void *arg, struct err *err)
@@ -214,12 +214,12 @@ void pg_trim_wal(struct pg_op *op)
     if (op_guard(op)->child != GUARD_CHILD_NONE || !scan->dir_known ||
         !scan->result.control_known || scan_result_in_backup(&scan->result) ||
         scan_result_was_primary(&scan->result) ||
-        controldata_position(&scan->result.control) > op->step.lsn) {
+        controldata_wal_position(&scan->result.control) > op->step.lsn) {
         op_fail(op, ERR_CONFLICT, "the data directory has changed since its WAL was searched");
         return;
     }
     log_info("WAL: discarding what this standby has received past the leader's fork at %s",
              lsn_format(op->step.lsn, position));
     op->cleanup = op_rescan;
-    op_work_on(op, new_fork_job(op), free, trim_wal_at_fork, op_finish);
+    op_work_with_job(op, new_fork_job(op), free, trim_wal_at_fork, op_finish);
 }

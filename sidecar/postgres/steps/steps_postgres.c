@@ -57,10 +57,10 @@ struct steps_postgres *steps_postgres_new(struct postgres *postgres)
         .settings = "-c lock_timeout=5000",
     };
     steps->postgres = postgres;
-    steps->admin = pg_server_session_with(&postgres->server, options);
+    steps->admin = pg_server_session_with_options(&postgres->server, options);
     options.application_name = "pgvigil_probe";
     options.settings = "-c synchronous_commit=on";
-    steps->commit = pg_server_session_with(&postgres->server, options);
+    steps->commit = pg_server_session_with_options(&postgres->server, options);
     steps->keepalive = loop_timer(postgres->server.loop, keep_connected, steps);
     source_arm_with_slack(steps->keepalive, ADMIN_CHECK_MS, ADMIN_SLACK_MS);
     return steps;
@@ -88,7 +88,7 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     else
         op->host[0] = '\0';
     op->nostream = view->tags.nostream;
-    op->remote = remote_is_remote_name(op->step.name);
+    op->remote = is_remote_primary_name(op->step.name);
     op->source_recovers = peer != NULL && peer->member.role == MEMBER_ROLE_STANDBY_LEADER;
     if (op->remote) {
         const struct standby_cluster *standby = &op->server->settings->standby;
@@ -144,7 +144,7 @@ static void remove_data(struct pg_op *op)
 
 static void follow(struct pg_op *op)
 {
-    pg_follow(op, &op->steps->postgres->upstream);
+    pg_follow_upstream(op, &op->steps->postgres->upstream);
 }
 
 static void promote(struct pg_op *op)
@@ -175,34 +175,35 @@ static const struct {
     [STEP_INSTALL_NEW_CLUSTER] = { .begin = pg_install_new_cluster, .writes = true },
     [STEP_CREATE_ROLES] = { .begin = pg_create_roles, .writes = true },
     [STEP_POST_BOOTSTRAP] = { .begin = post_bootstrap, .writes = true }, /* removes a marker */
-    [STEP_REACH_LEADER] = { .begin = pg_reach_leader, .writes = true },  /* writes pgpass */
+    [STEP_REACH_LEADER] = { .begin = pg_check_leader_reachable,
+                            .writes = true }, /* writes pgpass */
     [STEP_BASE_BACKUP] = { .begin = base_backup, .writes = true },
     [STEP_REMOVE_DATA] = { .begin = remove_data, .writes = true },
     [STEP_CHECK_DISK_SPACE] = { .begin = pg_check_disk_space },
-    [STEP_SET_ASIDE] = { .begin = pg_set_aside, .writes = true },
+    [STEP_SET_ASIDE] = { .begin = pg_move_data_aside, .writes = true },
     [STEP_ARCHIVE_WAL] = { .begin = pg_archive_wal, .writes = true },
     [STEP_BYPASS_ARCHIVE] = { .begin = bypass_archive },
-    [STEP_SEAL_WAL] = { .begin = pg_seal_wal, .writes = true },
+    [STEP_SEAL_WAL] = { .begin = pg_mark_last_segment_ready, .writes = true },
     [STEP_RECOVER] = { .begin = pg_recover, .writes = true },
     [STEP_REWIND] = { .begin = pg_rewind, .writes = true },
     [STEP_FOLLOW] = { .begin = follow, .writes = true },
     [STEP_END_REPLAY_BLOCKERS] = { .begin = pg_end_replay_blockers, .writes = true },
     [STEP_PROMOTE] = { .begin = promote },
     [STEP_CHECKPOINT] = { .begin = pg_checkpoint },
-    [STEP_WAKE_WAITERS] = { .begin = pg_wake_waiters },
+    [STEP_WAKE_WAITERS] = { .begin = pg_wake_waiting_commits },
     [STEP_VERIFY_COMMIT_COMPLETES] = { .begin = pg_verify_commit_completes },
     [STEP_SET_SYNC_NAMES] = { .begin = pg_set_sync_names, .writes = true },
     [STEP_VERIFY_COMMIT_WAITS] = { .begin = pg_verify_commit_waits },
-    [STEP_READ_FLUSH] = { .begin = pg_read_flush },
+    [STEP_READ_FLUSH] = { .begin = pg_query_flush_lsn },
     [STEP_WRITE_CONF] = { .begin = pg_write_conf, .writes = true },
     [STEP_RELOAD] = { .begin = pg_reload },
-    [STEP_SLOTS] = { .begin = pg_slots },
-    [STEP_READ_WAL] = { .begin = pg_read_wal, .writes = true },
+    [STEP_SLOTS] = { .begin = pg_apply_slot_plan },
+    [STEP_READ_WAL] = { .begin = pg_verify_local_wal, .writes = true },
     [STEP_CHECK_WAL_PAST_FORK] = { .begin = pg_check_wal_past_fork, .writes = true },
     [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
 };
 
-bool steps_postgres_has(enum step_kind kind)
+bool steps_postgres_handles(enum step_kind kind)
 {
     return kind < STEP_MAX && step_handlers[kind].begin != NULL;
 }

@@ -13,6 +13,6 @@ struct steps_postgres *steps_postgres_free(struct steps_postgres *steps);
 
 /* Returns whether this module executes steps of `kind`. Others are etcd steps, or only wait for a
  * condition. */
-bool steps_postgres_has(enum step_kind kind);
+bool steps_postgres_handles(enum step_kind kind);
 /* Starts the operation. Never NULL; failures come through `done`. */
 struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct step_call *call);

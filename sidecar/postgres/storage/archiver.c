@@ -65,12 +65,12 @@ struct archiver {
 
 static bool acts_as_leader(const struct archiver *archiver)
 {
-    return archiver->upkeep.duty == DUTY_LEAD;
+    return archiver->upkeep.role == TASK_ROLE_LEAD;
 }
 
 static bool acts_as_standby(const struct archiver *archiver)
 {
-    return archiver->upkeep.duty == DUTY_FOLLOW;
+    return archiver->upkeep.role == TASK_ROLE_FOLLOW;
 }
 
 static const struct probe_state *last_probe(const struct archiver *archiver)
@@ -165,8 +165,8 @@ static bool spooled_file_is_unneeded(const struct archiver *archiver)
     wal_file_name(ignore_before_file(archiver), archiver->segment_size, limit);
     return strcmp(archiver->spooled, limit) < 0 ||
            (wal_file_parse(archiver->spooled, archiver->segment_size, &file) &&
-            ledger_covers(&archiver->ledger, &last_probe(archiver)->view.timeline,
-                          archiver->segment_size, file));
+            ledger_is_archived(&archiver->ledger, &last_probe(archiver)->view.timeline,
+                               archiver->segment_size, file));
 }
 
 /* True if the segment lies past the point where this server's history leaves its timeline. A rewind
@@ -261,8 +261,8 @@ static void run_scan(void *arg)
         (void)spool_save(&job->paths, path_join(wal, job->paths.data, "pg_wal"), job->save,
                          job->redo, &job->err);
     if (job->received != 0)
-        wal_mark_received(path_join(wal, job->paths.data, "pg_wal"), job->query.segment_size,
-                          job->received);
+        wal_mark_received_done(path_join(wal, job->paths.data, "pg_wal"), job->query.segment_size,
+                               job->received);
     spool_scan(&job->paths, &job->query, &job->scan);
 }
 
@@ -369,7 +369,7 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
     if (last_probe(archiver)->facts.archive_mode == ARCHIVE_OFF)
         *ledger = (struct archive_ledger){ .tli = 0 };
     if (ledger->tli != 0 && ledger->tli != view->pg.timeline.tli) {
-        ledger_take_over(ledger, &view->pg.timeline, archiver->segment_size);
+        ledger_advance_timeline(ledger, &view->pg.timeline, archiver->segment_size);
         archiver->retry_at = mono_add(view->now, REPORT_WAIT_MS);
     }
     for (size_t i = 0; i < archiver->keys.n_reports; i++) {
@@ -394,8 +394,8 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     if (!archiver->keys_known)
         return;
     archiver->keys = *keys;
-    (void)upkeep_assign(&archiver->upkeep, archive_duty(view));
-    archiver->leads_standby_cluster = remote_self_leads(view);
+    (void)upkeep_set_role(&archiver->upkeep, archive_task_role(view));
+    archiver->leads_standby_cluster = is_running_standby_leader(view);
     if (archiver->leader_key == 0 || archiver->leader_key != view->dcs.leader_create_revision)
         archiver->ledger = keys->ledger;
     if (archiver->leads_standby_cluster)
@@ -416,7 +416,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
         start_scan(archiver, view);
 }
 
-const struct archive_ledger *archiver_ledger(const struct archiver *archiver)
+const struct archive_ledger *archiver_ledger_to_publish(const struct archiver *archiver)
 {
     bool in_use = archiver->ledger.tli != 0 || archiver->keys.ledger.tli != 0;
     return (acts_as_leader(archiver) || archiver->leads_standby_cluster) && in_use
@@ -437,7 +437,7 @@ void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
     pg_server_changed(archiver->upkeep.server);
 }
 
-const struct archive_report *archiver_report(const struct archiver *archiver)
+const struct archive_report *archiver_report_to_publish(const struct archiver *archiver)
 {
     return archiver->report.tli != 0 && archiver->ledger.tli != 0 ? &archiver->report : NULL;
 }
@@ -459,7 +459,7 @@ bool archiver_oldest_needed_lsn(const struct archiver *archiver, lsn_t *ret_lsn)
     const struct archive_ledger *ledger = &archiver->ledger;
     bool needs = ledger->tli != 0 && (!acts_as_leader(archiver) || ledger->n > 0);
     *ret_lsn = needs ? ledger_oldest_needed(ledger) * archiver->segment_size : LSN_NONE;
-    return archiver->keys_known && archiver->upkeep.duty != DUTY_NONE;
+    return archiver->keys_known && archiver->upkeep.role != TASK_ROLE_NONE;
 }
 
 struct archiver *archiver_new(const struct pg_server *server, const struct scan_result *found)

@@ -23,8 +23,8 @@ void archiver_free(struct archiver *archiver);
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys);
 /* Return the archiving progress that this member should write to etcd, or NULL if none. */
-const struct archive_ledger *archiver_ledger(const struct archiver *archiver);
-const struct archive_report *archiver_report(const struct archiver *archiver);
+const struct archive_ledger *archiver_ledger_to_publish(const struct archiver *archiver);
+const struct archive_report *archiver_report_to_publish(const struct archiver *archiver);
 
 /* Returns the cluster's archiving progress as this member knows it; NULL until it is read. */
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);

@@ -33,7 +33,7 @@ static char *real_data_path(char buffer[LIMIT_PATH], const struct pg_paths *path
     return buffer;
 }
 
-unsigned aside_count(const struct pg_paths *paths)
+unsigned count_old_data_dirs(const struct pg_paths *paths)
 {
     char parent[LIMIT_PATH], base[LIMIT_PATH];
     char *slash = strrchr(real_data_path(parent, paths), '/');
@@ -141,8 +141,8 @@ static enum err_code check_linked_dir_space(struct linked *linked, const char *d
     return ERR_OK;
 }
 
-enum err_code aside_check_space(const struct pg_paths *paths, uint64_t source_bytes,
-                                struct err *err)
+enum err_code check_space_beside_old_data(const struct pg_paths *paths, uint64_t source_bytes,
+                                          struct err *err)
 {
     char path[LIMIT_PATH];
     struct linked linked = { .paths = paths };
@@ -176,7 +176,7 @@ static enum err_code move_linked_dir_aside(struct linked *linked, const char *di
                : err_errno(err, errno, "could not create %s", linked->link);
 }
 
-enum err_code aside_move(const struct pg_paths *paths, struct err *err)
+enum err_code move_data_dir_aside(const struct pg_paths *paths, struct err *err)
 {
     char to[LIMIT_PATH], real[LIMIT_PATH];
     struct linked linked = { .paths = paths };

@@ -9,12 +9,12 @@
 
 #define ASIDE_INFIX ".old-"
 
-unsigned aside_count(const struct pg_paths *paths);
+unsigned count_old_data_dirs(const struct pg_paths *paths);
 /* ERR_LIMIT if a clone does not fit beside the old data. `source_bytes`: the size of the source's
  * default tablespace, or 0. */
-enum err_code aside_check_space(const struct pg_paths *paths, uint64_t source_bytes,
-                                struct err *err);
-enum err_code aside_move(const struct pg_paths *paths, struct err *err);
+enum err_code check_space_beside_old_data(const struct pg_paths *paths, uint64_t source_bytes,
+                                          struct err *err);
+enum err_code move_data_dir_aside(const struct pg_paths *paths, struct err *err);
 
 /* For a WAL directory or tablespace whose data directory is lost. Both refuse a directory that a
  * running server uses. orphan_clear_wal() saves the unarchived files and then deletes the WAL of

@@ -40,7 +40,7 @@ static void on_slot_sql_done(void *arg, const struct session_answer *answer)
     struct retention *retention = arg;
     if (answer->code == ERR_REFUSED && !text_starts_with(answer->sqlstate, "57P")) {
         log_warn("could not change a replication slot: %s", answer->err->text);
-        upkeep_due_in(&retention->upkeep, 10 * RETRY_MS);
+        upkeep_schedule_in(&retention->upkeep, 10 * RETRY_MS);
     }
     session_close(retention->upkeep.session);
     probe_run_now(retention->upkeep.server->probe);
@@ -48,7 +48,7 @@ static void on_slot_sql_done(void *arg, const struct session_answer *answer)
 
 static void run_slot_sql(struct retention *retention, const char *sql)
 {
-    upkeep_due_in(&retention->upkeep, RETRY_MS);
+    upkeep_schedule_in(&retention->upkeep, RETRY_MS);
     session_run(retention->upkeep.session, sql, QUERY_MS, on_slot_sql_done, retention);
 }
 
@@ -180,7 +180,7 @@ static void measure_volumes(void *arg)
     char path[LIMIT_PATH];
     job->data = volume_measure(pg_paths_data_volume(&job->paths));
     job->wal = volume_measure(path_join(path, job->paths.data, "pg_wal"));
-    job->set_aside = aside_count(&job->paths);
+    job->set_aside = count_old_data_dirs(&job->paths);
 }
 
 static void on_volumes_measured(void *arg)

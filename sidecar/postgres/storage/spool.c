@@ -152,7 +152,7 @@ void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
     *ret_scan = scan;
 }
 
-void spool_newest_complete(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX])
+void wal_newest_complete_segment(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX])
 {
     static const char *const suffixes[] = { ".ready", ".done" };
     char wal[LIMIT_PATH], name[WAL_NAME_MAX];
@@ -201,7 +201,7 @@ enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err)
                : code;
 }
 
-void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end)
+void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end)
 {
     char done[LIMIT_PATH];
     struct wal_file file;

@@ -42,7 +42,7 @@ struct spool_scan {
 void spool_scan(const struct pg_paths *paths, const struct spool_query *query,
                 struct spool_scan *ret_scan);
 /* The newest segment that is marked .ready or .done; "" if there is none. */
-void spool_newest_complete(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX]);
+void wal_newest_complete_segment(const struct pg_paths *paths, char ret_name[WAL_NAME_MAX]);
 
 /* Saves a .ready file of the directory `wal` in the spool and marks it .done. When space is short,
  * a segment whose name sorts before `redo` is moved instead of copied. NULL `name`: all .ready
@@ -59,4 +59,4 @@ bool wal_is_ready(const char *wal, const char *name);
 /* On a standby: marks the segments before `end` that have no status as .done. pg_basebackup and
  * pg_rewind leave such segments, and after a promotion PostgreSQL would archive them a second
  * time. */
-void wal_mark_received(const char *wal, uint64_t segment_size, uint64_t end);
+void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end);

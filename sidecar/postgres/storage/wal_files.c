@@ -38,7 +38,7 @@ static bool read_start_lsn(const char *directory, const char *name, uint64_t seg
     return true;
 }
 
-bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size)
+bool wal_segment_matches_name(const char *directory, const char *name, uint64_t segment_size)
 {
     lsn_t found, named;
     return read_start_lsn(directory, name, segment_size, &found, &named) && found == named;
@@ -50,7 +50,7 @@ bool wal_segment_is_unused(const char *directory, const char *name, uint64_t seg
     return read_start_lsn(directory, name, segment_size, &found, &named) && found != named;
 }
 
-void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after)
+void wal_remove_zeroed_segments(const char *directory, uint64_t segment_size, lsn_t after)
 {
     char path[LIMIT_PATH];
     lsn_t found, named;
@@ -99,7 +99,8 @@ enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segm
     return zero_from(path, end % segment_size, segment_size, err);
 }
 
-enum err_code wal_backup_start(const struct pg_paths *paths, lsn_t *ret_start, struct err *err)
+enum err_code wal_read_backup_start_lsn(const struct pg_paths *paths, lsn_t *ret_start,
+                                        struct err *err)
 {
     char path[LIMIT_PATH], position[LSN_TEXT_MAX];
     auto_text struct text label = text_new(LIMIT_FILE);

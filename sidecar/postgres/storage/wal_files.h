@@ -9,12 +9,12 @@
 
 /* True if the file is a complete segment that contains the WAL that its name indicates. The name
  * alone is no proof, because PostgreSQL recycles old segments by renaming them. */
-bool wal_segment_is_current(const char *directory, const char *name, uint64_t segment_size);
+bool wal_segment_matches_name(const char *directory, const char *name, uint64_t segment_size);
 /* True if the file is a recycled or preallocated segment that has not been written to yet. */
 bool wal_segment_is_unused(const char *directory, const char *name, uint64_t segment_size);
 /* Removes the preallocated segments past `after` that hold only zeros. pg_waldump reads the segment
  * size from whichever file it lists first, and fails if that file is zeroed. */
-void wal_remove_blank(const char *directory, uint64_t segment_size, lsn_t after);
+void wal_remove_zeroed_segments(const char *directory, uint64_t segment_size, lsn_t after);
 
 /* Returns `path`, set to the history file of a timeline in the data directory `data`. */
 const char *wal_history_path(char path[LIMIT_PATH], const char *data, uint32_t tli);
@@ -25,7 +25,8 @@ enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segm
 
 /* Reads from backup_label the LSN at which recovery of a base backup or a rewound directory starts.
  * Errors: ERR_NOT_FOUND (there is no backup_label), ERR_PROTOCOL, ERR_SYSTEM. */
-enum err_code wal_backup_start(const struct pg_paths *paths, lsn_t *ret_start, struct err *err);
+enum err_code wal_read_backup_start_lsn(const struct pg_paths *paths, lsn_t *ret_start,
+                                        struct err *err);
 
 /* ---- reserved timelines ---- */
 

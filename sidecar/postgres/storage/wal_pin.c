@@ -61,7 +61,7 @@ enum err_code wal_pin_restore(const struct pg_paths *paths, uint64_t segment_siz
         bool wanted = wal_file_parse(name, segment_size, &file) &&
                       file.segment >= from / segment_size && file.segment < to / segment_size;
         if (wanted && !file_exists(path_join(path, wal, name)) &&
-            wal_segment_is_current(pins, name, segment_size))
+            wal_segment_matches_name(pins, name, segment_size))
             code = dir_rename(path_join(pin, pins, name), path, err);
     }
     return code == ERR_OK ? dir_remove(pins, err) : code;
@@ -88,7 +88,7 @@ static void create_or_remove_pins(void *arg)
 static void on_job_done(void *arg)
 {
     struct pin_job *job = arg;
-    wal_pins_end(job->pins);
+    wal_pins_cancel_job(job->pins);
     free(job);
 }
 
@@ -104,7 +104,7 @@ void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_p
     pins->work = loop_work(loop, create_or_remove_pins, on_job_done, free, job);
 }
 
-void wal_pins_end(struct wal_pins *pins)
+void wal_pins_cancel_job(struct wal_pins *pins)
 {
     pins->work = source_free(pins->work);
 }

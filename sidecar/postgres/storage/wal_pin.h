@@ -27,4 +27,4 @@ struct wal_pins {
 /* Call once per cycle. Creates or removes the hard links, as pin_tracker_update decides. */
 void wal_pins_update(struct wal_pins *pins, struct loop *loop, const struct pg_paths *paths,
                      const struct view *view, struct mono probed_at, bool needs_space);
-void wal_pins_end(struct wal_pins *pins);
+void wal_pins_cancel_job(struct wal_pins *pins);

@@ -6,24 +6,25 @@
 
 START_TEST(reads_progress)
 {
-    ck_assert_int_eq(output_percent("P01 DETAIL: backup file /a (bundle 1/0, 8KB, 12.34%) sum"),
-                     12);
-    ck_assert_int_eq(output_percent("P00   INFO: backup start archive = 0001"), -1);
+    ck_assert_int_eq(
+        output_parse_percent("P01 DETAIL: backup file /a (bundle 1/0, 8KB, 12.34%) sum"), 12);
+    ck_assert_int_eq(output_parse_percent("P00   INFO: backup start archive = 0001"), -1);
 }
 END_TEST
 
 START_TEST(errors_omit_headers_and_bodies)
 {
     struct err err;
-    output_error("P00   INFO: begin\nP00  ERROR: [039]: HTTP request failed with 403 (Forbidden):\n"
-                 "    *** Path/Query ***:\n    GET /?sig=hidden\n    *** Response Content ***:\n"
-                 "    <Error><Code>InvalidAccessKeyId</Code><AWSAccessKeyId>hidden<\n",
-                 &err);
+    output_parse_error(
+        "P00   INFO: begin\nP00  ERROR: [039]: HTTP request failed with 403 (Forbidden):\n"
+        "    *** Path/Query ***:\n    GET /?sig=hidden\n    *** Response Content ***:\n"
+        "    <Error><Code>InvalidAccessKeyId</Code><AWSAccessKeyId>hidden<\n",
+        &err);
     ck_assert_ptr_nonnull(strstr(err.text, "403"));
     ck_assert_ptr_nonnull(strstr(err.text, "InvalidAccessKeyId"));
     ck_assert_ptr_null(strstr(err.text, "hidden"));
-    output_error("ERROR: [029]: missing '=' in key/value at line 7: repo1-cipher-pass hidden\n",
-                 &err);
+    output_parse_error(
+        "ERROR: [029]: missing '=' in key/value at line 7: repo1-cipher-pass hidden\n", &err);
     ck_assert_ptr_nonnull(strstr(err.text, "line 7"));
     ck_assert_ptr_null(strstr(err.text, "hidden"));
 }
@@ -52,7 +53,8 @@ static json_int_t window_start(const char *oldest_wal, lsn_t archived_since, con
     auto_json json_t *history = json_loads(timelines, 0, NULL);
     auto_json json_t *info = info_of(5, oldest_wal);
     auto_json json_t *catalog = NULL;
-    ck_assert_int_eq(output_catalog(info, 42, archived_since, history, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(output_parse_catalog(info, 42, archived_since, history, &catalog, NULL),
+                     ERR_OK);
     return json_integer_value(json_object_get(catalog, "recoverable_from"));
 }
 
@@ -78,8 +80,8 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 {
     auto_json json_t *info = info_of(BACKUP_LISTED_MAX + 10, "0001");
     auto_json json_t *catalog = NULL;
-    ck_assert_int_eq(output_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_CONFLICT);
-    ck_assert_int_eq(output_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_CONFLICT);
+    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
     ck_assert_uint_eq(json_array_size(json_object_get(catalog, "backups")), BACKUP_LISTED_MAX);
     ck_assert_ptr_nonnull(json_object_get(json_object_get(catalog, "newest"), "full"));
 }
@@ -92,7 +94,7 @@ static json_int_t verified_at(const char *const annotations[3])
     for (size_t i = 0; i < 3; i++)
         json_object_set_new(json_array_get(json_object_get(json_array_get(info, 0), "backup"), i),
                             "annotation", json_pack("{s:s}", "pgvigil-verify", annotations[i]));
-    ck_assert_int_eq(output_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_OK);
     return json_integer_value(json_object_get(json_object_get(catalog, "verification"), "time"));
 }
 

@@ -69,7 +69,7 @@ START_TEST(a_problem_names_what_to_correct)
 {
     auto_json json_t *existing = parse(problems[_i].existing);
     auto_text struct text problem = text_new(1000);
-    credentials_check_existing(existing, problems[_i].only, &problem);
+    credentials_check_user_secret(existing, problems[_i].only, &problem);
     if (problems[_i].named == NULL)
         ck_assert_str_eq(text_str(&problem), "");
     else

@@ -35,13 +35,13 @@ START_TEST(patches)
         ck_assert_int_eq(json_parse(rows[i].before, strlen(rows[i].before), "b", &before, NULL),
                          ERR_OK);
         ck_assert_int_eq(json_parse(rows[i].now, strlen(rows[i].now), "n", &now, NULL), ERR_OK);
-        auto_json json_t *patch = values_patch(before, now);
+        auto_json json_t *patch = values_build_merge_patch(before, now);
         auto_text struct text text = text_new(1000);
         json_write(&text, patch);
         ck_assert_str_eq(text_str(&text), rows[i].patch);
     }
     auto_json json_t *now = json_pack("{s:i}", "ttl", 10);
-    auto_json json_t *patch = values_patch(NULL, now); /* for the first time */
+    auto_json json_t *patch = values_build_merge_patch(NULL, now); /* for the first time */
     ck_assert(json_equal(patch, now));
 }
 END_TEST
@@ -67,7 +67,7 @@ START_TEST(what_is_remembered)
         auto_json json_t *before = json_loads(rows[i].before, 0, NULL);
         auto_json json_t *now = json_loads(rows[i].now, 0, NULL);
         auto_json json_t *config = json_loads(rows[i].config, 0, NULL);
-        auto_json json_t *noted = values_applied_record(before, now, config);
+        auto_json json_t *noted = values_build_applied_json(before, now, config);
         auto_text struct text text = text_new(1000);
         json_write(&text, noted);
         ck_assert_str_eq(text_str(&text), rows[i].noted);
@@ -98,7 +98,7 @@ START_TEST(slots_are_removed_as_a_whole)
     auto_json json_t *config = json_loads("{\"slots\":{\"a\":{}}}", 0, NULL);
     auto_json json_t *wanted =
         json_loads("{\"slots\":{\"a\":null,\"c\":{\"plugin\":null}}}", 0, NULL);
-    auto_json json_t *patch = values_patch(before, now);
+    auto_json json_t *patch = values_build_merge_patch(before, now);
     values_remove_slots(patch, now, config);
     ck_assert(json_equal(patch, wanted));
 }
@@ -109,10 +109,10 @@ START_TEST(a_promotion_is_not_undone)
     auto_json json_t *standby = json_pack("{s:{s:s}}", "standby_cluster", "host", "a");
     auto_json json_t *primary = json_object();
     auto_json json_t *patch = json_deep_copy(standby);
-    values_keep_promotion(patch, primary, primary); /* the values demote it */
-    values_keep_promotion(patch, standby, standby);
+    values_drop_standby_cluster_if_promoted(patch, primary, primary); /* the values demote it */
+    values_drop_standby_cluster_if_promoted(patch, standby, standby);
     ck_assert(json_equal(patch, standby));
-    values_keep_promotion(patch, standby, primary);
+    values_drop_standby_cluster_if_promoted(patch, standby, primary);
     ck_assert(json_equal(patch, primary));
 }
 END_TEST

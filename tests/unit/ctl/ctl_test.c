@@ -142,11 +142,11 @@ START_TEST(schedules)
     };
     setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3", 1);
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        auto_free char *at = ctl_schedule(rows[i][0]);
+        auto_free char *at = ctl_parse_scheduled_time(rows[i][0]);
         ck_assert_str_eq(at, rows[i][1]);
     }
     setenv("TZ", "NST3:30", 1);
-    auto_free char *west = ctl_schedule("2026-10-01T03:00");
+    auto_free char *west = ctl_parse_scheduled_time("2026-10-01T03:00");
     ck_assert_str_eq(west, "2026-10-01T03:00-03:30");
     unsetenv("TZ");
 }
@@ -293,7 +293,7 @@ START_TEST(settings)
         struct err err;
         auto_json json_t *tree =
             json_loads("{\"ttl\":10,\"postgresql\":{\"use_slots\":true}}", 0, NULL);
-        enum err_code code = ctl_set(tree, rows[i].pair, rows[i].below, &err);
+        enum err_code code = ctl_apply_assignment(tree, rows[i].pair, rows[i].below, &err);
         ck_assert_msg((code == ERR_OK) == (rows[i].result != NULL), "%s", rows[i].pair);
         if (code != ERR_OK)
             continue;
@@ -347,7 +347,7 @@ START_TEST(urls)
         { "h:8008", "http://h:8008/x" },
     };
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
-        auto_free char *url = ctl_url(rows[i][0], "/x");
+        auto_free char *url = ctl_url_with_path(rows[i][0], "/x");
         ck_assert_str_eq(url, rows[i][1]);
     }
 }
@@ -379,16 +379,16 @@ START_TEST(founder)
     ck_assert_ptr_eq(recover_best_member(&survey), b);
     b->rest = false;
     ck_assert_ptr_eq(recover_best_member(&survey), w);
-    ck_assert_ptr_null(recover_has_quorum(&survey));
+    ck_assert_ptr_null(recover_find_member_in_quorum(&survey));
     w->etcd = true;
     w->leader = 7;
-    ck_assert_ptr_eq(recover_has_quorum(&survey), w);
-    ck_assert_ptr_null(recover_second_quorum(&survey));
+    ck_assert_ptr_eq(recover_find_member_in_quorum(&survey), w);
+    ck_assert_ptr_null(recover_find_member_in_second_quorum(&survey));
     b->etcd = true;
     b->leader = 8;
-    ck_assert_ptr_eq(recover_second_quorum(&survey), w);
-    ck_assert_ptr_eq(recover_find(&survey, "b"), b);
-    ck_assert_ptr_null(recover_find(&survey, "x"));
+    ck_assert_ptr_eq(recover_find_member_in_second_quorum(&survey), w);
+    ck_assert_ptr_eq(recover_find_member(&survey, "b"), b);
+    ck_assert_ptr_null(recover_find_member(&survey, "x"));
 }
 END_TEST
 

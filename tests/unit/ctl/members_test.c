@@ -89,7 +89,7 @@ START_TEST(keys_are_removed_only_when_no_primary_can_run)
     };
     const struct ctl_args args = { .dead = { removals[_i].dead },
                                    .n_dead = removals[_i].dead != NULL };
-    struct removal removal = removal_read(kvs, holder[0] != '\0' ? 2 : 1, 0);
+    struct removal removal = removal_summarize_keys(kvs, holder[0] != '\0' ? 2 : 1, 0);
     ck_assert_int_eq(removal_decide(&removal, removals[_i].quiet_ms, &args), removals[_i].verdict);
     removal_done(&removal);
 }

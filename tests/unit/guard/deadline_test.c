@@ -18,8 +18,8 @@ static struct mono at(int64_t ms)
 static struct deadline primary(void)
 {
     struct deadline deadline = { 0 };
-    ck_assert_int_eq(deadline_offer(&deadline, at(0), at(1000), key_a), DEADLINE_OK);
-    ck_assert_int_eq(deadline_start(&deadline, at(1), true, key_a), DEADLINE_OK);
+    ck_assert_int_eq(deadline_extend(&deadline, at(0), at(1000), key_a), DEADLINE_OK);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(1), true, key_a), DEADLINE_OK);
     return deadline;
 }
 
@@ -27,10 +27,10 @@ static struct deadline primary(void)
 START_TEST(passes_at_its_instant)
 {
     struct deadline deadline = primary();
-    ck_assert(!deadline_check(&deadline, at(999)));
+    ck_assert(!deadline_check_expiry(&deadline, at(999)));
     ck_assert_int_eq(deadline_next_wakeup(&deadline).ms, 1000);
-    ck_assert(deadline_check(&deadline, at(1000)));
-    ck_assert(deadline_check(&deadline, at(1001)));
+    ck_assert(deadline_check_expiry(&deadline, at(1000)));
+    ck_assert(deadline_check_expiry(&deadline, at(1001)));
     ck_assert_int_eq(deadline_next_wakeup(&deadline).ms, INT64_MAX);
 }
 END_TEST
@@ -39,13 +39,13 @@ END_TEST
 START_TEST(passed_is_final)
 {
     struct deadline deadline = primary();
-    ck_assert_int_eq(deadline_offer(&deadline, at(1000), at(9000), key_a), DEADLINE_PASSED);
+    ck_assert_int_eq(deadline_extend(&deadline, at(1000), at(9000), key_a), DEADLINE_PASSED);
     ck_assert_int_eq(deadline_suspend(&deadline, at(1001), none), DEADLINE_PASSED);
-    ck_assert_int_eq(deadline_start(&deadline, at(1002), false, none), DEADLINE_CHILD_RUNS);
-    ck_assert(deadline_check(&deadline, at(1003)));
-    deadline_child_gone(&deadline);
-    ck_assert(!deadline_check(&deadline, at(1004)));
-    ck_assert_int_eq(deadline_offer(&deadline, at(1005), at(2000), key_b), DEADLINE_OK);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(1002), false, none), DEADLINE_CHILD_RUNS);
+    ck_assert(deadline_check_expiry(&deadline, at(1003)));
+    deadline_on_child_gone(&deadline);
+    ck_assert(!deadline_check_expiry(&deadline, at(1004)));
+    ck_assert_int_eq(deadline_extend(&deadline, at(1005), at(2000), key_b), DEADLINE_OK);
 }
 END_TEST
 
@@ -62,10 +62,10 @@ END_TEST
 START_TEST(moves_forward_only)
 {
     struct deadline deadline = primary();
-    ck_assert_int_eq(deadline_offer(&deadline, at(10), at(2000), key_a), DEADLINE_OK);
-    ck_assert_int_eq(deadline_offer(&deadline, at(20), at(1500), key_a), DEADLINE_OK);
+    ck_assert_int_eq(deadline_extend(&deadline, at(10), at(2000), key_a), DEADLINE_OK);
+    ck_assert_int_eq(deadline_extend(&deadline, at(20), at(1500), key_a), DEADLINE_OK);
     ck_assert_int_eq(deadline.at.ms, 2000);
-    ck_assert_int_eq(deadline_offer(&deadline, at(30), at(1600), key_b), DEADLINE_OK);
+    ck_assert_int_eq(deadline_extend(&deadline, at(30), at(1600), key_b), DEADLINE_OK);
     ck_assert_int_eq(deadline.at.ms, 2000);
     ck_assert(guard_cookie_equal(deadline.cookie, key_b));
 }
@@ -74,8 +74,8 @@ END_TEST
 START_TEST(refuses_the_past_and_the_nameless)
 {
     struct deadline deadline = { 0 };
-    ck_assert_int_eq(deadline_offer(&deadline, at(10), at(10), key_a), DEADLINE_PASSED);
-    ck_assert_int_eq(deadline_offer(&deadline, at(10), at(20), none), DEADLINE_NO_COOKIE);
+    ck_assert_int_eq(deadline_extend(&deadline, at(10), at(10), key_a), DEADLINE_PASSED);
+    ck_assert_int_eq(deadline_extend(&deadline, at(10), at(20), none), DEADLINE_NO_COOKIE);
     ck_assert(!deadline.is_set && !deadline.passed);
 }
 END_TEST
@@ -84,13 +84,13 @@ END_TEST
 START_TEST(start_needs_the_cookie)
 {
     struct deadline deadline = { 0 };
-    ck_assert_int_eq(deadline_start(&deadline, at(0), true, key_a), DEADLINE_NOT_LIVE);
-    ck_assert_int_eq(deadline_start(&deadline, at(0), true, none), DEADLINE_NO_COOKIE);
-    deadline_offer(&deadline, at(0), at(1000), key_a);
-    ck_assert_int_eq(deadline_start(&deadline, at(1), true, key_b), DEADLINE_NOT_LIVE);
-    ck_assert_int_eq(deadline_start(&deadline, at(1000), true, key_a), DEADLINE_NOT_LIVE);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(0), true, key_a), DEADLINE_NOT_LIVE);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(0), true, none), DEADLINE_NO_COOKIE);
+    deadline_extend(&deadline, at(0), at(1000), key_a);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(1), true, key_b), DEADLINE_NOT_LIVE);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(1000), true, key_a), DEADLINE_NOT_LIVE);
     ck_assert(!deadline.child && !deadline.passed);
-    ck_assert(guard_cookie_none(deadline.cookie));
+    ck_assert(guard_cookie_is_empty(deadline.cookie));
 }
 END_TEST
 
@@ -98,11 +98,11 @@ END_TEST
 START_TEST(standby_is_bound_by_an_offer)
 {
     struct deadline deadline = { 0 };
-    ck_assert_int_eq(deadline_start(&deadline, at(0), false, none), DEADLINE_OK);
-    ck_assert(!deadline_check(&deadline, at(1 << 30)));
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(0), false, none), DEADLINE_OK);
+    ck_assert(!deadline_check_expiry(&deadline, at(1 << 30)));
     deadline = (struct deadline){ .child = true };
-    ck_assert_int_eq(deadline_offer(&deadline, at(5), at(50), key_a), DEADLINE_OK);
-    ck_assert(deadline_check(&deadline, at(50)));
+    ck_assert_int_eq(deadline_extend(&deadline, at(5), at(50), key_a), DEADLINE_OK);
+    ck_assert(deadline_check_expiry(&deadline, at(50)));
 }
 END_TEST
 
@@ -110,10 +110,10 @@ END_TEST
 START_TEST(standby_drops_what_was_left)
 {
     struct deadline deadline = { 0 };
-    deadline_offer(&deadline, at(0), at(1000), key_a);
-    ck_assert_int_eq(deadline_start(&deadline, at(1), false, none), DEADLINE_OK);
-    ck_assert(!deadline.is_set && guard_cookie_none(deadline.cookie));
-    ck_assert(!deadline_check(&deadline, at(2000)));
+    deadline_extend(&deadline, at(0), at(1000), key_a);
+    ck_assert_int_eq(deadline_admit_start(&deadline, at(1), false, none), DEADLINE_OK);
+    ck_assert(!deadline.is_set && guard_cookie_is_empty(deadline.cookie));
+    ck_assert(!deadline_check_expiry(&deadline, at(2000)));
 }
 END_TEST
 
@@ -121,11 +121,11 @@ END_TEST
 START_TEST(new_sidecar_names_first)
 {
     struct deadline deadline = primary();
-    deadline_new_sidecar(&deadline);
-    ck_assert_int_eq(deadline_offer(&deadline, at(10), at(2000), key_b), DEADLINE_FOREIGN);
+    deadline_on_sidecar_change(&deadline);
+    ck_assert_int_eq(deadline_extend(&deadline, at(10), at(2000), key_b), DEADLINE_FOREIGN);
     ck_assert_int_eq(deadline.at.ms, 1000);
-    ck_assert_int_eq(deadline_offer(&deadline, at(11), at(2000), key_a), DEADLINE_OK);
-    ck_assert_int_eq(deadline_offer(&deadline, at(12), at(3000), key_b), DEADLINE_OK);
+    ck_assert_int_eq(deadline_extend(&deadline, at(11), at(2000), key_a), DEADLINE_OK);
+    ck_assert_int_eq(deadline_extend(&deadline, at(12), at(3000), key_b), DEADLINE_OK);
     ck_assert_int_eq(deadline.at.ms, 3000);
 }
 END_TEST
@@ -135,11 +135,11 @@ START_TEST(lift)
 {
     struct deadline deadline = primary();
     ck_assert_int_eq(deadline_suspend(&deadline, at(10), none), DEADLINE_OK);
-    ck_assert(!deadline_check(&deadline, at(100000)));
-    deadline_new_sidecar(&deadline);
-    ck_assert_int_eq(deadline_offer(&deadline, at(100000), at(100500), key_b), DEADLINE_OK);
+    ck_assert(!deadline_check_expiry(&deadline, at(100000)));
+    deadline_on_sidecar_change(&deadline);
+    ck_assert_int_eq(deadline_extend(&deadline, at(100000), at(100500), key_b), DEADLINE_OK);
     ck_assert(!deadline.fencing_suspended);
-    ck_assert(deadline_check(&deadline, at(100500)));
+    ck_assert(deadline_check_expiry(&deadline, at(100500)));
 }
 END_TEST
 
@@ -147,7 +147,7 @@ END_TEST
 START_TEST(lift_with_a_cookie)
 {
     struct deadline deadline = primary();
-    deadline_new_sidecar(&deadline);
+    deadline_on_sidecar_change(&deadline);
     ck_assert_int_eq(deadline_suspend(&deadline, at(10), key_b), DEADLINE_FOREIGN);
     ck_assert(deadline.is_set && !deadline.fencing_suspended);
     ck_assert_int_eq(deadline_suspend(&deadline, at(10), key_a), DEADLINE_OK);
@@ -161,10 +161,10 @@ START_TEST(child_takes_all_with_it)
 {
     struct deadline deadline = primary();
     deadline_suspend(&deadline, at(10), none);
-    deadline_child_gone(&deadline);
+    deadline_on_child_gone(&deadline);
     ck_assert(!deadline.fencing_suspended && !deadline.is_set && !deadline.cookie_presented &&
               !deadline.child);
-    ck_assert(guard_cookie_none(deadline.cookie));
+    ck_assert(guard_cookie_is_empty(deadline.cookie));
 }
 END_TEST
 
@@ -173,14 +173,14 @@ END_TEST
 START_TEST(without_a_child)
 {
     struct deadline deadline = { 0 };
-    deadline_offer(&deadline, at(0), at(1000), key_a);
-    ck_assert_int_eq(deadline_offer(&deadline, at(1), at(500), key_b), DEADLINE_OK);
+    deadline_extend(&deadline, at(0), at(1000), key_a);
+    ck_assert_int_eq(deadline_extend(&deadline, at(1), at(500), key_b), DEADLINE_OK);
     ck_assert_int_eq(deadline.at.ms, 500);
     ck_assert_int_eq(deadline_suspend(&deadline, at(2), none), DEADLINE_OK);
     ck_assert(!deadline.is_set && !deadline.fencing_suspended);
-    deadline_offer(&deadline, at(3), at(10), key_a);
-    ck_assert(!deadline_check(&deadline, at(10)));
-    ck_assert_int_eq(deadline_offer(&deadline, at(11), at(20), key_a), DEADLINE_OK);
+    deadline_extend(&deadline, at(3), at(10), key_a);
+    ck_assert(!deadline_check_expiry(&deadline, at(10)));
+    ck_assert_int_eq(deadline_extend(&deadline, at(11), at(20), key_a), DEADLINE_OK);
 }
 END_TEST
 

@@ -40,15 +40,15 @@ static void kill_without_reaping(pid_t pid)
 
 START_TEST(every_child_counts)
 {
-    ck_assert(!exiting_all_descendants()); /* an empty list proves nothing */
+    ck_assert(!all_descendants_are_exiting()); /* an empty list proves nothing */
     pid_t first = sleeper();
     pid_t second = sleeper();
     kill_without_reaping(first);
-    ck_assert(!exiting_all_descendants());
+    ck_assert(!all_descendants_are_exiting());
     ck_assert_int_eq(kill(second, SIGSTOP), 0);
-    ck_assert(!exiting_all_descendants());
+    ck_assert(!all_descendants_are_exiting());
     kill_without_reaping(second);
-    ck_assert(exiting_all_descendants());
+    ck_assert(all_descendants_are_exiting());
 }
 END_TEST
 
@@ -66,9 +66,9 @@ START_TEST(an_orphan_counts)
     }
     ck_assert_int_eq(read(ends[0], &orphan, sizeof(orphan)), sizeof(orphan));
     kill_without_reaping(parent);
-    ck_assert(!exiting_all_descendants());
+    ck_assert(!all_descendants_are_exiting());
     kill_without_reaping(orphan);
-    ck_assert(exiting_all_descendants());
+    ck_assert(all_descendants_are_exiting());
 }
 END_TEST
 
@@ -90,12 +90,12 @@ START_TEST(a_thread_that_outlives_the_main_one_counts)
         syscall(SYS_exit, 0);
     }
     while (!main_thread_has_exited(pid)) {
-        ck_assert(!exiting_all_descendants());
+        ck_assert(!all_descendants_are_exiting());
         sched_yield();
     }
-    ck_assert(!exiting_all_descendants());
+    ck_assert(!all_descendants_are_exiting());
     kill_without_reaping(pid);
-    ck_assert(exiting_all_descendants());
+    ck_assert(all_descendants_are_exiting());
 }
 END_TEST
 

@@ -27,12 +27,12 @@ START_TEST(what_is_written_is_read)
     ck_assert_uint_eq(frame.header.type, PROTO_START);
     ck_assert(frame_read(&frame, &body, sizeof(body)));
     ck_assert_int_eq(body.signum, 9);
-    ck_assert(frame_strings(&frame, 2, 2, strings));
+    ck_assert(frame_read_strings(&frame, 2, 2, strings));
     ck_assert_str_eq(strings[0], "one");
     ck_assert_str_eq(strings[1], "");
     ck_assert_ptr_null(strings[2]);
     ck_assert_uint_eq(frame.left, 0);
-    ck_assert(!frame_string(&frame, strings));
+    ck_assert(!frame_read_string(&frame, strings));
     ck_assert(!frame_read(&frame, &body, 1));
 }
 END_TEST
@@ -87,11 +87,11 @@ START_TEST(strings_end_within_the_frame)
     struct frame_out out = frame_begin(buffer, sizeof(buffer), PROTO_VERSION, PROTO_RUN, 1);
     frame_put(&out, "a\0b\0open", 8);
     ck_assert(frame_parse(buffer, frame_end(&out), &frame));
-    ck_assert(!frame_strings(&frame, 3, 8, strings));
+    ck_assert(!frame_read_strings(&frame, 3, 8, strings));
     ck_assert(frame_parse(buffer, out.len, &frame));
-    ck_assert(!frame_strings(&frame, 2, 1, strings));
-    ck_assert(!frame_strings(&frame, UINT32_MAX, 8, strings));
-    ck_assert(frame_strings(&frame, 2, 8, strings));
+    ck_assert(!frame_read_strings(&frame, 2, 1, strings));
+    ck_assert(!frame_read_strings(&frame, UINT32_MAX, 8, strings));
+    ck_assert(frame_read_strings(&frame, 2, 8, strings));
 }
 END_TEST
 
@@ -114,11 +114,11 @@ END_TEST
 START_TEST(counting)
 {
     const char *const words[] = { "a", "b", "c", NULL };
-    ck_assert_uint_eq(frame_count(words, 8), 3);
-    ck_assert_uint_eq(frame_count(words, 3), 3);
-    ck_assert_uint_eq(frame_count(words, 2), 3);
-    ck_assert_uint_eq(frame_count(words, 1), 2);
-    ck_assert_uint_eq(frame_count(NULL, 8), 0);
+    ck_assert_uint_eq(frame_count_strings(words, 8), 3);
+    ck_assert_uint_eq(frame_count_strings(words, 3), 3);
+    ck_assert_uint_eq(frame_count_strings(words, 2), 3);
+    ck_assert_uint_eq(frame_count_strings(words, 1), 2);
+    ck_assert_uint_eq(frame_count_strings(NULL, 8), 0);
 }
 END_TEST
 

@@ -94,7 +94,7 @@ START_TEST(no_ping_outlasts_the_lease)
     expect("1");
     watchdog_feed(&watchdog, &deadline, mono_add(now, 4951));
     now = deadline.at;
-    ck_assert(deadline_check(&deadline, now));
+    ck_assert(deadline_check_expiry(&deadline, now));
     watchdog_update(&watchdog, &deadline, true, now);
     watchdog_feed(&watchdog, &deadline, now);
     expect("");

@@ -109,8 +109,8 @@ START_TEST(one_agent_per_run_dir)
     auto_close int first = -1;
     int second = -1;
     ck_assert_int_eq(load(VALID), ERR_OK);
-    ck_assert_int_eq(files_lock(config, &first, &err), ERR_OK);
-    ck_assert_int_eq(files_lock(config, &second, &err), ERR_CONFLICT);
+    ck_assert_int_eq(files_lock_run_dir(config, &first, &err), ERR_OK);
+    ck_assert_int_eq(files_lock_run_dir(config, &second, &err), ERR_CONFLICT);
 }
 END_TEST
 

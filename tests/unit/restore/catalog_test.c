@@ -57,7 +57,8 @@ START_TEST(chooses_the_newest_backup_that_leads_to_the_target)
     catalog.last_archived.ms = 600000;
     catalog_filter_by_timeline(&catalog, &timeline);
     ck_assert_int_eq(target_parse(&choices[_i].words, &target, NULL), ERR_OK);
-    enum err_code code = catalog_choose(&catalog, &target, (struct wall){ 9000000 }, &index, NULL);
+    enum err_code code =
+        catalog_choose_backup(&catalog, &target, (struct wall){ 9000000 }, &index, NULL);
     ck_assert_int_eq(code, choices[_i].label != NULL ? ERR_OK : ERR_INVALID);
     if (code == ERR_OK)
         ck_assert_str_eq(catalog.backups[index].label, choices[_i].label);

@@ -9,9 +9,10 @@ START_TEST(drops_what_ties_a_server_to_its_source)
 {
     auto_text struct text kept = text_new(LIMIT_FILE);
     auto_text struct text dropped = text_new(LIMIT_FILE);
-    inherited_filter("#archive_mode = off\n \tARCHIVE_COMMAND='push'\nwork_mem = '7MB'\n\n"
-                     "include 'more.conf'\nportal.url = 'x'\nsynchronous_standby_names = '*'",
-                     &kept, &dropped);
+    inherited_filter_settings(
+        "#archive_mode = off\n \tARCHIVE_COMMAND='push'\nwork_mem = '7MB'\n\n"
+        "include 'more.conf'\nportal.url = 'x'\nsynchronous_standby_names = '*'",
+        &kept, &dropped);
     ck_assert_str_eq(text_str(&kept),
                      "#archive_mode = off\nwork_mem = '7MB'\n\nportal.url = 'x'\n");
     ck_assert_str_eq(text_str(&dropped), "ARCHIVE_COMMAND, include, synchronous_standby_names");

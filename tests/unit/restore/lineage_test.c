@@ -66,7 +66,7 @@ START_TEST(follows_the_clusters_own_timeline)
     const struct catalog catalog = { .n = 1, .backups = &backup };
     struct err err;
     uint32_t chosen = 0;
-    enum err_code code = lineage_choose(&lineage, &catalog, &chosen, &err);
+    enum err_code code = lineage_choose_timeline(&lineage, &catalog, &chosen, &err);
     ck_assert_uint_eq(chosen, archives[_i].chosen);
     ck_assert_int_eq(code, chosen != 0 ? ERR_OK : ERR_CONFLICT);
 }

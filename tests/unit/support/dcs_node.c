@@ -28,7 +28,7 @@ static void on_cycle(void *arg)
 {
     struct dcs_node *node = arg;
     if (!node->stalls)
-        lease_keeper_alive(node->keeper, clock_mono());
+        lease_keeper_report_progress(node->keeper, clock_mono());
     source_arm_in(node->cycle, 200);
 }
 
@@ -144,7 +144,7 @@ struct view *dcs_node_view(struct dcs_node *node)
     struct view *view = mem_struct(struct view);
     view->now = clock_mono();
     text_copy(view->self, sizeof(view->self), cluster_self(node->cluster));
-    cluster_fill(node->cluster, view->now, &view->dcs);
+    cluster_fill_view(node->cluster, view->now, &view->dcs);
     view->lease = *lease_keeper_lease(node->keeper);
     view->guard = node->guard;
     view->pg.system_id = 7000000000000000001;

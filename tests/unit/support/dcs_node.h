@@ -21,7 +21,7 @@ struct dcs_node {
     int changes;           /* of the cluster */
 
     struct source *cycle;
-    bool stalls; /* set it: lease_keeper_alive is not called any more */
+    bool stalls; /* set it: lease_keeper_report_progress is not called any more */
     struct plan_memory memory;
     struct guard_view guard;  /* of the views made here */
     char error[ERR_TEXT_MAX]; /* of the last step */

@@ -296,7 +296,7 @@ void view_plans(const char *file, int line, const struct view *view, enum action
     if (decision.action != action)
         ck_abort_msg("%s:%d: expected %s, got %s: %s -> %s", file, line, action_name(action),
                      decision.rule, decision.reason, action_name(decision.action));
-    struct plan plan = plan_make(view, &decision);
+    struct plan plan = plan_for_decision(view, &decision);
     plan_words(&plan, text);
     if (plan.action != action || strcmp(text, words) != 0)
         ck_abort_msg("%s:%d: %s:\nexpected %s\n     got %s", file, line, action_name(action), words,

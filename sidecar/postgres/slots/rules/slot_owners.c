@@ -64,7 +64,7 @@ static void set_no_slot_needed(struct slots *slots, const char *member)
 static bool sync_key_has_other_leader(const struct view *view)
 {
     const char *leader = view->dcs.sync.leader;
-    return sync_in_force(&view->dcs.sync) && strcmp(leader, view->self) != 0 &&
+    return sync_mode_is_active(&view->dcs.sync) && strcmp(leader, view->self) != 0 &&
            strchr(leader, '/') == NULL;
 }
 
@@ -106,7 +106,8 @@ void slots_update_members(struct slots *slots, const struct view *view, int64_t 
             remove_owner(slots, &slots->owners[i]);
 }
 
-void slots_add_retained(struct slots *slots, const struct view *view, const struct status *status)
+void slots_add_retained_members(struct slots *slots, const struct view *view,
+                                const struct status *status)
 {
     char own[LIMIT_NAME];
     member_slot_name(view->self, own);
@@ -117,7 +118,7 @@ void slots_add_retained(struct slots *slots, const struct view *view, const stru
     }
 }
 
-void slots_pin(struct slots *slots, const char *name)
+void slots_exempt_from_expiry(struct slots *slots, const char *name)
 {
     struct owner *owner = find_owner(slots, name);
     if (owner != NULL)
@@ -150,13 +151,13 @@ bool slots_is_managed(const struct slots *slots, const char *name)
     return owner != NULL && owner->managed;
 }
 
-void slots_mark_managed(struct slots *slots, const char *name)
+void slots_start_managing(struct slots *slots, const char *name)
 {
     slots->unsaved |= !slots_is_managed(slots, name);
     slot_owners_set_managed(slots, name, slots->now);
 }
 
-void slots_forget(struct slots *slots, const char *name)
+void slots_stop_managing(struct slots *slots, const char *name)
 {
     struct owner *owner = find_owner(slots, name);
     if (owner == NULL)
@@ -182,7 +183,7 @@ const struct pg_slot_fact *slots_find(const struct pg_facts *facts, const char *
     return named_find(facts->slots, facts->n_slots, name);
 }
 
-void slots_manage_streamed(struct slots *slots, const struct pg_facts *facts)
+void slots_manage_active_member_slots(struct slots *slots, const struct pg_facts *facts)
 {
     for (size_t i = 0; i < slots->n; i++) {
         const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
@@ -191,20 +192,20 @@ void slots_manage_streamed(struct slots *slots, const struct pg_facts *facts)
     }
 }
 
-void slots_forget_absent(struct slots *slots, const struct pg_facts *facts)
+void slots_stop_managing_absent(struct slots *slots, const struct pg_facts *facts)
 {
     for (size_t i = slots->n; i-- > 0;)
         if (slots_find(facts, slots->owners[i].name) == NULL)
-            slots_forget(slots, slots->owners[i].name);
+            slots_stop_managing(slots, slots->owners[i].name);
 }
 
 void slots_manage_by_member_name(struct slots *slots, const struct pg_facts *facts)
 {
-    slots_forget_absent(slots, facts);
+    slots_stop_managing_absent(slots, facts);
     for (size_t i = 0; i < slots->n; i++) {
         const struct pg_slot_fact *slot = slots_find(facts, slots->owners[i].name);
         if (slots->owners[i].seen && slot != NULL && slot->physical)
-            slots_mark_managed(slots, slot->name);
+            slots_start_managing(slots, slot->name);
     }
 }
 

@@ -10,14 +10,14 @@ enum { SLOT_SYNC_MIN_VERSION = 170000 };
 
 /* ---- facts ---- */
 
-enum upkeep_duty slots_duty(const struct slot_input *input)
+enum task_role slots_task_role(const struct slot_input *input)
 {
     const struct view *view = input->view;
     if (view->pg.state != PG_UP || !input->queryable)
-        return DUTY_NONE;
+        return TASK_ROLE_NONE;
     if (!view_self_leads(view))
-        return view->pg.in_recovery ? DUTY_FOLLOW : DUTY_NONE;
-    return view->pg.in_recovery == input->leader_is_standby ? DUTY_LEAD : DUTY_NONE;
+        return view->pg.in_recovery ? TASK_ROLE_FOLLOW : TASK_ROLE_NONE;
+    return view->pg.in_recovery == input->leader_is_standby ? TASK_ROLE_LEAD : TASK_ROLE_NONE;
 }
 
 static bool applies_to_cluster(const struct slot_input *input, const struct slot_spec *spec)
@@ -27,13 +27,13 @@ static bool applies_to_cluster(const struct slot_input *input, const struct slot
     return spec->cluster != SLOT_STANDBY_CLUSTER;
 }
 
-const struct slot_spec *slot_declared(const struct slot_input *input, const char *name)
+const struct slot_spec *slot_find_declaration(const struct slot_input *input, const char *name)
 {
     const struct slot_spec *spec = named_find(input->specs->item, input->specs->n, name);
     return spec != NULL && applies_to_cluster(input, spec) ? spec : NULL;
 }
 
-bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot)
+bool slot_matches_declaration(const struct slot_spec *spec, const struct pg_slot_fact *slot)
 {
     return spec->logical == !slot->physical && strcmp(spec->database, slot->database) == 0 &&
            strcmp(spec->plugin, slot->plugin) == 0;
@@ -143,7 +143,7 @@ struct planning {
 
 static void add_task(struct planning *planning, struct slot_task task)
 {
-    task.permanent = slot_declared(planning->input, task.slot.name) != NULL ||
+    task.permanent = slot_find_declaration(planning->input, task.slot.name) != NULL ||
                      slots_is_managed(planning->input->managed, task.slot.name);
     struct slot_tasks *tasks = planning->tasks;
     *list_append(tasks->item, tasks->n, tasks->capacity) = task;
@@ -353,12 +353,12 @@ static void plan_declared_slot(struct planning *planning, const struct slot_spec
     if (spec->logical && find_member_by_slot(planning->view, spec->name) != NULL)
         plan_alarm(planning, spec,
                    "a member's slot has this name; rename it in the setting \"slots\"");
-    else if (slot != NULL && !slot_matches(spec, slot) &&
+    else if (slot != NULL && !slot_matches_declaration(spec, slot) &&
              (!slots_is_managed(input->managed, spec->name) || slot_fact_is_ignored(input, slot)))
         plan_alarm(planning, spec,
                    "a slot of this name exists with another type, database or plugin; drop it, or "
                    "correct the setting \"slots\"");
-    else if (slot != NULL && !slot_matches(spec, slot)) {
+    else if (slot != NULL && !slot_matches_declaration(spec, slot)) {
         if (input->config_known)
             plan_drop(planning, slot, "its declaration has changed");
     } else if (planning->leads && spec->logical)
@@ -410,16 +410,16 @@ static void plan_undeclared_slot(struct planning *planning, const struct pg_slot
 
 void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks)
 {
-    enum upkeep_duty duty = slots_duty(input);
-    struct planning planning = { input, input->view, duty == DUTY_LEAD, tasks };
+    enum task_role role = slots_task_role(input);
+    struct planning planning = { input, input->view, role == TASK_ROLE_LEAD, tasks };
     struct slot_member member;
     tasks->n = 0;
     bool no_cluster_state = !input->view->dcs.loaded && input->view->dcs.n_peers == 0;
-    if (duty == DUTY_NONE || no_cluster_state || view_just_promoted(input->view))
+    if (role == TASK_ROLE_NONE || no_cluster_state || view_just_promoted(input->view))
         return;
     for (size_t i = 0; slots_member_at(input->members, i, input->view->now, input->ttl_s, &member);
          i++)
-        if (!input->use_slots || slot_declared(input, member.name) == NULL)
+        if (!input->use_slots || slot_find_declaration(input, member.name) == NULL)
             plan_member_slot(&planning, &member);
     for (size_t i = 0; input->use_slots && i < input->specs->n; i++)
         if (applies_to_cluster(input, &input->specs->item[i]))
@@ -429,7 +429,7 @@ void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks)
         bool is_member_slot =
             slot->physical && (find_member_by_slot(input->view, slot->name) != NULL ||
                                slots_is_managed(input->members, slot->name));
-        if (!is_member_slot && slot_declared(input, slot->name) == NULL)
+        if (!is_member_slot && slot_find_declaration(input, slot->name) == NULL)
             plan_undeclared_slot(&planning, slot);
     }
 }
@@ -476,7 +476,7 @@ static lsn_t logical_slot_status_lsn(const struct slot_input *input, const struc
     lsn_t former = status_slot_position(input->status, spec->name);
     if (slot == NULL)
         return was_lost_in_failover(input, spec->name) ? former : LSN_NONE;
-    if (!slot_matches(spec, slot))
+    if (!slot_matches_declaration(spec, slot))
         return LSN_NONE;
     bool awaits_adoption = input->facts->server_version >= SLOT_SYNC_MIN_VERSION && !slot->failover;
     return awaits_adoption ? former : slot->confirmed_lsn;
@@ -493,14 +493,14 @@ static lsn_t physical_slot_status_lsn(const struct slot_input *input, const char
 static void add_member_slot_status(const struct slot_input *input, const char *name,
                                    struct status *status)
 {
-    if (slot_declared(input, name) != NULL)
+    if (slot_find_declaration(input, name) != NULL)
         return;
     status_add_slot(status, name, physical_slot_status_lsn(input, name));
     if (input->ttl_s > 0)
         status_add_retained(status, name);
 }
 
-void slot_rules_status(const struct slot_input *input, struct status *status)
+void slot_rules_build_status(const struct slot_input *input, struct status *status)
 {
     struct slot_member member;
     status->n_slots = status->n_retain = 0;

@@ -54,7 +54,7 @@ struct slot_tasks {
     struct slot_task *item;
 };
 
-enum upkeep_duty slots_duty(const struct slot_input *input);
+enum task_role slots_task_role(const struct slot_input *input);
 
 /* Replaces `tasks` with the slot changes that are needed on this member. */
 void slot_rules_plan(const struct slot_input *input, struct slot_tasks *tasks);
@@ -68,10 +68,10 @@ struct slot_parameters slot_rules_parameters(const struct slot_input *input);
 
 /* Replaces the content of `status` with the slot data that a leader publishes in /status. Does not
  * set optime. */
-void slot_rules_status(const struct slot_input *input, struct status *status);
+void slot_rules_build_status(const struct slot_input *input, struct status *status);
 
 /* The declaration of this name that applies to this cluster, or NULL. */
-const struct slot_spec *slot_declared(const struct slot_input *input, const char *name);
+const struct slot_spec *slot_find_declaration(const struct slot_input *input, const char *name);
 /* True if the slot has the declared type, database and plugin. */
-bool slot_matches(const struct slot_spec *spec, const struct pg_slot_fact *slot);
+bool slot_matches_declaration(const struct slot_spec *spec, const struct pg_slot_fact *slot);
 bool slot_fact_is_ignored(const struct slot_input *input, const struct pg_slot_fact *slot);

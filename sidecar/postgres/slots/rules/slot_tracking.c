@@ -4,7 +4,7 @@
 
 static bool is_new_on_this_leader(const struct slot_input *input, const struct pg_slot_fact *slot)
 {
-    return slots_duty(input) == DUTY_LEAD &&
+    return slots_task_role(input) == TASK_ROLE_LEAD &&
            status_slot_position(input->seen, slot->name) == LSN_NONE;
 }
 
@@ -12,16 +12,16 @@ static bool is_new_on_this_leader(const struct slot_input *input, const struct p
 static void track_slot(const struct slot_records *records, const struct slot_input *input,
                        const struct pg_slot_fact *slot)
 {
-    const struct slot_spec *spec = slot_declared(input, slot->name);
-    if (spec != NULL && input->use_slots && slot_matches(spec, slot)) {
-        slots_mark_managed(records->managed, slot->name);
+    const struct slot_spec *spec = slot_find_declaration(input, slot->name);
+    if (spec != NULL && input->use_slots && slot_matches_declaration(spec, slot)) {
+        slots_start_managing(records->managed, slot->name);
         if (is_new_on_this_leader(input, slot))
             status_add_slot(records->seen, slot->name, input->view->pg.position);
     } else if (spec == NULL && input->config_known &&
                slots_is_managed(input->managed, slot->name) &&
                (slot_fact_is_ignored(input, slot) ||
                 slots_is_managed(input->members, slot->name))) {
-        slots_forget(records->managed, slot->name);
+        slots_stop_managing(records->managed, slot->name);
     }
 }
 
@@ -36,9 +36,9 @@ static void exempt_slots_from_expiry(const struct slot_records *records,
         const struct pg_slot_fact *slot = slots_find(input->facts, member.name);
         bool left_out = json_object_get(input->entries, member.name) != NULL &&
                         named_find(input->specs->item, input->specs->n, member.name) == NULL;
-        if (slot != NULL && (left_out || slot_declared(input, member.name) != NULL ||
+        if (slot != NULL && (left_out || slot_find_declaration(input, member.name) != NULL ||
                              slot_fact_is_ignored(input, slot)))
-            slots_pin(records->members, member.name);
+            slots_exempt_from_expiry(records->members, member.name);
     }
 }
 
@@ -48,7 +48,7 @@ static void prune_seen_slots(const struct slot_records *records, const struct sl
     struct status *seen = records->seen;
     size_t kept = 0;
     for (size_t i = 0; i < seen->n_slots; i++)
-        if (slot_declared(input, seen->slots[i].name) != NULL ||
+        if (slot_find_declaration(input, seen->slots[i].name) != NULL ||
             status_slot_position(input->status, seen->slots[i].name) != LSN_NONE)
             seen->slots[kept++] = seen->slots[i];
     seen->n_slots = kept;
@@ -56,18 +56,18 @@ static void prune_seen_slots(const struct slot_records *records, const struct sl
 
 void slot_tracking_update(const struct slot_records *records, const struct slot_input *input)
 {
-    enum upkeep_duty duty = slots_duty(input);
+    enum task_role role = slots_task_role(input);
     if (input->view->pg.in_recovery)
         records->seen->n_slots = 0;
-    if (duty == DUTY_NONE)
+    if (role == TASK_ROLE_NONE)
         return;
     for (size_t i = 0; i < input->facts->n_slots; i++)
         track_slot(records, input, &input->facts->slots[i]);
     exempt_slots_from_expiry(records, input);
     prune_seen_slots(records, input);
-    slots_forget_absent(records->managed, input->facts);
-    if (duty == DUTY_FOLLOW) {
-        slots_add_retained(records->members, input->view, input->status);
+    slots_stop_managing_absent(records->managed, input->facts);
+    if (role == TASK_ROLE_FOLLOW) {
+        slots_add_retained_members(records->members, input->view, input->status);
         slots_manage_by_member_name(records->members, input->facts);
     }
 }

@@ -16,7 +16,7 @@ static struct due_input usual(void)
 
 static void expect(const struct due_input *input, enum backup_type type, int64_t at_s)
 {
-    struct due due = due_next(input);
+    struct due due = due_next_backup(input);
     ck_assert_int_eq(due.type, type);
     ck_assert_int_eq(due.at_s, at_s);
 }
@@ -66,22 +66,24 @@ END_TEST
 START_TEST(recognizes_unfinished_directories)
 {
     const char *newest = "20300105-030000F_20300106-030000I";
-    ck_assert_int_eq(due_unfinished_type("20300106-030001F", newest), BACKUP_FULL);
-    ck_assert_int_eq(due_unfinished_type("20300105-030000F_20300107-030000D", newest), BACKUP_DIFF);
-    ck_assert_int_eq(due_unfinished_type("20300105-030000F_20300107-030000I", newest), BACKUP_INCR);
-    ck_assert_int_eq(due_unfinished_type("20300105-030000F", ""), BACKUP_FULL);
+    ck_assert_int_eq(unfinished_backup_type("20300106-030001F", newest), BACKUP_FULL);
+    ck_assert_int_eq(unfinished_backup_type("20300105-030000F_20300107-030000D", newest),
+                     BACKUP_DIFF);
+    ck_assert_int_eq(unfinished_backup_type("20300105-030000F_20300107-030000I", newest),
+                     BACKUP_INCR);
+    ck_assert_int_eq(unfinished_backup_type("20300105-030000F", ""), BACKUP_FULL);
     const char *const others[] = { newest, "20300105-030000F", "latest", "backup.info.copy",
                                    "20300106-030001F.old" };
     for (size_t i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-        ck_assert_int_eq(due_unfinished_type(others[i], newest), BACKUP_NONE);
+        ck_assert_int_eq(unfinished_backup_type(others[i], newest), BACKUP_NONE);
 }
 END_TEST
 
 START_TEST(retries_slow_down)
 {
-    ck_assert_int_eq(due_retry_s(1), 10);
-    ck_assert_int_eq(due_retry_s(3), 40);
-    ck_assert_int_eq(due_retry_s(INT64_MAX), 1800);
+    ck_assert_int_eq(backup_retry_delay_s(1), 10);
+    ck_assert_int_eq(backup_retry_delay_s(3), 40);
+    ck_assert_int_eq(backup_retry_delay_s(INT64_MAX), 1800);
 }
 END_TEST
 

@@ -18,7 +18,7 @@ static struct pods pods = {
 
 static const char *address(const char *host)
 {
-    return hosts_address(&pods, ".db.x", host);
+    return hosts_resolve_from_pods(&pods, ".db.x", host);
 }
 
 START_TEST(data_pods)

@@ -394,7 +394,7 @@ END_TEST
 static const char *replaced(void)
 {
     view.stuck_since = (struct mono){ recovery_is_stuck(&view) ? 70000 : 0 };
-    const struct pod *pod = recovery_next_pod(&view);
+    const struct pod *pod = recovery_next_pod_to_replace(&view);
     return pod != NULL ? pod->name : "none";
 }
 
@@ -462,12 +462,12 @@ END_TEST
 START_TEST(settings_reach_any_member)
 {
     (void)text_copy(cluster.leader, LIMIT_NAME, "db-1");
-    ck_assert_str_eq(recovery_settings_target(&cluster, 0)->name, "db-1");
-    ck_assert_str_eq(recovery_settings_target(&cluster, 1)->name, "db-0");
+    ck_assert_str_eq(recovery_member_for_config_patch(&cluster, 0)->name, "db-1");
+    ck_assert_str_eq(recovery_member_for_config_patch(&cluster, 1)->name, "db-0");
     cluster.leader[0] = '\0';
-    ck_assert_str_eq(recovery_settings_target(&cluster, 0)->name, "db-0");
+    ck_assert_str_eq(recovery_member_for_config_patch(&cluster, 0)->name, "db-0");
     cluster.n_members = 0;
-    ck_assert_ptr_null(recovery_settings_target(&cluster, 0));
+    ck_assert_ptr_null(recovery_member_for_config_patch(&cluster, 0));
 }
 END_TEST
 

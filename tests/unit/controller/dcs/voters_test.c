@@ -20,7 +20,7 @@ static bool are_voting(void *arg)
 {
     char found[] = "---";
     voters_poll(voters, loop_now(loop));
-    const struct voters_view seen = voters_seen(voters, loop_now(loop));
+    const struct voters_view seen = voters_current_view(voters, loop_now(loop));
     for (int i = 0; i < 3; i++)
         if (names_has(&seen.voting, names[i]))
             found[i] = '+';
@@ -43,9 +43,9 @@ START_TEST(only_a_member_that_sees_a_leader_votes)
     struct http *http = http_new(loop, 5000);
     struct etcd *etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = endpoints });
     voters = voters_new(etcd);
-    ck_assert(!voters_seen(voters, loop_now(loop)).known);
+    ck_assert(!voters_current_view(voters, loop_now(loop)).known);
     ck_assert(until(loop, are_voting, all, 30000));
-    ck_assert(!voters_seen(voters, mono_add(loop_now(loop), 10000)).known);
+    ck_assert(!voters_current_view(voters, mono_add(loop_now(loop), 10000)).known);
     etcd_server_signal(&cluster, 1, SIGSTOP);
     ck_assert(until(loop, are_voting, two, 30000));
     etcd_server_kill(&cluster, 2);

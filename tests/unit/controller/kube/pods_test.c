@@ -175,9 +175,9 @@ START_TEST(versions)
     pod.version = 7;
     pod.ready = true;
     ck_assert(!pod_table_put(&table, &pod));
-    pod_table_begin(&table);
+    pod_table_begin_relist(&table);
     ck_assert(pod_table_put(&table, &pod));
-    ck_assert(!pod_table_end(&table));
+    ck_assert(!pod_table_end_relist(&table));
     ck_assert(table.pods.pod[0].ready);
 }
 END_TEST

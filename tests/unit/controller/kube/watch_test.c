@@ -159,7 +159,7 @@ START_TEST(list_then_watch)
 {
     begin();
     expect(2);
-    ck_assert(kube_watch_current(watch));
+    ck_assert(kube_watch_is_current(watch));
     expect_watches(1);
     put("c");
     put("a");

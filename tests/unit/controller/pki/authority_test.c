@@ -72,7 +72,7 @@ static void expect_bundle(const struct authority *authority, int64_t now, const 
 {
     auto_text struct text bundle = text_new(10000);
     auto_text struct text wanted = text_new(10000);
-    authority_bundle(authority, day(now), &bundle);
+    authority_append_trust_bundle(authority, day(now), &bundle);
     text_addf(&wanted, "%s%s", a, b);
     ck_assert_str_eq(text_str(&bundle), text_str(&wanted));
 }

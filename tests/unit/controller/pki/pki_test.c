@@ -94,10 +94,10 @@ START_TEST(a_poolers_certificate_is_not_for_clients)
 {
     const struct pki_leaf pooler = { "db-pooler", "DNS:db-pooler", true, .server_only = true };
     struct pki_facts facts;
-    ck_assert(pki_read_facts(leaf.cert, &facts) && facts.for_clients);
+    ck_assert(pki_read_certificate_info(leaf.cert, &facts) && facts.for_clients);
     pki_pair_done(&leaf);
     ck_assert_int_eq(pki_make_leaf(ca.cert, ca.key, &pooler, clock_wall(), &leaf, NULL), ERR_OK);
-    ck_assert(pki_read_facts(leaf.cert, &facts) && !facts.for_clients);
+    ck_assert(pki_read_certificate_info(leaf.cert, &facts) && !facts.for_clients);
 }
 END_TEST
 

@@ -38,15 +38,15 @@ END_TEST
 START_TEST(promotion_inherits_the_backlog)
 {
     struct archive_ledger ledger = { .tli = 1, .next = 5 };
-    ledger_take_over(&ledger, &third, SIZE);
+    ledger_advance_timeline(&ledger, &third, SIZE);
     pending_is(&ledger, "[[1,5,9],[2,0,1],[2,9,12]]}");
     ck_assert_uint_eq(ledger_count_pending(&ledger), 8);
     ck_assert_uint_eq(ledger_oldest_needed(&ledger), 5);
     ledger = (struct archive_ledger){ .tli = 2, .next = 11, .history_pending = true };
-    ledger_take_over(&ledger, &third, SIZE);
+    ledger_advance_timeline(&ledger, &third, SIZE);
     pending_is(&ledger, "[[2,0,1],[2,11,12]]}");
     ledger = (struct archive_ledger){ .tli = 2, .next = 14 }; /* archived beyond the fork */
-    ledger_take_over(&ledger, &third, SIZE);
+    ledger_advance_timeline(&ledger, &third, SIZE);
     pending_is(&ledger, "[]}");
     ck_assert_uint_eq(ledger.next, 12);
 }
@@ -78,7 +78,7 @@ START_TEST(ranges_are_bounded)
     ck_assert_uint_eq(ledger.n, ARCHIVE_RANGES_MAX / 2);
     ck_assert_uint_eq(ledger_count_pending(&ledger), 200 - (ledger.n - 1));
     ledger.n = ARCHIVE_RANGES_MAX;
-    ledger_take_over(&ledger, &third, SIZE);
+    ledger_advance_timeline(&ledger, &third, SIZE);
     ck_assert_uint_eq(ledger.n, ARCHIVE_RANGES_MAX);
 }
 END_TEST
@@ -87,14 +87,14 @@ START_TEST(files_that_found_no_room_are_not_covered)
 {
     struct archive_ledger ledger = { .tli = 1, .since = 1, .next = 3, .n = ARCHIVE_RANGES_MAX };
     auto_text struct text json = text_new(4096);
-    ledger_take_over(&ledger, &third, SIZE);
+    ledger_advance_timeline(&ledger, &third, SIZE);
     ledger.n = 0;
     ledger_write(&json, &ledger);
     ledger = ledger_from_json(text_str(&json));
     ck_assert_uint_eq(ledger.untracked, 2);
-    ck_assert(!ledger_covers(&ledger, &third, SIZE, FILE_AT(1, 4)));
+    ck_assert(!ledger_is_archived(&ledger, &third, SIZE, FILE_AT(1, 4)));
     ledger.untracked = 0;
-    ck_assert(ledger_covers(&ledger, &third, SIZE, FILE_AT(1, 4)));
+    ck_assert(ledger_is_archived(&ledger, &third, SIZE, FILE_AT(1, 4)));
 }
 END_TEST
 
@@ -104,12 +104,12 @@ START_TEST(only_tracked_files_of_this_history_are_covered)
         .tli = 3, .since = 3, .next = 20, .n = 1, .pending = { { 1, 5, 7 } }
     };
     for (uint64_t i = 1; i < 22; i++)
-        ck_assert_int_eq(ledger_covers(&ledger, &third, SIZE, FILE_AT(1, i)),
+        ck_assert_int_eq(ledger_is_archived(&ledger, &third, SIZE, FILE_AT(1, i)),
                          i == 3 || i == 4 || i == 7 || i == 8);
-    ck_assert(ledger_covers(&ledger, &third, SIZE, FILE_AT(2, WAL_HISTORY)));
-    ck_assert(!ledger_covers(&ledger, &third, SIZE, FILE_AT(4, 13)));
+    ck_assert(ledger_is_archived(&ledger, &third, SIZE, FILE_AT(2, WAL_HISTORY)));
+    ck_assert(!ledger_is_archived(&ledger, &third, SIZE, FILE_AT(4, 13)));
     ledger.tli = 2;
-    ck_assert(!ledger_covers(&ledger, &third, SIZE, FILE_AT(1, 3)));
+    ck_assert(!ledger_is_archived(&ledger, &third, SIZE, FILE_AT(1, 3)));
 }
 END_TEST
 

@@ -274,13 +274,13 @@ START_TEST(history_of_a_file)
                                        " 2\t0/C8\t  a reason\n3\t0/1F4\n",
                                        history, &err),
                      ERR_OK);
-    history_merge(history, old, "2026-03-01T00:00:00+00:00", "b");
+    history_copy_times_and_leaders(history, old, "2026-03-01T00:00:00+00:00", "b");
     check_history(history, 0,
                   "[[1,100,\"no recovery target specified\",\"2026-01-31T23:59:59+00:00\",\"a\"],"
                   "[2,200,\"a reason\",\"2026-02-01T00:00:00+00:00\"],"
                   "[3,500,\"\",\"2026-03-01T00:00:00+00:00\",\"b\"]]");
     /* Again: nothing that is known is changed. */
-    history_merge(history, history, "2099-01-01T00:00:00+00:00", "c");
+    history_copy_times_and_leaders(history, history, "2099-01-01T00:00:00+00:00", "c");
     ck_assert_str_eq(history->entries[2].leader, "b");
     ck_assert_int_eq(history_from_file(3, "nonsense", history, &err), ERR_PROTOCOL);
 }
@@ -290,7 +290,7 @@ START_TEST(history_of_timeline_1)
 {
     auto_free struct history *history = mem_struct(struct history);
     ck_assert_int_eq(history_from_file(1, "", history, &err), ERR_OK);
-    history_merge(history, history, "x", "b");
+    history_copy_times_and_leaders(history, history, "x", "b");
     check_history(history, 0, "[]");
 }
 END_TEST

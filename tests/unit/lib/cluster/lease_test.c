@@ -351,9 +351,9 @@ START_TEST(margins)
         { 30000, false, 600, 3600 },   { 3000, true, 1000, 2000 },  { 10000, true, 1000, 2000 },
         { 100000, true, 2000, 12000 },
     };
-    ck_assert_int_eq(lease_margin_ms(rows[_i].ttl_ms, rows[_i].limited), rows[_i].margin_ms);
+    ck_assert_int_eq(lease_fence_margin_ms(rows[_i].ttl_ms, rows[_i].limited), rows[_i].margin_ms);
     struct lease lease = { .ttl_ms = rows[_i].ttl_ms };
-    ck_assert_int_eq(lease_demote_ms(&lease, rows[_i].limited), rows[_i].demote_ms);
+    ck_assert_int_eq(lease_demote_threshold_ms(&lease, rows[_i].limited), rows[_i].demote_ms);
 }
 END_TEST
 
@@ -366,12 +366,12 @@ START_TEST(a_new_ttl_waits_for_its_renewal)
     ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     lease.ttl_ms = 30000;
     ck_assert_int_eq(lease_length_ms(&lease), 3000);
-    ck_assert_int_eq(lease_demote_ms(&lease, false), 1250);
+    ck_assert_int_eq(lease_demote_threshold_ms(&lease, false), 1250);
     renewal = good(2000);
     renewal.keepalive_ttl_s = 30;
     ck_assert_int_eq(lease_apply_renewal(&lease, &renewal), LEASE_CONFIRMED);
     ck_assert_int_eq(lease_length_ms(&lease), 30000);
-    ck_assert_int_eq(lease_demote_ms(&lease, false), 3600);
+    ck_assert_int_eq(lease_demote_threshold_ms(&lease, false), 3600);
     lease.ttl_ms = 3000; /* the end of the holding still lies 30 s after its renewal */
     ck_assert_int_eq(lease_length_ms(&lease), 3000);
     renewal = good(3000);

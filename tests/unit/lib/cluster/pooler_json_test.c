@@ -68,7 +68,7 @@ END_TEST
 START_TEST(authorization)
 {
     char value[POOLER_AUTHORIZATION_MAX];
-    pooler_authorization("secret", value);
+    pooler_authorization_header("secret", value);
     ck_assert_str_eq(value,
                      "Bearer 78e71c99528f4a93e8eb4a50b91ccf019af07713d2ab220eb4234b126e977cad");
 }

@@ -67,9 +67,9 @@ END_TEST
 START_TEST(addresses_and_limit)
 {
     auto_json json_t *roster = json_array();
-    auto_json json_t *url = roster_url(add(roster, "a", "https://[::1]:8008/patroni", true));
+    auto_json json_t *url = roster_status_url(add(roster, "a", "https://[::1]:8008/patroni", true));
     ck_assert_str_eq(json_string_value(url), "https://[::1]:8008/patroni?details=1");
-    ck_assert_ptr_null(roster_url(add(roster, "b", NULL, false)));
+    ck_assert_ptr_null(roster_status_url(add(roster, "b", NULL, false)));
     ck_assert_ptr_nonnull(json_object_get(roster_find(roster, "b"), "error"));
     for (int i = 0; i < 4 * LIMIT_MEMBERS; i++)
         add(roster, (char[]){ 'm', (char)('0' + i), 0 }, NULL, true);

@@ -67,9 +67,9 @@ START_TEST(covers_and_equals)
 {
     struct names abc = of("a", "b", "c"), ab = of("a", "b", NULL), ac = of("a", "c", NULL);
     struct names none = of(NULL, NULL, NULL);
-    ck_assert(names_covers(&abc, &ab));
-    ck_assert(!names_covers(&ab, &abc));
-    ck_assert(names_covers(&ab, &none));
+    ck_assert(names_contains_all(&abc, &ab));
+    ck_assert(!names_contains_all(&ab, &abc));
+    ck_assert(names_contains_all(&ab, &none));
     ck_assert(!names_equal(&ab, &ac));
     ck_assert(!names_equal(&abc, &ab));
     ck_assert(names_equal(&none, &none));
@@ -119,15 +119,15 @@ START_TEST(in_force)
 {
     struct sync_state sync = { .exists = true, .leader = "a" };
     names_add(&sync.standbys, "b");
-    ck_assert(sync_in_force(&sync));
+    ck_assert(sync_mode_is_active(&sync));
     ck_assert(sync_lists_member(&sync, "A"));
     ck_assert(sync_lists_member(&sync, "b"));
     ck_assert(!sync_lists_member(&sync, "c"));
     sync.leader[0] = '\0';
-    ck_assert(!sync_in_force(&sync));
+    ck_assert(!sync_mode_is_active(&sync));
     ck_assert(!sync_lists_member(&sync, "b"));
     sync = (struct sync_state){ .exists = false, .leader = "a" };
-    ck_assert(!sync_in_force(&sync));
+    ck_assert(!sync_mode_is_active(&sync));
 }
 END_TEST
 

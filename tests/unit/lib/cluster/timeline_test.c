@@ -345,8 +345,8 @@ START_TEST(the_key_has_every_row)
         text_addf(&file, "%d\t0/%X\treason %d\n\n", i, i == 5 ? 0xFFFFFF : i * 16, i);
     ck_assert_int_eq(history_from_file(1001, text_str(&file), history, NULL), ERR_OK);
     auto_json json_t *rows = history_to_json(history, 0);
-    ck_assert_uint_eq(history_extend(rows, text_str(&file), old, 900), 100);
-    ck_assert_uint_eq(history_extend(rows, text_str(&file), old, 0), 0);
+    ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), old, 900), 100);
+    ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), old, 0), 0);
     ck_assert_uint_eq(json_array_size(rows), 1000);
     ck_assert_str_eq(json_string_value(json_array_get(json_array_get(rows, 0), 4)), "n1");
     ck_assert_str_eq(json_string_value(json_array_get(json_array_get(rows, 1), 2)), "reason 2");

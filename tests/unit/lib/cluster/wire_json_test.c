@@ -402,12 +402,12 @@ START_TEST(confirmed_there_and_back)
     struct timeline timeline;
     lsn_t lsn;
     auto_text struct text text = text_new(LIMIT_FILE);
-    ck_assert_int_eq(confirmed_from_json(json, strlen(json), &timeline, &lsn, &err), ERR_OK);
+    ck_assert_int_eq(confirmed_lsn_from_json(json, strlen(json), &timeline, &lsn, &err), ERR_OK);
     ck_assert_uint_eq(timeline.tli, 3);
     ck_assert_uint_eq(timeline.n, 2);
     ck_assert_uint_eq(timeline.entries[1].switch_at, 100663296);
     ck_assert_uint_eq(lsn, 117440512);
-    confirmed_write(&text, &timeline, lsn);
+    confirmed_lsn_write(&text, &timeline, lsn);
     ck_assert_str_eq(text_str(&text), json);
 }
 END_TEST
@@ -439,7 +439,8 @@ START_TEST(confirmed_refused)
     struct timeline timeline = { .tli = 77 };
     lsn_t lsn = 77;
     const char *json = bad_confirmed[_i];
-    ck_assert_int_eq(confirmed_from_json(json, strlen(json), &timeline, &lsn, &err), ERR_PROTOCOL);
+    ck_assert_int_eq(confirmed_lsn_from_json(json, strlen(json), &timeline, &lsn, &err),
+                     ERR_PROTOCOL);
     ck_assert_uint_eq(timeline.tli, 77);
     ck_assert_uint_eq(lsn, 77);
 }
@@ -454,7 +455,8 @@ START_TEST(confirmed_limit)
     for (int i = 2; i <= LIMIT_TIMELINES + 1; i++)
         text_addf(&json, ",[%d,1]", i);
     text_add(&json, "]}");
-    ck_assert_int_eq(confirmed_from_json(text_str(&json), json.len, &timeline, &lsn, &err), ERR_OK);
+    ck_assert_int_eq(confirmed_lsn_from_json(text_str(&json), json.len, &timeline, &lsn, &err),
+                     ERR_OK);
     ck_assert_uint_eq(timeline.n, LIMIT_TIMELINES);
     ck_assert_uint_eq(timeline.entries[0].tli, 2);
 }

@@ -149,7 +149,7 @@ START_TEST(signs_of_trouble)
     const char *urls[] = { cluster.urls[0], cluster.urls[1], cluster.urls[2], "http://127.0.0.1:1",
                            NULL };
     struct etcd *etcd = etcd_new(loop, http, &(struct etcd_config){ .endpoints = urls });
-    etcd_on_health_hint(etcd, count_sign, &signs);
+    etcd_set_health_listener(etcd, count_sign, &signs);
     ck_assert_int_eq(put(etcd, long_time).code, ERR_OK);
     ck_assert_int_ge(signs, 1); /* the first term */
     signs = 0;
@@ -159,7 +159,7 @@ START_TEST(signs_of_trouble)
     struct etcd_options nowhere = { .timeout_ms = 1000, .endpoint = 3 };
     ck_assert_int_eq(put(etcd, nowhere).code, ERR_UNREACHABLE);
     ck_assert_int_eq(signs, 1);
-    etcd_health_hint(etcd);
+    etcd_notify_health_listeners(etcd);
     ck_assert_int_eq(signs, 2);
     int leader = etcd_cluster_leader(&cluster, etcd);
     etcd_server_kill(&cluster, leader);
@@ -167,9 +167,9 @@ START_TEST(signs_of_trouble)
     signs = 0;
     ck_assert_int_eq(range(etcd, long_time).code, ERR_OK); /* of the new term */
     ck_assert_int_ge(signs, 1);
-    etcd_on_health_hint(etcd, NULL, NULL);
+    etcd_set_health_listener(etcd, NULL, NULL);
     signs = 0;
-    etcd_health_hint(etcd);
+    etcd_notify_health_listeners(etcd);
     ck_assert_int_eq(signs, 0);
     etcd_free(etcd);
 }

@@ -84,20 +84,20 @@ START_TEST(integers)
     struct err err;
     int64_t number = 5;
     uint64_t unsigned_number = 5;
-    ck_assert_int_eq(codec_int(reader, "s", &number, NULL), ERR_OK);
+    ck_assert_int_eq(codec_read_int(reader, "s", &number, NULL), ERR_OK);
     ck_assert(number == INT64_MIN);
-    ck_assert_int_eq(codec_int(reader, "n", &number, NULL), ERR_OK);
+    ck_assert_int_eq(codec_read_int(reader, "n", &number, NULL), ERR_OK);
     ck_assert_int_eq(number, 7);
-    ck_assert_int_eq(codec_uint(reader, "u", &unsigned_number, NULL), ERR_OK);
+    ck_assert_int_eq(codec_read_uint(reader, "u", &unsigned_number, NULL), ERR_OK);
     ck_assert(unsigned_number == UINT64_MAX);
-    ck_assert_int_eq(codec_uint(reader, "absent", &unsigned_number, NULL), ERR_OK);
+    ck_assert_int_eq(codec_read_uint(reader, "absent", &unsigned_number, NULL), ERR_OK);
     ck_assert_uint_eq(unsigned_number, 0);
     static const char *const bad[] = { "bad", "empty", "o", "big" };
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        ck_assert_int_eq(codec_int(reader, bad[i], &number, &err), ERR_PROTOCOL);
-        ck_assert_int_eq(codec_uint(reader, bad[i], &unsigned_number, &err), ERR_PROTOCOL);
+        ck_assert_int_eq(codec_read_int(reader, bad[i], &number, &err), ERR_PROTOCOL);
+        ck_assert_int_eq(codec_read_uint(reader, bad[i], &unsigned_number, &err), ERR_PROTOCOL);
     }
-    ck_assert_int_eq(codec_uint(reader, "neg", &unsigned_number, &err), ERR_PROTOCOL);
+    ck_assert_int_eq(codec_read_uint(reader, "neg", &unsigned_number, &err), ERR_PROTOCOL);
     ck_assert_str_eq(err.text, "x: neg: not an integer");
     ck_assert_int_eq(number, 7);
 }
@@ -108,7 +108,7 @@ START_TEST(header)
     auto_json json_t *json = parse("{\"header\":{\"cluster_id\":\"14841639068965178418\","
                                    "\"member_id\":\"2\",\"revision\":\"3\",\"raft_term\":\"4\"}}");
     struct etcd_header parsed = { 0 };
-    ck_assert_int_eq(codec_header((struct json_reader){ json, "r" }, &parsed, NULL), ERR_OK);
+    ck_assert_int_eq(codec_read_header((struct json_reader){ json, "r" }, &parsed, NULL), ERR_OK);
     ck_assert(parsed.cluster_id == 14841639068965178418ULL);
     ck_assert_uint_eq(parsed.member_id, 2);
     ck_assert_int_eq(parsed.revision, 3);

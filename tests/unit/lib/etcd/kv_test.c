@@ -262,7 +262,7 @@ START_TEST(free_and_release)
     struct etcd_put put = { .key = "/t/freed", .value = "x", .value_len = 1 };
     etcd_call_free(etcd_put(etcd, &put, how, on_write, &seen));
     put.key = "/t/released";
-    etcd_call_release(etcd_put(etcd, &put, how, on_write, &seen));
+    etcd_call_abandon(etcd_put(etcd, &put, how, on_write, &seen));
     WAIT_UNTIL(loop, read_key("/t/released", false).n == 1);
     run_for(loop, 100);
     ck_assert(!seen.done);

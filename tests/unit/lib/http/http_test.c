@@ -407,7 +407,7 @@ START_TEST(cancel_and_release)
     http_call_free(seen.call);
     start(&seen, (struct http_request){ .url = url_of("/stream"), .timeout_ms = 1000 });
     run_for(3);
-    http_call_release(seen.call);
+    http_call_abandon(seen.call);
     run_for(60);
     ck_assert_int_eq(seen.done, 0);
     int before = server.connections;

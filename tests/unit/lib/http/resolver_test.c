@@ -174,7 +174,7 @@ END_TEST
 START_TEST(local_member_needs_no_dns)
 {
     dns_error = EAI_AGAIN;
-    http_set_local(http, url_of("a.test", port));
+    http_set_loopback_host(http, url_of("a.test", port));
     ck_assert_int_eq(get("a.test", port, 3000), ERR_OK);
     ck_assert_ptr_nonnull(strstr(stub.request, "Host: a.test:"));
     ck_assert_int_eq(lookups, 0);

@@ -65,7 +65,7 @@ static int status_from(const char *host)
     struct http_tls *tls = NULL;
     struct http *http = http_new(loop, 4000);
     (void)snprintf(url, sizeof(url), "https://%s:%d/liveness", host, api_server_port(server));
-    http_set_local(http, url);
+    http_set_loopback_host(http, url);
     ck_assert_int_eq(http_tls_load(&files, &tls, &err), ERR_OK);
     http_start(http, &(struct http_request){ .url = url, .tls = tls, .timeout_ms = 5000 }, on_done,
                &status);

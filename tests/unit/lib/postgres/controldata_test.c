@@ -49,9 +49,9 @@ START_TEST(test_clean_primary)
     struct controldata control = parse("shut down", "0/0", 0);
     ck_assert_uint_eq(control.system_id, 7570000000000000001ULL);
     ck_assert_int_eq(control.state, CONTROL_SHUT_DOWN);
-    ck_assert(controldata_clean(&control));
+    ck_assert(controldata_is_shut_down(&control));
     ck_assert(controldata_was_primary(&control));
-    ck_assert_uint_eq(controldata_position(&control), 0x3000028);
+    ck_assert_uint_eq(controldata_wal_position(&control), 0x3000028);
     ck_assert_uint_eq(controldata_timeline(&control), 2);
     ck_assert_uint_eq(control.segment_size, 16 << 20);
     ck_assert_int_eq(control.max_connections, 100);
@@ -63,14 +63,14 @@ END_TEST
 START_TEST(test_standby)
 {
     struct controldata control = parse("shut down in recovery", "0/5000000", 3);
-    ck_assert(controldata_clean(&control));
+    ck_assert(controldata_is_shut_down(&control));
     ck_assert(!controldata_was_primary(&control));
-    ck_assert_uint_eq(controldata_position(&control), 0x5000000);
+    ck_assert_uint_eq(controldata_wal_position(&control), 0x5000000);
     ck_assert_uint_eq(controldata_timeline(&control), 3);
     /* A minimum recovery end before the checkpoint is of an older recovery. */
     control = parse("in archive recovery", "0/1000000", 1);
-    ck_assert(!controldata_clean(&control));
-    ck_assert_uint_eq(controldata_position(&control), 0x3000028);
+    ck_assert(!controldata_is_shut_down(&control));
+    ck_assert_uint_eq(controldata_wal_position(&control), 0x3000028);
     ck_assert_uint_eq(controldata_timeline(&control), 2);
 }
 END_TEST
@@ -84,7 +84,7 @@ START_TEST(test_crashed)
     for (size_t i = 0; i < 3; i++) {
         struct controldata control = parse(states[i], "0/0", 0);
         ck_assert_int_eq(control.state, expected[i]);
-        ck_assert(!controldata_clean(&control));
+        ck_assert(!controldata_is_shut_down(&control));
         ck_assert(controldata_was_primary(&control));
     }
 }

@@ -128,9 +128,9 @@ START_TEST(names_instead_of_addresses)
     ck_assert_str_eq(config->etcd.srv, "example.com");
     ck_assert_str_eq(config->postgresql.rewind.krbsrvname, "pg");
     ck_assert_str_eq(config->postgresql.bin_name.postgres, "edb-postgres");
-    ck_assert(config_listen_name(config->postgresql.listen, name));
+    ck_assert(config_listen_host_name(config->postgresql.listen, name));
     ck_assert_str_eq(name, "db1");
-    ck_assert(!config_listen_name("db1,10.0.0.1:5432", name));
+    ck_assert(!config_listen_host_name("db1,10.0.0.1:5432", name));
     config_free(config);
 }
 END_TEST

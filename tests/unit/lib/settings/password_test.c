@@ -53,8 +53,8 @@ START_TEST(the_length_is_limited)
     char text[PASSWORD_MAX + 2] = "";
     auto_free char *password = NULL;
     memset(text, 'x', PASSWORD_MAX + 1);
-    ck_assert_int_eq(password_clean(text, &password, NULL), ERR_INVALID);
-    ck_assert_int_eq(password_clean(text + 1, &password, NULL), ERR_OK);
+    ck_assert_int_eq(password_trim_and_validate(text, &password, NULL), ERR_INVALID);
+    ck_assert_int_eq(password_trim_and_validate(text + 1, &password, NULL), ERR_OK);
 }
 END_TEST
 

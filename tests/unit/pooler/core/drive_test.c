@@ -8,12 +8,13 @@
 static struct drive drive;
 static struct mono now, next_call_at;
 
-#define NEXT(command) ck_assert_int_eq(drive_next(&drive, now, &next_call_at), COMMAND_##command)
+#define NEXT(command)                                                                              \
+    ck_assert_int_eq(drive_next_command(&drive, now, &next_call_at), COMMAND_##command)
 
 static void count(int64_t active, int64_t logging_in)
 {
     NEXT(COUNT);
-    drive_counted(&drive, active, logging_in, now);
+    drive_on_pool_counts(&drive, active, logging_in, now);
 }
 
 static void set_up(void)
@@ -51,7 +52,7 @@ START_TEST(switchover)
     count(3, 0);
     NEXT(NONE);
     ck_assert_int_eq(mono_diff(next_call_at, now), DRIVE_IDLE_POLL_MS);
-    drive_paused(&drive, true);
+    drive_on_pause_result(&drive, true);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINED);
     serve(true);
     NEXT(RELOAD);
@@ -66,7 +67,7 @@ START_TEST(logins_delay_a_pause_only_briefly)
     count(3, 1);
     now = mono_add(now, DRIVE_LOGIN_WAIT_MS);
     NEXT(PAUSE);
-    drive_paused(&drive, true);
+    drive_on_pause_result(&drive, true);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINED);
 }
 END_TEST
@@ -76,7 +77,7 @@ START_TEST(a_count_from_before_the_pause_is_ignored)
     static const enum pause_state states[] = { PAUSE_SENT, PAUSE_DRAINING };
     for (size_t i = 0; i < 2; i++) {
         drive.pause = states[i];
-        drive_counted(&drive, 0, 0, now);
+        drive_on_pool_counts(&drive, 0, 0, now);
         ck_assert_int_eq(drive.pause, states[i]);
     }
 }
@@ -90,7 +91,7 @@ START_TEST(lost_node)
     NEXT(EVICT);
     NEXT(RELOAD);
     NEXT(RESUME);
-    drive_paused(&drive, true);
+    drive_on_pause_result(&drive, true);
     ck_assert_int_eq(drive.pause, PAUSE_OFF);
 }
 END_TEST
@@ -116,14 +117,14 @@ END_TEST
 
 START_TEST(adoption_in_a_pause)
 {
-    drive_connection_lost(&drive);
+    drive_on_connection_lost(&drive);
     drive.intent = INTENT_UNDECIDED;
     NEXT(RELOAD);
     NEXT(NONE);
     hold(true);
     count(1, 0);
     NEXT(PAUSE);
-    drive_paused(&drive, false);
+    drive_on_pause_result(&drive, false);
     now = mono_add(now, DRIVE_URGENT_POLL_MS);
     count(1, 0);
     ck_assert_int_eq(drive.pause, PAUSE_DRAINING);
@@ -135,7 +136,7 @@ END_TEST
 
 START_TEST(adoption_after_a_pause)
 {
-    drive_connection_lost(&drive);
+    drive_on_connection_lost(&drive);
     NEXT(RELOAD);
     NEXT(RESUME);
 }

@@ -15,7 +15,7 @@ static struct mono now;
 static enum target_change pass(int64_t ms)
 {
     now = mono_add(now, ms);
-    return follow_update(&follow, seen, MEMBERS, now, HOLD_MS);
+    return follow_apply_member_reports(&follow, seen, MEMBERS, now, HOLD_MS);
 }
 
 static enum target_change report(int member, enum pooler_server server, int64_t revision,
@@ -31,7 +31,7 @@ static void set_up(void)
     now = (struct mono){ 1000 };
     seen[A] = (struct member_report){ .server = { "a", 0, "10.0.0.1", 5432, "postgres" } };
     seen[B] = (struct member_report){ .server = { "b", 0, "10.0.0.2", 5432, "postgres" } };
-    follow = follow_start(&(struct target){ .port = 0 }, now);
+    follow = follow_initial_state(&(struct target){ .port = 0 }, now);
     ck_assert_int_eq(report(A, POOLER_SERVER_PRIMARY, 10, 0), TARGET_REPLACED);
     ck_assert_int_eq(report(B, POOLER_SERVER_UNAVAILABLE, 0, 0), TARGET_SAME);
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
@@ -40,7 +40,7 @@ static void set_up(void)
 START_TEST(switchover)
 {
     report(A, POOLER_SERVER_PRIMARY, 10, 77);
-    ck_assert_int_eq(follow_pause(&follow), 77);
+    ck_assert_int_eq(follow_pause_to_acknowledge(&follow), 77);
     report(A, POOLER_SERVER_UNAVAILABLE, 10, 0);
     seen[A].at.ms = 0;
     pass(100);
@@ -48,7 +48,7 @@ START_TEST(switchover)
     ck_assert_int_eq(report(B, POOLER_SERVER_PRIMARY, 11, 0), TARGET_REPLACED);
     ck_assert_str_eq(follow.target.member, "b");
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
-    ck_assert_int_eq(follow_pause(&follow), 0);
+    ck_assert_int_eq(follow_pause_to_acknowledge(&follow), 0);
 }
 END_TEST
 
@@ -75,7 +75,7 @@ START_TEST(a_crash_or_another_leader_holds)
 {
     report(_i == 0 ? A : B, POOLER_SERVER_UNAVAILABLE, _i == 0 ? 10 : 11, 0);
     ck_assert_int_eq(follow.intent, INTENT_HOLD);
-    ck_assert_int_eq(follow_pause(&follow), 0);
+    ck_assert_int_eq(follow_pause_to_acknowledge(&follow), 0);
 }
 END_TEST
 
@@ -131,15 +131,15 @@ START_TEST(every_hold_ends)
     report(A, POOLER_SERVER_PRIMARY, 10, 78);
     ck_assert(follow.timed_out);
     ck_assert_int_eq(follow.intent, INTENT_SERVE);
-    ck_assert_int_eq(follow_pause(&follow), 0);
+    ck_assert_int_eq(follow_pause_to_acknowledge(&follow), 0);
     report(A, POOLER_SERVER_PRIMARY, 10, 79);
-    ck_assert_int_eq(follow_pause(&follow), 79);
+    ck_assert_int_eq(follow_pause_to_acknowledge(&follow), 79);
 }
 END_TEST
 
 START_TEST(a_new_agent_waits_for_news_but_not_for_ever)
 {
-    follow = follow_start(&follow.target, now);
+    follow = follow_initial_state(&follow.target, now);
     seen[A].at.ms = 0;
     pass(HOLD_MS - 1);
     ck_assert_int_eq(follow.intent, INTENT_UNDECIDED);

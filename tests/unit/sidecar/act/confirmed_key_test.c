@@ -15,10 +15,10 @@ START_TEST(the_value_names_the_timeline_and_the_position)
     lsn_t lsn = LSN_NONE;
     view_of_leader(&view);
     view.dcs.confirmed_exists = false;
-    ck_assert(!confirmed_key_value(&boundaries, &view, &value, &revision));
-    confirmed_note_boundary(&boundaries, 100);
-    ck_assert(confirmed_key_value(&boundaries, &view, &value, &revision));
-    ck_assert_int_eq(confirmed_from_json(text_str(&value), value.len, &timeline, &lsn, NULL),
+    ck_assert(!confirmed_key_format(&boundaries, &view, &value, &revision));
+    confirmed_add_record_boundary(&boundaries, 100);
+    ck_assert(confirmed_key_format(&boundaries, &view, &value, &revision));
+    ck_assert_int_eq(confirmed_lsn_from_json(text_str(&value), value.len, &timeline, &lsn, NULL),
                      ERR_OK);
     ck_assert(timeline_equal(&timeline, &view.pg.timeline));
     ck_assert_uint_eq(lsn, 100);

@@ -58,7 +58,7 @@ static void cycles_for(int64_t ms)
 {
     struct mono end = mono_add(clock_mono(), ms);
     while (mono_before(clock_mono(), end)) {
-        failsafe_round_set(rounds, &list);
+        failsafe_round_set_members(rounds, &list);
         run_for(loop, 50);
     }
 }
@@ -88,7 +88,7 @@ START_TEST(held_while_all_accept)
     ck_assert_int_gt(stubs[1].asked, 4);
     /* L3: the guard moves along. */
     ck_assert_int_eq(node.deadline.ms,
-                     lease->held_until.ms - lease_margin_ms(DCS_NODES_TTL_MS, false));
+                     lease->held_until.ms - lease_fence_margin_ms(DCS_NODES_TTL_MS, false));
     ck_assert_int_eq(node.deadline_lease, lease->id);
     ck_assert_int_le(lease->held_until.ms, clock_mono().ms + DCS_NODES_TTL_MS);
     ck_assert(strncmp(stubs[0].request, "POST /failsafe ", 15) == 0);

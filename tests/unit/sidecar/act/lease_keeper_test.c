@@ -77,7 +77,7 @@ START_TEST(a_renewal_counts)
     const struct lease *lease = lease_keeper_lease(node.keeper);
     ck_assert_int_le(lease->held_until.ms, clock_mono().ms + DCS_NODES_TTL_MS);
     ck_assert_int_eq(node.deadline.ms,
-                     lease->held_until.ms - lease_margin_ms(DCS_NODES_TTL_MS, false));
+                     lease->held_until.ms - lease_fence_margin_ms(DCS_NODES_TTL_MS, false));
     ck_assert_int_eq(node.deadline_lease, lease->id);
     int64_t before_ms = lease->held_until.ms;
     dcs_node_wait(&node, told_thrice, 10000);

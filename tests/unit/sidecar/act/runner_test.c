@@ -50,18 +50,18 @@ static struct step_op *fake_start(const struct step_call *call, bool by_postgres
     return &op->op;
 }
 
-bool steps_dcs_has(enum step_kind kind)
+bool steps_dcs_handles(enum step_kind kind)
 {
     return kind == STEP_ACQUIRE_KEY || kind == STEP_WRITE_SYNC;
 }
 
-bool steps_postgres_has(enum step_kind kind)
+bool steps_postgres_handles(enum step_kind kind)
 {
     return kind == STEP_CHECKPOINT || kind == STEP_STOP_FAST || kind == STEP_PROMOTE ||
            kind == STEP_REACH_LEADER;
 }
 
-void steps_dcs_begin(struct steps_dcs *steps)
+void steps_dcs_begin_plan(struct steps_dcs *steps)
 {
     (void)steps;
     fake.begun++;

@@ -309,14 +309,14 @@ START_TEST(a_member_with_new_data_is_not_added)
     names_one(&step, "b");
     take(&a);
     struct view *view = dcs_node_view(&a);
-    steps_dcs_begin(a.steps);
+    steps_dcs_begin_plan(a.steps);
     free(view);
     STEP_OK(&b, STEP_WRITE_DATA_ID, "");
     ck_assert_uint_eq(strlen(value(&b, "pgvigil/data/b")), 16);
     ck_assert_int_eq(dcs_node_run(&a, &step), ERR_CONFLICT);
     ck_assert_msg(strstr(a.error, "pgvigil/data/b") != NULL, "%s", a.error);
     view = dcs_node_view(&a);
-    steps_dcs_begin(a.steps);
+    steps_dcs_begin_plan(a.steps);
     free(view);
     ck_assert_int_eq(dcs_node_run(&a, &step), ERR_OK);
     /* S2: "A member clones only while /sync does not name it". */

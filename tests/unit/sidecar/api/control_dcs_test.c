@@ -43,7 +43,7 @@ static const struct api_state *world_state(void *arg)
     const char *after = "";
     size_t n = 0;
     stub->view.now = clock_mono();
-    cluster_fill(world->node.cluster, stub->view.now, &stub->view.dcs);
+    cluster_fill_view(world->node.cluster, stub->view.now, &stub->view.dcs);
     while (n < LIMIT_MEMBERS && cluster_next(world->node.cluster, "members/", after, &key)) {
         after = key.name;
         world->members[n++] =

@@ -32,7 +32,7 @@ struct world {
 static const struct api_state *world_state(void *arg)
 {
     struct world *world = arg;
-    world->stub.state.scheduled_restart = control_local_scheduled(world->local);
+    world->stub.state.scheduled_restart = control_local_scheduled_restart(world->local);
     world->stub.view.now = clock_mono();
     return &world->stub.state;
 }
@@ -176,20 +176,20 @@ START_TEST(scheduled)
     rest_expect(&world->rest, "POST /restart",
                 "{\"schedule\":\"2099-01-01T00:00Z\",\"timeout\":\"5min\"}", 202,
                 "Restart scheduled");
-    ck_assert_str_eq(control_local_scheduled(world->local),
+    ck_assert_str_eq(control_local_scheduled_restart(world->local),
                      "{\"schedule\":\"2099-01-01T00:00:00+00:00\",\"timeout\":300,"
                      "\"postmaster_start_time\":\"2026-01-31 23:59:59.123456+00:00\"}");
     rest_expect(&world->rest, "POST /restart", "{\"schedule\":\"2099-01-01T00:00:00+00:00\"}", 409,
                 "Another restart is already scheduled");
     rest_expect(&world->rest, "DELETE /restart", NULL, 200, "scheduled restart deleted");
-    ck_assert_ptr_null(control_local_scheduled(world->local));
+    ck_assert_ptr_null(control_local_scheduled_restart(world->local));
     const struct wall due = { clock_wall().ms + 1000 };
     clock_iso(due, at);
     snprintf(body, sizeof(body), "{\"schedule\":\"%s\",\"role\":\"replica\"}", at);
     rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
     WAIT_UNTIL(world->loop, world->view.requests.restart);
     ck_assert_int_ge(clock_wall().ms, due.ms);
-    ck_assert_ptr_null(control_local_scheduled(world->local));
+    ck_assert_ptr_null(control_local_scheduled_restart(world->local));
     world_free(world);
 }
 END_TEST
@@ -205,10 +205,10 @@ START_TEST(scheduled_for_another)
                 "Restart scheduled");
     postgres->postmaster_start_us = 0;
     run_for(world->loop, 1200);
-    ck_assert_ptr_nonnull(control_local_scheduled(world->local));
+    ck_assert_ptr_nonnull(control_local_scheduled_restart(world->local));
     postgres->postmaster_start_us = started_us + 1;
     int cycles = world->cycles;
-    WAIT_UNTIL(world->loop, control_local_scheduled(world->local) == NULL);
+    WAIT_UNTIL(world->loop, control_local_scheduled_restart(world->local) == NULL);
     ck_assert(!world->view.requests.restart);
     ck_assert_int_gt(world->cycles, cycles); /* the member key shows it */
     world_free(world);
@@ -226,7 +226,7 @@ START_TEST(scheduled_with_conditions)
         clock_iso((struct wall){ clock_wall().ms + 200 }, at);
         snprintf(body, sizeof(body), "{\"schedule\":\"%s\",%s}", at, filters[i]);
         rest_expect(&world->rest, "POST /restart", body, 202, "Restart scheduled");
-        WAIT_UNTIL(world->loop, control_local_scheduled(world->local) == NULL);
+        WAIT_UNTIL(world->loop, control_local_scheduled_restart(world->local) == NULL);
         ck_assert_msg(!world->view.requests.restart, "%s", filters[i]);
     }
     world_free(world);

@@ -96,7 +96,7 @@ static void start(struct poll *poll, const char *password, const char *query, co
     char url[512], token[POOLER_AUTHORIZATION_MAX], header[128];
     (void)snprintf(url, sizeof(url), "http://127.0.0.1:%d/pgvigil/pooler?%s%s",
                    api_server_port(server), query, more);
-    pooler_authorization(password != NULL ? password : "", token);
+    pooler_authorization_header(password != NULL ? password : "", token);
     (void)snprintf(header, sizeof(header), "Authorization: %s", token);
     const char *const headers[] = { password != NULL ? header : NULL, NULL };
     const struct http_request request = { .url = url, .headers = headers, .timeout_ms = 20000 };

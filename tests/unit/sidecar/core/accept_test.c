@@ -12,7 +12,7 @@ static struct view view;
 
 static struct leading leads(void)
 {
-    return leading_own_status(&view, &view.lease, view.now);
+    return own_leadership_status(&view, &view.lease, view.now);
 }
 
 START_TEST(says_what_it_is)
@@ -49,8 +49,9 @@ END_TEST
 START_TEST(names_and_back)
 {
     for (int by = 0; by < LEADING_MAX; by++)
-        ck_assert_int_eq(leading_from_name(leading_name((enum leading_by)by)), by);
-    ck_assert_int_eq(leading_from_name("potato"), LEADING_UNKNOWN);
+        ck_assert_int_eq(leadership_basis_from_name(leadership_basis_name((enum leading_by)by)),
+                         by);
+    ck_assert_int_eq(leadership_basis_from_name("potato"), LEADING_UNKNOWN);
 }
 END_TEST
 
@@ -60,7 +61,7 @@ static void judged(enum leading_by by, int64_t create_revision, const char *refu
     struct accept_answer answers[] = { { "c", { LEADING_NO, 0 }, false },
                                        { "b", { by, create_revision }, false } };
     char why[ACCEPT_REASON_MAX] = "";
-    bool allowed = accept_is_safe(&view, answers, 2, why);
+    bool allowed = etcd_accept_is_safe(&view, answers, 2, why);
     ck_assert_msg(allowed == (refusal == NULL), "%s", why);
     if (refusal != NULL)
         ck_assert_msg(strstr(why, refusal) != NULL, "%s", why);
@@ -110,16 +111,16 @@ START_TEST(silence_refuses_until_a_person_knows)
     view_of_leaderless(&view);
     struct accept_answer answer = { "b", { LEADING_UNKNOWN, 0 }, false };
     char why[ACCEPT_REASON_MAX] = "";
-    ck_assert(!accept_is_safe(&view, &answer, 1, why));
+    ck_assert(!etcd_accept_is_safe(&view, &answer, 1, why));
     ck_assert_ptr_nonnull(strstr(why, "whether b is running"));
     ck_assert_ptr_nonnull(strstr(why, "--dead b"));
     answer.known_dead = true;
-    ck_assert(accept_is_safe(&view, &answer, 1, why));
+    ck_assert(etcd_accept_is_safe(&view, &answer, 1, why));
     answer.leading.by = LEADING_NO_DEADLINE; /* it lives, whatever was said */
-    ck_assert(!accept_is_safe(&view, &answer, 1, why));
+    ck_assert(!etcd_accept_is_safe(&view, &answer, 1, why));
     (void)text_copy(answer.name, LIMIT_NAME, "a"); /* ourselves, by another address */
-    ck_assert(accept_is_safe(&view, &answer, 1, why));
-    ck_assert(accept_is_safe(&view, NULL, 0, why));
+    ck_assert(etcd_accept_is_safe(&view, &answer, 1, why));
+    ck_assert(etcd_accept_is_safe(&view, NULL, 0, why));
 }
 END_TEST
 

@@ -8,11 +8,11 @@ static struct view view;
 START_TEST(messages_are_one_line_of_utf8)
 {
     struct alarms alarms = { 0 };
-    ck_assert_ptr_null(alarm_first(&alarms));
+    ck_assert_ptr_null(alarm_most_urgent_message(&alarms));
     alarm_raise(&alarms, ALARM_DISK_LOW, "later");
     alarm_raise(&alarms, ALARM_START_FAILED,
                 "a\nb \xC3\xA4 \xE4 \xED\xA0\x80 \xF0\x9F\x98\x80 \xE2\x82");
-    ck_assert_str_eq(alarm_first(&alarms), "a b \xC3\xA4 ? ??? \xF0\x9F\x98\x80 ??");
+    ck_assert_str_eq(alarm_most_urgent_message(&alarms), "a b \xC3\xA4 ? ??? \xF0\x9F\x98\x80 ??");
 }
 END_TEST
 

@@ -53,7 +53,7 @@ static bool lists(const char *names, const char *name)
 static struct fetch fetch_from(const struct archive *archive, const struct archive_end *search)
 {
     char name[WAL_NAME_MAX];
-    archive_end_file(search, name);
+    archive_end_next_file(search, name);
     if (lists(archive->hanging, name))
         return (struct fetch){ .outcome = FETCH_BROKEN };
     if (lists(archive->same, name))
@@ -81,7 +81,7 @@ static enum archive_verdict search_in(const struct archive *archive, int outage)
     for (int fetches = 0; verdict == ARCHIVE_UNCHECKED; fetches++) {
         const struct fetch fetch =
             fetch_from(fetches < outage ? &(struct archive){ .same = NULL } : archive, &search);
-        verdict = archive_end_step(&search, &fetch);
+        verdict = archive_end_handle_fetch(&search, &fetch);
     }
     return verdict;
 }
@@ -105,10 +105,10 @@ START_TEST(earlier_segments_belong_to_earlier_timelines)
     struct archive_end search = new_search(&archives[0]);
     search.timeline = (struct timeline){ .tli = 2, .n = 1 };
     search.timeline.entries[0] = (struct timeline_entry){ .tli = 1, .switch_at = POSITION - 8 };
-    ck_assert_str_eq(archive_end_file(&search, name), "000000020000000000000005");
+    ck_assert_str_eq(archive_end_next_file(&search, name), "000000020000000000000005");
     search.stage = STAGE_EARLIER_SEGMENT;
     search.missing = 5;
-    ck_assert_str_eq(archive_end_file(&search, name), FILE_4);
+    ck_assert_str_eq(archive_end_next_file(&search, name), FILE_4);
 }
 END_TEST
 

@@ -11,7 +11,7 @@ static enum await ask(const struct view *view, enum step_kind kind)
 {
     const struct step step = { .kind = kind };
     const struct plan_memory memory = { .flush = LSN_NONE };
-    return step_await(view, &step, &memory);
+    return step_check_condition(view, &step, &memory);
 }
 
 /* Steps that are done when their operation has succeeded. */
@@ -185,12 +185,12 @@ START_TEST(reaching)
     const struct plan_memory memory = { .flush = LSN_NONE };
     struct view view;
     view_of_standby(&view);
-    ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_YES);
+    ck_assert_int_eq(step_check_condition(&view, &step, &memory), AWAIT_YES);
     view.dcs.leader[0] = 'c';
-    ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, &step, &memory), AWAIT_FAILED);
     view.dcs.leader[0] = 'b';
     view.dcs.leader_exists = false;
-    ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, &step, &memory), AWAIT_FAILED);
 }
 END_TEST
 
@@ -214,7 +214,7 @@ static enum await shown(const struct view *view, enum sync_names_kind sync_names
     const struct step step = { .kind = STEP_AWAIT_SYNC_NAMES,
                                .sync_names = sync_names,
                                .names = view_names(name, NULL) };
-    return step_await(view, &step, &(struct plan_memory){ .flush = LSN_NONE });
+    return step_check_condition(view, &step, &(struct plan_memory){ .flush = LSN_NONE });
 }
 
 START_TEST(names_shown)
@@ -237,7 +237,7 @@ static enum await synced(const struct view *view, lsn_t flush)
     const struct step step = { .kind = STEP_AWAIT_SYNC,
                                .sync_names = SYNC_NAMES_LIST,
                                .names = view_names("b", "c") };
-    return step_await(view, &step, &(struct plan_memory){ .flush = flush });
+    return step_check_condition(view, &step, &(struct plan_memory){ .flush = flush });
 }
 
 static void two_standbys(struct view *view)
@@ -314,7 +314,7 @@ static enum await received(const struct view *view, const char *name, const char
     struct step step = { .kind = STEP_AWAIT_RECEIVED, .names = view_names(a, b) };
     if (name != NULL)
         step.name[0] = name[0];
-    return step_await(view, &step, &(struct plan_memory){ .flush = LSN_NONE });
+    return step_check_condition(view, &step, &(struct plan_memory){ .flush = LSN_NONE });
 }
 
 static void stopped_in_order(struct view *view)

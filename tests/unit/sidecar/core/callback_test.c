@@ -299,14 +299,14 @@ START_TEST(reloads_that_users_cause)
 {
     struct callback_reload reload = { .wanted = false };
     view.dcs.config_mod_revision = 7;
-    callback_watch_reload(&reload, &view);
-    callback_watch_reload(&reload, &view);
+    callback_note_reload_trigger(&reload, &view);
+    callback_note_reload_trigger(&reload, &view);
     ck_assert(!reload.wanted);
     if (_i == 0)
         view.dcs.config_mod_revision++;
     else
         view.requests.reload = true;
-    callback_watch_reload(&reload, &view);
+    callback_note_reload_trigger(&reload, &view);
     ck_assert(reload.wanted);
     ck_assert_str_eq(callback_phase_name(state.phase), "running");
 }

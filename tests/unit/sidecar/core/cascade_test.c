@@ -28,7 +28,7 @@ static struct member *cascading(struct view *view)
 static void pass(struct view *view, int64_t ms)
 {
     view->now = mono_add(view->now, ms);
-    cascade_observe(view);
+    cascade_update_memory(view);
 }
 
 START_TEST(follows_its_tag)
@@ -46,7 +46,7 @@ START_TEST(follows_its_tag)
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo:c");
     view.dcs.leader_exists = false;
     ck_assert_str_eq(cascade_upstream(&view, "a"), "");
-    cascade_observe(&view);
+    cascade_update_memory(&view);
     ck_assert_str_eq(cascade_own_upstream(&view), "");
 }
 END_TEST
@@ -212,9 +212,9 @@ START_TEST(is_never_synchronous)
         copy_member_name(tags->replicatefrom, "c");
     ck_assert_uint_eq(sync_standbys_to_keep(&view, why).n, 0);
     view.dcs.sync.standbys.n = 0;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 0);
     relay->state = MEMBER_STOPPED;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, _i == 0 ? 0 : 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, _i == 0 ? 0 : 1);
 }
 END_TEST
 
@@ -233,9 +233,9 @@ START_TEST(switchover_waits_for_a_direct_connection)
     struct view view;
     asynchronous_leader(&view);
     view_ask_failover(&view, "a", "b");
-    ck_assert(!cascade_is_direct(&view, "c"));
+    ck_assert(!cascade_streams_from_leader(&view, "c"));
     view_ask_failover(&view, "a", "c");
-    ck_assert(cascade_is_direct(&view, "c"));
+    ck_assert(cascade_streams_from_leader(&view, "c"));
     DECIDES(&view, "idle", ACT_WAIT);
     view.dcs.failover.age_ms = 8000;
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
@@ -245,7 +245,7 @@ START_TEST(switchover_waits_for_a_direct_connection)
     view_edit_peer(&view, "b")->member.streaming = true;
     copy_member_name(add_relay(&view, "c")->tags.replicatefrom, "b");
     view_ask_failover(&view, "a", "c");
-    ck_assert(!cascade_is_direct(&view, "c"));
+    ck_assert(!cascade_streams_from_leader(&view, "c"));
     DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
 }
 END_TEST

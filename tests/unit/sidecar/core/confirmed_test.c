@@ -18,14 +18,14 @@ static void setup(void)
 static lsn_t published(lsn_t flushed)
 {
     view_edit_walsender(&view, "b")->flush = flushed;
-    return confirmed_next(&boundaries, &view);
+    return confirmed_lsn_to_publish(&boundaries, &view);
 }
 
 START_TEST(a_position_inside_a_record_is_rounded_down)
 {
-    confirmed_note_boundary(&boundaries, 100);
-    confirmed_note_boundary(&boundaries, LSN_NONE);
-    confirmed_note_boundary(&boundaries, 200);
+    confirmed_add_record_boundary(&boundaries, 100);
+    confirmed_add_record_boundary(&boundaries, LSN_NONE);
+    confirmed_add_record_boundary(&boundaries, 200);
     ck_assert_uint_eq(published(99), LSN_NONE);
     ck_assert_uint_eq(published(199), 100);
     ck_assert_uint_eq(published(200), 200);
@@ -34,12 +34,12 @@ END_TEST
 
 START_TEST(only_new_boundaries_displace_old_ones)
 {
-    confirmed_note_boundary(&boundaries, 100);
+    confirmed_add_record_boundary(&boundaries, 100);
     for (int cycle = 0; cycle < 100; cycle++)
-        confirmed_note_boundary(&boundaries, 200);
+        confirmed_add_record_boundary(&boundaries, 200);
     ck_assert_uint_eq(published(150), 100);
     for (lsn_t lsn = 300; lsn <= 10000; lsn += 100)
-        confirmed_note_boundary(&boundaries, lsn);
+        confirmed_add_record_boundary(&boundaries, lsn);
     ck_assert_uint_eq(published(150), LSN_NONE);
     ck_assert_uint_eq(published(9950), 9900);
 }
@@ -47,9 +47,9 @@ END_TEST
 
 START_TEST(boundaries_of_a_rewound_history_are_forgotten)
 {
-    confirmed_note_boundary(&boundaries, 100);
-    confirmed_note_boundary(&boundaries, 300);
-    confirmed_note_boundary(&boundaries, 200);
+    confirmed_add_record_boundary(&boundaries, 100);
+    confirmed_add_record_boundary(&boundaries, 300);
+    confirmed_add_record_boundary(&boundaries, 200);
     ck_assert_uint_eq(published(150), LSN_NONE);
     ck_assert_uint_eq(published(350), 200);
 }
@@ -57,8 +57,8 @@ END_TEST
 
 START_TEST(the_position_only_advances_within_a_timeline)
 {
-    confirmed_note_boundary(&boundaries, 100);
-    confirmed_note_boundary(&boundaries, 200);
+    confirmed_add_record_boundary(&boundaries, 100);
+    confirmed_add_record_boundary(&boundaries, 200);
     view.dcs.confirmed_exists = true;
     view.dcs.confirmed = view.pg.timeline;
     view.dcs.confirmed_lsn = 100;
@@ -71,7 +71,7 @@ END_TEST
 
 START_TEST(only_the_running_leader_publishes)
 {
-    confirmed_note_boundary(&boundaries, 100);
+    confirmed_add_record_boundary(&boundaries, 100);
     view.pg.in_recovery = true;
     ck_assert_uint_eq(published(100), LSN_NONE);
     view.pg.in_recovery = false;

@@ -229,41 +229,41 @@ START_TEST(members_of_failsafe)
 {
     struct view view;
     view_of_leader(&view);
-    ck_assert_uint_eq(failsafe_members(&view).n, 0);
+    ck_assert_uint_eq(failsafe_members_to_list(&view).n, 0);
     view.policy.failsafe = true;
     struct peer *b = view_edit_peer(&view, "b");
     (void)text_copy(b->member.api_url, LIMIT_URL, "http://b:8008/patroni");
-    struct names names = failsafe_members(&view);
+    struct names names = failsafe_members_to_list(&view);
     ck_assert(names.n == 2 && names_has(&names, "a") && names_has(&names, "b"));
     /* Its key is gone. As long as /sync names it, it may race, and must be asked. */
     b->has_key = false;
     view.dcs.failsafe = names;
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names_has(&names, "b"));
     view.dcs.sync.standbys.n = 0;
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
     /* b is back; it promised nothing in the round that the lease may stand on. */
     view.dcs.failsafe = names;
     b->has_key = true;
     view.lease.failsafe_until = mono_add(view.now, 1);
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
     view.policy.failsafe = false; /* where nobody is named everybody may race */
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
     view.lease.failsafe_until = view.now;
     view.lease.inherited = true; /* the former process may have been promised something */
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
     view.policy.failsafe = true;
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
-    ck_assert_int_eq(failsafe_due(&view.lease).ms, MONO_NEVER.ms);
+    ck_assert_int_eq(failsafe_round_due_at(&view.lease).ms, MONO_NEVER.ms);
     view.policy.failsafe = view.lease.inherited = false;
-    ck_assert_uint_eq(failsafe_members(&view).n, 0);
+    ck_assert_uint_eq(failsafe_members_to_list(&view).n, 0);
     view.policy.failsafe = true;
-    names = failsafe_members(&view);
+    names = failsafe_members_to_list(&view);
     ck_assert(names.n == 2 && names_has(&names, "b"));
 }
 END_TEST
@@ -275,7 +275,7 @@ START_TEST(no_address_no_member)
     view_of_leader(&view);
     view.policy.failsafe = true;
     ck_assert_str_eq(view_edit_peer(&view, "b")->member.api_url, "");
-    struct names names = failsafe_members(&view);
+    struct names names = failsafe_members_to_list(&view);
     ck_assert(names.n == 1 && names_has(&names, "a"));
 }
 END_TEST
@@ -317,18 +317,18 @@ END_TEST
 START_TEST(due)
 {
     struct lease lease = { .ttl_ms = 10000, .owns_key = true };
-    ck_assert_int_eq(failsafe_due(&lease).ms, INT64_MAX);
+    ck_assert_int_eq(failsafe_round_due_at(&lease).ms, INT64_MAX);
     lease.held_once = true;
     lease.held_until = (struct mono){ 20000 };
-    ck_assert_int_eq(failsafe_due(&lease).ms, 13750);
+    ck_assert_int_eq(failsafe_round_due_at(&lease).ms, 13750);
     lease.held_ms = 4000; /* the ttl was raised since */
-    ck_assert_int_eq(failsafe_due(&lease).ms, 17500);
+    ck_assert_int_eq(failsafe_round_due_at(&lease).ms, 17500);
     lease.fencing_suspended = true;
-    ck_assert_int_eq(failsafe_due(&lease).ms, INT64_MAX);
+    ck_assert_int_eq(failsafe_round_due_at(&lease).ms, INT64_MAX);
     lease = (struct lease){ .ttl_ms = 10000, .held_once = true, .held_until = { 20000 } };
-    ck_assert_int_eq(failsafe_due(&lease).ms, INT64_MAX);
+    ck_assert_int_eq(failsafe_round_due_at(&lease).ms, INT64_MAX);
     lease.keyless = true;
-    ck_assert_int_eq(failsafe_due(&lease).ms, 13750);
+    ck_assert_int_eq(failsafe_round_due_at(&lease).ms, 13750);
 }
 END_TEST
 

@@ -21,18 +21,18 @@ static void follow_with_record_at(int64_t revisions_after_the_key)
 START_TEST(our_leader_keeps_its_records)
 {
     follow_with_record_at(0);
-    ck_assert(!view_has_stale_records(&view));
+    ck_assert(!view_has_stale_leader_records(&view));
     follow_with_record_at(5); /* adopted */
-    ck_assert(!view_has_stale_records(&view));
+    ck_assert(!view_has_stale_leader_records(&view));
 }
 END_TEST
 
 START_TEST(a_record_older_than_the_key_is_outdated)
 {
     follow_with_record_at(-1);
-    ck_assert(view_has_stale_records(&view));
+    ck_assert(view_has_stale_leader_records(&view));
     view.dcs.holder.exists = false;
-    ck_assert(!view_has_stale_records(&view));
+    ck_assert(!view_has_stale_leader_records(&view));
 }
 END_TEST
 
@@ -42,7 +42,7 @@ START_TEST(records_stay_until_the_promotion)
     follow_with_record_at(-1);
     for (size_t i = 0; i < view.dcs.n_peers; i++)
         view.dcs.peers[i].member.role = MEMBER_ROLE_REPLICA;
-    ck_assert(!view_has_stale_records(&view));
+    ck_assert(!view_has_stale_leader_records(&view));
 }
 END_TEST
 

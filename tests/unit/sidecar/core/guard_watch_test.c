@@ -33,15 +33,15 @@ START_TEST(silence_suspends_renewal_after_500_ms)
     view.guard.connected = facts.dying = _i == 1;
     judge_after(0);
     ck_assert(!judge_after(500).guard_silent);
-    ck_assert(guard_watch_is_waiting(&watch) && !watch.renewal_suspended);
+    ck_assert(guard_watch_report_is_pending(&watch) && !watch.renewal_suspended);
     ck_assert(judge_after(1).guard_silent);
-    ck_assert(!guard_watch_is_waiting(&watch) && watch.renewal_suspended);
+    ck_assert(!guard_watch_report_is_pending(&watch) && watch.renewal_suspended);
     ck_assert(!judge_after(1).guard_silent); /* reported once */
     ck_assert(watch.renewal_suspended);
     view.guard.connected = true;
     facts.dying = false;
     judge_after(1);
-    ck_assert(!guard_watch_is_waiting(&watch) && !watch.renewal_suspended);
+    ck_assert(!guard_watch_report_is_pending(&watch) && !watch.renewal_suspended);
 }
 END_TEST
 

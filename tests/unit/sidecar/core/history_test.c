@@ -31,14 +31,14 @@ START_TEST(standby)
 {
     struct view view;
     leader_on_two(&view);
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.pg.position = VIEW_LSN + 1;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
     view.pg.timeline = view.dcs.confirmed;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     /* Two different timelines 2 (two crashed promotions). */
     view.pg.timeline.entries[0].switch_at--;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
 }
 END_TEST
 
@@ -49,11 +49,11 @@ START_TEST(stopped_primary)
     leader_on_two(&view);
     down(&view, true, true);
     view.pg.position = VIEW_LSN - 1;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.pg.position = VIEW_LSN;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
     view.pg.down.was_primary = false; /* a standby's is the end of what it has */
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
 }
 END_TEST
 
@@ -64,17 +64,17 @@ START_TEST(crashed_primary)
     leader_on_two(&view);
     down(&view, true, false);
     view.pg.position = VIEW_LSN - 1000;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     view.pg.position = VIEW_LSN + 1000;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
     view.pg.down.was_primary = false;
     view.pg.position = VIEW_LSN - 1000;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.memory.rewind_checked = true; /* pg_rewind has read the WAL itself */
     view.pg.down.was_primary = true;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.pg.down.rewinding = true; /* begun anew since, and cut short */
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
 }
 END_TEST
 
@@ -88,19 +88,19 @@ START_TEST(leader_history)
     b->timeline = (struct timeline){ .tli = 2 };
     view.dcs.confirmed.tli = 1; /* of the leader before */
     view.dcs.confirmed.n = 0;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     b->timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN } } };
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.dcs.confirmed_exists = false;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     b->timeline = (struct timeline){ .tli = 1 };
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     b->member.timeline = 1; /* timeline 1 has no history */
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     b->member.timeline = 0;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     view.dcs.n_peers = 0;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
 }
 END_TEST
 
@@ -109,13 +109,13 @@ START_TEST(own_history_unknown)
     struct view view;
     leader_on_two(&view);
     view.pg.timeline.tli = 0;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
     leader_on_two(&view);
     struct peer *b = view_edit_peer(&view, "b");
     view.dcs.confirmed_exists = false;
     b->timeline = (struct timeline){ .tli = 0 };
     b->member.timeline = 0;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_UNKNOWN);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
 }
 END_TEST
 
@@ -128,9 +128,9 @@ START_TEST(surplus_wal)
     view.pg.standby.replayed = VIEW_LSN - 100;
     PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, fast stop?, kill");
     view.pg.standby.wal_exhausted = true; /* the first part of a record */
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_SAME);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
     view.pg.standby.replayed = VIEW_LSN + 100;
-    ck_assert_int_eq(history_against_leader(&view), HISTORY_DIVERGED);
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
 
     down(&view, false, true);
     view.pg.position = VIEW_LSN - 100;
@@ -156,7 +156,7 @@ START_TEST(diverged_while_starting)
     view.pg.position = VIEW_LSN + 1;
     struct decision decision = DECIDES(&view, "starting", ACT_REWIND);
     view.pg.in_backup = _i == 1;
-    struct plan plan = plan_make(&view, &decision);
+    struct plan plan = plan_for_decision(&view, &decision);
     ck_assert_int_eq(plan.steps[plan.n - 2].recovers, !view.pg.in_backup);
 }
 END_TEST
@@ -233,13 +233,13 @@ START_TEST(mends_after_the_checkpoint)
     struct peer *b = view_edit_peer(&view, "b");
     b->member.checkpoint_pending = true;
     expect(&view, ACT_REWIND, "has diverged");
-    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_NOT_YET);
+    ck_assert_int_eq(step_check_condition(&view, &step, NULL), AWAIT_NOT_YET);
     b->member.checkpoint_pending = false;
-    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_YES);
+    ck_assert_int_eq(step_check_condition(&view, &step, NULL), AWAIT_YES);
     b->member.state = MEMBER_STOPPING;
-    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, &step, NULL), AWAIT_FAILED);
     view.dcs.leader_exists = false;
-    ck_assert_int_eq(step_await(&view, &step, NULL), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, &step, NULL), AWAIT_FAILED);
 }
 END_TEST
 

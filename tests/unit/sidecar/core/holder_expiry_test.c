@@ -29,9 +29,9 @@ START_TEST(the_wait_runs_from_the_first_sight_of_the_last_renewal)
 {
     holder_expiry_note_renewal(&expiry, 7, 3000, (struct mono){ 1000 });
     ck_assert_int_eq(gone_at_ms(), MONO_NEVER.ms);
-    ck_assert(holder_expiry_needs_query(&expiry, &dcs));
+    ck_assert(holder_expiry_needs_lease_query(&expiry, &dcs));
     ck_assert(holder_expiry_note_lease_reply(&expiry, &gone));
-    ck_assert(!holder_expiry_needs_query(&expiry, &dcs));
+    ck_assert(!holder_expiry_needs_lease_query(&expiry, &dcs));
     holder_expiry_note_renewal(&expiry, 7, 3000, (struct mono){ 2000 });
     holder_expiry_note_renewal(&expiry, 0, 0, (struct mono){ 2000 });
     ck_assert_int_eq(gone_at_ms(), 1000 + TTL_MS);
@@ -73,7 +73,7 @@ START_TEST(only_a_key_that_was_lost_is_waited_for)
         dcs.leader_exists = why == 1;
         dcs.holder.exists = why != 2;
         dcs.holder.released = why == 3;
-        ck_assert(!holder_expiry_needs_query(&expiry, &dcs));
+        ck_assert(!holder_expiry_needs_lease_query(&expiry, &dcs));
         ck_assert(holder_expiry_note_lease_reply(&expiry, &gone));
         ck_assert_int_eq(gone_at_ms(), MONO_NEVER.ms);
     }

@@ -35,7 +35,7 @@ static void start(struct keeper_policy policy)
 
 static void grant(int64_t ttl_s)
 {
-    keeper_granted(&keeper, &(struct keeper_grant){ LEASE, ttl_s, now }, now);
+    keeper_on_lease_granted(&keeper, &(struct keeper_grant){ LEASE, ttl_s, now }, now);
 }
 
 static struct keeper_reply good_reply(void)
@@ -59,13 +59,13 @@ static struct keeper_reply good_reply(void)
 
 static enum lease_verdict renewed(struct keeper_reply reply)
 {
-    return keeper_renewed(&keeper, &reply, &holder, now);
+    return keeper_on_renewal_reply(&keeper, &reply, &holder, now);
 }
 
 static void pass(int64_t ms)
 {
     now = mono_add(now, ms);
-    keeper_alive(&keeper, now);
+    keeper_note_sidecar_progress(&keeper, now);
 }
 
 static void follow(void)
@@ -88,18 +88,18 @@ static void lead(void)
 START_TEST(asks_until_it_has_a_lease)
 {
     start((struct keeper_policy){ .ttl_ms = TTL_MS, .witness = true });
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert(!effects().grant);
-    keeper_move_ended(&keeper, ERR_CONFLICT, 0, now);
+    keeper_on_key_move_ended(&keeper, ERR_CONFLICT, 0, now);
     ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
-    keeper_granted(&keeper, &(struct keeper_grant){ .id = 0 }, now);
+    keeper_on_lease_granted(&keeper, &(struct keeper_grant){ .id = 0 }, now);
     ck_assert_int_eq(timer_in(), 250);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert(effects().grant);
     grant(10); /* etcd's minimum */
     ck_assert_int_eq(timer_in(), TTL_MS / 2);
     ck_assert(keeper.lease.ttl_ms == TTL_MS && keeper.etcd_min_ttl_ms == 10000);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_FIRST_ATTEMPT);
     keeper.lease.keyless = true;
     ck_assert(renewed(good_reply()) == LEASE_CONFIRMED && !effects().send_deadline);
@@ -109,7 +109,7 @@ END_TEST
 START_TEST(a_follower_replaces_its_lease)
 {
     follow();
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert_int_eq(timer_in(), TTL_MS / 16);
     ck_assert_int_eq(renewed(good_reply()), LEASE_CONFIRMED);
     ck_assert_int_eq(timer_in(), TTL_MS * 2 / 5);
@@ -128,7 +128,7 @@ START_TEST(a_follower_replaces_its_lease)
     lead();
     keeper_set_ttl(&keeper, 4000, now);
     keeper_end_ownership(&keeper);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert_int_eq(keeper.lease.id, 0);
 }
 END_TEST
@@ -137,7 +137,7 @@ START_TEST(a_leader_renews_in_rounds)
 {
     lead();
     pass(TTL_MS / 8);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_NEXT_ATTEMPT);
     ck_assert_int_eq(renewed(good_reply()), LEASE_CONFIRMED);
     struct keeper_effects taken = effects();
@@ -190,22 +190,22 @@ START_TEST(suspension_and_stall_stop_renewals_and_promises)
     ck_assert(!effects().cancel_renewals);
     keeper_suspend_renewal(&keeper, true, now);
     pass(1000);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     keeper_failsafe_acked(&keeper, now, TTL_MS);
     ck_assert(effects().renew == KEEPER_NO_RENEWAL && keeper.lease.held_until.ms == until.ms);
-    keeper_adopted(&keeper, &(struct lease_adoption){ LEASE, KEY, KEY, until }, now);
+    keeper_key_adopted(&keeper, &(struct lease_adoption){ LEASE, KEY, KEY, until }, now);
     ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
     ck_assert_int_eq(keeper.lease.held_until.ms, until.ms + MARGIN_MS);
 
     lead();
     keeper.policy.stall_limit_ms = 500;
     now = mono_add(now, 501);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     keeper_failsafe_acked(&keeper, now, TTL_MS);
     ck_assert(keeper.stalled && keeper.lease.held_until.ms == until.ms);
     ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
     pass(0);
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_FIRST_ATTEMPT);
     keeper_failsafe_acked(&keeper, now, 2 * TTL_MS);
     ck_assert_int_eq(effects().deadline.ms, now.ms + TTL_MS - MARGIN_MS);
@@ -220,7 +220,7 @@ START_TEST(nothing_is_offered_without_a_holding_or_in_pause)
     keeper_resend_deadline(&keeper, now);
     ck_assert(!keeper_key_acquired(&keeper, OTHER_LEASE, &(struct lease_acquisition){ KEY, now }));
     ck_assert(keeper_key_acquired(&keeper, LEASE, &(struct lease_acquisition){ KEY, now }));
-    keeper_adopted(&keeper, &(struct lease_adoption){ LEASE, KEY, KEY, MONO_NEVER }, now);
+    keeper_key_adopted(&keeper, &(struct lease_adoption){ LEASE, KEY, KEY, MONO_NEVER }, now);
     keeper_resend_deadline(&keeper, now);
     ck_assert(!effects().send_deadline);
     keeper_set_fencing_suspended(&keeper, true, true, now);
@@ -240,7 +240,7 @@ static bool starts_move(void)
 
 static bool sends_move(int64_t ttl_s)
 {
-    keeper_move_granted(&keeper, &(struct keeper_grant){ OTHER_LEASE, ttl_s, now });
+    keeper_on_new_lease_granted(&keeper, &(struct keeper_grant){ OTHER_LEASE, ttl_s, now });
     return effects().move;
 }
 
@@ -252,14 +252,14 @@ START_TEST(a_shorter_lease_waits_for_the_holding)
     ck_assert_int_eq(keeper_failsafe_ttl_ms(&keeper), 4000);
     pass(4000);
     ck_assert(starts_move() && !starts_move());
-    keeper_move_granted(&keeper, &(struct keeper_grant){ .id = 0 });
+    keeper_on_new_lease_granted(&keeper, &(struct keeper_grant){ .id = 0 });
     ck_assert(starts_move() && !sends_move(3));
     ck_assert(starts_move() && sends_move(4) && !starts_move());
-    keeper_timer(&keeper, now);
+    keeper_on_timer(&keeper, now);
     ck_assert_int_eq(effects().renew, KEEPER_NO_RENEWAL);
-    keeper_move_ended(&keeper, ERR_CONFLICT, 0, now);
+    keeper_on_key_move_ended(&keeper, ERR_CONFLICT, 0, now);
     ck_assert(starts_move() && sends_move(4));
-    keeper_move_ended(&keeper, ERR_OK, KEY + 1, now);
+    keeper_on_key_move_ended(&keeper, ERR_OK, KEY + 1, now);
     struct keeper_effects taken = effects();
     ck_assert(taken.moved && taken.send_deadline && keeper.cookie_lease == OTHER_LEASE);
     ck_assert(keeper.lease.mod_revision == KEY + 1 && keeper.granted_ms == 4000);
@@ -271,7 +271,7 @@ START_TEST(a_move_in_doubt_is_found_by_a_renewal)
     lead();
     keeper_set_ttl(&keeper, 20000, now);
     ck_assert(starts_move() && sends_move(20));
-    keeper_move_ended(&keeper, ERR_TIMEOUT, 0, now);
+    keeper_on_key_move_ended(&keeper, ERR_TIMEOUT, 0, now);
     ck_assert(!starts_move());
     struct keeper_reply reply = good_reply();
     reply.renewal.key_lease = OTHER_LEASE;
@@ -344,12 +344,12 @@ START_TEST(a_renewal_stays_with_one_etcd_member)
     struct lease_sequence sequence = lease_sequence_begin(0, 2);
     for (enum lease_stage stage = LEASE_READ_TERM; stage != LEASE_COMPLETE; stage++) {
         ck_assert(sequence.stage == stage && !sequence.renewal.complete);
-        lease_sequence_reply(&sequence, &reply);
+        lease_sequence_record_reply(&sequence, &reply);
     }
     ck_assert(sequence.renewal.complete && sequence.renewal.sent.ms == 5);
     sequence = lease_sequence_begin(3, 2);
     ck_assert_int_eq(sequence.stage, LEASE_KEEP_ALIVE);
-    lease_sequence_reply(&sequence, &reply);
+    lease_sequence_record_reply(&sequence, &reply);
     ck_assert(sequence.stage == LEASE_OTHER_MEMBER && !sequence.renewal.complete);
 }
 END_TEST

@@ -60,7 +60,7 @@ START_TEST(a_decision_becomes_a_plan)
     ck_assert(SEND(.kind = MACHINE_RELOAD).cycle_now);
     observe();
     ck_assert(begins_plan());
-    ck_assert_int_eq(run_action(&machine.run), ACT_RELOAD);
+    ck_assert_int_eq(run_current_action(&machine.run), ACT_RELOAD);
     ck_assert(machine_defers_decision(&machine));
     ck_assert(!begins_plan());
 }
@@ -89,7 +89,7 @@ START_TEST(safety_interrupts_and_begins_in_the_same_cycle)
     ck_assert_int_eq(SEND(.kind = MACHINE_PLAN).ended.plan, OUTCOME_INTERRUPTED);
     ck_assert_int_eq(machine.retry.action, ACT_WAIT);
     ck_assert(SEND(.kind = MACHINE_ACT).plan_began);
-    ck_assert_int_eq(run_action(&machine.run), ACT_FENCE);
+    ck_assert_int_eq(run_current_action(&machine.run), ACT_FENCE);
 }
 END_TEST
 
@@ -321,14 +321,14 @@ START_TEST(peers_are_asked_in_a_race_and_a_handover)
     machine.decision.poll_peers = true;
     ck_assert_int_eq(finish(ERR_OK).poll_peers_ms, 500);
     ck_assert_int_eq(begin(ACT_HANDOVER, waiting[_i]).poll_peers_ms, CYCLE_HANDOVER_MS);
-    ck_assert_int_eq(machine_next_cycle(&machine).in_ms, CYCLE_HANDOVER_MS);
+    ck_assert_int_eq(machine_next_cycle_timing(&machine).in_ms, CYCLE_HANDOVER_MS);
 }
 END_TEST
 
 static void expect_pace(int64_t in_ms, int64_t slack_ms)
 {
-    ck_assert_int_eq(machine_next_cycle(&machine).in_ms, in_ms);
-    ck_assert_int_eq(machine_next_cycle(&machine).slack_ms, slack_ms);
+    ck_assert_int_eq(machine_next_cycle_timing(&machine).in_ms, in_ms);
+    ck_assert_int_eq(machine_next_cycle_timing(&machine).slack_ms, slack_ms);
 }
 
 START_TEST(whatever_goes_on_speeds_up_the_cycle)
@@ -344,7 +344,7 @@ START_TEST(whatever_goes_on_speeds_up_the_cycle)
     view.dcs.leader_exists = _i != 4;
     view.guard.stop_requested = _i == 5;
     view.pg.state = _i == 6 ? PG_STARTING : _i == 7 ? PG_STOPPING : PG_UP;
-    ck_assert(machine_next_cycle(&machine).busy);
+    ck_assert(machine_next_cycle_timing(&machine).busy);
     expect_pace(CYCLE_BUSY_MS, 0);
 }
 END_TEST
@@ -364,7 +364,8 @@ START_TEST(the_cycle_runs_when_a_demotion_is_due)
 {
     view_of_leader(&view);
     expect_pace(CYCLE_IDLE_MS, CYCLE_SLACK_MS);
-    view.now = mono_add(view.lease.held_until, -lease_demote_ms(&view.lease, false) - 1200);
+    view.now =
+        mono_add(view.lease.held_until, -lease_demote_threshold_ms(&view.lease, false) - 1200);
     expect_pace(1201, 0);
     view.now = mono_add(view.now, 1201);
     expect_pace(CYCLE_IDLE_MS, CYCLE_SLACK_MS);

@@ -16,7 +16,7 @@ START_TEST(clones_from_nobody)
     struct view view;
     view_of_orphan(&view);
     struct decision decision = DECIDES(&view, "clone", ACT_CLONE);
-    const struct plan plan = plan_make(&view, &decision);
+    const struct plan plan = plan_for_decision(&view, &decision);
     ck_assert_int_eq(plan.steps[0].kind, STEP_WRITE_DATA_ID);
     ck_assert_int_eq(plan.steps[1].kind, STEP_BASE_BACKUP);
     ck_assert_str_eq(plan.steps[1].name, "");

@@ -11,18 +11,18 @@ static void paused(struct view *view, void (*situation)(struct view *))
 {
     situation(view);
     view->policy.pause = true;
-    pause_observe(view);
+    pause_update_memory(view);
 }
 
 /* The check for an unmanaged server comes first, and succeeds. */
 static void pass_check(struct view *view)
 {
-    pause_observe(view);
+    pause_update_memory(view);
     PLANS(view, ACT_STOP_UNMANAGED, "stop unmanaged server");
     view->pg.down.unmanaged = FACT_FALSE;
     view->pg.down.unmanaged_primary = FACT_UNKNOWN;
     pause_note_plan_success(view, ACT_STOP_UNMANAGED);
-    pause_observe(view);
+    pause_update_memory(view);
 }
 
 static void started_by_hand(struct view *view, bool primary)
@@ -32,14 +32,14 @@ static void started_by_hand(struct view *view, bool primary)
     view->pg.down.unmanaged_primary = fact_of(primary);
     view->dcs.holder.fencing_suspended = primary;
     copy_member_name(view->dcs.holder.name, primary ? "a" : "b");
-    pause_observe(view);
+    pause_update_memory(view);
 }
 
 START_TEST(no_check_without_a_pause)
 {
     struct view view;
     view_of_lost_postmaster(&view);
-    pause_observe(&view);
+    pause_update_memory(&view);
     DECIDES(&view, "release-to-successor", ACT_RELEASE);
     paused(&view, view_of_leader);
     ck_assert(!view.memory.pause.exposed);
@@ -156,10 +156,10 @@ START_TEST(a_failover_starts_only_its_own_members)
     view_ask_failover(&view, "a", "b");
     ck_assert(pause_start_is_requested(&view));
     pause_note_plan_success(&view, ACT_RELEASE);
-    pause_observe(&view);
+    pause_update_memory(&view);
     DECIDES(&view, "pause", ACT_WAIT);
     view.policy.pause = false;
-    pause_observe(&view);
+    pause_update_memory(&view);
     ck_assert(!view.memory.pause.stays_down);
 }
 END_TEST
@@ -172,21 +172,21 @@ START_TEST(no_asynchronous_switchover_after_a_crash)
     view_ask_failover(&view, "a", "b");
     pass_check(&view);
     struct decision decision = { .action = ACT_WAIT };
-    ck_assert(pause_answer_failover(&view, &decision));
+    ck_assert(pause_decide_failover_request(&view, &decision));
     ck_assert_int_eq(decision.action, ACT_CLEAR_FAILOVER);
     SAYS(decision, "pgvigilctl failover");
     struct view unread = view;
     unread.pg.dir = DATA_DIR_UNKNOWN;
     unread.pg.down.was_primary = false;
-    ck_assert(pause_answer_failover(&unread, &decision) && decision.action == ACT_WAIT);
+    ck_assert(pause_decide_failover_request(&unread, &decision) && decision.action == ACT_WAIT);
     unread.guard.connected = false;
     unread.guard.gone = true;
     DECIDES(&unread, "release-without-guard", ACT_CLEAR_FAILOVER);
     view.pg.down.clean_stop = true;
-    ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
+    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_RELEASE);
     view.pg.down.clean_stop = false;
     view_ask_failover(&view, "", "b");
-    ck_assert(pause_answer_failover(&view, &decision) && decision.action == ACT_RELEASE);
+    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_RELEASE);
 }
 END_TEST
 
@@ -228,22 +228,22 @@ START_TEST(only_the_last_leader_reclaims_the_key)
     struct view view;
     paused(&view, view_of_leaderless);
     view.requests.restart = true;
-    pause_observe(&view);
+    pause_update_memory(&view);
     view.pg.down.was_primary = true;
     copy_member_name(view.dcs.holder.name, "b");
-    pause_observe(&view);
+    pause_update_memory(&view);
     DECIDES(&view, "race", ACT_WAIT);
     copy_member_name(view.dcs.holder.name, "a");
-    pause_observe(&view);
+    pause_update_memory(&view);
     view.requests.restart = view.pg.down.was_primary = false;
-    pause_observe(&view);
+    pause_update_memory(&view);
     struct decision decision = DECIDES(&view, "race", ACT_ACQUIRE);
     ck_assert(!decision.accepts_loss);
     view.dcs.holder =
         (struct lease_holder){ .exists = true, .fencing_suspended = true, .lease_gone = true };
     DECIDES(&view, "race", ACT_WAIT);
     view.dcs.leader_exists = true;
-    pause_observe(&view);
+    pause_update_memory(&view);
     ck_assert(!view.memory.pause.reclaims);
 }
 END_TEST
@@ -317,7 +317,7 @@ START_TEST(outside_a_pause_only_a_server_that_answers_is_stopped)
     struct view view;
     view_of_stopped(&view);
     view.pg.down.unmanaged = FACT_TRUE;
-    pause_observe(&view);
+    pause_update_memory(&view);
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.unmanaged_primary = FACT_TRUE;
     DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);

@@ -51,13 +51,13 @@ static void every_plan(plan_fn *fn, void *arg)
         for (int action = 0; action < ACT_MAX; action++) {
             decision.action = (enum action)action;
             view.policy.standby_cluster = action == ACT_DEMOTE_CLUSTER;
-            struct plan plan = plan_make(&view, &decision);
+            struct plan plan = plan_for_decision(&view, &decision);
             fn(&view, &plan, arg);
             if (action != ACT_RECLONE)
                 continue;
             struct decision keeping = decision;
             keeping.keeps_data = true;
-            plan = plan_make(&view, &keeping);
+            plan = plan_for_decision(&view, &keeping);
             fn(&view, &plan, arg);
         }
     }
@@ -116,7 +116,8 @@ START_TEST(every_step_is_used)
     static struct view demoted;
     view_of_lost_postmaster(&demoted);
     demoted.policy.standby_cluster = demoted.pg.down.clean_stop = true;
-    struct plan plan = plan_make(&demoted, &(struct decision){ .action = ACT_START_STANDBY });
+    struct plan plan =
+        plan_for_decision(&demoted, &(struct decision){ .action = ACT_START_STANDBY });
     mark_kinds(&demoted, &plan, seen);
     for (int kind = 0; kind < STEP_MAX; kind++)
         ck_assert_msg(seen[kind], "no plan has \"%s\"", step_name((enum step_kind)kind));
@@ -151,7 +152,7 @@ static void check_write_sync_last(const struct view *view, const struct plan *pl
 {
     int promote = find(plan, STEP_PROMOTE);
     (void)arg;
-    if (promote < 0 || (!view->policy.sync_on && !sync_in_force(&view->dcs.sync)))
+    if (promote < 0 || (!view->policy.sync_on && !sync_mode_is_active(&view->dcs.sync)))
         return;
     const struct step *before = &plan->steps[promote - 1];
     ck_assert_int_eq(before->kind, STEP_WRITE_SYNC);
@@ -212,8 +213,8 @@ static void check_cover(const struct view *view, const struct plan *plan, void *
         if (step->kind == STEP_DELETE_SYNC)
             sync.n = 0;
         if (step->kind == STEP_SET_SYNC_NAMES)
-            covered_by_sync_names =
-                step->sync_names == SYNC_NAMES_PLACEHOLDER || names_covers(&step->names, &sync);
+            covered_by_sync_names = step->sync_names == SYNC_NAMES_PLACEHOLDER ||
+                                    names_contains_all(&step->names, &sync);
         bool protects = step->kind != STEP_WAKE_WAITERS;
         ck_assert_msg(covered_by_sync_names && protects != step->optional, "%s: %s",
                       action_name(plan->action), step_name(step->kind));

@@ -20,7 +20,7 @@ static void set_up(void)
 /* The first step of this kind in the action's plan, or NULL. */
 static const struct step *step_of(enum action action, enum step_kind kind)
 {
-    plan = plan_make(&view, &(struct decision){ .action = action, .peer = "b" });
+    plan = plan_for_decision(&view, &(struct decision){ .action = action, .peer = "b" });
     for (size_t i = 0; i < plan.n; i++)
         if (plan.steps[i].kind == kind)
             return &plan.steps[i];
@@ -81,7 +81,7 @@ END_TEST
 
 static enum await awaits(enum step_kind kind)
 {
-    return step_await(&view, &(struct step){ .kind = kind }, &(struct plan_memory){ 0 });
+    return step_check_condition(&view, &(struct step){ .kind = kind }, &(struct plan_memory){ 0 });
 }
 
 START_TEST(what_ends_a_script)

@@ -21,7 +21,7 @@ START_TEST(nothing)
     PLANS(&view, ACT_WAIT, "");
     for (int none = ACT_MAX; none <= ACT_MAX + 1; none++) {
         const struct decision decision = { .action = (enum action)none };
-        ck_assert_uint_eq(plan_make(&view, &decision).n, 0);
+        ck_assert_uint_eq(plan_for_decision(&view, &decision).n, 0);
     }
 }
 END_TEST
@@ -109,12 +109,12 @@ START_TEST(demote)
     view.lease.held_until = mono_add(view.now, 1249);
     PLANS(&view, ACT_DEMOTE, STOP);
     struct decision decision = decide(&view);
-    ck_assert_int_eq(plan_make(&view, &decision).steps[0].deadline_ms, 499);
+    ck_assert_int_eq(plan_for_decision(&view, &decision).steps[0].deadline_ms, 499);
     view.lease.held_until = mono_add(view.now, 450);
-    ck_assert_int_eq(plan_make(&view, &decision).steps[0].deadline_ms, 100);
+    ck_assert_int_eq(plan_for_decision(&view, &decision).steps[0].deadline_ms, 100);
     view.lease.fencing_suspended =
         true; /* L8: a backend that does not end must not keep the plan for ever */
-    ck_assert_int_eq(plan_make(&view, &decision).steps[0].deadline_ms, 20000);
+    ck_assert_int_eq(plan_for_decision(&view, &decision).steps[0].deadline_ms, 20000);
 }
 END_TEST
 
@@ -234,7 +234,7 @@ START_TEST(leave)
     view.guard.stop_requested = true;
     PLANS(&view, ACT_LEAVE, "ask to leave /sync?, await leaving /sync?, " STOP);
     struct decision decision = decide(&view);
-    ck_assert_int_eq(plan_make(&view, &decision).steps[1].deadline_ms, 2000);
+    ck_assert_int_eq(plan_for_decision(&view, &decision).steps[1].deadline_ms, 2000);
     view.dcs.sync.standbys.n = 0;
     PLANS(&view, ACT_LEAVE, STOP);
 }
@@ -362,7 +362,7 @@ START_TEST(sync_shrink)
 
     char words[VIEW_PLAN_TEXT];
     struct decision two_stay = { .action = ACT_SYNC_REMOVE, .names = view_names("b", "c") };
-    struct plan plan = plan_make(&view, &two_stay);
+    struct plan plan = plan_for_decision(&view, &two_stay);
     ck_assert_str_eq(plan_words(&plan, words),
                      "write /sync {b,c}, set synchronous names=nobody, verify commits wait, "
                      "set synchronous names=names {b,c}, await synchronous names=names {b,c}, "

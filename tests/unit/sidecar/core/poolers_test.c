@@ -26,11 +26,11 @@ START_TEST(a_pause_needs_every_registered_pooler)
     ck_assert(poolers_register(&roster, "p", 7, now));
     ck_assert(poolers_register(&roster, "q", 6, now));
     ck_assert(poolers_register(&roster, "r", 7, now));
-    ck_assert_int_eq(poolers_observe(&roster, now).paused, 0);
+    ck_assert_int_eq(poolers_expire_and_summarize(&roster, now).paused, 0);
     ck_assert(poolers_register(&roster, "q", 7, now));
     ck_assert(poolers_register(&roster, "q", 0, now)); /* an older poll arrives late */
-    ck_assert_int_eq(poolers_observe(&roster, now).paused, 7);
-    ck_assert_uint_eq(poolers_observe(&roster, now).registered, 3);
+    ck_assert_int_eq(poolers_expire_and_summarize(&roster, now).paused, 7);
+    ck_assert_uint_eq(poolers_expire_and_summarize(&roster, now).registered, 3);
 }
 END_TEST
 
@@ -41,8 +41,10 @@ START_TEST(registrations_end)
     ck_assert(poolers_register(&roster, "alive", 7, mono_add(now, 1)));
     poolers_remove(&roster, "leaving");
     poolers_remove(&roster, "unknown");
-    ck_assert_uint_eq(poolers_observe(&roster, mono_add(now, POOLER_VALID_MS)).registered, 2);
-    ck_assert_int_eq(poolers_observe(&roster, mono_add(now, POOLER_VALID_MS + 1)).paused, 7);
+    ck_assert_uint_eq(
+        poolers_expire_and_summarize(&roster, mono_add(now, POOLER_VALID_MS)).registered, 2);
+    ck_assert_int_eq(
+        poolers_expire_and_summarize(&roster, mono_add(now, POOLER_VALID_MS + 1)).paused, 7);
 }
 END_TEST
 
@@ -70,7 +72,7 @@ static size_t pause_step(const struct plan *plan)
 START_TEST(only_planned_stops_wait)
 {
     for (enum action action = 0; action < ACT_MAX; action++) {
-        const struct plan plan = plan_make(&view, &(struct decision){ .action = action });
+        const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = action });
         size_t at = pause_step(&plan);
         ck_assert((at < plan.n) == (action == ACT_HANDOVER || action == ACT_RESTART));
         if (at == plan.n)
@@ -83,7 +85,7 @@ START_TEST(only_planned_stops_wait)
         ck_assert(plan_is_preempted(action, STEP_PAUSE_POOLERS, ACT_SYNC_REMOVE));
     }
     view.policy.pooler_pause_ms = 0;
-    const struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_HANDOVER });
+    const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_HANDOVER });
     ck_assert_uint_eq(pause_step(&plan), plan.n);
 }
 END_TEST
@@ -95,7 +97,7 @@ static void begin_pause(void)
                               2,
                               { { STEP_PAUSE_POOLERS, 2000, true }, { STEP_STOP_FAST } } };
     run_begin(&run, &view, &effects);
-    run_no_operation(&run, &effects);
+    run_step_has_no_operation(&run, &effects);
     view.poolers = (struct poolers_view){ .registered = 1, .paused = 5 };
 }
 
@@ -110,7 +112,7 @@ START_TEST(the_wait_ends)
 {
     begin_pause();
     ck_assert_int_eq(advance(), OUTCOME_NONE);
-    int64_t pause = poolers_report(&view, &run).pause;
+    int64_t pause = poolers_build_report(&view, &run).pause;
     ck_assert_int_ne(pause, 0);
     if (_i == 0)
         view.poolers.paused = pause;
@@ -121,8 +123,8 @@ START_TEST(the_wait_ends)
     if (_i == 3)
         view.now = mono_add(view.now, 2000);
     ck_assert_int_eq(advance(), _i == 3 ? OUTCOME_FAILED : OUTCOME_COMPLETED);
-    ck_assert_int_eq(run_step(&run)->kind, STEP_STOP_FAST);
-    ck_assert_int_eq(poolers_report(&view, &run).pause, _i == 2 ? 0 : pause);
+    ck_assert_int_eq(run_current_step(&run)->kind, STEP_STOP_FAST);
+    ck_assert_int_eq(poolers_build_report(&view, &run).pause, _i == 2 ? 0 : pause);
 }
 END_TEST
 
@@ -131,7 +133,7 @@ START_TEST(an_abandoned_handover_withdraws_the_pause)
     struct effects effects = { .cycle_now = false };
     begin_pause();
     run_interrupt(&run, &view, &effects);
-    const struct pooler_report report = poolers_report(&view, &run);
+    const struct pooler_report report = poolers_build_report(&view, &run);
     ck_assert_int_eq(report.server, POOLER_SERVER_PRIMARY);
     ck_assert_int_eq(report.pause, 0);
     ck_assert_int_eq(report.leader_revision, VIEW_KEY_REVISION);
@@ -141,20 +143,20 @@ END_TEST
 START_TEST(a_server_is_unavailable_only_on_evidence)
 {
     view.pg.state = PG_STARTING;
-    ck_assert_int_eq(poolers_report(&view, &run).server, POOLER_SERVER_UNKNOWN);
+    ck_assert_int_eq(poolers_build_report(&view, &run).server, POOLER_SERVER_UNKNOWN);
     view.pg.crashed = true;
-    ck_assert_int_eq(poolers_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
+    ck_assert_int_eq(poolers_build_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
     view_of_leader(&view);
     view.lease.owns_key = false; /* a new sidecar has yet to adopt the key */
-    ck_assert_int_eq(poolers_report(&view, &run).server, POOLER_SERVER_UNKNOWN);
-    ck_assert_int_eq(poolers_report(&view, &run).leader_revision, 0);
+    ck_assert_int_eq(poolers_build_report(&view, &run).server, POOLER_SERVER_UNKNOWN);
+    ck_assert_int_eq(poolers_build_report(&view, &run).leader_revision, 0);
     view_of_standby(&view);
-    ck_assert_int_eq(poolers_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
+    ck_assert_int_eq(poolers_build_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
     view_of_leader(&view);
     run = (struct run){ .running = true, .plan.action = ACT_DEMOTE };
-    ck_assert_int_eq(poolers_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
+    ck_assert_int_eq(poolers_build_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
     run.plan.action = ACT_FENCE;
-    ck_assert_int_eq(poolers_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
+    ck_assert_int_eq(poolers_build_report(&view, &run).server, POOLER_SERVER_UNAVAILABLE);
 }
 END_TEST
 

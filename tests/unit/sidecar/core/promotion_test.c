@@ -44,9 +44,9 @@ START_TEST(only_the_end_of_the_archive_counts)
     view.drain.stalled_ms = 60000;
     DECIDES(&view, "standby-leader", ACT_WAIT);
     ck_assert(is_blocked() == (_i != ARCHIVE_ENDS));
-    ck_assert(promotion_observe(&view) == (_i == ARCHIVE_ENDS));
+    ck_assert(promotion_update_memory(&view) == (_i == ARCHIVE_ENDS));
     view.requests.accept_loss = true;
-    (void)promotion_observe(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(promotion_wait_is_over(&view));
 }
 END_TEST
@@ -54,20 +54,20 @@ END_TEST
 START_TEST(waits_for_what_the_remote_has)
 {
     promoting(true, false);
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_REFUSES;
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_UNREACHABLE;
     view.pg.standby.streaming = true;
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_STANDBY;
     view.drain.remote_end = view.pg.position + 1;
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.pg.position++;
     view.policy.remote_archive = true;
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     view.drain.remote = REMOTE_IS_PRIMARY;
-    ck_assert(promotion_observe(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -76,7 +76,7 @@ START_TEST(a_lost_remote_is_not_waited_for)
 {
     promoting(true, false);
     view.drain.remote = REMOTE_UNREACHABLE;
-    ck_assert(promotion_observe(&view));
+    ck_assert(promotion_update_memory(&view));
     view.policy.standby_cluster = view.policy.promoting = false;
     ck_assert(view_needs_archive(&view));
 }
@@ -89,7 +89,7 @@ START_TEST(waits_for_a_member_with_more_wal)
     struct member *other = &view_edit_peer(&view, "b")->member;
     other->receive_lsn = view.pg.position + 1;
     other->streaming = false;
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
     SAYS(decision, "b has more WAL");
     view.pg.n_walsenders = 0;
@@ -97,7 +97,7 @@ START_TEST(waits_for_a_member_with_more_wal)
     DECIDES(&view, "switchover", ACT_HANDOVER);
     view.dcs.failover.exists = false;
     view.pg.position++;
-    ck_assert(promotion_observe(&view));
+    ck_assert(promotion_update_memory(&view));
 }
 END_TEST
 
@@ -105,12 +105,12 @@ START_TEST(consent_and_evidence_end_with_the_key_or_a_demotion)
 {
     promoting(false, true);
     view.requests.accept_loss = true;
-    ck_assert(promotion_observe(&view));
+    ck_assert(promotion_update_memory(&view));
     if (_i == 0)
         view.lease.owns_key = false;
     else
         view.policy.promoting = false;
-    ck_assert(!promotion_observe(&view));
+    ck_assert(!promotion_update_memory(&view));
     ck_assert(!promotion_wait_is_over(&view) && !view.requests.accept_loss);
 }
 END_TEST
@@ -169,12 +169,12 @@ START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
     view_of_leaderless(&view);
     if (_i == 1)
         view.dcs.sync.standbys.n = 0;
-    (void)promotion_observe(&view);
+    (void)promotion_update_memory(&view);
     const struct memory memory = view.memory;
     view_of_leader(&view);
     view.pg.in_recovery = true;
     view.memory = memory;
-    (void)promotion_observe(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(view_needs_archive(&view) == (_i == 1));
 }
 END_TEST
@@ -190,12 +190,12 @@ START_TEST(only_a_completed_handover_skips_the_archive)
     view.dcs.failover.due = _i != 2;
     view.dcs.holder.released = _i == 0 || _i == 3;
     view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);
-    (void)promotion_observe(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(view_needs_archive(&view) == (_i != 0));
 
     view.lease.owns_key = view.dcs.leader_exists = true;
     view.dcs.holder.released = false;
-    (void)promotion_observe(&view);
+    (void)promotion_update_memory(&view);
     ck_assert(view_needs_archive(&view) == (_i != 0));
 }
 END_TEST

@@ -252,17 +252,17 @@ START_TEST(enough_voters_have_flushed)
     const struct plan_memory memory = { .flush = VIEW_LSN };
     leads("bcd", "bcd", 2);
     view_edit_walsender(&view, "b")->flush--;
-    ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_YES);
+    ck_assert_int_eq(step_check_condition(&view, &step, &memory), AWAIT_YES);
     struct walsender *c = view_edit_walsender(&view, "c");
     c->streaming = _i != 0;
     c->holds_slot = _i != 1;
     c->sync = _i != 2;
     c->only_one = _i != 3;
     view.pg.primary.sync_names_any = _i == 4 ? 1 : 2;
-    ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_NOT_YET);
+    ck_assert_int_eq(step_check_condition(&view, &step, &memory), AWAIT_NOT_YET);
     view_edit_peer(&view, "b")->member.tags.nosync = true;
     disconnect_last();
-    ck_assert_int_eq(step_await(&view, &step, &memory), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, &step, &memory), AWAIT_FAILED);
 }
 END_TEST
 
@@ -271,14 +271,14 @@ START_TEST(confirmed_position)
     leads("bcd", "bcd", 2);
     view_edit_walsender(&view, "b")->flush -= 20;
     view_edit_walsender(&view, "c")->flush -= 10;
-    ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 10);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), VIEW_LSN - 10);
     view.pg.primary.sync_names_any = 3; /* /sync is about to promise more */
-    ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), VIEW_LSN - 20);
     view.pg.primary.sync_names_any = 2;
     view_edit_walsender(&view, "d")->sync = false; /* it is about to leave */
-    ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), VIEW_LSN - 20);
     view.pg.n_walsenders = 1;
-    ck_assert_uint_eq(sync_confirmed(&view), LSN_NONE);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), LSN_NONE);
 }
 END_TEST
 
@@ -287,7 +287,7 @@ START_TEST(the_stuck_voter_is_named)
     leads("bc", "bc", 2);
     view.pg.primary.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
-    ck_assert_str_eq(sync_stalled(&view)->member.name, "c");
+    ck_assert_str_eq(sync_find_stalled_standby(&view)->member.name, "c");
 }
 END_TEST
 
@@ -296,9 +296,9 @@ START_TEST(one_stuck_voter_holds_up_nothing)
     leads("bc", "bc", 1);
     view.pg.primary.waiters = 1;
     view_edit_peer(&view, "c")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
-    ck_assert_ptr_null(sync_stalled(&view));
+    ck_assert_ptr_null(sync_find_stalled_standby(&view));
     view_edit_peer(&view, "b")->progress_at = mono_add(view.now, -VIEW_TTL_MS);
-    ck_assert_ptr_nonnull(sync_stalled(&view));
+    ck_assert_ptr_nonnull(sync_find_stalled_standby(&view));
     view_edit_walsender(&view, "b")->replay = VIEW_LSN;
     view.pg.primary.stalled_ms = SYNC_WAKEUP_MS;
     PLANS(&view, ACT_SYNC_WAKE, "wake waiters any 1 {b,c}");

@@ -23,13 +23,13 @@ static void set_up(void)
     file = (struct dcs_memory){ true, CLUSTER, REVISION };
     known_members_add(&file.members, "b", "http://b");
     memset(&record, 0, sizeof(record));
-    record_loaded(&record, &file);
+    state_record_loaded(&record, &file);
 }
 
 static bool judge(uint64_t cluster_id, int64_t sync_revision)
 {
-    return record_check_identity(&record, &view,
-                                 (struct dcs_identity){ cluster_id, sync_revision });
+    return state_record_check_etcd_identity(&record, &view,
+                                            (struct dcs_identity){ cluster_id, sync_revision });
 }
 
 static void add_peer(const char *name, const char *url)
@@ -53,7 +53,7 @@ START_TEST(a_newer_sync_counts_once_it_is_written)
     ck_assert_int_eq(record.writing.sync_revision, REVISION + 1);
     ck_assert(!judge(CLUSTER, REVISION + 1)); /* one write at a time */
     ck_assert(!view.dcs.same_cluster && view.dcs.recording);
-    record_written(&record, view.now, true);
+    state_record_write_ended(&record, view.now, true);
     ck_assert(!judge(CLUSTER, REVISION + 1));
     ck_assert(view.dcs.same_cluster && !view.dcs.recording);
 }
@@ -79,7 +79,7 @@ START_TEST(another_etcd_must_be_accepted)
     ck_assert(view_distrusts_dcs(&view));
     view.accept_restored = true;
     ck_assert(judge(id, revision));
-    record_written(&record, view.now, true);
+    state_record_write_ended(&record, view.now, true);
     judge(id, revision);
     ck_assert(view.dcs.same_cluster && !view.accept_restored);
     judge(id + 1, revision);
@@ -92,7 +92,7 @@ START_TEST(a_new_volume_records_any_etcd)
     memset(&record, 0, sizeof(record));
     ck_assert(!judge(CLUSTER, REVISION)); /* not before the file was read */
     ck_assert(view.dcs.recording);
-    record_loaded(&record, &(struct dcs_memory){ .exists = false });
+    state_record_loaded(&record, &(struct dcs_memory){ .exists = false });
     ck_assert(judge(CLUSTER, REVISION));
     ck_assert(record.writing.exists);
     ck_assert_uint_eq(record.writing.etcd_cluster_id, CLUSTER);
@@ -101,7 +101,7 @@ END_TEST
 
 START_TEST(an_unreadable_file_trusts_no_etcd)
 {
-    record_loaded(&record, NULL);
+    state_record_loaded(&record, NULL);
     ck_assert(!judge(CLUSTER, REVISION));
     ck_assert(view_distrusts_dcs(&view));
 }
@@ -110,15 +110,15 @@ END_TEST
 START_TEST(a_failed_write_is_retried_after_a_second)
 {
     ck_assert(judge(CLUSTER, REVISION + 1));
-    record_written(&record, view.now, false);
-    ck_assert(record_is_failing(&record));
+    state_record_write_ended(&record, view.now, false);
+    ck_assert(state_record_write_is_failing(&record));
     view.now = mono_add(view.now, 999);
     ck_assert(!judge(CLUSTER, REVISION + 1));
     ck_assert(view.dcs.recording);
     view.now = mono_add(view.now, 1);
     ck_assert(judge(CLUSTER, REVISION + 1));
-    record_written(&record, view.now, true);
-    ck_assert(!record_is_failing(&record));
+    state_record_write_ended(&record, view.now, true);
+    ck_assert(!state_record_write_is_failing(&record));
 }
 END_TEST
 

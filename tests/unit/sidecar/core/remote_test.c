@@ -89,7 +89,7 @@ START_TEST(demotion_stops_cleanly_and_keeps_the_key)
     view.pg.state_since = mono_add(view.now, -REMOTE_DEMOTION_MS - 1);
     DECIDES(&view, "stopping", ACT_FENCE);
     view.lease.owns_key = false;
-    ck_assert(!remote_demotes(&view));
+    ck_assert(!cluster_demotion_in_progress(&view));
     ck_assert(action_interrupts(ACT_DEMOTE_CLUSTER, ACT_DEMOTE));
     ck_assert(!action_interrupts(ACT_DEMOTE_CLUSTER, ACT_RELEASE));
 }
@@ -135,17 +135,17 @@ START_TEST(promotion_needs_a_deadline)
 {
     struct view view;
     standby_leader(&view);
-    ck_assert(remote_needs_no_deadline(&view));
+    ck_assert(standby_leader_needs_no_deadline(&view));
     view.guard.fencing_suspended = true;
-    ck_assert(!remote_needs_no_deadline(&view));
+    ck_assert(!standby_leader_needs_no_deadline(&view));
     view.guard.fencing_suspended = view.guard.connected = false;
-    ck_assert(!remote_is_unfenced(&view));
+    ck_assert(!standby_leader_is_unfenced(&view));
     view.guard.connected = true;
     view.pg.in_recovery = false;
-    ck_assert(!remote_needs_no_deadline(&view));
+    ck_assert(!standby_leader_needs_no_deadline(&view));
     standby_leader(&view);
     view.policy.standby_cluster = false;
-    ck_assert(!remote_needs_no_deadline(&view));
+    ck_assert(!standby_leader_needs_no_deadline(&view));
     PLANS(&view, ACT_PROMOTE,
           "guard deadline, end blocking sessions?, write /sync {}, pg_promote, await primary, "
           "write history?");
@@ -159,10 +159,10 @@ START_TEST(the_guard_gets_no_deadline_until_then)
     standby_leader(&view);
     keeper_init(&keeper, &(struct keeper_policy){ .ttl_ms = VIEW_TTL_MS }, view.now);
     keeper.lease = view.lease;
-    keeper_set_standby(&keeper, true);
+    keeper_set_standby_leader(&keeper, true);
     keeper_resend_deadline(&keeper, view.now);
     ck_assert(!keeper_take_effects(&keeper).send_deadline);
-    keeper_set_standby(&keeper, false);
+    keeper_set_standby_leader(&keeper, false);
     keeper_resend_deadline(&keeper, view.now);
     ck_assert(keeper_take_effects(&keeper).send_deadline);
 }
@@ -192,7 +192,7 @@ START_TEST(gives_up_the_key_without_a_stop)
     PLANS(&view, ACT_HANDOVER, "checkpoint?, fast stop?, kill, release key");
     view.guard.stop_requested = false;
     view.pg.slots_differ = true;
-    struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_POST_PROMOTION });
+    struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_POST_PROMOTION });
     ck_assert_uint_eq(plan.n, 1);
 }
 END_TEST
@@ -282,9 +282,9 @@ START_TEST(rewinds_against_the_remote)
     PLANS(&view, ACT_POST_PROMOTION, "delete /sync");
 
     struct step reach = { .kind = STEP_REACH_LEADER, .name = REMOTE_NAME };
-    ck_assert_int_eq(step_await(&view, &reach, &(struct plan_memory){ 0 }), AWAIT_YES);
+    ck_assert_int_eq(step_check_condition(&view, &reach, &(struct plan_memory){ 0 }), AWAIT_YES);
     copy_member_name(view.dcs.leader, "b");
-    ck_assert_int_eq(step_await(&view, &reach, &(struct plan_memory){ 0 }), AWAIT_FAILED);
+    ck_assert_int_eq(step_check_condition(&view, &reach, &(struct plan_memory){ 0 }), AWAIT_FAILED);
     ck_assert(!remote_history_is_needed(&view));
 }
 END_TEST
@@ -363,24 +363,24 @@ START_TEST(bootstrap_writes_config_before_anybody_can_race)
     struct view view;
     view_of_nothing(&view);
     set_standby_cluster(&view);
-    ck_assert(!remote_bootstraps_cluster(&view));
+    ck_assert(!initializes_standby_cluster(&view));
     PLANS(&view, ACT_BOOTSTRAP, "create initialize, base backup:" REMOTE_NAME);
     view.dcs.config_exists = true;
     PLANS(&view, ACT_BOOTSTRAP, "create initialize, base backup:" REMOTE_NAME);
     view.pg.dir = DATA_DIR_VALID;
     view.pg.system_id = 42;
-    ck_assert(!remote_bootstraps_cluster(&view));
+    ck_assert(!initializes_standby_cluster(&view));
     PLANS(&view, ACT_CLAIM, "write config, write initialize");
     view.pg.down.was_primary = true;
     PLANS(&view, ACT_CLAIM, "write config, claim the cluster");
     view.dcs.config_exists = false;
-    ck_assert(remote_bootstraps_cluster(&view));
+    ck_assert(initializes_standby_cluster(&view));
     view.pg.state = PG_UP;
-    ck_assert(!remote_bootstraps_cluster(&view));
+    ck_assert(!initializes_standby_cluster(&view));
     view.dcs.reachable = false;
-    ck_assert(!remote_bootstraps_cluster(&view));
+    ck_assert(!initializes_standby_cluster(&view));
     view.dcs.initialize = 42; /* an interrupted initdb is finished as it was begun */
-    struct plan plan = plan_make(&view, &(struct decision){ .action = ACT_BOOTSTRAP });
+    struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_BOOTSTRAP });
     ck_assert_int_eq(plan.steps[0].kind, STEP_INSTALL_NEW_CLUSTER);
 }
 END_TEST
@@ -437,7 +437,7 @@ START_TEST(data_of_another_scope_may_found_a_standby_cluster)
     view.pg.dir = DATA_DIR_VALID;
     observe(&machine);
     ck_assert(!view.accept_restored);
-    record_loaded(&machine.record, _i == 0 ? &old : NULL);
+    state_record_loaded(&machine.record, _i == 0 ? &old : NULL);
     observe(&machine);
     ck_assert(view.accept_restored == (_i == 0));
 }

@@ -18,7 +18,7 @@ static void setup(void)
     view.dcs.sync = (struct sync_state){ .exists = false };
     view.dcs.confirmed_exists = false;
     view.dcs.optime = view.pg.standby.replayed = view.pg.position = VIEW_LSN;
-    replay_observe(&view);
+    replay_update_stall(&view);
 }
 
 static void pass(int seconds, bool leader_renews)
@@ -26,7 +26,7 @@ static void pass(int seconds, bool leader_renews)
     for (int i = 0; i < seconds; i++) {
         view.now = mono_add(view.now, 1000);
         view.dcs.renewed_mod_revision += leader_renews;
-        replay_observe(&view);
+        replay_update_stall(&view);
     }
 }
 
@@ -61,7 +61,7 @@ static struct member shown(void)
                              .xlog_location = view.pg.position,
                              .receive_lsn = view.pg.position,
                              .replay_lsn = view.pg.standby.replayed };
-    replay_adjust_member(&view, &member);
+    replay_adjust_published_lsns(&view, &member);
     return member;
 }
 

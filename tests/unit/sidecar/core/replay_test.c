@@ -57,7 +57,7 @@ static void replay(const char *moment, struct text *to)
     memset(&view, 0, sizeof(view));
     read_view(moment, &view);
     struct decision decision = decide(&view);
-    struct plan plan = plan_make(&view, &decision);
+    struct plan plan = plan_for_decision(&view, &decision);
     text_addf(to, "%s\n    %s: %s -> %s\n", moment, decision.rule, decision.reason,
               action_name(decision.action));
     if (plan.n > 0)

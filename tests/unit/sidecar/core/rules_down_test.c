@@ -376,7 +376,7 @@ START_TEST(stopped_standby)
     view.pg.start_failures = 3;
     view.pg.state_since = mono_add(view.now, -VIEW_TTL_MS);
     decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
-    struct plan plan = plan_make(&view, &decision);
+    struct plan plan = plan_for_decision(&view, &decision);
     ck_assert(plan.steps[plan.n - 2].kind == STEP_REWIND && !plan.steps[plan.n - 2].recovers);
     view.memory.rewind_failed = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
@@ -441,14 +441,14 @@ START_TEST(each_alone)
     ck_assert(!rule_restart_in_place(&view, &decision));
     view_of_stopped(&view);
     view.pg.dir = DATA_DIR_BROKEN;
-    ck_assert(!rule_rewind_stopped(&view, &decision));
+    ck_assert(!rule_rewind_stopped_server(&view, &decision));
     ck_assert(!rule_start_standby(&view, &decision));
     view_of_lost_postmaster(&view);
     view.lease.owns_key = view.dcs.leader_exists = false;
     view.pg.state_since = view.now;
-    ck_assert(rule_await_successor(&view, &decision));
+    ck_assert(rule_wait_for_successor(&view, &decision));
     view.pg.dir = DATA_DIR_BROKEN;
-    ck_assert(!rule_await_successor(&view, &decision));
+    ck_assert(!rule_wait_for_successor(&view, &decision));
 }
 END_TEST
 

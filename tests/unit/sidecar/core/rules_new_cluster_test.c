@@ -128,7 +128,8 @@ START_TEST(claims_not_as_holder)
     DECIDES(&view, "claim", ACT_CLAIM);
     view.lease.owns_key = true;
     DECIDES(&view, "key-vanished", ACT_ABANDON);
-    ck_assert(!rule_claim(&view, &decision)); /* whatever stands before it in the list */
+    ck_assert(!rule_initialize_from_local_data(
+        &view, &decision)); /* whatever stands before it in the list */
 }
 END_TEST
 

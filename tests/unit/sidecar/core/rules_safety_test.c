@@ -133,7 +133,7 @@ START_TEST(demotes_before_expiry)
 {
     struct view view;
     view_of_leader(&view);
-    int64_t demote_ms = lease_demote_ms(&view.lease, false);
+    int64_t demote_ms = lease_demote_threshold_ms(&view.lease, false);
     ck_assert_int_eq(demote_ms, 1250);
     view.dcs.reachable = false;
     view.lease.held_until = mono_add(view.now, demote_ms);

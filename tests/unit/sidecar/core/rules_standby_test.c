@@ -227,9 +227,9 @@ START_TEST(each_alone)
     struct view view;
     struct decision decision = { .action = ACT_WAIT };
     half_promoted(&view);
-    ck_assert(!rule_not_eligible(&view, &decision));
-    view.dcs.leader_exists = false; /* rule_key_vanished has seen to it */
-    ck_assert(!rule_race(&view, &decision));
+    ck_assert(!rule_release_if_not_eligible(&view, &decision));
+    view.dcs.leader_exists = false; /* rule_leader_key_vanished has seen to it */
+    ck_assert(!rule_leader_race(&view, &decision));
     ck_assert(!rule_promote(&view, &decision));
 }
 END_TEST

@@ -59,15 +59,15 @@ static bool cycle(void)
 
 static void expect_step(enum step_kind kind)
 {
-    ck_assert_ptr_nonnull(run_step(&test.run));
-    ck_assert_str_eq(step_name(run_step(&test.run)->kind), step_name(kind));
+    ck_assert_ptr_nonnull(run_current_step(&test.run));
+    ck_assert_str_eq(step_name(run_current_step(&test.run)->kind), step_name(kind));
 }
 
 static void expect_ended(enum run_outcome outcome, enum step_kind step, enum err_code code)
 {
     const struct ended *end = &test.effects.ended;
-    ck_assert_ptr_null(run_plan(&test.run));
-    ck_assert_ptr_null(run_step(&test.run));
+    ck_assert_ptr_null(run_current_plan(&test.run));
+    ck_assert_ptr_null(run_current_step(&test.run));
     ck_assert(!test.effects.start_step);
     ck_assert_int_eq(end->action, ACT_HANDOVER);
     ck_assert_int_eq(end->plan, outcome);
@@ -81,9 +81,9 @@ static void expect_ended(enum run_outcome outcome, enum step_kind step, enum err
 
 START_TEST(idle)
 {
-    ck_assert_ptr_null(run_plan(&test.run));
-    ck_assert_ptr_null(run_step(&test.run));
-    ck_assert_int_eq(run_action(&test.run), ACT_WAIT);
+    ck_assert_ptr_null(run_current_plan(&test.run));
+    ck_assert_ptr_null(run_current_step(&test.run));
+    ck_assert_int_eq(run_current_action(&test.run), ACT_WAIT);
 }
 END_TEST
 
@@ -93,7 +93,7 @@ START_TEST(step_by_step)
     add(STEP_CHECKPOINT, 1000);
     add(STEP_WRITE_SYNC, 1000);
     start();
-    ck_assert_int_eq(run_plan(&test.run)->action, ACT_HANDOVER);
+    ck_assert_int_eq(run_current_plan(&test.run)->action, ACT_HANDOVER);
     expect_step(STEP_CHECKPOINT);
     ck_assert(!cycle());
     done(ERR_OK, NULL);
@@ -230,7 +230,7 @@ START_TEST(condition_needs_a_newer_view)
     done(ERR_OK, NULL);
     ck_assert(!cycle());
     expect_step(STEP_AWAIT_PRIMARY);
-    run_no_operation(&test.run, fresh());
+    run_step_has_no_operation(&test.run, fresh());
     ck_assert(test.effects.cycle_now);
     ck_assert(!cycle());
     expect_step(STEP_WRITE_SYNC);
@@ -243,7 +243,7 @@ START_TEST(condition_fails)
     add(STEP_AWAIT_PRIMARY, 1000);
     test.view.guard.tree_alive = false;
     start();
-    run_no_operation(&test.run, fresh());
+    run_step_has_no_operation(&test.run, fresh());
     ck_assert(!test.effects.cycle_now); /* not for a first step */
     ck_assert(cycle());
     expect_ended(OUTCOME_FAILED, STEP_AWAIT_PRIMARY, ERR_REFUSED);

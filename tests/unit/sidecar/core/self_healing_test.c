@@ -58,7 +58,7 @@ START_TEST(missing_wal_keeps_the_data)
     DECIDES(&view, "idle", ACT_WAIT); /* S2: /sync still names it */
     view.policy.sync_strict = true;
     struct decision decision = DECIDES(&view, "rewind-running", ACT_RECLONE);
-    struct plan plan = plan_make(&view, &decision);
+    struct plan plan = plan_for_decision(&view, &decision);
     ck_assert_int_eq(plan.steps[0].kind, STEP_REACH_LEADER);
     ck_assert(plan.steps[2].kind == STEP_AWAIT_SYNC_REMOVAL && !plan.steps[2].optional);
     view.dcs.sync.standbys.n = 0;
@@ -80,7 +80,8 @@ START_TEST(strict_mode_lets_its_last_standby_clone)
     DECIDES(&view, "idle", ACT_WAIT);
     standby->walsender_gone = mono_add(view.now, -2 * VIEW_TTL_MS);
     struct decision decision = DECIDES(&view, "sync-shrink", ACT_SYNC_REMOVE);
-    ck_assert_int_eq(plan_make(&view, &decision).steps[1].sync_names, SYNC_NAMES_PLACEHOLDER);
+    ck_assert_int_eq(plan_for_decision(&view, &decision).steps[1].sync_names,
+                     SYNC_NAMES_PLACEHOLDER);
     standby->member.tags.nosync = false;
     DECIDES(&view, "idle", ACT_WAIT);
     standby->member.role = MEMBER_ROLE_UNINITIALIZED;
@@ -103,8 +104,9 @@ START_TEST(hung_restore_command)
     view.pg.in_recovery = true;
     view.pg.standby.restore_stalled_ms = VIEW_TTL_MS / 2;
     DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
-    ck_assert_int_eq(step_await(&view, &(struct step){ .kind = STEP_AWAIT_PRIMARY }, NULL),
-                     AWAIT_FAILED);
+    ck_assert_int_eq(
+        step_check_condition(&view, &(struct step){ .kind = STEP_AWAIT_PRIMARY }, NULL),
+        AWAIT_FAILED);
 }
 END_TEST
 

@@ -56,18 +56,18 @@ START_TEST(any_progress_restarts_the_clock)
     struct stall_facts facts = { .wal_since = { 0 } };
     struct stall_sample sample = { .position = 100, .wal_waits = true };
     for (int64_t at = 1000; at <= 3000; at += 1000)
-        stall_track(&tracker, &facts, &sample, (struct mono){ at }, TTL);
+        stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ at }, TTL);
     ck_assert_int_eq(facts.wal_since.ms, 2000);
     sample.position++;
-    stall_track(&tracker, &facts, &sample, (struct mono){ 4000 }, TTL);
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 4000 }, TTL);
     ck_assert_int_eq(facts.wal_since.ms, 0);
     sample.wal_waits = false; /* idle */
-    stall_track(&tracker, &facts, &sample, (struct mono){ 5000 }, TTL);
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 5000 }, TTL);
     ck_assert_int_eq(facts.wal_since.ms, 0);
     sample.wal_waits = true;
-    stall_track(&tracker, &facts, &sample, (struct mono){ 6000 }, TTL);
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 6000 }, TTL);
     ck_assert_int_eq(facts.wal_since.ms, 6000);
-    stall_track_reset(&tracker, &facts);
+    stall_tracker_reset(&tracker, &facts);
     ck_assert_int_eq(facts.wal_since.ms, 0);
 }
 END_TEST
@@ -79,9 +79,9 @@ START_TEST(a_silent_sender_counts_once_it_has_outlived_its_timeout)
     const struct stall_sample sample = { .stream = 7, .stream_timeout_ms = _i * TTL };
     const int64_t times[] = { 500, 1000, 1000 + TTL };
     for (size_t i = 0; i < 3; i++)
-        stall_track(&tracker, &facts, &sample, (struct mono){ times[i] }, TTL);
+        stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ times[i] }, TTL);
     ck_assert_int_eq(facts.stream_since.ms, 0);
-    stall_track(&tracker, &facts, &sample, (struct mono){ 1000 + 2 * TTL }, TTL);
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 1000 + 2 * TTL }, TTL);
     ck_assert_int_eq(facts.stream_since.ms, _i == 0 ? 0 : 1000);
 }
 END_TEST
@@ -252,7 +252,7 @@ START_TEST(an_asynchronous_release_is_a_switchover_only_on_request)
             asynchronous();
         view_ask_failover(&view, i == 1 ? "a" : "", "b");
         struct decision decision = DECIDES(&view, "stalled", ACT_RELEASE);
-        struct plan plan = plan_make(&view, &decision);
+        struct plan plan = plan_for_decision(&view, &decision);
         ck_assert_int_eq(plan.steps[plan.n - 1].kind, STEP_RELEASE_KEY);
         ck_assert_int_eq(plan.steps[plan.n - 1].as_failover, i == 2);
     }
@@ -264,15 +264,15 @@ START_TEST(a_standby_vouches_for_itself_only_after_a_fresh_test)
     view_of_standby(&view);
     view.policy.stall_timeout_ms = 3 * TTL;
     view.pg.stall.verified_at = ago(100);
-    ck_assert(!stall_wants_verification(&view) && !stall_is_verified(&view));
+    ck_assert(!stall_self_test_is_requested(&view) && !stall_standby_passed_self_test(&view));
     view_edit_peer(&view, "b")->member.stalled = true;
-    ck_assert(stall_is_verified(&view));
+    ck_assert(stall_standby_passed_self_test(&view));
     view.pg.stall.stalled_at = ago(TTL); /* the leader may be about to recover too */
-    ck_assert(!stall_is_verified(&view));
+    ck_assert(!stall_standby_passed_self_test(&view));
     view.pg.stall.stalled_at = ago(2 * TTL);
-    ck_assert(stall_is_verified(&view));
+    ck_assert(stall_standby_passed_self_test(&view));
     view.pg.stall.verified_at = ago(TTL);
-    ck_assert(!stall_is_verified(&view));
+    ck_assert(!stall_standby_passed_self_test(&view));
 }
 END_TEST
 

@@ -224,7 +224,7 @@ START_TEST(joins_what_streams)
 {
     struct view view;
     alone(&view);
-    struct names grown = sync_with_joiners(&view);
+    struct names grown = sync_set_with_new_standbys(&view);
     ck_assert_uint_eq(grown.n, 1);
     ck_assert(names_has(&grown, "b"));
 }
@@ -268,7 +268,7 @@ START_TEST(does_not_join)
     default:
         ck_abort();
     }
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 0);
 }
 END_TEST
 
@@ -279,9 +279,9 @@ START_TEST(maximum_lag)
     alone(&view);
     view.policy.max_lag_on_syncnode = 100;
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 100;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
     view_edit_walsender(&view, "b")->flush--;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 0);
 }
 END_TEST
 
@@ -304,21 +304,21 @@ START_TEST(late_ones_are_held_back)
         fails(&view, STEP_AWAIT_SYNC);
         ck_assert_uint_eq(sync_find_backoff(&view)->times, times);
         view.now = mono_add(view.now, pause_ms - 1);
-        ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
-        ck_assert(!sync_has_joiner(&view));
+        ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 0);
+        ck_assert(!sync_has_standby_to_add(&view));
         view.now = mono_add(view.now, 1);
-        ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+        ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
         ck_assert_ptr_null(sync_find_backoff(&view));
         pause_ms = pause_ms * 2 < SYNC_BACKOFF_MAX_MS ? pause_ms * 2 : SYNC_BACKOFF_MAX_MS;
     }
     ck_assert_int_eq(pause_ms, SYNC_BACKOFF_MAX_MS);
     fails(&view, STEP_AWAIT_SYNC);
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 0);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 0);
     view.policy.sync_strict = true; /* commits wait already: nothing is spared by holding back */
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
     view.policy.sync_strict = false;
     view_edit_walsender(&view, "b")->flush = VIEW_LSN;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
     ck_assert_ptr_null(sync_find_backoff(&view));
     /* It had flushed: the next failure is the first of its kind. */
     view.pg.position = VIEW_LSN + 100;
@@ -348,7 +348,7 @@ START_TEST(late_is_who_was_waited_for)
     view_add_walsender(&view, "c");
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
     fails(&view, STEP_AWAIT_SYNC);
-    struct names grown = sync_with_joiners(&view);
+    struct names grown = sync_set_with_new_standbys(&view);
     ck_assert(grown.n == 1 && names_has(&grown, "c"));
     const struct step done = { .kind = STEP_WRITE_SYNC, .names = view_names("b", NULL) };
     sync_note_add_result(&view.memory, &view, &done, true);
@@ -366,7 +366,7 @@ START_TEST(late_without_room)
     fails(&view, STEP_AWAIT_SYNC);
     ck_assert_uint_eq(view.memory.n_backoffs, LIMIT_MEMBERS);
     ck_assert_ptr_null(sync_find_backoff(&view));
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
 }
 END_TEST
 
@@ -379,7 +379,7 @@ static void two_joiners(struct view *view)
 
 static void expect_joins(const struct view *view, const char *name)
 {
-    struct names grown = sync_with_joiners(view);
+    struct names grown = sync_set_with_new_standbys(view);
     ck_assert_uint_eq(grown.n, 1);
     ck_assert_msg(names_has(&grown, name), "%s joins", grown.name[0]);
 }
@@ -410,9 +410,9 @@ START_TEST(as_many_as_asked_for)
     struct view view;
     two_joiners(&view);
     view.policy.sync_count = 2;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 2);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 2);
     view.policy.sync_count = 5;
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 2);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 2);
     view.policy.sync_count = 1;
     view.dcs.sync.standbys = view_names("c", NULL);
     expect_joins(&view, "c");
@@ -427,7 +427,7 @@ START_TEST(never_more_than_fit)
     for (int i = 0; i < LIMIT_MEMBERS; i++)
         names_add(&view.dcs.sync.standbys, (const char[]){ (char)('k' + i), '\0' });
     ck_assert(names_full(&view.dcs.sync.standbys));
-    ck_assert_uint_eq(sync_with_joiners(&view).n, LIMIT_MEMBERS);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, LIMIT_MEMBERS);
 }
 END_TEST
 
@@ -477,7 +477,7 @@ START_TEST(no_replacement)
         view.memory.backoffs[view.memory.n_backoffs++] =
             (struct sync_backoff){ .name = "c", .retry_at = view.now };
     }
-    ck_assert_uint_eq(sync_with_joiners(&view).n, 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
 }
 END_TEST
 
@@ -500,9 +500,9 @@ static void c_fails(struct view *view, int how)
 static void expect_probation(struct view *view, int64_t for_ms)
 {
     view->now = mono_add(view->now, for_ms - 1);
-    ck_assert_uint_eq(sync_with_joiners(view).n, 1);
+    ck_assert_uint_eq(sync_set_with_new_standbys(view).n, 1);
     view->now = mono_add(view->now, 1);
-    ck_assert_uint_eq(sync_with_joiners(view).n, 2);
+    ck_assert_uint_eq(sync_set_with_new_standbys(view).n, 2);
 }
 
 START_TEST(flapping_standby_waits_longer_each_time)
@@ -572,16 +572,16 @@ START_TEST(confirmed)
 {
     struct view view;
     two_joiners(&view);
-    ck_assert_uint_eq(sync_confirmed(&view), LSN_NONE);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), LSN_NONE);
     view.dcs.sync.standbys = view_names("b", "c");
     view_edit_walsender(&view, "c")->flush -= 10;
-    ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 10);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), VIEW_LSN - 10);
     view_edit_walsender(&view, "b")->flush -= 20;
-    ck_assert_uint_eq(sync_confirmed(&view), VIEW_LSN - 20);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), VIEW_LSN - 20);
     view_edit_walsender(&view, "c")->flush = LSN_NONE;
-    ck_assert_uint_eq(sync_confirmed(&view), LSN_NONE);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), LSN_NONE);
     view.pg.n_walsenders = 1;
-    ck_assert_uint_eq(sync_confirmed(&view), LSN_NONE);
+    ck_assert_uint_eq(sync_confirmed_lsn(&view), LSN_NONE);
 }
 END_TEST
 

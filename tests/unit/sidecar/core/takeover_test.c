@@ -14,13 +14,13 @@ static struct view view;
 static struct plan planned(void)
 {
     const struct decision decision = decide(&view);
-    return plan_make(&view, &decision);
+    return plan_for_decision(&view, &decision);
 }
 
 static void expect(const struct step *step, enum step_kind kind, enum await verdict)
 {
     ck_assert_int_eq(step->kind, kind);
-    ck_assert_int_eq(step_await(&view, step, NULL), verdict);
+    ck_assert_int_eq(step_check_condition(&view, step, NULL), verdict);
 }
 
 static void stopping(void)
@@ -238,13 +238,13 @@ START_TEST(a_fresh_primary_wakes_for_its_slots_and_its_standby)
     machine_init(&machine, &view, (struct mono){ 1 }, 0);
     promoted(300);
     view_edit_peer(&view, "b")->member.state = MEMBER_STOPPED;
-    ck_assert_int_eq(machine_next_cycle(&machine).in_ms, 200);
+    ck_assert_int_eq(machine_next_cycle_timing(&machine).in_ms, 200);
     view_edit_peer(&view, "b")->member.state = MEMBER_RUNNING;
-    ck_assert(machine_next_cycle(&machine).busy);
+    ck_assert(machine_next_cycle_timing(&machine).busy);
     view.policy.sync_on = false;
-    ck_assert(!machine_next_cycle(&machine).busy);
+    ck_assert(!machine_next_cycle_timing(&machine).busy);
     promoted(SYNC_EXPECTED_MS);
-    ck_assert(!machine_next_cycle(&machine).busy);
+    ck_assert(!machine_next_cycle_timing(&machine).busy);
 }
 END_TEST
 

@@ -31,7 +31,7 @@ static void others_at(enum tls_stage stage)
 static struct tls_state step(void)
 {
     view.now.ms += TLS_STEADY_MS;
-    return state = tls_step(state, &view);
+    return state = tls_next_state(state, &view);
 }
 
 static struct tls_state settle(void)
@@ -45,20 +45,20 @@ static bool alarms(enum alarm_code code, const char *word)
 {
     static struct alarms raised;
     raised = (struct alarms){ 0 };
-    tls_alarms(&state, &view, &raised);
+    tls_raise_alarms(&state, &view, &raised);
     return alarm_active(&raised, code) && strstr(raised.message[code], word) != NULL;
 }
 
 START_TEST(each_step_waits_for_all_members)
 {
-    ck_assert(tls_offers(&state, &view));
+    ck_assert(tls_postgres_offers_tls(&state, &view));
     ck_assert_int_eq(step().stage, TLS_STAGE_OFFERED);
-    ck_assert(!tls_may_switch(&state, &view) && !alarms(ALARM_TLS_REFUSED, ""));
+    ck_assert(!tls_etcd_may_switch(&state, &view) && !alarms(ALARM_TLS_REFUSED, ""));
     ck_assert_int_eq(step().stage, TLS_STAGE_VERIFIED);
-    ck_assert(!tls_may_switch(&state, &view) && alarms(ALARM_PLAINTEXT, ""));
+    ck_assert(!tls_etcd_may_switch(&state, &view) && alarms(ALARM_PLAINTEXT, ""));
     others_at(TLS_STAGE_VERIFIED);
     ck_assert_int_eq(settle().stage, TLS_STAGE_VERIFIED);
-    ck_assert(tls_may_switch(&state, &view) && alarms(ALARM_PLAINTEXT, ""));
+    ck_assert(tls_etcd_may_switch(&state, &view) && alarms(ALARM_PLAINTEXT, ""));
     view.etcd_secure = true;
     ck_assert_int_eq(step().stage, TLS_STAGE_ON);
     ck_assert(!alarms(ALARM_PLAINTEXT, ""));
@@ -84,7 +84,7 @@ START_TEST(nothing_is_verified_while_a_member_cannot_follow)
     setup();
     view.problem = "expired";
     ck_assert(settle().stage == TLS_STAGE_PLAIN && alarms(ALARM_TLS_REFUSED, "expired"));
-    ck_assert(!tls_offers(&state, &view));
+    ck_assert(!tls_postgres_offers_tls(&state, &view));
 }
 END_TEST
 
@@ -92,7 +92,7 @@ START_TEST(auto_keeps_plaintext_and_warns)
 {
     view.require = false;
     view.problem = "missing";
-    ck_assert(settle().stage == TLS_STAGE_PLAIN && !tls_offers(&state, &view));
+    ck_assert(settle().stage == TLS_STAGE_PLAIN && !tls_postgres_offers_tls(&state, &view));
     ck_assert(alarms(ALARM_PLAINTEXT, "etcd") && !alarms(ALARM_TLS_REFUSED, ""));
     view.external = true;
     ck_assert(settle().stage == TLS_STAGE_PLAIN && alarms(ALARM_PLAINTEXT, "replication"));
@@ -109,7 +109,7 @@ START_TEST(auto_follows_the_cluster_and_never_goes_back)
         others_at(TLS_STAGE_NONE);
         view.problem = "expired";
         ck_assert_int_eq(settle().stage, stage);
-        ck_assert(tls_offers(&state, &view) && alarms(ALARM_TLS_REFUSED, ""));
+        ck_assert(tls_postgres_offers_tls(&state, &view) && alarms(ALARM_TLS_REFUSED, ""));
     }
 }
 END_TEST
@@ -165,13 +165,13 @@ START_TEST(rest_follows_the_others_at_startup)
 {
     view.rest = true;
     view.others[0].report.https = true;
-    ck_assert_int_eq(tls_step(state, &view).rest, TLS_REST_HTTPS);
+    ck_assert_int_eq(tls_next_state(state, &view).rest, TLS_REST_HTTPS);
     view.others[1].report.https = true;
-    ck_assert_int_eq(tls_step(state, &view).rest, TLS_REST_CLOSED);
+    ck_assert_int_eq(tls_next_state(state, &view).rest, TLS_REST_CLOSED);
     view.n_others = 0;
-    ck_assert_int_eq(tls_step(state, &view).rest, TLS_REST_HTTP);
+    ck_assert_int_eq(tls_next_state(state, &view).rest, TLS_REST_HTTP);
     view.new_cluster = true;
-    ck_assert_int_eq(tls_step(state, &view).rest, TLS_REST_CLOSED);
+    ck_assert_int_eq(tls_next_state(state, &view).rest, TLS_REST_CLOSED);
 }
 END_TEST
 

@@ -131,7 +131,7 @@ START_TEST(steps_need_a_lease_or_the_key)
     REFUSES(STEP_CREATE_INITIALIZE);
     REFUSES(STEP_ACQUIRE_KEY);
     REFUSES(STEP_REVOKE_LEASE);
-    ck_assert(dcs_step_handles(STEP_ACQUIRE_KEY) && !dcs_step_handles(STEP_PROMOTE));
+    ck_assert(dcs_step_handles_kind(STEP_ACQUIRE_KEY) && !dcs_step_handles_kind(STEP_PROMOTE));
 }
 END_TEST
 
@@ -258,10 +258,10 @@ START_TEST(revocation_marks_our_own_record)
     SENDS_NOTHING(STEP_REVOKE_LEASE);
     view.dcs.holder.exists = false;
     SENDS_NOTHING(STEP_REVOKE_LEASE);
-    dcs_step_revoking(&op, &keeper, now);
+    dcs_step_revoke_sent(&op, &keeper, now);
     ck_assert_int_eq(keeper.lease.id, 0);
     keeper.lease.id = 900;
-    dcs_step_revoking(&op, &keeper, now);
+    dcs_step_revoke_sent(&op, &keeper, now);
     ck_assert_int_eq(keeper.lease.id, 900);
 }
 END_TEST
@@ -307,8 +307,8 @@ START_TEST(transactions_beside_the_steps)
     struct txn txn;
     reset(view_of_leader);
     txn_init(&txn, "a");
-    txn_renew(&txn, &keeper.lease, now);
-    txn_confirm(&txn, 12, 17);
+    txn_add_renewal(&txn, &keeper.lease, now);
+    txn_put_confirmed_position(&txn, 12, 17);
     ck_assert_str_eq(words(&txn), "leader.create=100 leader.lease=700 sync.mod=12 "
                                   "confirmed.mod=17 -> renewed confirmed");
     txn_init(&txn, "a");
@@ -363,15 +363,15 @@ END_TEST
 START_TEST(attempts_end_at_the_deadline)
 {
     struct txn_attempts attempts = { .deadline = { 3000 } };
-    ck_assert_int_eq(txn_attempt_ms(&attempts, (struct mono){ 0 }), 1000);
-    ck_assert_int_eq(txn_attempt_ms(&attempts, (struct mono){ 2500 }), 500);
-    ck_assert_int_eq(txn_attempt_ms(&attempts, (struct mono){ 2990 }), 100);
+    ck_assert_int_eq(txn_attempt_timeout_ms(&attempts, (struct mono){ 0 }), 1000);
+    ck_assert_int_eq(txn_attempt_timeout_ms(&attempts, (struct mono){ 2500 }), 500);
+    ck_assert_int_eq(txn_attempt_timeout_ms(&attempts, (struct mono){ 2990 }), 100);
     ck_assert_int_eq(txn_attempt_failed(&attempts, ERR_UNREACHABLE, (struct mono){ 0 }).ms, 50);
     ck_assert_int_eq(txn_attempt_failed(&attempts, ERR_REFUSED, (struct mono){ 0 }).ms, INT64_MAX);
-    ck_assert_int_eq(txn_failure(&attempts, ERR_REFUSED), ERR_REFUSED);
+    ck_assert_int_eq(txn_final_error(&attempts, ERR_REFUSED), ERR_REFUSED);
     ck_assert_int_eq(txn_attempt_failed(&attempts, ERR_TIMEOUT, (struct mono){ 2950 }).ms,
                      INT64_MAX);
-    ck_assert_int_eq(txn_failure(&attempts, ERR_REFUSED), ERR_TIMEOUT);
+    ck_assert_int_eq(txn_final_error(&attempts, ERR_REFUSED), ERR_TIMEOUT);
 }
 END_TEST
 
@@ -380,16 +380,16 @@ START_TEST(an_earlier_attempt_is_recognised_by_all_its_writes)
     const struct txn_found put = { .exists = true, .same = true, .mod_revision = 7 };
     struct txn_found found[] = { put, { .deletes = true }, put };
     struct txn_attempts attempts = { .in_doubt = false };
-    ck_assert_int_eq(txn_applied_at(&attempts, found, 3), 0);
+    ck_assert_int_eq(txn_earlier_attempt_revision(&attempts, found, 3), 0);
     attempts.in_doubt = true;
-    ck_assert_int_eq(txn_applied_at(&attempts, found, 3), 7);
+    ck_assert_int_eq(txn_earlier_attempt_revision(&attempts, found, 3), 7);
     const struct txn_found others[] = { { .exists = true, .same = true, .mod_revision = 8 },
                                         { .exists = true, .mod_revision = 7 },
                                         { .exists = false },
                                         { .deletes = true, .exists = true } };
     for (size_t at = 0; at < 4; at++) {
         found[2] = others[at];
-        ck_assert_int_eq(txn_applied_at(&attempts, found, 3), 0);
+        ck_assert_int_eq(txn_earlier_attempt_revision(&attempts, found, 3), 0);
     }
 }
 END_TEST
@@ -397,14 +397,14 @@ END_TEST
 START_TEST(a_response_or_another_revision_ends_the_doubt)
 {
     struct write_doubt doubt = { 0 };
-    ck_assert(!write_doubt_remains(&doubt, 0));
-    write_doubt_sent(&doubt, 0);
-    ck_assert(write_doubt_remains(&doubt, 0));
-    ck_assert(!write_doubt_remains(&doubt, 7));
-    write_doubt_sent(&doubt, 7);
-    ck_assert(write_doubt_remains(&doubt, 7));
-    write_doubt_applied(&doubt);
-    ck_assert(!write_doubt_remains(&doubt, 7));
+    ck_assert(!write_outcome_is_unknown(&doubt, 0));
+    write_doubt_note_sent(&doubt, 0);
+    ck_assert(write_outcome_is_unknown(&doubt, 0));
+    ck_assert(!write_outcome_is_unknown(&doubt, 7));
+    write_doubt_note_sent(&doubt, 7);
+    ck_assert(write_outcome_is_unknown(&doubt, 7));
+    write_doubt_note_applied(&doubt);
+    ck_assert(!write_outcome_is_unknown(&doubt, 7));
 }
 END_TEST
 

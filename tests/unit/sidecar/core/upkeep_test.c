@@ -6,13 +6,13 @@
 
 enum holder { NOBODY, SELF, OTHER };
 
-#define N DUTY_NONE
-#define F DUTY_FOLLOW
-#define L DUTY_LEAD
+#define N TASK_ROLE_NONE
+#define F TASK_ROLE_FOLLOW
+#define L TASK_ROLE_LEAD
 
 static const struct {
     const char *name;
-    enum upkeep_duty archive, passwords, declared, pooler;
+    enum task_role archive, passwords, declared, pooler;
     enum pg_state state;
     enum holder leader;
     bool in_recovery, standby_cluster, no_config, uninitialized;
@@ -30,7 +30,7 @@ static const struct {
     { "a standby leader", F, F, N, N, PG_UP, SELF, .in_recovery = true, .standby_cluster = true },
 };
 
-START_TEST(test_duties)
+START_TEST(test_roles)
 {
     static struct view view = { .self = "n1" };
     view.pg.state = members[_i].state;
@@ -42,10 +42,11 @@ START_TEST(test_duties)
     memcpy(view.dcs.leader, members[_i].leader == OTHER ? "n2" : "n1", sizeof("n1"));
     view.dcs.config_exists = !members[_i].no_config;
     view.dcs.initialize = members[_i].uninitialized ? 0 : 7;
-    ck_assert_msg(archive_duty(&view) == members[_i].archive, "%s", members[_i].name);
-    ck_assert_msg(passwords_duty(&view) == members[_i].passwords, "%s", members[_i].name);
-    ck_assert_msg(declared_duty(&view) == members[_i].declared, "%s", members[_i].name);
-    ck_assert_msg(pooler_role_duty(&view) == members[_i].pooler, "%s", members[_i].name);
+    ck_assert_msg(archive_task_role(&view) == members[_i].archive, "%s", members[_i].name);
+    ck_assert_msg(password_task_role(&view) == members[_i].passwords, "%s", members[_i].name);
+    ck_assert_msg(declared_objects_task_role(&view) == members[_i].declared, "%s",
+                  members[_i].name);
+    ck_assert_msg(pooler_user_task_role(&view) == members[_i].pooler, "%s", members[_i].name);
 }
 END_TEST
 
@@ -75,7 +76,7 @@ int main(void)
 {
     Suite *suite = suite_create("upkeep");
     TCase *tests = tcase_create("upkeep");
-    tcase_add_loop_test(tests, test_duties, 0, sizeof(members) / sizeof(members[0]));
+    tcase_add_loop_test(tests, test_roles, 0, sizeof(members) / sizeof(members[0]));
     tcase_add_loop_test(tests, test_archive_slot, 0, sizeof(slots) / sizeof(slots[0]));
     suite_add_tcase(suite, tests);
     return suite_run(suite);

@@ -99,13 +99,13 @@ START_TEST(confirmed)
 {
     struct view view;
     view_of_standby(&view);
-    ck_assert(view_has_confirmed(&view));
+    ck_assert(view_has_confirmed_wal(&view));
     view.dcs.confirmed_lsn = VIEW_LSN;
-    ck_assert(view_has_confirmed(&view));
+    ck_assert(view_has_confirmed_wal(&view));
     view.dcs.confirmed_lsn = VIEW_LSN + 1;
-    ck_assert(!view_has_confirmed(&view));
+    ck_assert(!view_has_confirmed_wal(&view));
     view.dcs.confirmed_exists = false;
-    ck_assert(view_has_confirmed(&view));
+    ck_assert(view_has_confirmed_wal(&view));
 }
 END_TEST
 
@@ -116,9 +116,9 @@ START_TEST(confirmed_on_another_way)
     view_of_standby(&view);
     view.pg.timeline = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 200 } } };
     view.pg.position = VIEW_LSN + 5000;
-    ck_assert(!view_has_confirmed(&view));
+    ck_assert(!view_has_confirmed_wal(&view));
     view.pg.timeline.entries[0].switch_at = VIEW_LSN;
-    ck_assert(view_has_confirmed(&view));
+    ck_assert(view_has_confirmed_wal(&view));
 }
 END_TEST
 
@@ -269,14 +269,14 @@ START_TEST(a_confirmed_position_older_than_the_kept_history)
     view.dcs.confirmed_exists = true;
     view.dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, 1000 } } };
     view.dcs.confirmed_lsn = 2000;
-    ck_assert(!view_has_confirmed(&view)); /* nothing shows that the cluster took this way */
+    ck_assert(!view_has_confirmed_wal(&view)); /* nothing shows that the cluster took this way */
     view.dcs.history_end = view.pg.timeline.entries[LIMIT_TIMELINES - 1];
-    ck_assert(view_has_confirmed(&view));
+    ck_assert(view_has_confirmed_wal(&view));
     view.dcs.confirmed_lsn = 5001;
-    ck_assert(!view_has_confirmed(&view));
+    ck_assert(!view_has_confirmed_wal(&view));
     view.dcs.confirmed_lsn = 2000;
     view.dcs.confirmed.tli = 299;
-    ck_assert(!view_has_confirmed(&view));
+    ck_assert(!view_has_confirmed_wal(&view));
 }
 END_TEST
 

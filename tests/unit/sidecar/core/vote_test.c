@@ -78,14 +78,14 @@ START_TEST(only_voters_count)
     view_add_peer(&view, "d");
     view_add_peer(&view, "e");
     votes("d", VIEW_LSN);
-    ck_assert_int_eq(vote_missing(&view), 1);
+    ck_assert_int_eq(vote_count_missing(&view), 1);
     names_add(&view.dcs.sync.standbys, "d");
-    ck_assert_int_eq(vote_missing(&view), 0);
+    ck_assert_int_eq(vote_count_missing(&view), 0);
     view.dcs.sync.quorum = 2;
-    ck_assert_int_eq(vote_missing(&view), 1);
-    ck_assert(vote_is_out_of_reach(&view));
+    ck_assert_int_eq(vote_count_missing(&view), 1);
+    ck_assert(vote_too_few_voters_respond(&view));
     view_edit_peer(&view, "c")->asked = false;
-    ck_assert(!vote_is_out_of_reach(&view));
+    ck_assert(!vote_too_few_voters_respond(&view));
 }
 END_TEST
 
@@ -128,10 +128,10 @@ END_TEST
 START_TEST(stops_streaming_to_vote)
 {
     race();
-    ck_assert_int_eq(vote_cast(&view).revision, RACE);
-    ck_assert_uint_eq(vote_cast(&view).position, VIEW_LSN);
+    ck_assert_int_eq(vote_own_final_position(&view).revision, RACE);
+    ck_assert_uint_eq(vote_own_final_position(&view).position, VIEW_LSN);
     view.pg.standby.upstream[0] = 'b';
-    ck_assert_uint_eq(vote_cast(&view).position, LSN_NONE);
+    ck_assert_uint_eq(vote_own_final_position(&view).position, LSN_NONE);
     view.tags.nofailover = true;
     PLANS(&view, ACT_FOLLOW, "set primary_conninfo");
     view.policy.pause = true;
@@ -159,7 +159,7 @@ START_TEST(has_no_vote)
     view.dcs.sync.quorum = _i != 2;
     if (_i == 3)
         names_remove(&view.dcs.sync.standbys, "a");
-    ck_assert_uint_eq(vote_cast(&view).position, LSN_NONE);
+    ck_assert_uint_eq(vote_own_final_position(&view).position, LSN_NONE);
 }
 END_TEST
 

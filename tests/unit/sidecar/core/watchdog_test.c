@@ -16,7 +16,7 @@ START_TEST(times)
     ck_assert_int_eq(watchdog_timeout_s(&policy, -1), 10);
     ck_assert_int_eq(watchdog_timeout_s(&(struct policy){ .ttl_ms = 3000 }, 5), 1);
     ck_assert_int_gt(watchdog_slack_ms(&policy), 0);
-    ck_assert_int_lt(watchdog_slack_ms(&policy), lease_margin_ms(policy.ttl_ms, false));
+    ck_assert_int_lt(watchdog_slack_ms(&policy), lease_fence_margin_ms(policy.ttl_ms, false));
 }
 END_TEST
 
@@ -66,8 +66,8 @@ END_TEST
 
 static enum await deadline_step(void)
 {
-    return step_await(&view, &(struct step){ .kind = STEP_GUARD_DEADLINE },
-                      &(struct plan_memory){ 0 });
+    return step_check_condition(&view, &(struct step){ .kind = STEP_GUARD_DEADLINE },
+                                &(struct plan_memory){ 0 });
 }
 
 START_TEST(a_promotion_waits_until_it_is_armed)

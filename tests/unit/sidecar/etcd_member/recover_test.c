@@ -99,7 +99,7 @@ static void agree(bool agreed, enum member_request wanted)
 {
     recovery.agreed = agreed;
     recovery.request = MEMBER_REQUEST_REBUILD;
-    recovery_fill(&recovery, &view);
+    recovery_update_view(&recovery, &view);
     ck_assert_int_eq(recovery.request, wanted);
     ck_assert_int_eq(view.request, wanted);
 }

@@ -60,7 +60,7 @@ static pid_t tree_with_lock(void)
 static void wait_for_lock(void)
 {
     for (int count = 0; count < 400; count++) {
-        if (guard_client_tree_gone(lock_path, NULL) == ERR_CONFLICT)
+        if (guard_client_check_lock_free(lock_path, NULL) == ERR_CONFLICT)
             return;
         (void)poll(NULL, 0, 5);
     }
@@ -74,9 +74,9 @@ START_TEST(kills_the_whole_tree)
     (void)tree_with_lock();
     wait_for_lock();
     (void)poll(NULL, 0, 50);
-    ck_assert_int_eq(guard_client_tree_gone(lock_path, &err), ERR_CONFLICT);
+    ck_assert_int_eq(guard_client_check_lock_free(lock_path, &err), ERR_CONFLICT);
     ck_assert_int_eq(guard_client_kill_tree(lock_path, mono_add(clock_mono(), 3000), &err), ERR_OK);
-    ck_assert_int_eq(guard_client_tree_gone(lock_path, &err), ERR_OK);
+    ck_assert_int_eq(guard_client_check_lock_free(lock_path, &err), ERR_OK);
     int killed = 0;
     for (int status = 0; waitpid(-1, &status, 0) > 0;)
         killed += WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL ? 1 : 0;
@@ -161,9 +161,9 @@ START_TEST(one_that_lives_is_left_alone)
                                        .lock_path = lock_path };
     struct mono give_up = mono_add(clock_mono(), 1000);
     ck_assert_int_eq(guard_client_spawn(&spawn, NULL), ERR_OK);
-    ck_assert_int_eq(guard_client_ensure(&spawn, give_up, NULL), ERR_OK);
+    ck_assert_int_eq(guard_client_ensure_running(&spawn, give_up, NULL), ERR_OK);
     close(fd);
-    ck_assert_int_eq(guard_client_ensure(&spawn, give_up, NULL), ERR_SYSTEM);
+    ck_assert_int_eq(guard_client_ensure_running(&spawn, give_up, NULL), ERR_SYSTEM);
 }
 END_TEST
 

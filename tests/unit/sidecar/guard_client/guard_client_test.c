@@ -355,10 +355,10 @@ START_TEST(dead_guard)
     ck_assert_int_eq(answer(), ERR_TIMEOUT);
     run_until(is_dead);
     ck_assert(!status()->connected);
-    guard_client_set_gone(world.client,
-                          status()->disconnect_count - 1); /* found out before that loss */
+    guard_client_set_all_exited(world.client,
+                                status()->disconnect_count - 1); /* found out before that loss */
     ck_assert(!status()->gone && status()->child == GUARD_CHILD_RUNNING);
-    guard_client_set_gone(world.client, status()->disconnect_count);
+    guard_client_set_all_exited(world.client, status()->disconnect_count);
     ck_assert(status()->gone && status()->child == GUARD_CHILD_NONE && !status()->lock_held);
     /* An orphan of ours; its reaper may take a moment. */
     ck_assert_msg(until(world.loop, is_gone, &child, PATIENCE_MS), "process %d still runs", child);
@@ -367,7 +367,7 @@ START_TEST(dead_guard)
     start_guard();
     run_until(is_connected);
     ck_assert(!status()->dead && !status()->gone && status()->guard_since.ms != before.ms);
-    guard_client_set_gone(world.client, status()->disconnect_count);
+    guard_client_set_all_exited(world.client, status()->disconnect_count);
     ck_assert(!status()->gone);
 }
 END_TEST
@@ -398,7 +398,7 @@ START_TEST(stop_and_free)
     run_until(wants_stop);
     ck_assert(mono_before(clock_mono(), status()->stop_by));
     world.free_in_done = true;
-    guard_handed_over(world.client, on_done, NULL);
+    guard_report_handover(world.client, on_done, NULL);
     guard_kill(world.client, on_done, NULL);
     (void)answer();
     ck_assert_int_eq(waitpid(world.guard, &ended, 0), world.guard);
@@ -428,10 +428,10 @@ START_TEST(lock_without_a_start)
     char holder[64];
     run_until(is_connected);
     ck_assert(!status()->lock_held);
-    guard_hold_lock(world.client, on_done, NULL);
+    guard_acquire_lock(world.client, on_done, NULL);
     ck_assert_int_eq(answer(), ERR_OK);
     ck_assert(status()->lock_held && status()->child == GUARD_CHILD_NONE);
-    guard_hold_lock(world.client, on_done, NULL);
+    guard_acquire_lock(world.client, on_done, NULL);
     ck_assert_int_eq(answer(), ERR_OK);
     struct guard_client *first = world.client;
     pid_t first_guard = world.guard;
@@ -441,7 +441,7 @@ START_TEST(lock_without_a_start)
     start_guard();
     world.client = guard_client_new(world.loop, world.socket, on_changed, NULL);
     run_until(is_connected);
-    guard_hold_lock(world.client, on_done, NULL);
+    guard_acquire_lock(world.client, on_done, NULL);
     ck_assert_int_eq(answer(), ERR_REFUSED);
     ck_assert_msg(strstr(world.text, world.lock) != NULL && strstr(world.text, holder) != NULL,
                   "%s", world.text);
@@ -449,7 +449,7 @@ START_TEST(lock_without_a_start)
     first = guard_client_free(first);
     (void)kill(first_guard, SIGKILL);
     (void)waitpid(first_guard, NULL, 0);
-    guard_hold_lock(world.client, on_done, NULL);
+    guard_acquire_lock(world.client, on_done, NULL);
     ck_assert_int_eq(answer(), ERR_OK);
     (void)unlink(second_path);
 }

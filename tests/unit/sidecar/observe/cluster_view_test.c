@@ -101,7 +101,7 @@ START_TEST(an_unreadable_key_closes_the_way)
     put("members/b", "nonsense");
     put("failover", "{{{");
     const struct dcs_view *view = read();
-    ck_assert(sync_in_force(&view->sync));
+    ck_assert(sync_mode_is_active(&view->sync));
     ck_assert(!sync_lists_member(&view->sync, "a"));
     ck_assert(!lease_may_acquire(&view->holder, 99));
     ck_assert(view->confirmed_exists);

@@ -54,7 +54,7 @@ static void teardown(void)
 START_TEST(nospace_in_the_status_is_reported)
 {
     ck_assert_ptr_null(etcd_health_warning(health));
-    etcd_health_hint(etcd);
+    etcd_notify_health_listeners(etcd);
     ck_assert(until(loop, has_changed, NULL, 20000));
     ck_assert_ptr_nonnull(strstr(stub.request, "/v3/maintenance/status"));
     ck_assert_ptr_nonnull(etcd_health_warning(health));

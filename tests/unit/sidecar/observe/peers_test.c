@@ -69,9 +69,9 @@ START_TEST(all_are_asked_at_once)
     add_peer("nowhere", "");
     add_peer("dead", "http://127.0.0.1:1/patroni");
     struct mono began = clock_mono();
-    peers_ask(peers, &view, 500);
+    peers_request_status(peers, &view, 500);
     run_for(loop, 300);
-    peers_fill(peers, clock_mono(), &view);
+    peers_fill_view(peers, clock_mono(), &view);
     ck_assert(view.peers[0].asked && view.peers[0].answered && view.peers[0].in_recovery);
     ck_assert_uint_eq(view.peers[0].position, 500);
     ck_assert_uint_eq(view.peers[0].timeline.tli, 3);
@@ -84,7 +84,7 @@ START_TEST(all_are_asked_at_once)
     while (!peers_idle(peers))
         run_for(loop, 10);
     ck_assert_int_le(mono_diff(clock_mono(), began), 1300);
-    peers_fill(peers, clock_mono(), &view);
+    peers_fill_view(peers, clock_mono(), &view);
     ck_assert(view.peers[2].asked && !view.peers[2].answered);
     ck_assert_int_ge(changes, 2);
     ck_assert(strncmp(stubs[0].request, "GET /patroni ", 13) == 0);
@@ -96,26 +96,26 @@ END_TEST
 START_TEST(answers_grow_old)
 {
     add_peer("b", stubs[0].url);
-    peers_ask(peers, &view, 500);
+    peers_request_status(peers, &view, 500);
     run_for(loop, 100);
-    peers_ask(peers, &view, 500);
+    peers_request_status(peers, &view, 500);
     run_for(loop, 100);
     ck_assert_int_eq(stubs[0].asked, 1);
-    peers_ask(peers, &view, 100);
+    peers_request_status(peers, &view, 100);
     run_for(loop, 100);
     ck_assert_int_eq(stubs[0].asked, 2);
     stubs[0].body = "{\"state\":\"stopped\"}"; /* its Postgres cannot be asked: no answer */
     run_for(loop, 600);
-    peers_ask(peers, &view, 500);
+    peers_request_status(peers, &view, 500);
     run_for(loop, 100);
-    peers_fill(peers, clock_mono(), &view);
+    peers_fill_view(peers, clock_mono(), &view);
     ck_assert(view.peers[0].answered); /* the former one */
     run_for(loop, 1500);
     view.peers[0].answered = false;
-    peers_fill(peers, clock_mono(), &view);
+    peers_fill_view(peers, clock_mono(), &view);
     ck_assert(view.peers[0].asked && !view.peers[0].answered);
     run_for(loop, 800);
-    peers_fill(peers, clock_mono(), &view);
+    peers_fill_view(peers, clock_mono(), &view);
     ck_assert(!view.peers[0].asked);
 }
 END_TEST

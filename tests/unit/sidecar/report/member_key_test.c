@@ -17,7 +17,7 @@ static struct member shown(enum member_state state, bool queryable)
                               .received = 500,
                               .replayed = 400 };
     struct member member = { .state = state };
-    member_key_positions(&facts, &member);
+    member_key_fill_positions(&facts, &member);
     return member;
 }
 

@@ -68,7 +68,7 @@ static void expect(const char *name, const char *data, const char *more, const c
     if (dir != NULL) {
         ck_assert_str_eq(config->state_dir + strlen(root) + 1, dir);
         struct config *reloaded = load(name, data, more);
-        state_dir_keep(config, reloaded);
+        state_dir_keep_on_reload(config, reloaded);
         ck_assert_ptr_null(config_changed_identity_key(config, reloaded));
         ck_assert(text_starts_with(reloaded->postgresql.pgpass, config->state_dir));
         config_free(reloaded);

@@ -25,13 +25,13 @@ static const struct addresses restored = {
 START_TEST(a_voter_is_known_by_its_own_peer_address)
 {
     struct addresses now = original;
-    ck_assert(relocation_is_needed(&original, &restored, true));
+    ck_assert(relocation_address_has_changed(&original, &restored, true));
     (void)text_copy(now.rest, LIMIT_URL, "10.0.0.1:8009");
     (void)text_copy(now.etcd[1], LIMIT_URL, "elsewhere:2380");
     (void)text_copy(now.peer, LIMIT_URL, "DB-0.db.prod.svc:2380");
-    ck_assert(!relocation_is_needed(&original, &now, false));
+    ck_assert(!relocation_address_has_changed(&original, &now, false));
     (void)text_copy(now.peer, LIMIT_URL, "db-0.db.prod.svc:2381");
-    ck_assert(relocation_is_needed(&original, &now, false));
+    ck_assert(relocation_address_has_changed(&original, &now, false));
 }
 END_TEST
 
@@ -49,11 +49,11 @@ START_TEST(other_members_are_known_by_their_rest_address)
 {
     const struct addresses one = { .rest = "10.0.0.1:8008" }, two = { .rest = "[fd00::2]:8008" };
     const struct addresses named = { .rest = "db-2.db.test.svc:8008" };
-    ck_assert(relocation_is_needed(&one, &two, false));
-    ck_assert(!relocation_is_needed(&one, &two, true));
-    ck_assert(relocation_is_needed(&original, &named, true));
+    ck_assert(relocation_address_has_changed(&one, &two, false));
+    ck_assert(!relocation_address_has_changed(&one, &two, true));
+    ck_assert(relocation_address_has_changed(&original, &named, true));
     const struct addresses external = { .rest = "db-0.db.prod.svc:8008", .external = true };
-    ck_assert(!relocation_is_needed(&external, &original, false));
+    ck_assert(!relocation_address_has_changed(&external, &original, false));
 }
 END_TEST
 
@@ -64,22 +64,22 @@ START_TEST(an_etcd_on_loopback_is_neither_an_identity_nor_shared)
     };
     struct addresses now = former;
     (void)text_copy(now.rest, LIMIT_URL, "10.0.0.2:8008");
-    ck_assert(relocation_is_needed(&former, &now, false));
-    ck_assert_ptr_null(relocation_shared_etcd(&former, &now));
-    ck_assert(!relocation_rebuilds(&former, &now, RELOCATION_MOVED));
+    ck_assert(relocation_address_has_changed(&former, &now, false));
+    ck_assert_ptr_null(relocation_shared_etcd_address(&former, &now));
+    ck_assert(!relocation_rebuilds_etcd(&former, &now, RELOCATION_MOVED));
     (void)text_copy(now.rest, LIMIT_URL, "127.0.0.1:8009");
-    ck_assert_ptr_nonnull(relocation_shared_etcd(&former, &now));
+    ck_assert_ptr_nonnull(relocation_shared_etcd_address(&former, &now));
 }
 END_TEST
 
 START_TEST(a_move_keeps_etcd_while_a_member_stays)
 {
     struct addresses now = restored;
-    ck_assert_ptr_null(relocation_shared_etcd(&original, &now));
-    ck_assert(relocation_rebuilds(&original, &now, RELOCATION_MOVED));
+    ck_assert_ptr_null(relocation_shared_etcd_address(&original, &now));
+    ck_assert(relocation_rebuilds_etcd(&original, &now, RELOCATION_MOVED));
     (void)text_copy(now.etcd[2], LIMIT_URL, original.etcd[2]);
-    ck_assert_str_eq(relocation_shared_etcd(&original, &now), original.etcd[2]);
-    ck_assert(!relocation_rebuilds(&original, &now, RELOCATION_MOVED));
+    ck_assert_str_eq(relocation_shared_etcd_address(&original, &now), original.etcd[2]);
+    ck_assert(!relocation_rebuilds_etcd(&original, &now, RELOCATION_MOVED));
 }
 END_TEST
 
@@ -87,22 +87,22 @@ START_TEST(an_external_etcd_is_shared_under_the_same_prefix)
 {
     struct addresses former = original, now = original;
     former.external = now.external = true;
-    ck_assert_ptr_nonnull(relocation_shared_etcd(&former, &now));
+    ck_assert_ptr_nonnull(relocation_shared_etcd_address(&former, &now));
     (void)text_copy(now.prefix, LIMIT_PATH, "/service/copy/");
-    ck_assert_ptr_null(relocation_shared_etcd(&former, &now));
-    ck_assert(!relocation_rebuilds(&former, &now, RELOCATION_MOVED));
-    ck_assert(relocation_rebuilds(&former, &now, RELOCATION_COPY));
+    ck_assert_ptr_null(relocation_shared_etcd_address(&former, &now));
+    ck_assert(!relocation_rebuilds_etcd(&former, &now, RELOCATION_MOVED));
+    ck_assert(relocation_rebuilds_etcd(&former, &now, RELOCATION_COPY));
 }
 END_TEST
 
 START_TEST(two_spellings_of_an_address_do_not_clearly_differ)
 {
-    ck_assert(!relocation_clearly_differs("n1:8008", "10.0.0.1:8008"));
-    ck_assert(!relocation_clearly_differs("n1.example.com:8008", "N1:8008"));
-    ck_assert(!relocation_clearly_differs("10.0.0.1:8008", "10.0.0.1:8008"));
-    ck_assert(relocation_clearly_differs("10.0.0.1:8008", "10.0.0.11:8008"));
-    ck_assert(relocation_clearly_differs("n1:8008", "n1:8009"));
-    ck_assert(relocation_clearly_differs(original.rest, restored.rest));
+    ck_assert(!relocation_addresses_clearly_differ("n1:8008", "10.0.0.1:8008"));
+    ck_assert(!relocation_addresses_clearly_differ("n1.example.com:8008", "N1:8008"));
+    ck_assert(!relocation_addresses_clearly_differ("10.0.0.1:8008", "10.0.0.1:8008"));
+    ck_assert(relocation_addresses_clearly_differ("10.0.0.1:8008", "10.0.0.11:8008"));
+    ck_assert(relocation_addresses_clearly_differ("n1:8008", "n1:8009"));
+    ck_assert(relocation_addresses_clearly_differ(original.rest, restored.rest));
 }
 END_TEST
 

@@ -88,7 +88,7 @@ static void stop(void)
 static int start(void)
 {
     for (int failures = 0;; failures++) {
-        ck_assert_msg(failures < 5, "%s", alarm_first(&node.postgres->alarms));
+        ck_assert_msg(failures < 5, "%s", alarm_most_urgent_message(&node.postgres->alarms));
         pg_node_grant(&node);
         step(STEP_START_PRIMARY);
         await(has_outcome);

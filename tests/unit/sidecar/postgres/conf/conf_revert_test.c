@@ -93,8 +93,8 @@ START_TEST(each_failure_adds_its_own_parameters)
     fails_with("FATAL: could not access file \"ab\"", "shared_preload_libraries ");
     fails_with("FATAL: could not access file \"ab\"", "shared_preload_libraries ");
     fails_with("FATAL: \"max_wal_size\" is too small", "shared_preload_libraries max_wal_size ");
-    auto_json json_t *used = revert_apply(input.wanted, values);
-    auto_json json_t *rejected = revert_rejected(input.wanted, values);
+    auto_json json_t *used = revert_apply_replacements(input.wanted, values);
+    auto_json json_t *rejected = revert_replaced_values(input.wanted, values);
     ck_assert_ptr_null(json_object_get(used, "shared_preload_libraries"));
     ck_assert_pstr_eq(json_string_value(json_object_get(used, "max_wal_size")), "old");
     ck_assert_pstr_eq(json_string_value(json_object_get(used, "work_mem")), "/new");

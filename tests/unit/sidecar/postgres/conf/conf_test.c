@@ -268,14 +268,14 @@ START_TEST(test_remote_logins)
                                     .remote = { .username = copier, .sslmode = verify } };
     struct config_login login;
     struct conf_target target = { .login = &pg.replication, .host = "a" };
-    conf_use_remote(&pg, "n2", &target, &login);
+    conf_use_remote_login(&pg, "n2", &target, &login);
     ck_assert(target.login->username == copier && login.sslmode == own && !target.primary);
     target = (struct conf_target){ .login = &pg.rewind, .host = "a,b" };
-    conf_use_remote(&pg, REMOTE_NAME, &target, &login);
+    conf_use_remote_login(&pg, REMOTE_NAME, &target, &login);
     ck_assert(login.username == copier && login.sslmode == verify && target.primary);
     pg.remote_rewind.username = admin;
     target.login = &pg.rewind;
-    conf_use_remote(&pg, REMOTE_NAME, &target, &login);
+    conf_use_remote_login(&pg, REMOTE_NAME, &target, &login);
     ck_assert(login.username == admin && login.sslmode == verify);
 }
 END_TEST

@@ -377,7 +377,7 @@ END_TEST
 static bool conf_differs(const struct pg_paths *where, const struct conf_files *files)
 {
     struct conf_survey *survey = conf_survey_new(where, files, CONF_RUNNING);
-    bool differs = survey->differs || conf_others_differ(where, files);
+    bool differs = survey->differs || conf_auxiliary_files_differ(where, files);
     conf_survey_free(survey);
     return differs;
 }

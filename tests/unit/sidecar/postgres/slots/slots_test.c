@@ -216,7 +216,7 @@ START_TEST(test_adopted)
     add_slot("node_3", false);
     add_slot("archive", true);
     struct slot_plan plan = look(1800);
-    slots_manage_streamed(slots, &facts);
+    slots_manage_active_member_slots(slots, &facts);
     slot_named("node_2")->active = slot_named("archive")->active = false;
     view.dcs.n_peers = 0;
     view.now = mono_add(view.now, 1800 * 1000 + 1);
@@ -235,7 +235,7 @@ START_TEST(test_pinned)
     view.now = mono_add(view.now, 1);
     plan = look(0);
     expect_drop(&plan, "node_2");
-    slots_pin(slots, "node_2");
+    slots_exempt_from_expiry(slots, "node_2");
     slots_plan(slots, view.now, &facts, 0, &plan);
     expect_nothing(&plan);
 }
@@ -274,7 +274,7 @@ START_TEST(test_lost_slot)
     view.dcs.peers[0].has_key = true;
     plan = look(1800);
     expect_drop(&plan, "node_2");
-    slots_forget(slots, "node_2");
+    slots_stop_managing(slots, "node_2");
     existing[0] = *slot_named("node_3");
     facts.n_slots = 1;
     plan = look(1800);
@@ -299,7 +299,7 @@ START_TEST(test_drop_soon)
     ck_assert(slots_expire_now(slots, "node_2"));
     plan = look(1800);
     expect_drop(&plan, "node_2");
-    slots_forget(slots, "node_2");
+    slots_stop_managing(slots, "node_2");
     facts.n_slots = 1;
     plan = look(1800);
     expect_nothing(&plan);
@@ -321,8 +321,8 @@ START_TEST(test_remembered)
     wait_until_read();
     ck_assert(slots_is_managed(slots, "node_2"));
     facts.n_slots = 0;
-    slots_forget_absent(slots, &facts);
-    slots_mark_managed(slots, "other");
+    slots_stop_managing_absent(slots, &facts);
+    slots_start_managing(slots, "other");
     slots_save(slots);
     char saved[] = "other\n";
     ck_assert(until(loop, file_is, saved, WAIT_MS));

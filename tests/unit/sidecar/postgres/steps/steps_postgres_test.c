@@ -71,7 +71,7 @@ static bool sees_walsender(struct pg_node *node, void *arg)
 static bool awaits(struct pg_node *node, void *arg)
 {
     look(node);
-    return step_await(&node->view, arg, &node->memory) == AWAIT_YES;
+    return step_check_condition(&node->view, arg, &node->memory) == AWAIT_YES;
 }
 
 static bool is_on_timeline_2(struct pg_node *node, void *arg)
@@ -313,7 +313,7 @@ static void begin_anew(void)
     a.postgres->upstream.wal_missing = true;
     look(&a);
     ck_assert(a.view.pg.standby.wal_missing);
-    ((struct start_history *)(uintptr_t)postmaster_starts(a.postgres->postmaster))->child--;
+    ((struct start_history *)(uintptr_t)postmaster_start_history(a.postgres->postmaster))->child--;
     postgres_guard_changed(a.postgres);
     look(&a);
     ck_assert(!a.view.pg.standby.wal_missing);
@@ -399,7 +399,7 @@ static lsn_t whole_to(struct pg_node *node, lsn_t confirmed)
     node->view.dcs.confirmed_lsn = confirmed;
     ck_assert_msg(pg_node_step(node, &step) == ERR_OK, "read WAL: %s", node->err.text);
     look(node);
-    ck_assert_int_eq(step_await(&node->view, &step, &node->memory), AWAIT_YES);
+    ck_assert_int_eq(step_check_condition(&node->view, &step, &node->memory), AWAIT_YES);
     return node->view.pg.down.wal_verified_to;
 }
 
@@ -442,7 +442,7 @@ static void crash_and_read(void)
     b.view.dcs.confirmed_exists = true;
     b.view.dcs.confirmed = b.view.pg.timeline;
     b.view.dcs.confirmed_lsn = end;
-    ck_assert(view_may_have_confirmed(&b.view));
+    ck_assert(view_may_have_confirmed_wal(&b.view));
     add_blank_segments(&b);
     ck_assert_uint_eq(whole_to(&b, end), end);
     ck_assert_uint_eq(whole_to(&b, end + (1 << 20)), LSN_NONE);
@@ -486,12 +486,12 @@ END_TEST
 /* Every step is carried out by one side, or is a condition only. */
 START_TEST(test_steps_that_are_ours)
 {
-    ck_assert(steps_postgres_has(STEP_START_STANDBY));
-    ck_assert(steps_postgres_has(STEP_SLOTS));
-    ck_assert(steps_postgres_has(STEP_READ_WAL));
-    ck_assert(!steps_postgres_has(STEP_AWAIT_SYNC));
-    ck_assert(!steps_postgres_has(STEP_WRITE_SYNC));
-    ck_assert(!steps_postgres_has(STEP_MAX));
+    ck_assert(steps_postgres_handles(STEP_START_STANDBY));
+    ck_assert(steps_postgres_handles(STEP_SLOTS));
+    ck_assert(steps_postgres_handles(STEP_READ_WAL));
+    ck_assert(!steps_postgres_handles(STEP_AWAIT_SYNC));
+    ck_assert(!steps_postgres_handles(STEP_WRITE_SYNC));
+    ck_assert(!steps_postgres_handles(STEP_MAX));
 }
 END_TEST
 

@@ -71,10 +71,10 @@ START_TEST(linked_directories_move_with_the_data_directory)
     put("space/PG_16_1", "another version");
     ck_assert_int_eq(symlink(at("wal"), at("data/pg_wal")), 0);
     ck_assert_int_eq(symlink(at("space"), at("data/pg_tblspc/1")), 0);
-    ck_assert_int_eq(aside_check_space(&place, UINT64_C(1) << 56, NULL), ERR_LIMIT);
-    ck_assert_uint_eq(aside_count(&place), 0);
-    ck_assert_int_eq(aside_move(&place, NULL), ERR_OK);
-    ck_assert_uint_eq(aside_count(&place), 1);
+    ck_assert_int_eq(check_space_beside_old_data(&place, UINT64_C(1) << 56, NULL), ERR_LIMIT);
+    ck_assert_uint_eq(count_old_data_dirs(&place), 0);
+    ck_assert_int_eq(move_data_dir_aside(&place, NULL), ERR_OK);
+    ck_assert_uint_eq(count_old_data_dirs(&place), 1);
     holds("data.old-*/pg_wal/segment", "wal");
     holds("data.old-*/pg_tblspc/1/*", "ours");
     holds("space/*", "another version");
@@ -88,8 +88,8 @@ START_TEST(data_behind_a_link_moves_beside_its_target)
     ck_assert_int_eq(rename(place.data, at("real")), 0);
     ck_assert_int_eq(symlink(at("real"), place.data), 0);
     place.fixed = true;
-    ck_assert_int_eq(aside_move(&place, NULL), ERR_OK);
-    ck_assert_uint_eq(aside_count(&place), 1);
+    ck_assert_int_eq(move_data_dir_aside(&place, NULL), ERR_OK);
+    ck_assert_uint_eq(count_old_data_dirs(&place), 1);
     holds("real.old-*/PG_VERSION", "17\n");
     ck_assert(path_is_link(place.data) && file_exists(at("real")) &&
               !file_exists(at("data/PG_VERSION")));
@@ -100,7 +100,7 @@ START_TEST(a_mount_point_has_no_room_beside_it)
 {
     (void)text_copy(place.data, sizeof(place.data), "/proc");
     place.fixed = true;
-    ck_assert_int_eq(aside_check_space(&place, 1, NULL), ERR_LIMIT);
+    ck_assert_int_eq(check_space_beside_old_data(&place, 1, NULL), ERR_LIMIT);
 }
 END_TEST
 

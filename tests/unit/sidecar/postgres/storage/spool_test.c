@@ -76,8 +76,8 @@ START_TEST(received_segments_are_marked_done_unless_ready)
         ck_assert_int_eq(file_replace_unsynced(path_join(path, wal, names[i]), "x", 1, 0600, NULL),
                          ERR_OK);
     ck_assert_int_eq(wal_mark_ready(wal, names[0], NULL), ERR_OK);
-    wal_mark_received(wal, 16 << 20, 3);
-    spool_newest_complete(&place, newest);
+    wal_mark_received_done(wal, 16 << 20, 3);
+    wal_newest_complete_segment(&place, newest);
     ck_assert_str_eq(newest, names[1]);
     ck_assert(wal_is_ready(wal, names[0]));
     ck_assert_int_eq(spool_save(&place, wal, NULL, "", NULL), ERR_OK);

@@ -102,7 +102,7 @@ START_TEST(only_blank_segments_are_removed_for_pg_waldump)
     ck_assert_int_eq(rename(segment_path(1, 1, path), segment_path(1, 7, to)), 0);
     ck_assert_int_eq(truncate(segment_path(1, 6, path), 0), 0);
     ck_assert_int_eq(truncate(path, (off_t)size), 0);
-    wal_remove_blank(wal, size, 2 * size);
+    wal_remove_zeroed_segments(wal, size, 2 * size);
     ck_assert(has(1, 5) && !has(1, 6) && has(1, 7));
 }
 END_TEST

@@ -169,7 +169,7 @@ START_TEST(retained_member_is_learnt_from_status)
     status_add_slot(&status, "a", 300);
     status_add_slot(&status, "c", 300);
     status_add_slot(&status, "x'y", 300);
-    slots_add_retained(members, &view, &status);
+    slots_add_retained_members(members, &view, &status);
     PLANS("create c");
 }
 END_TEST
@@ -195,8 +195,8 @@ START_TEST(leader_advances_for_a_cascading_member)
     text_copy(add_peer("c")->tags.replicatefrom, LIMIT_NAME, "b");
     add_slot("b", false);
     add_slot("c", false);
-    slots_mark_managed(members, "b");
-    slots_mark_managed(members, "c");
+    slots_start_managing(members, "b");
+    slots_start_managing(members, "c");
     PLANS("advance c 500");
 
     auto_status struct status acknowledged = { .optime = LSN_NONE };
@@ -212,7 +212,7 @@ START_TEST(only_managed_slots_are_dropped)
     add_slot("by_hand", true);
     struct pg_slot_fact *slot = add_slot("cdc", true);
     PLANS("");
-    slots_mark_managed(managed, "cdc");
+    slots_start_managing(managed, "cdc");
     PLANS("drop cdc");
     bool *const bars[] = { &slot->active, &view.policy.pause, &specs.incomplete,
                            &scene.config_known, &scene.use_slots };
@@ -232,7 +232,7 @@ START_TEST(other_slot_of_a_declared_name)
     declare("cdc", false);
     add_slot("cdc", true);
     PLANS("complain cdc");
-    slots_mark_managed(managed, "cdc");
+    slots_start_managing(managed, "cdc");
     PLANS("drop cdc");
 }
 END_TEST
@@ -263,7 +263,7 @@ START_TEST(lost_logical_slot_is_not_replaced)
     declare("cdc", true);
     status_add_slot(&status, "cdc", 300);
     PLANS("complain cdc");
-    slot_rules_status(&scene, &published);
+    slot_rules_build_status(&scene, &published);
     ck_assert_uint_eq(status_slot_position(&published, "cdc"), 300);
     status_add_slot(&seen, "cdc", 300); /* a user has dropped it here */
     PLANS("create cdc");
@@ -283,7 +283,7 @@ START_TEST(standby_synchronizes)
     slot->stale = false;
     slot->synced = true;
     PLANS("wake cdc");
-    slots_mark_managed(managed, "cdc");
+    slots_start_managing(managed, "cdc");
     specs.n = 0;
     PLANS("");
     ck_assert(slot_rules_parameters(&scene).sync);
@@ -353,7 +353,7 @@ START_TEST(status_has_patronis_form)
     add_slot("c", false);
     add_slot("by_hand", false);
     PLANS("");
-    slot_rules_status(&scene, &published);
+    slot_rules_build_status(&scene, &published);
     status_write(&text, &published);
     ck_assert_str_eq(text_str(&text),
                      "{\"optime\":1000,\"slots\":{\"a\":1000,\"b\":100,\"c\":100,\"cdc\":100},"
@@ -377,7 +377,7 @@ START_TEST(every_declared_slot_is_planned_and_published)
     for (size_t i = 0; i < specs.n; i++)
         add_slot(specs.item[i].name, specs.item[i].logical)->failover = true;
     PLANS("");
-    slot_rules_status(&scene, &published);
+    slot_rules_build_status(&scene, &published);
     ck_assert_uint_eq(published.n_slots, LIMIT_PERMANENT_SLOTS + 1); /* and the leader's own */
 }
 END_TEST

@@ -166,7 +166,7 @@ static void draw_settings(void)
 static void check_drop(const struct pg_slot_fact *slot)
 {
     size_t i = index_of(slot->name);
-    bool declared = slot_declared(&scene, slot->name) != NULL;
+    bool declared = slot_find_declaration(&scene, slot->name) != NULL;
     if (slot->active || view.policy.pause)
         ck_abort_msg("%s is dropped while it is in use or in pause", slot->name);
     if (i < MEMBERS || declared || slot->stale)
@@ -208,7 +208,7 @@ static void run_cycle(void)
     draw_slots();
     draw_settings();
     slots_update_members(&members, &view, scene.ttl_s);
-    slots_manage_streamed(&members, &facts);
+    slots_manage_active_member_slots(&members, &facts);
     slot_tracking_update(&(struct slot_records){ &members, &managed, &seen }, &scene);
     slot_rules_plan(&scene, &tasks);
     for (size_t i = 0; i < tasks.n; i++)
@@ -217,7 +217,7 @@ static void run_cycle(void)
     struct slot_parameters parameters = slot_rules_parameters(&scene);
     if (parameters.sync && !parameters.feedback)
         ck_abort_msg("PostgreSQL does not synchronize slots without hot_standby_feedback");
-    slot_rules_status(&scene, &published);
+    slot_rules_build_status(&scene, &published);
     if (status_slot_position(&published, names[NAMES - 1]) != LSN_NONE)
         ck_abort_msg("a user's slot is published");
 }
@@ -275,8 +275,8 @@ START_TEST(a_full_member_list_expires_no_slot)
     struct slot_plan plan;
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "b", .physical = true };
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "c", .physical = true };
-    slots_mark_managed(&members, "b");
-    slots_mark_managed(&members, "c");
+    slots_start_managing(&members, "b");
+    slots_start_managing(&members, "c");
     ck_assert(slots_expire_now(&members, "c"));
     for (size_t i = 0; i < LIMIT_MEMBERS; i++) {
         snprintf(view.dcs.peers[i].member.name, LIMIT_NAME, "m%02zu", i);
@@ -309,7 +309,7 @@ START_TEST(what_does_not_fit_is_left_for_the_next_plan)
         snprintf(many[i].name, LIMIT_NAME, "m%02zu", i);
         text_copy(view.dcs.peers[0].member.name, LIMIT_NAME, many[i].name);
         slots_update_members(&members, &view, TTL_S);
-        slots_mark_managed(&members, many[i].name);
+        slots_start_managing(&members, many[i].name);
     }
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert_uint_eq(plan.n_create, LIMIT_MEMBERS);
@@ -323,13 +323,13 @@ START_TEST(nothing_is_decided_from_an_unread_file_or_an_invalid_name)
 {
     struct slot_member member;
     struct slot_plan plan;
-    slots_mark_managed(&members, "x'y");
-    slots_pin(&members, "x'y");
-    slots_forget(&members, "x'y");
+    slots_start_managing(&members, "x'y");
+    slots_exempt_from_expiry(&members, "x'y");
+    slots_stop_managing(&members, "x'y");
     ck_assert(!slots_expire_now(&members, "x'y"));
     ck_assert(!slots_member_at(&members, 0, view.now, TTL_S, &member));
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "b", .physical = true };
-    slots_mark_managed(&members, "b");
+    slots_start_managing(&members, "b");
     members.read = false;
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert_uint_eq(plan.n_drop, 0);
@@ -343,13 +343,13 @@ START_TEST(a_slot_from_the_file_is_kept_and_a_members_own_is_not_published_twice
     struct slot_plan plan;
     existing[facts.n_slots++] = (struct pg_slot_fact){ .name = "a", .physical = true };
     slots_update_members(&members, &view, TTL_S);
-    slots_mark_managed(&members, "a");
+    slots_start_managing(&members, "a");
     slots_manage_by_member_name(&members, &facts);
     slots_plan(&members, view.now, &facts, TTL_S, &plan);
     ck_assert(slots_is_managed(&members, "a") && plan.n_drop == 0);
     scene.use_slots = true;
     view.pg.position = 300;
-    slot_rules_status(&scene, &published);
+    slot_rules_build_status(&scene, &published);
     ck_assert_uint_eq(published.n_slots, 1);
     ck_assert_uint_eq(status_slot_position(&published, "a"), 300);
 
