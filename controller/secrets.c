@@ -106,7 +106,7 @@ static const char *user_secret_name(const struct secrets *secrets)
 }
 
 /* Returns true if existingSecret is <release>-credentials, which must then not be written. */
-static bool user_secret_is_credentials(const struct secrets *secrets)
+static bool user_secret_has_generated_name(const struct secrets *secrets)
 {
     auto_text struct text own = secret_name(secrets, KIND_CREDENTIALS);
     return text_equal(text_str(&own), user_secret_name(secrets));
@@ -151,8 +151,8 @@ static void check_user_secret(struct secrets *secrets)
 {
     struct mono now = loop_now(secrets->spec.loop);
     auto_text struct text problem = text_new(sizeof(secrets->problem) - 1);
-    credentials_check_user_secret(secrets->data[KIND_EXISTING], user_secret_is_credentials(secrets),
-                                  &problem);
+    credentials_check_user_secret(secrets->data[KIND_EXISTING],
+                                  user_secret_has_generated_name(secrets), &problem);
     if (text_equal(secrets->problem, text_str(&problem)) &&
         mono_diff(now, secrets->problem_at) < REPEAT_MS)
         return;
@@ -165,7 +165,7 @@ static void check_user_secret(struct secrets *secrets)
 static json_t *credentials_secret_updates(struct secrets *secrets, const json_t *data)
 {
     auto_text struct text problem = text_new(LIMIT_LOG_LINE);
-    if (user_secret_is_credentials(secrets) || must_wait_for_user_secret(secrets, data))
+    if (user_secret_has_generated_name(secrets) || must_wait_for_user_secret(secrets, data))
         return NULL;
     json_t *updates =
         credentials_updates(&(struct credentials_input){ .own = data,

@@ -23,7 +23,7 @@ struct fetch {
 struct overview {
     const struct control_dcs_spec *spec;
     struct volume_meter *etcd_volume;
-    json_t *roster; /* of the round in progress, else NULL */
+    json_t *roster; /* the members and their statuses so far; NULL unless a fetch is running */
     struct fetch fetches[LIMIT_MEMBERS];
     size_t n_open;
     struct api_pending *waiting[WAITING_MAX];

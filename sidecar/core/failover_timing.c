@@ -2,7 +2,7 @@
 
 /* Returns the revision at which the leader key was lost. If the deletion was not seen, a later
  * revision is used instead. */
-static int64_t loss_revision(const struct dcs_view *dcs, struct key_progress progress)
+static int64_t leader_key_lost_revision(const struct dcs_view *dcs, struct key_progress progress)
 {
     if (progress.leader_deleted_revision > progress.renewed_revision)
         return progress.leader_deleted_revision;
@@ -17,7 +17,7 @@ void failover_timing_update(struct failover_timing *timing, const struct dcs_vie
     if (dcs->leader_exists)
         timing->leader_lost_revision = 0;
     else if ((timing->leader_lost_revision == 0 || missed) && progress.loaded)
-        timing->leader_lost_revision = loss_revision(dcs, progress);
+        timing->leader_lost_revision = leader_key_lost_revision(dcs, progress);
     if (dcs->failover.mod_revision != timing->request_revision)
         timing->request_seen_at = timing->read_once ? now : MONO_NEVER;
     timing->request_revision = dcs->failover.mod_revision;

@@ -14,8 +14,8 @@ bool replay_is_broken(const struct view *view);
 /* A replay stall prevents this member from being a failover candidate. */
 bool replay_blocks_promotion(const struct view *view);
 /*
- * A replay stall prevents this member from being a switchover candidate. Being cut off is enough,
- * because the primary's last WAL would not reach it.
+ * A replay stall prevents this member from being a switchover candidate. A standby outside /sync
+ * that receives no WAL from a working primary is also ruled out: it would miss the last WAL.
  */
 bool replay_blocks_handover(const struct view *view);
 

@@ -4,7 +4,7 @@
  * guard without a deadline. It runs its own cycle on the event loop: observe, decide (pure, in
  * member_core.c), act. Of PostgreSQL's state it reads only whether PGDATA exists (E1).
  *
- * Its parts keep their own state and meet in the view: observe.h and listens.h poll, recover.h holds
+ * Its parts have their own state and share the view: observe.h and listens.h poll, recover.h holds
  * an administrator's request, and act.h carries out the decision.
  */
 #include <stdbool.h>

@@ -179,7 +179,7 @@ static void on_tick(void *arg)
     }
 }
 
-void watch_set_file_contents(struct pg_conf *conf, struct conf_survey *survey)
+void watch_record_files_read(struct pg_conf *conf, struct conf_survey *survey)
 {
     struct conf_watch *watch = &conf->watch;
     struct names names;
@@ -190,10 +190,9 @@ void watch_set_file_contents(struct pg_conf *conf, struct conf_survey *survey)
     }
     conf_survey_free(watch->survey);
     watch->survey = survey;
-    const char *sync_lists_member =
-        conf_survey_effective_value(survey, "synchronous_standby_names");
-    bool placeholder = sync_lists_member != NULL &&
-                       sync_names_parse(sync_lists_member, &names, &any) == SYNC_NAMES_PLACEHOLDER;
+    const char *sync_names = conf_survey_effective_value(survey, "synchronous_standby_names");
+    bool placeholder =
+        sync_names != NULL && sync_names_parse(sync_names, &names, &any) == SYNC_NAMES_PLACEHOLDER;
     if (survey->moment != CONF_RUNNING || !placeholder || survey->auto_differs ||
         survey->edited.len > 0)
         watch_reset_commits_wait(conf);
@@ -209,7 +208,7 @@ void watch_set_file_contents(struct pg_conf *conf, struct conf_survey *survey)
 static void on_compared(struct pg_conf *conf, struct conf_survey *survey)
 {
     struct conf_watch *watch = &conf->watch;
-    watch_set_file_contents(conf, survey);
+    watch_record_files_read(conf, survey);
     if (!watch->due || conf->server->state != PG_UP || conf->fallback.saved == NULL ||
         session_busy(watch->session) || !watch->may_query)
         return;

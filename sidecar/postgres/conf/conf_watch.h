@@ -30,7 +30,7 @@ struct conf_watch {
 void conf_watch_init(struct pg_conf *conf);
 void conf_watch_done(struct pg_conf *conf);
 /* Takes ownership of `survey`, the latest contents of the files. If changed, they get validated. */
-void watch_set_file_contents(struct pg_conf *conf, struct conf_survey *survey);
+void watch_record_files_read(struct pg_conf *conf, struct conf_survey *survey);
 /* Call after a reload was requested. `soon`: validate the files at once, because nothing urgent is
  * in progress. */
 void watch_on_reload(struct pg_conf *conf, bool soon);

@@ -211,7 +211,7 @@ void conf_record_written_files(struct pg_conf *conf, struct conf_survey *survey)
                  "edited file is kept as %s/" CONF_EDITED "*. Use \"pgvigilctl edit-config\" or "
                  "postgresql.base.conf instead",
                  conf->server->paths.conf_dir);
-    watch_set_file_contents(conf, survey);
+    watch_record_files_read(conf, survey);
 }
 
 bool conf_validated(const struct pg_conf *conf)

@@ -468,7 +468,7 @@ void slot_runner_run(struct slot_runner *runner, const struct slot_input *input,
     }
     bool staged = runner->files.n > 0;
     runner->collecting = staged && file_due && mono_diff(now, runner->files_at) < COLLECT_MS;
-    /* staged copies need the free slots */
+    /* Copied logical slots that await a restart need the unused max_replication_slots. */
     if (upkeep_is_due(&runner->physical.upkeep, now) && !staged)
         begin_batch(&runner->physical, input, tasks);
     if (upkeep_is_due(&runner->logical.upkeep, now) && runner->fetch == NULL &&

@@ -17,7 +17,7 @@ struct slot_input {
     const struct status *seen;         /* logical slots that this primary has had */
     const struct status *acknowledged; /* the members' positions in failsafe mode; may be NULL */
     const struct slots *members;
-    const struct slots *managed; /* slots that were declared while they existed here */
+    const struct slots *managed; /* local slots that are or were in the `slots` setting */
     int64_t ttl_s;               /* member_slots_ttl */
     bool queryable;              /* `facts` are current */
     bool use_slots;
