@@ -10,7 +10,7 @@
 
 struct roles;
 
-struct roles_spec {
+struct roles_spec { /* everything is borrowed */
     struct loop *loop;
     struct kube *kube;
     const char *ns;

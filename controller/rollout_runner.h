@@ -13,7 +13,7 @@
 
 struct rollout_runner;
 
-struct rollout_runner_spec {
+struct rollout_runner_spec { /* everything is borrowed */
     struct loop *loop;
     struct kube *kube;
     const char *ns;

@@ -13,7 +13,7 @@
 
 struct values;
 
-struct values_spec {
+struct values_spec { /* everything is borrowed */
     struct loop *loop;
     struct kube *kube;
     const char *ns;

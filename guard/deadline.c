@@ -28,8 +28,8 @@ static bool child_has_cookie(const struct deadline *deadline)
     return deadline->child && !guard_cookie_is_empty(deadline->cookie);
 }
 
-/* True if the child runs under another lease than `cookie` names, and the connected sidecar has not
- * presented that lease. Such a sidecar may not take over the child (L7). */
+/* True if the child runs under another cookie, which the connected sidecar has not presented. Such
+ * a sidecar may not take over the child, unless fencing is suspended (L7). */
 static bool is_for_another_lease(const struct deadline *deadline, struct guard_cookie cookie)
 {
     return child_has_cookie(deadline) && !guard_cookie_equal(cookie, deadline->cookie) &&
@@ -47,7 +47,7 @@ enum deadline_verdict deadline_extend(struct deadline *deadline, struct mono now
         return DEADLINE_FOREIGN;
     bool same = guard_cookie_equal(cookie, deadline->cookie);
     bool bound = child_has_cookie(deadline);
-    /* A running child's deadline never moves back, even if the lease has changed. */
+    /* A running child's deadline never moves back, even with a new cookie. */
     deadline->at = deadline->is_set && (same || bound) ? mono_max(deadline->at, at) : at;
     deadline->is_set = true;
     deadline->fencing_suspended = false;

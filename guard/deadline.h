@@ -18,7 +18,7 @@ struct deadline {
     bool is_set;            /* a deadline is set, and `at` is valid */
     bool fencing_suspended; /* the child runs without a deadline until a new one is set (L8) */
     bool passed;            /* expired with a child running; its tree must be killed */
-    bool cookie_presented;  /* the connected sidecar has named the child's lease (L7) */
+    bool cookie_presented;  /* the connected sidecar has presented `cookie` (L7) */
     struct mono at;
     struct guard_cookie cookie;
 };

@@ -136,8 +136,8 @@ static bool server_check_identity(struct server *server, const struct proto_iden
     return false;
 }
 
-/* Makes the new connection the sidecar's, and disconnects the previous sidecar. An older version
- * sends no `identity`, so it may not displace a connected sidecar that sent one. */
+/* Makes the new connection the sidecar's, and disconnects the previous one. An older version sends
+ * no `identity` to prove its instance, so it may not displace a sidecar that sent one. */
 static bool server_admit_sidecar(struct server *server, uint16_t version,
                                  const struct proto_identity *identity)
 {

@@ -46,7 +46,7 @@ static void record_arm_failure(struct watchdog *watchdog, struct mono now, const
         disarm(watchdog);
 }
 
-/* Returns the whole seconds until the lease ends, by when the watchdog must have fired. */
+/* Returns the whole seconds until the machine must be down, just before the lease ends. */
 static int64_t seconds_left(const struct watchdog *watchdog, const struct deadline *deadline,
                             struct mono now)
 {

@@ -197,7 +197,7 @@ static struct rollout_decision decide_wait(const char *reason)
     return (struct rollout_decision){ .action = ROLLOUT_WAIT, .reason = reason };
 }
 
-/* Returns true if one of `members` has a pod that is not outdated. */
+/* True if one of `members` has an up-to-date pod. Replacing an outdated one may be the fix. */
 static bool any_up_to_date_in(const struct rollout_view *view, const struct names *members)
 {
     for (size_t i = 0; i < view->pods->n; i++) {

@@ -27,7 +27,7 @@ struct pooler_answer {
     struct pooler_member members[LIMIT_MEMBERS];
 };
 
-json_t *pooler_answer_to_json(const struct pooler_answer *answer);
+json_t *pooler_answer_to_json(const struct pooler_answer *answer); /* new reference */
 /* Parses the body of GET /pgvigil/pooler. Errors: ERR_PROTOCOL, ERR_LIMIT. */
 enum err_code pooler_answer_from_json(const json_t *json, struct pooler_answer *ret_answer,
                                       struct err *err);

@@ -46,7 +46,7 @@ struct etcd_watch_spec {
 
 /* Starts a watch. Always returns a handle; errors are reported as ETCD_WATCH_LOST. */
 struct etcd_watch *etcd_watch_new(struct etcd *etcd, const struct etcd_watch_spec *spec);
-/* Cancels the watch without a callback. Accepts NULL. Call it before freeing the client. */
+/* No callback runs afterwards. Accepts NULL and returns NULL. Call it before freeing the client. */
 struct etcd_watch *etcd_watch_free(struct etcd_watch *watch);
 
 /* Returns when the last message arrived, or when the watch was started if none has. */

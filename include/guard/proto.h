@@ -71,7 +71,7 @@ enum proto_flag {
     PROTO_STOP_REQUESTED = 8,
     PROTO_LOCK_HELD = 16,
     PROTO_NO_DEADLINE = 32, /* the child is etcd, which is never fenced */
-    PROTO_EXITING = 64,     /* the child was killed, and none of its processes can still run (G1) */
+    PROTO_EXITING = 64,     /* dying, and no remaining process can run code any more (G1) */
     PROTO_WATCHDOG_ARMED = 128,
 };
 

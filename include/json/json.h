@@ -83,7 +83,7 @@ enum err_code json_copy_string(struct json_reader reader, const char *key, char 
 void json_write(struct text *to, const json_t *json);
 /* Like json_write, but returns a new text of at most `max` bytes. It is empty for NULL. */
 struct text json_to_text(const json_t *json, size_t max);
-/* Writes JSON with Python's default separators, as Patroni's REST API does: {"a": 1, "b": 2}. */
+/* Writes JSON with Python's defaults, as Patroni's REST API does: {"a": 1, "b": "\u00e4"}. */
 void json_write_python(struct text *to, const json_t *json);
 /* Writes one quoted and escaped string. */
 void json_write_string(struct text *to, const char *string);

@@ -36,7 +36,7 @@ struct steps_dcs *steps_dcs_new(const struct steps_dcs_spec *spec);
 /* Every step_op must have been freed before. */
 struct steps_dcs *steps_dcs_free(struct steps_dcs *steps);
 
-/* True for the kinds of plan step that write to etcd. */
+/* True for the plan steps that write to etcd, and for STEP_GUARD_DEADLINE. */
 bool steps_dcs_handles(enum step_kind kind);
 /* Starts the operation. Never NULL; failures come through `done`. */
 struct step_op *steps_dcs_start(struct steps_dcs *steps, const struct step_call *call);

@@ -303,7 +303,7 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
     char why[LIMIT_REASON];
     bool reclaims = view->memory.pause.reclaims;
     if (view->policy.pause && !reclaims &&
-        !is_requested_candidate(view)) /* in pause, only a requested candidate leads (L8) */
+        !is_requested_candidate(view)) /* in pause, only a requested candidate races (L8) */
         return set_decision(
             decision, ACT_WAIT,
             "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "

@@ -117,8 +117,8 @@ static void plan_resume_fencing(struct plan_builder *plan)
 }
 
 /* Initializes an empty etcd from this member's data. A standby cluster writes /config first, or a
- * member whose own file lacks standby_cluster would be promoted (R3). A former primary also names
- * itself in /sync, so that members with less WAL cannot lead (S1). */
+ * member whose own file lacks standby_cluster would be promoted (R3). STEP_CLAIM keeps members with
+ * less WAL from leading (S1); a standby cluster needs it only for a primary's data. */
 static void plan_initialize_from_local_data(struct plan_builder *plan)
 {
     if (!cluster_kind(plan->view)->config_comes_first) {

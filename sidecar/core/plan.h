@@ -75,7 +75,7 @@
     /* checks that step.name responds as a primary, because its keys may outlive it */             \
     X(REACH_LEADER, "reach the leader")                                                            \
     X(BASE_BACKUP, "base backup") /* from step.name; "": with a no_leader method */                \
-    X(REMOVE_DATA, "remove data") /* deletes the data directory before a new clone */              \
+    X(REMOVE_DATA, "remove data") /* only if a setting or an administrator allows it */            \
     /* checks that a clone of step.name fits beside the old data */                                \
     X(CHECK_DISK_SPACE, "check free space")                                                        \
     X(SET_ASIDE, "move data aside")                                                                \

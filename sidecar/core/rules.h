@@ -57,8 +57,8 @@ rule_fn rule_restart_in_place;
 
 /* PostgreSQL is down, and this member does not hold the leader key (rules_down.c). */
 rule_fn rule_data_broken;
-rule_fn
-    rule_initialize_from_local_data; /* also applies to a running standby after "pgvigilctl accept" */
+/* Also applies to a running standby after "pgvigilctl accept". */
+rule_fn rule_initialize_from_local_data;
 rule_fn rule_bootstrap;
 rule_fn rule_clone;
 rule_fn rule_wait_with_empty_data_dir;

@@ -13,7 +13,8 @@ static bool standby_up(const struct view *view)
     return view->pg.state == PG_UP && view->pg.in_recovery;
 }
 
-/* Resumes an interrupted promotion if this member holds the leader key and is still eligible. */
+/* Resumes an interrupted promotion if this member holds the leader key and is still eligible. After
+ * its write of /sync only this member may lead; before it, giving up needs no repair (S4). */
 bool rule_promote(const struct view *view, struct decision *decision)
 {
     char why[LIMIT_REASON];

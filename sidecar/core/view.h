@@ -136,7 +136,7 @@ struct cascade_memory {
     /* An unmanaged server was stopped or ruled out at a time when no new one could start. */      \
     FIELD(bool, checked)                                                                           \
     FIELD(bool, leaderless) /* no member has held the leader key since the cluster was paused */   \
-    FIELD(bool, stays_down) /* the leader key was released after the server stopped */             \
+    FIELD(bool, stays_down) /* the key was released for a server that was already down */          \
     /* the last leader was asked to restart, and may acquire the key in pause */                   \
     FIELD(bool, reclaims)                                                                          \
     /* An unmanaged primary is not replaced by a standby before this time. */                      \

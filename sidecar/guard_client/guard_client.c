@@ -89,7 +89,7 @@ static void client_on_timeout(void *arg)
     client_arm_timeout(client);
 }
 
-/* Called when the pidfd reports that the guard has exited. */
+/* Called when the guard's pidfd, which unlike a pid is never reused, reports its exit. */
 static void client_guard_exited(void *arg, int events)
 {
     struct guard_client *client = arg;

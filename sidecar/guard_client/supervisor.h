@@ -22,7 +22,7 @@ struct supervisor_spec {
 /* Connects to the guard, and blocks if it has to start one. `config` is not kept. */
 enum err_code supervisor_new(const struct supervisor_spec *spec, const struct config *config,
                              struct supervisor **ret_supervisor, struct err *err);
-struct supervisor *supervisor_free(struct supervisor *supervisor);
+struct supervisor *supervisor_free(struct supervisor *supervisor); /* frees the client, too */
 struct guard_client *supervisor_client(const struct supervisor *supervisor);
 
 /* Fills in the guard's part of the view. Call in every cycle. */

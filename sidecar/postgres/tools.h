@@ -49,8 +49,8 @@ bool tools_is_configured(const struct tools *tools);  /* bin_dir or bin_name is 
 int tools_version(const struct tools *tools);
 void tools_set_version(struct tools *tools, int version);
 
-/* Queues a program to run. The caller frees the call, even after `done`; earlier, that cancels
- * it. */
+/* Queues a program to run; never returns NULL. The caller frees the call, even after `done`.
+ * Freeing it earlier cancels it. */
 struct tool_call *tools_run(struct tools *tools, const struct tool_spec *spec);
 struct tool_call *tool_call_free(struct tool_call *call);
 /* Returns whether a program is running or queued. */

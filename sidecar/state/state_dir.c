@@ -206,7 +206,7 @@ static void claim_marker_dir(struct config *config)
     set_path(&config->managed.marker_dir, shared ? dirs.shared : dirs.own);
 }
 
-/* Refuses state and etcd directories inside a data directory that is a volume's mount point. */
+/* Refuses state and etcd directories inside an unrenamable data directory, like a mount point. */
 static enum err_code check_dirs_outside_pgdata(const struct config *config, struct err *err)
 {
     const char *data_dir = config->postgresql.data_dir;

@@ -229,8 +229,8 @@ static const struct member_peer *find_member_that_lost_data(const struct member_
     return NULL;
 }
 
-/* Removes the old etcd member of a node that has lost its data and asks to join again (E3). No
- * member may have heard from the old one for 10 s, and a quorum must remain. */
+/* Removes the old etcd member of a node that has lost its data and asks to join again; absence
+ * alone removes none (E3). No member may have heard from it for 10 s, and a quorum must remain. */
 bool member_rule_replace_emptied_member(const struct member_view *view,
                                         struct member_decision *decision)
 {

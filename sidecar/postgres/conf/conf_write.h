@@ -40,7 +40,8 @@ enum err_code conf_write(const struct conf_write *write, struct err *err);
 enum err_code conf_write_pgpass(const struct pg_paths *paths, const struct conf_files *files,
                                 struct err *err);
 
-/* True if the password file, pg_hba.conf, pg_ident.conf or patroni.dynamic.json differs on disk. */
+/* True if the password file, pg_hba.conf, pg_ident.conf or patroni.dynamic.json differs on disk or
+ * is unreadable. */
 bool conf_auxiliary_files_differ(const struct pg_paths *paths, const struct conf_files *files);
 
 /* A lock that serializes writers of the configuration files. A step that times out leaves its write

@@ -114,7 +114,8 @@ static void archive_next_file(struct pg_op *op)
     op_work_with_job(op, job, free, mark_done_and_find_next, after_next_file_found);
 }
 
-/* Archives the .ready files, unless they are another cluster's or pg_rewind was interrupted. */
+/* Archives the .ready files, unless they are another cluster's or may be half copied by a
+ * rewind. */
 void pg_archive_wal(struct pg_op *op)
 {
     const struct scan_state *scan = datadir_scan_state(op->scan);

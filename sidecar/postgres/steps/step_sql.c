@@ -229,7 +229,8 @@ static void after_sync_standbys_polled(struct pg_op *op, const struct session_an
         op_run_after(op, PROBE_POLL_MS, pg_wake_waiting_commits);
 }
 
-/* Wakes waiting commits with a new one, once the WAL senders have reloaded the standby names. */
+/* Wakes waiting commits with a new one. First waits for the WAL senders, because each releases
+ * commits only after it has itself reloaded synchronous_standby_names. */
 void pg_wake_waiting_commits(struct pg_op *op)
 {
     op_query(op, "SELECT count(*) FROM pg_stat_replication WHERE sync_state IN ('sync', 'quorum')",

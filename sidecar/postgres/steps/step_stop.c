@@ -152,7 +152,7 @@ static bool is_shut_down(struct pg_op *op)
 }
 
 /* Polls until the guard reports that the server is gone or, if the step only needs commits to have
- * ended, until the shutdown checkpoint is complete (G1). */
+ * ended, until the shutdown checkpoint is complete or all processes are exiting (G1). */
 static void wait_until_stopped(struct pg_op *op)
 {
     const struct guard_status *guard = op_guard(op);

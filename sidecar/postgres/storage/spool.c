@@ -212,8 +212,8 @@ void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end
             (void)file_replace_unsynced(done, "", 0, 0600, NULL);
 }
 
-/* Copies a WAL file to the spool and marks it .done. Moves it only if space is short, because
- * pg_rewind may read it. A hard link would be overwritten when PostgreSQL recycles the segment. */
+/* Copies a WAL file to the spool and marks it .done. Moves only a segment before `redo`, and only
+ * if space is short: pg_rewind may read it. A hard link would be overwritten by recycling. */
 static enum err_code save_to_spool(const struct pg_paths *paths, const char *wal, const char *name,
                                    const char *redo, struct err *err)
 {
