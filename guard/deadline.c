@@ -30,7 +30,7 @@ static bool child_has_cookie(const struct deadline *deadline)
 
 /* True if the child runs under another cookie, which the connected sidecar has not presented. Such
  * a sidecar may not take over the child, unless fencing is suspended (L7). */
-static bool is_for_another_lease(const struct deadline *deadline, struct guard_cookie cookie)
+static bool is_foreign_cookie(const struct deadline *deadline, struct guard_cookie cookie)
 {
     return child_has_cookie(deadline) && !guard_cookie_equal(cookie, deadline->cookie) &&
            !deadline->cookie_presented && !deadline->fencing_suspended;
@@ -43,7 +43,7 @@ enum deadline_verdict deadline_extend(struct deadline *deadline, struct mono now
         return DEADLINE_PASSED;
     if (guard_cookie_is_empty(cookie))
         return DEADLINE_NO_COOKIE;
-    if (is_for_another_lease(deadline, cookie))
+    if (is_foreign_cookie(deadline, cookie))
         return DEADLINE_FOREIGN;
     bool same = guard_cookie_equal(cookie, deadline->cookie);
     bool bound = child_has_cookie(deadline);
@@ -62,7 +62,7 @@ enum deadline_verdict deadline_suspend(struct deadline *deadline, struct mono no
     if (deadline_check_expiry(deadline, now))
         return DEADLINE_PASSED;
     bool named = !guard_cookie_is_empty(cookie);
-    if (named && is_for_another_lease(deadline, cookie))
+    if (named && is_foreign_cookie(deadline, cookie))
         return DEADLINE_FOREIGN;
     deadline->is_set = false;
     if (!deadline->child) {

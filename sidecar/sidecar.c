@@ -98,7 +98,7 @@ static void observe(struct sidecar *sidecar)
     view->lease = *lease_keeper_lease(sidecar->keeper);
     observe_slots(sidecar);
     postgres_fill_view(sidecar->postgres, view);
-    lease_keeper_set_standby(sidecar->keeper, standby_leader_needs_no_deadline(view));
+    lease_keeper_set_standby(sidecar->keeper, standby_cluster_needs_no_deadline(view));
     view->poolers = pooler_polls_observe(sidecar->pooler_polls, view->now);
 }
 

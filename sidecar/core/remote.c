@@ -23,7 +23,7 @@ bool is_running_standby_leader(const struct view *view)
 }
 
 /* Once the guard has a fencing deadline, it lasts until the server exits and must be renewed. */
-bool standby_leader_needs_no_deadline(const struct view *view)
+bool standby_cluster_needs_no_deadline(const struct view *view)
 {
     return view->policy.standby_cluster && !view->guard.has_deadline &&
            !view->guard.fencing_suspended && !view_is_primary(view);
@@ -31,7 +31,7 @@ bool standby_leader_needs_no_deadline(const struct view *view)
 
 bool standby_leader_is_unfenced(const struct view *view)
 {
-    return standby_leader_needs_no_deadline(view) && view->guard.connected && is_standby_up(view);
+    return standby_cluster_needs_no_deadline(view) && view->guard.connected && is_standby_up(view);
 }
 
 /* Until the stopped directory is inspected, in_recovery may be from before the last promotion. */

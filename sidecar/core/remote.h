@@ -20,7 +20,7 @@ bool remote_is_wal_source(const struct view *view);
 bool is_running_standby_leader(const struct view *view);
 /* Can this standby cluster member do without a fencing deadline? It can while its server is no
  * primary and has no deadline yet, because a promotion requires one (R2). */
-bool standby_leader_needs_no_deadline(const struct view *view);
+bool standby_cluster_needs_no_deadline(const struct view *view);
 /* May this standby leader's server keep running when it gives up the leader key (R2)? */
 bool standby_leader_is_unfenced(const struct view *view);
 /* A primary is shutting down because the cluster was demoted. */

@@ -153,7 +153,7 @@ void keeper_before_cycle(struct sim *sim, int i)
 void keeper_after_cycle(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
-    keeper_set_standby_leader(&node->keeper, standby_leader_needs_no_deadline(&node->view));
+    keeper_set_standby_leader(&node->keeper, standby_cluster_needs_no_deadline(&node->view));
     keeper_suspend_renewal(&node->keeper, node->machine.guard.renewal_suspended, node->view.now);
     keeper_note_sidecar_progress(&node->keeper, node->view.now);
     keeper_run(sim, i);

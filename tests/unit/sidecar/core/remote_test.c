@@ -135,17 +135,17 @@ START_TEST(promotion_needs_a_deadline)
 {
     struct view view;
     standby_leader(&view);
-    ck_assert(standby_leader_needs_no_deadline(&view));
+    ck_assert(standby_cluster_needs_no_deadline(&view));
     view.guard.fencing_suspended = true;
-    ck_assert(!standby_leader_needs_no_deadline(&view));
+    ck_assert(!standby_cluster_needs_no_deadline(&view));
     view.guard.fencing_suspended = view.guard.connected = false;
     ck_assert(!standby_leader_is_unfenced(&view));
     view.guard.connected = true;
     view.pg.in_recovery = false;
-    ck_assert(!standby_leader_needs_no_deadline(&view));
+    ck_assert(!standby_cluster_needs_no_deadline(&view));
     standby_leader(&view);
     view.policy.standby_cluster = false;
-    ck_assert(!standby_leader_needs_no_deadline(&view));
+    ck_assert(!standby_cluster_needs_no_deadline(&view));
     PLANS(&view, ACT_PROMOTE,
           "guard deadline, end blocking sessions?, write /sync {}, pg_promote, await primary, "
           "write history?");
