@@ -443,6 +443,19 @@ START_TEST(data_of_another_scope_may_found_a_standby_cluster)
 }
 END_TEST
 
+START_TEST(histories_that_do_not_overlap_prove_no_divergence)
+{
+    struct view view;
+    diverged(&view);
+    ck_assert(has_diverged_from_remote(&view));
+    view.remote.timeline = (struct timeline){ .tli = 300, .n = LIMIT_TIMELINES };
+    for (uint32_t i = 0; i < LIMIT_TIMELINES; i++)
+        view.remote.timeline.entries[i] =
+            (struct timeline_entry){ 300 - LIMIT_TIMELINES + i, 5000 + i };
+    ck_assert(!has_diverged_from_remote(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/remote");
@@ -463,6 +476,7 @@ int main(void)
     tcase_add_test(tcase, members_follow_the_standby_leader);
     tcase_add_test(tcase, the_machine_keeps_orders_and_forgets_rewinds);
     tcase_add_loop_test(tcase, data_of_another_scope_may_found_a_standby_cluster, 0, 2);
+    tcase_add_test(tcase, histories_that_do_not_overlap_prove_no_divergence);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

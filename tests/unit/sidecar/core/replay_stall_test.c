@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/candidate.h"
+#include "sidecar/core/remote.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
 
@@ -352,6 +353,127 @@ START_TEST(a_standby_of_a_stalled_leader_may_be_asked_to_take_over)
 }
 END_TEST
 
+START_TEST(a_receiver_between_two_refusals_does_not_count_as_streaming)
+{
+    ck_assert(standby_streams_steadily(&view));
+    starve();
+    view.pg.standby.streaming = true;
+    pass(20, true);
+    ALARM_SAYS("streaming delivers no WAL");
+}
+END_TEST
+
+START_TEST(new_wal_shows_that_the_leader_is_alive)
+{
+    starve();
+    pass(20, false);
+    ck_assert_str_eq(alarm_text(), "");
+    view.dcs.optime += 1000;
+    pass(1, false);
+    ALARM_SAYS("streaming delivers no WAL");
+}
+END_TEST
+
+static void become_starved_standby_leader(void)
+{
+    view_of_leader(&view);
+    view.policy.standby_cluster = view.policy.remote_streams = view.pg.in_recovery = true;
+    view.pg.standby.replayed = view.pg.position;
+    text_copy(view.pg.standby.upstream, LIMIT_NAME, REMOTE_NAME);
+    starve();
+    replay_update_stall(&view);
+}
+
+START_TEST(a_standby_leader_reports_a_remote_primary_that_sends_no_wal)
+{
+    become_starved_standby_leader();
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    pass(14, true);
+    ck_assert_str_eq(alarm_text(), "");
+    pass(1, true);
+    ALARM_SAYS("although the remote primary accepts this standby");
+    ck_assert(!view.memory.replay.left_behind); /* no other member has more WAL */
+}
+END_TEST
+
+START_TEST(divergence_ends_for_a_standby_leader_only_with_progress)
+{
+    become_starved_standby_leader();
+    view.memory.replay.stall = REPLAY_STALL_DIVERGED;
+    view.memory.replay.stalled_at = view.pg.standby.replayed;
+    pass(20, true);
+    ALARM_SAYS("diverged");
+    view.pg.standby.starved = false;
+    view.pg.standby.streaming = true;
+    pass(1, true);
+    ck_assert(!replay_is_broken(&view));
+}
+END_TEST
+
+START_TEST(a_member_that_is_not_ahead_of_its_standby_leader_can_stall)
+{
+    starve();
+    view.policy.standby_cluster = true;
+    pass(20, true);
+    ALARM_SAYS("streaming delivers no WAL");
+}
+END_TEST
+
+START_TEST(the_archive_gets_a_minute_to_deliver)
+{
+    starve();
+    view.tags.nostream = true;
+    view.dcs.optime += 100 << 20;
+    pass(59, true);
+    ck_assert_str_eq(alarm_text(), "");
+    pass(1, true);
+    ALARM_SAYS("restore_command");
+}
+END_TEST
+
+START_TEST(a_pause_for_too_low_parameters_is_no_stall)
+{
+    view.pg.standby.replay_wait = REPLAY_PAUSED;
+    view.pg.standby.replay_held = true;
+    pass(100, true);
+    ck_assert_str_eq(alarm_text(), "");
+}
+END_TEST
+
+START_TEST(a_startup_process_that_waits_for_restore_command_does_not_hang)
+{
+    view.dcs.optime = view.pg.position += 40;
+    view.pg.standby.replay_wait = REPLAY_RESTORING;
+    pass(100, true);
+    ck_assert_str_eq(alarm_text(), "");
+    ck_assert(fit());
+}
+END_TEST
+
+START_TEST(a_member_of_sync_may_take_over_unless_its_replay_hangs)
+{
+    view_of_standby(&view);
+    view.pg.standby.replayed = view.pg.position;
+    cut_off();
+    ck_assert(replay_is_broken(&view) && !replay_blocks_handover(&view));
+    view_of_standby(&view);
+    view.pg.standby.replayed = view.pg.position;
+    view.pg.position += 40;
+    pass(20, true);
+    ck_assert(replay_blocks_handover(&view));
+}
+END_TEST
+
+START_TEST(only_a_start_that_a_running_primary_refuses_is_reported)
+{
+    view.pg.state = _i == 0 ? PG_STOPPING : PG_STARTING;
+    view.pg.standby.upstream_check = _i == 1 ? UPSTREAM_SERVES : UPSTREAM_REFUSES;
+    view_edit_peer(&view, "b")->member.state = _i == 2 ? MEMBER_STOPPED : MEMBER_RUNNING;
+    pass(20, true);
+    ck_assert_str_eq(alarm_text(), "");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/replay_stall");
@@ -379,6 +501,16 @@ int main(void)
     tcase_add_test(tests,
                    a_primary_that_starts_for_too_long_gives_way_to_a_standby_that_cannot_stream);
     tcase_add_test(tests, a_standby_of_a_stalled_leader_may_be_asked_to_take_over);
+    tcase_add_test(tests, a_receiver_between_two_refusals_does_not_count_as_streaming);
+    tcase_add_test(tests, new_wal_shows_that_the_leader_is_alive);
+    tcase_add_test(tests, a_standby_leader_reports_a_remote_primary_that_sends_no_wal);
+    tcase_add_test(tests, divergence_ends_for_a_standby_leader_only_with_progress);
+    tcase_add_test(tests, a_member_that_is_not_ahead_of_its_standby_leader_can_stall);
+    tcase_add_test(tests, the_archive_gets_a_minute_to_deliver);
+    tcase_add_test(tests, a_pause_for_too_low_parameters_is_no_stall);
+    tcase_add_test(tests, a_startup_process_that_waits_for_restore_command_does_not_hang);
+    tcase_add_test(tests, a_member_of_sync_may_take_over_unless_its_replay_hangs);
+    tcase_add_loop_test(tests, only_a_start_that_a_running_primary_refuses_is_reported, 0, 3);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -452,6 +452,19 @@ START_TEST(each_alone)
 }
 END_TEST
 
+START_TEST(a_standby_that_fails_to_start_is_rewound_only_with_use_pg_rewind)
+{
+    struct view view;
+    view_of_stopped(&view);
+    view_edit_peer(&view, "b")->member.timeline = 2;
+    view.dcs.confirmed_exists = false;
+    view.pg.start_failures = 10;
+    DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    view.policy.use_rewind = false;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+}
+END_TEST
+
 static TCase *with_the_key(void)
 {
     TCase *tests = tcase_create("with the key");
@@ -491,6 +504,7 @@ static TCase *with_data(void)
     tcase_add_test(tests, interrupted_rewind);
     tcase_add_test(tests, failing_starts_are_paced);
     tcase_add_test(tests, each_alone);
+    tcase_add_test(tests, a_standby_that_fails_to_start_is_rewound_only_with_use_pg_rewind);
     return tests;
 }
 

@@ -466,6 +466,25 @@ START_TEST(strict_mode_lets_the_last_standby_go_for_a_reinit)
 }
 END_TEST
 
+START_TEST(a_switchover_waits_only_for_a_standby_that_could_become_ready)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.sync_on = false;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.pg.primary.sync_names = view.pg.sync_names_disk = SYNC_NAMES_EMPTY;
+    view_ask_failover(&view, "a", "");
+    ck_assert_int_ne(decide(&view).action, ACT_CLEAR_FAILOVER);
+    struct member *standby = &view_edit_peer(&view, "b")->member;
+    standby->state = _i == 0 ? MEMBER_STOPPED : MEMBER_RUNNING;
+    standby->streaming = standby->pause = _i == 1;
+    standby->tags.nostream = _i == 2;
+    standby->tags.nofailover = _i == 3;
+    struct decision decision = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    SAYS(decision, "no standby is ready");
+}
+END_TEST
+
 static TCase *requests(void)
 {
     TCase *tests = tcase_create("requests");
@@ -479,6 +498,7 @@ static TCase *requests(void)
     tcase_add_test(tests, switches_over_without_sync);
     tcase_add_test(tests, settles);
     tcase_add_test(tests, a_fresh_primary_does_no_housekeeping);
+    tcase_add_loop_test(tests, a_switchover_waits_only_for_a_standby_that_could_become_ready, 0, 4);
     return tests;
 }
 

@@ -425,6 +425,22 @@ START_TEST(only_valid_data_end_a_lift)
 }
 END_TEST
 
+START_TEST(only_a_starting_standby_is_rewound)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_standby(&view);
+    view_edit_peer(&view, "b")->member.timeline = 2;
+    view.dcs.confirmed = (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 8 } } };
+    view.dcs.sync.standbys.n = 0;
+    view.pg.state = PG_STARTING;
+    DECIDES(&view, "starting", ACT_REWIND);
+    view.pg.in_recovery = false;
+    ck_assert(rule_starting(&view, &decision));
+    ck_assert_int_eq(decision.action, ACT_WAIT);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rules_wait");
@@ -454,6 +470,7 @@ int main(void)
     tcase_add_test(tests, idle_in_strict_mode);
     tcase_add_test(tests, each_alone);
     tcase_add_test(tests, only_valid_data_end_a_lift);
+    tcase_add_test(tests, only_a_starting_standby_is_rewound);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

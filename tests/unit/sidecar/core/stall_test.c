@@ -7,6 +7,7 @@
 #include "sidecar/core/machine.h"
 #include "sidecar/core/plan.h"
 #include "sidecar/core/preempt.h"
+#include "sidecar/core/rules.h"
 #include "sidecar/core/stall_tracker.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/view_stub.h"
@@ -354,6 +355,153 @@ START_TEST(time_in_which_the_sidecar_did_not_run_is_no_stall)
 }
 END_TEST
 
+START_TEST(waits_are_timed_while_the_position_stays)
+{
+    struct stall_tracker tracker = { .last = { .position = 100 } };
+    struct stall_facts facts = { .wal_since = { 0 } };
+    struct stall_sample sample = { .position = 100, .clients_wait = _i == 0, .io_waits = _i == 1 };
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 1000 }, TTL);
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 2000 }, TTL);
+    ck_assert_int_eq(facts.clients_since.ms, _i == 0 ? 1000 : 0);
+    ck_assert_int_eq(tracker.io_since.ms, _i == 1 ? 1000 : 0);
+    sample.position++;
+    stall_tracker_add_sample(&tracker, &facts, &sample, (struct mono){ 3000 }, TTL);
+    ck_assert(facts.clients_since.ms == 0 && tracker.io_since.ms == 0);
+}
+END_TEST
+
+START_TEST(the_oldest_blocking_stall_is_reported)
+{
+    stalled_leader(TTL);
+    view.pg.stall.disk_since = ago(9 * TTL); /* no client waits for it */
+    ck_assert_int_eq(stall_find(&view).cause, STALL_WAL);
+    view.pg.stall.connect_since = ago(2 * TTL);
+    ck_assert_int_eq(stall_find(&view).cause, STALL_CONNECT);
+}
+END_TEST
+
+START_TEST(a_hung_disk_blocks_a_standby_from_the_start)
+{
+    view_of_standby(&view);
+    view.pg.stall = (struct stall_facts){ .disk_since = ago(2 * TTL), .clients_since = ago(TTL) };
+    ck_assert(stall_find(&view).blocks);
+    ck_assert_int_eq(stall_find(&view).since.ms, ago(2 * TTL).ms);
+}
+END_TEST
+
+START_TEST(a_slow_test_write_is_suspect_only_while_clients_wait)
+{
+    view_of_standby(&view);
+    view_edit_peer(&view, "b")->member.stalled = true;
+    view.pg.stall =
+        (struct stall_facts){ .verified_at = ago(100), .fsync_since = ago(STALL_SUSPECT_MS + 1) };
+    ck_assert(!stall_is_suspected(&view) && stall_standby_passed_self_test(&view));
+    view.pg.stall.clients_since = ago(100);
+    ck_assert(stall_is_suspected(&view) && !stall_standby_passed_self_test(&view));
+    view.pg.stall.fsync_since = ago(100);
+    ck_assert(!stall_is_suspected(&view));
+}
+END_TEST
+
+START_TEST(a_stalled_key_holder_leaves_the_promotion_only_to_a_successor)
+{
+    stalled_leader(TTL);
+    view.pg.in_recovery = true;
+    ck_assert(stall_blocks_promotion(&view));
+    view.dcs.sync.standbys.n = 0;
+    ck_assert(!stall_blocks_promotion(&view));
+}
+END_TEST
+
+START_TEST(a_silent_leader_with_a_deadline_may_have_been_promoted)
+{
+    stalled_leader(TTL);
+    asynchronous();
+    view.pg.in_recovery = true;
+    ck_assert(stall_standbys_have_all_commits(&view));
+    view.pg.state = PG_STARTING;
+    ck_assert(!stall_standbys_have_all_commits(&view));
+    view.guard.has_deadline = false;
+    ck_assert(stall_standbys_have_all_commits(&view));
+}
+END_TEST
+
+START_TEST(processes_that_outlive_a_kill_point_to_the_node)
+{
+    stalled_leader(9 * TTL);
+    view.pg.stall.killed_since = ago(TTL);
+    stays("do not exit, so this member cannot serve. Check the node");
+}
+END_TEST
+
+START_TEST(a_candidate_without_a_wal_sender_may_lack_commits)
+{
+    stalled_leader(TTL);
+    asynchronous();
+    view_edit_peer(&view, "b")->member.streaming = true;
+    view_ask_failover(&view, "a", "");
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.pg.n_walsenders = 0;
+    struct decision decision = DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
+    SAYS(decision, "may lack acknowledged commits");
+}
+END_TEST
+
+START_TEST(a_request_does_not_kill_a_leader_that_no_quorum_could_replace)
+{
+    stalled_leader(TTL);
+    view.policy.sync_quorum = true;
+    view.dcs.sync.quorum = view.pg.primary.sync_names_any = 1;
+    view.dcs.sync.standbys = view.pg.primary.sync_names_list = view_names("b", "c");
+    view_ask_failover(&view, "a", "b");
+    struct decision decision = DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
+    SAYS(decision, "too few voters");
+    view.guard.stop_requested = true;
+    ck_assert_str_ne(decide(&view).rule, "stalled");
+    view_add_peer(&view, "c");
+    DECIDES(&view, "stalled", ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(an_asynchronous_leader_that_still_commits_is_not_killed)
+{
+    stalled_leader(0);
+    asynchronous();
+    view.pg.stall =
+        (struct stall_facts){ .disk_since = ago(TTL), .checkpoint_ignored_since = ago(TTL) };
+    view_edit_peer(&view, "b")->member.streaming = true;
+    view_ask_failover(&view, "a", "b");
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+    view.dcs.failover.exists = false;
+    view.guard.stop_requested = true;
+    DECIDES(&view, "stop-primary", ACT_HANDOVER);
+}
+END_TEST
+
+START_TEST(a_primary_in_a_smart_shutdown_restarts_only_as_the_known_leader)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    stalled_leader(0);
+    view.pg.stall.shutdown_since = ago(TTL / 2);
+    view.dcs.reachable = false;
+    ck_assert(!rule_stalled(&view, &decision));
+    view_of_standby(&view);
+    view.pg.in_recovery = false;
+    view.pg.stall.shutdown_since = ago(TTL / 2);
+    ck_assert(!rule_stalled(&view, &decision));
+}
+END_TEST
+
+START_TEST(a_member_that_must_stop_is_not_restarted)
+{
+    struct decision decision = { .action = ACT_WAIT };
+    view_of_standby(&view);
+    view.pg.stall.shutdown_since = ago(TTL / 2);
+    view.requests.restart = view.guard.stop_requested = true;
+    ck_assert(!rule_stalled(&view, &decision));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/stall");
@@ -377,6 +525,18 @@ int main(void)
     tcase_add_test(tests, a_stalled_standby_is_no_candidate);
     tcase_add_test(tests, a_leader_in_recovery_is_replaced_until_sync_is_reset);
     tcase_add_test(tests, time_in_which_the_sidecar_did_not_run_is_no_stall);
+    tcase_add_loop_test(tests, waits_are_timed_while_the_position_stays, 0, 2);
+    tcase_add_test(tests, the_oldest_blocking_stall_is_reported);
+    tcase_add_test(tests, a_hung_disk_blocks_a_standby_from_the_start);
+    tcase_add_test(tests, a_slow_test_write_is_suspect_only_while_clients_wait);
+    tcase_add_test(tests, a_stalled_key_holder_leaves_the_promotion_only_to_a_successor);
+    tcase_add_test(tests, a_silent_leader_with_a_deadline_may_have_been_promoted);
+    tcase_add_test(tests, processes_that_outlive_a_kill_point_to_the_node);
+    tcase_add_test(tests, a_candidate_without_a_wal_sender_may_lack_commits);
+    tcase_add_test(tests, a_request_does_not_kill_a_leader_that_no_quorum_could_replace);
+    tcase_add_test(tests, an_asynchronous_leader_that_still_commits_is_not_killed);
+    tcase_add_test(tests, a_primary_in_a_smart_shutdown_restarts_only_as_the_known_leader);
+    tcase_add_test(tests, a_member_that_must_stop_is_not_restarted);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

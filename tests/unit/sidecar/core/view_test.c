@@ -277,6 +277,23 @@ START_TEST(a_confirmed_position_older_than_the_kept_history)
     view.dcs.confirmed_lsn = 2000;
     view.dcs.confirmed.tli = 299;
     ck_assert(!view_has_confirmed_wal(&view));
+    view.dcs.confirmed.tli = 0; /* unknown */
+    ck_assert(!view_has_confirmed_wal(&view));
+    view.dcs.confirmed.tli = 2;
+    view.dcs.history_end.switch_at++; /* another fork from the same timeline */
+    ck_assert(!view_has_confirmed_wal(&view));
+}
+END_TEST
+
+START_TEST(a_released_key_is_not_reacquired)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.dcs.leader_exists = false;
+    view.lease.failsafe_until = mono_add(view.now, 1000);
+    ck_assert(view_may_reacquire_key(&view));
+    view.dcs.holder.released = true;
+    ck_assert(!view_may_reacquire_key(&view));
 }
 END_TEST
 
@@ -300,6 +317,7 @@ int main(void)
     tcase_add_test(tests, clone_source);
     tcase_add_test(tests, fresh_primary);
     tcase_add_test(tests, a_confirmed_position_older_than_the_kept_history);
+    tcase_add_test(tests, a_released_key_is_not_reacquired);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
