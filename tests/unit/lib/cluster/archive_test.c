@@ -125,6 +125,12 @@ START_TEST(reports_and_malformed_values)
 }
 END_TEST
 
+START_TEST(a_foreign_timeline_is_stored)
+{
+    pending_is(&(struct archive_ledger){ .tli = 2, .foreign = 5 }, "[],\"foreign\":5}");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster/archive");
@@ -136,6 +142,7 @@ int main(void)
     tcase_add_test(tests, files_that_found_no_room_are_not_covered);
     tcase_add_test(tests, only_tracked_files_of_this_history_are_covered);
     tcase_add_loop_test(tests, reports_and_malformed_values, 0, 2);
+    tcase_add_test(tests, a_foreign_timeline_is_stored);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

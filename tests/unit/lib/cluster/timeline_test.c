@@ -358,6 +358,21 @@ START_TEST(the_key_has_every_row)
 }
 END_TEST
 
+START_TEST(a_new_key_is_bounded_whatever_the_setting)
+{
+    auto_text struct text file = text_new((size_t)HISTORY_ROWS_MAX * 64);
+    auto_free struct history *history = mem_struct(struct history);
+    for (int i = 1; i <= HISTORY_ROWS_MAX + 2; i++)
+        text_addf(&file, "%d\t0/%X\treason %d\n", i, i * 16, i);
+    ck_assert_int_eq(history_from_file(HISTORY_ROWS_MAX + 3, text_str(&file), history, NULL),
+                     ERR_OK);
+    auto_json json_t *rows = history_to_json(history, 0);
+    ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), NULL, SIZE_MAX), 2);
+    ck_assert_uint_eq(json_array_size(rows), HISTORY_ROWS_MAX);
+    ck_assert_str_eq(json_string_value(json_array_get(json_array_get(rows, 0), 2)), "reason 3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("timeline");
@@ -378,6 +393,7 @@ int main(void)
     tcase_add_test(tc, decreasing_switch_points);
     tcase_add_test(tc, a_fork_before_the_entries_is_unknown);
     tcase_add_test(tc, the_key_has_every_row);
+    tcase_add_test(tc, a_new_key_is_bounded_whatever_the_setting);
     suite_add_tcase(suite, tc);
     return suite_run(suite);
 }

@@ -112,6 +112,46 @@ START_TEST(earlier_segments_belong_to_earlier_timelines)
 }
 END_TEST
 
+/* Every later timeline descends from another one than ours, so recovery can follow none. */
+START_TEST(skips_a_bounded_number_of_unrelated_timelines)
+{
+    const struct fetch unrelated = { FETCH_NEW, .fork = { .tli = 2, .switch_at = POSITION + 8 } };
+    char name[WAL_NAME_MAX];
+    struct archive_end search = new_search(&archives[0]);
+    search.timeline.tli = 3;
+    search.stage = STAGE_HISTORY;
+    for (int i = 1; i < 64; i++)
+        ck_assert_int_eq(archive_end_handle_fetch(&search, &unrelated), ARCHIVE_UNCHECKED);
+    ck_assert_str_eq(archive_end_next_file(&search, name), "00000043.history");
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &unrelated), ARCHIVE_UNPROVEN);
+}
+END_TEST
+
+START_TEST(tries_a_bounded_number_of_earlier_segments)
+{
+    const struct fetch nothing = { FETCH_NOTHING, .status = 1 };
+    struct archive_end search = new_search(&archives[0]);
+    search.stage = STAGE_EARLIER_SEGMENT;
+    search.missing = 100;
+    search.position = search.missing * SEGMENT;
+    for (int i = 1; i < 16; i++)
+        ck_assert_int_eq(archive_end_handle_fetch(&search, &nothing), ARCHIVE_UNCHECKED);
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &nothing), ARCHIVE_UNPROVEN);
+}
+END_TEST
+
+START_TEST(another_exit_status_in_the_recheck_is_a_failure)
+{
+    struct archive_end search = new_search(&archives[0]);
+    while (search.stage != STAGE_RECHECK) {
+        const struct fetch fetch = fetch_from(&archives[0], &search);
+        ck_assert_int_eq(archive_end_handle_fetch(&search, &fetch), ARCHIVE_UNCHECKED);
+    }
+    const struct fetch failure = fetch_from(&(struct archive){ .failing = FILE_5 }, &search);
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &failure), ARCHIVE_FAILS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/archive_end");
@@ -119,6 +159,9 @@ int main(void)
     tcase_add_loop_test(tests, verdicts, 0, sizeof(archives) / sizeof(archives[0]));
     tcase_add_loop_test(tests, an_outage_is_not_the_end, 0, 10);
     tcase_add_test(tests, earlier_segments_belong_to_earlier_timelines);
+    tcase_add_test(tests, skips_a_bounded_number_of_unrelated_timelines);
+    tcase_add_test(tests, tries_a_bounded_number_of_earlier_segments);
+    tcase_add_test(tests, another_exit_status_in_the_recheck_is_a_failure);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

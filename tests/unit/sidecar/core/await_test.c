@@ -360,6 +360,15 @@ START_TEST(no_shutdown_record)
 }
 END_TEST
 
+/* In a primary cluster the leader's upstream is "", which must not match a step without a peer. */
+START_TEST(a_step_without_a_peer_reaches_no_leader)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    ck_assert_int_eq(ask(&view, STEP_REACH_LEADER), AWAIT_FAILED);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/await");
@@ -380,6 +389,7 @@ int main(void)
     tcase_add_test(tests, woken);
     tcase_add_test(tests, shutdown_record);
     tcase_add_test(tests, no_shutdown_record);
+    tcase_add_test(tests, a_step_without_a_peer_reaches_no_leader);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -521,6 +521,19 @@ START_TEST(named_self)
 }
 END_TEST
 
+/* An empty /history has no switch point at which this member's WAL would stop counting. */
+START_TEST(an_unknown_timeline_is_no_lag)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = false;
+    view.dcs.n_peers = 0;
+    view.pg.timeline.tli = 0;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
 static TCase *order(void)
 {
     TCase *tests = tcase_create("order");
@@ -552,6 +565,7 @@ static TCase *race(void)
     tcase_add_test(tests, failover_in_pause);
     tcase_add_test(tests, maximum_lag);
     tcase_add_test(tests, only_a_recent_failover_request_overrides_the_maximum_lag);
+    tcase_add_test(tests, an_unknown_timeline_is_no_lag);
     tcase_add_test(tests, asks_rivals);
     tcase_add_test(tests, no_rivals);
     tcase_add_test(tests, rivals_of_sync);

@@ -337,6 +337,109 @@ START_TEST(clones_for_missing_wal)
 }
 END_TEST
 
+START_TEST(a_fork_before_the_kept_entries_is_unknown)
+{
+    struct view view;
+    leader_on_two(&view);
+    struct timeline *leader = &view.dcs.confirmed;
+    for (leader->n = 0; leader->n < LIMIT_TIMELINES; leader->n++)
+        leader->entries[leader->n] = (struct timeline_entry){ 10 + leader->n, VIEW_LSN };
+    leader->tli = view_edit_peer(&view, "b")->member.timeline = 10 + LIMIT_TIMELINES;
+    ck_assert(history_of_leader_is_known(&view));
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+}
+END_TEST
+
+/* Not without a setting that allows it (0), and never the WAL that a primary wrote (1). */
+START_TEST(surplus_wal_is_not_always_trimmed)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.pg.position = VIEW_LSN + 100;
+    view.pg.standby.replayed = VIEW_LSN - 100;
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED_UNREPLAYED);
+    view.policy.use_rewind = view.pg.down.was_primary = _i == 1;
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
+}
+END_TEST
+
+START_TEST(a_standby_searches_only_for_wal_that_it_may_trim)
+{
+    struct view view;
+    leader_on_two(&view);
+    down(&view, false, true);
+    view.pg.position = VIEW_LSN - 100;
+    ck_assert(history_needs_wal_search(&view));
+    view.policy.use_rewind = false;
+    ck_assert(!history_needs_wal_search(&view));
+}
+END_TEST
+
+START_TEST(a_record_before_the_fork_proves_no_divergence)
+{
+    struct view view;
+    leader_on_two(&view);
+    down(&view, false, false);
+    view.pg.position = VIEW_LSN - 100;
+    view.pg.down.continues_at = VIEW_LSN - 1;
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
+    view.pg.down.was_primary = true;
+    ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_UNKNOWN);
+}
+END_TEST
+
+/* a is stopped on a timeline 2 of its own, which began at a recovery target. */
+static void recovered_to_a_target(struct view *view)
+{
+    leader_on_two(view);
+    down(view, true, true);
+    view->pg.timeline =
+        (struct timeline){ .tli = 2, .n = 1, .entries = { { 1, VIEW_LSN - 8 } }, .targeted = true };
+}
+
+/* docs/restore.md, "Restoring a member by hand". */
+START_TEST(data_that_was_recovered_by_hand_is_kept)
+{
+    struct view view;
+    recovered_to_a_target(&view);
+    view.policy.clone_on_divergence = view.policy.auto_reclone = true;
+    view.policy.use_rewind = _i == 0;
+    expect(&view, ACT_WAIT, "recovered to a target by hand");
+    ck_assert(mend(&view, HISTORY_DIVERGED).needs_reinit);
+}
+END_TEST
+
+START_TEST(a_recovery_target_that_is_not_this_members_own_protects_nothing)
+{
+    struct view view;
+    recovered_to_a_target(&view);
+    view.policy.standby_cluster = true; /* the remote began the timeline */
+    expect(&view, ACT_REWIND, "has diverged");
+
+    recovered_to_a_target(&view); /* the whole cluster was on it */
+    view.dcs.confirmed =
+        (struct timeline){ .tli = 3, .n = 2, .entries = { { 1, VIEW_LSN - 8 }, { 2, VIEW_LSN } } };
+    view_edit_peer(&view, "b")->member.timeline = 3;
+    expect(&view, ACT_REWIND, "has diverged");
+
+    recovered_to_a_target(&view); /* timeline 1 begins at no target, and has no entry to read */
+    view.pg.timeline = (struct timeline){ .tli = 1, .targeted = true };
+    expect(&view, ACT_REWIND, "has diverged");
+}
+END_TEST
+
+START_TEST(data_that_was_recovered_by_hand_is_not_cloned_for_an_unknown_history)
+{
+    struct view view;
+    recovered_to_a_target(&view);
+    view_edit_peer(&view, "b")->member.timeline = 3; /* of unknown content */
+    view.pg.down.fork_checked = true;
+    view.policy.clone_on_divergence = view.policy.auto_reclone = true;
+    view.policy.use_rewind = false;
+    ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/history");
@@ -357,6 +460,13 @@ int main(void)
     tcase_add_test(tests, mends_later);
     tcase_add_test(tests, mends_only_in_the_known_dcs);
     tcase_add_test(tests, clones_for_missing_wal);
+    tcase_add_test(tests, a_fork_before_the_kept_entries_is_unknown);
+    tcase_add_loop_test(tests, surplus_wal_is_not_always_trimmed, 0, 2);
+    tcase_add_test(tests, a_standby_searches_only_for_wal_that_it_may_trim);
+    tcase_add_test(tests, a_record_before_the_fork_proves_no_divergence);
+    tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept, 0, 2);
+    tcase_add_test(tests, a_recovery_target_that_is_not_this_members_own_protects_nothing);
+    tcase_add_test(tests, data_that_was_recovered_by_hand_is_not_cloned_for_an_unknown_history);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -338,6 +338,108 @@ START_TEST(no_race_while_the_last_leader_streams_without_its_sidecar)
 }
 END_TEST
 
+static void streams_from_a_leader_without_sidecar(struct view *view)
+{
+    view_of_leaderless(view);
+    copy_member_name(view->dcs.holder.name, "b");
+    view->pg.standby.streaming = true;
+    view_edit_peer(view, "b")->has_key = false;
+    ck_assert(pause_last_leader_runs_unmanaged(view));
+}
+
+START_TEST(a_requested_candidate_races_although_the_last_leader_streams)
+{
+    struct view view;
+    streams_from_a_leader_without_sidecar(&view);
+    view_ask_failover(&view, "", "a");
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(only_a_named_primary_counts_as_an_unmanaged_last_leader)
+{
+    struct view view;
+    streams_from_a_leader_without_sidecar(&view);
+    view.policy.standby_cluster = true;
+    ck_assert(!pause_last_leader_runs_unmanaged(&view));
+    streams_from_a_leader_without_sidecar(&view);
+    view.dcs.holder.name[0] = view.pg.standby.upstream[0] = '\0';
+    ck_assert(!pause_last_leader_runs_unmanaged(&view));
+}
+END_TEST
+
+/* The commits of a last leader that still runs would stall (L8). */
+START_TEST(a_voter_stays_connected_while_fencing_is_suspended)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view_add_peer(&view, "c");
+    view.dcs.sync.standbys = view_names("a", "c");
+    view.dcs.sync.quorum = 1;
+    DECIDES(&view, "race", ACT_FOLLOW);
+    view.dcs.holder.released = false;
+    view.dcs.holder.fencing_suspended = view.dcs.holder.lease_gone = true;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "has not seen the pause end");
+}
+END_TEST
+
+/* A standby was promoted by hand after the last leader had released the key. */
+START_TEST(without_sync_any_unmanaged_primary_suspends_fencing)
+{
+    struct view view;
+    paused(&view, view_of_stopped);
+    view.dcs.leader_exists = false;
+    view.dcs.holder.released = true;
+    copy_member_name(view.dcs.holder.name, "b");
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.pg.down.unmanaged = view.pg.down.unmanaged_primary = FACT_TRUE;
+    DECIDES(&view, "pause", ACT_SUSPEND_FENCING);
+}
+END_TEST
+
+/* I1: a request stands in for the check, but not for stopping a server that was seen. */
+START_TEST(no_failover_past_an_unmanaged_primary_without_the_guard)
+{
+    struct view view;
+    started_by_hand(&view, true);
+    view.guard.connected = false;
+    view.guard.gone = true;
+    view_ask_failover(&view, "", "b");
+    struct decision decision = DECIDES(&view, "stop-unmanaged", ACT_WAIT);
+    SAYS(decision, "start the guard");
+}
+END_TEST
+
+START_TEST(only_a_primary_must_shut_down_cleanly_before_a_switchover)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_RELEASE };
+    paused(&view, view_of_lost_postmaster);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_ask_failover(&view, "a", "b");
+    view.guard.tree_alive = true;
+    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_WAIT);
+    SAYS(decision, "checking for a clean shutdown");
+    view.guard.tree_alive = false;
+    view.policy.standby_cluster = true;
+    ck_assert(pause_decide_failover_request(&view, &decision) && decision.action == ACT_RELEASE);
+}
+END_TEST
+
+START_TEST(a_voter_stays_connected_to_an_unmanaged_last_leader)
+{
+    struct view view;
+    streams_from_a_leader_without_sidecar(&view);
+    view_add_peer(&view, "c");
+    view.dcs.sync.standbys = view_names("a", "c");
+    view.dcs.sync.quorum = 1;
+    struct decision decision = DECIDES(&view, "race", ACT_WAIT);
+    SAYS(decision, "running without its sidecar");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/pause");
@@ -359,6 +461,13 @@ int main(void)
     tcase_add_test(tests, last_leader_marks_without_the_key);
     tcase_add_test(tests, outside_a_pause_only_a_server_that_answers_is_stopped);
     tcase_add_test(tests, no_race_while_the_last_leader_streams_without_its_sidecar);
+    tcase_add_test(tests, a_requested_candidate_races_although_the_last_leader_streams);
+    tcase_add_test(tests, only_a_named_primary_counts_as_an_unmanaged_last_leader);
+    tcase_add_test(tests, a_voter_stays_connected_while_fencing_is_suspended);
+    tcase_add_test(tests, without_sync_any_unmanaged_primary_suspends_fencing);
+    tcase_add_test(tests, no_failover_past_an_unmanaged_primary_without_the_guard);
+    tcase_add_test(tests, only_a_primary_must_shut_down_cleanly_before_a_switchover);
+    tcase_add_test(tests, a_voter_stays_connected_to_an_unmanaged_last_leader);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -421,6 +421,22 @@ START_TEST(small_ones)
     PLANS(&view, ACT_POST_PROMOTION, "member slots, write history?, checkpoint");
     view.pg.primary.checkpointed = true;
     PLANS(&view, ACT_POST_PROMOTION, "member slots");
+    view.dcs.history_end = (struct timeline_entry){ 1, VIEW_LSN }; /* not of timeline 1 */
+    PLANS(&view, ACT_POST_PROMOTION, "member slots, write history?");
+}
+END_TEST
+
+/* The checkpoint waits for the first synchronous standby, so no other step depends on this one. */
+START_TEST(history_is_not_optional_as_the_only_step)
+{
+    char text[VIEW_PLAN_TEXT];
+    struct view view;
+    view_of_leader(&view);
+    view.pg.primary.checkpointed = false;
+    view.dcs.sync.standbys.n = 0;
+    view.memory.promoted_at = view.now;
+    struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_POST_PROMOTION });
+    ck_assert_str_eq(plan_words(&plan, text), "write history");
 }
 END_TEST
 
@@ -449,6 +465,7 @@ static TCase *words(void)
     tcase_add_test(tests, sync_shrink);
     tcase_add_test(tests, sync_grow);
     tcase_add_test(tests, sync_off);
+    tcase_add_test(tests, history_is_not_optional_as_the_only_step);
     tcase_add_test(tests, small_ones);
     return tests;
 }

@@ -2,6 +2,7 @@
 #include "sidecar/core/promotion.h"
 
 #include <check.h>
+#include <string.h>
 
 #include "../../support/view_stub.h"
 #include "sidecar/core/history.h"
@@ -200,6 +201,92 @@ START_TEST(only_a_completed_handover_skips_the_archive)
 }
 END_TEST
 
+START_TEST(says_whether_the_missing_wal_is_being_streamed)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    view.drain.remote_end = view.pg.position + 1;
+    view.pg.standby.streaming = _i == 1;
+    struct decision decision = { .action = ACT_PROMOTE };
+    ck_assert(promotion_decide_wait(&view, &decision) && decision.action == ACT_WAIT);
+    SAYS(decision, _i == 1 ? "has not arrived yet" : "is not streaming it");
+}
+END_TEST
+
+START_TEST(which_members_count_as_ahead)
+{
+    promoting(false, true);
+    struct peer *b = view_edit_peer(&view, "b");
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    b->member.receive_lsn = view.pg.position + 1;
+    b->member.streaming = true; /* our own position may just be older than the one it published */
+    view.drain.idle_ms = 3000;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    view.drain.idle_ms++;
+    ck_assert(promotion_waits_for_member(&view, "b"));
+    b->member.timeline = 2;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    b->member.timeline = 1;
+    b->has_key = false;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+}
+END_TEST
+
+START_TEST(the_alarm_names_the_member_with_more_wal)
+{
+    struct alarms alarms = { 0 };
+    promoting(false, true);
+    view.drain.archive = ARCHIVE_ENDS;
+    view.drain.stalled_ms = 60000;
+    view_edit_peer(&view, "b")->member.receive_lsn = view.pg.position + 1;
+    promotion_raise_alarm(&alarms, &view);
+    ck_assert(alarm_active(&alarms, ALARM_PROMOTION_BLOCKED));
+    ck_assert_ptr_nonnull(
+        strstr(alarm_most_urgent_message(&alarms), "pgvigilctl switchover --candidate b"));
+}
+END_TEST
+
+START_TEST(the_wait_does_not_end_across_a_time_jump)
+{
+    promoting(false, true);
+    view.drain.archive = ARCHIVE_ENDS;
+    view.no_time_jump = false;
+    ck_assert(!promotion_update_memory(&view) && !promotion_wait_is_over(&view));
+    view.no_time_jump = true;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(all_wal_of_the_remote_makes_the_archive_unnecessary)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    view.drain.remote_end = view.pg.position;
+    ck_assert(promotion_update_memory(&view));
+    view.policy.standby_cluster = view.policy.promoting = false;
+    ck_assert(!view_needs_archive(&view));
+}
+END_TEST
+
+START_TEST(a_short_wait_for_restore_command_raises_no_alarm)
+{
+    leads_as_standby();
+    view.pg.standby.restore_stalled_ms = 20000;
+    ck_assert(!is_blocked());
+    view.pg.standby.restore_stalled_ms++;
+    ck_assert(is_blocked());
+}
+END_TEST
+
+START_TEST(no_promotion_until_restore_command_is_in_effect)
+{
+    leads_as_standby();
+    view.pg.standby.archive_skipped = true;
+    struct decision decision = DECIDES(&view, "restore-stalled", ACT_WAIT);
+    SAYS(decision, "enabling restore_command");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/promotion");
@@ -215,6 +302,13 @@ int main(void)
     tcase_add_loop_test(tests, only_a_completed_handover_skips_the_archive, 0, 4);
     tcase_add_test(tests, a_standby_may_become_consistent_without_the_archive);
     tcase_add_test(tests, a_demoted_primary_keeps_the_key_until_its_data_is_inspected);
+    tcase_add_loop_test(tests, says_whether_the_missing_wal_is_being_streamed, 0, 2);
+    tcase_add_test(tests, which_members_count_as_ahead);
+    tcase_add_test(tests, the_alarm_names_the_member_with_more_wal);
+    tcase_add_test(tests, the_wait_does_not_end_across_a_time_jump);
+    tcase_add_test(tests, all_wal_of_the_remote_makes_the_archive_unnecessary);
+    tcase_add_test(tests, a_short_wait_for_restore_command_raises_no_alarm);
+    tcase_add_test(tests, no_promotion_until_restore_command_is_in_effect);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -199,6 +199,16 @@ START_TEST(adoption)
 }
 END_TEST
 
+START_TEST(no_fencing_suspension_while_another_member_leads)
+{
+    reset(view_of_stopped);
+    REFUSES(STEP_RECORD_SUSPENSION);
+    view.dcs.leader_exists = false;
+    view.dcs.leader_create_revision = 0;
+    SENDS(STEP_RECORD_SUSPENSION, "leader.create=0 holder.mod=11 config.mod=13 -> holder");
+}
+END_TEST
+
 START_TEST(fencing_suspension)
 {
     reset(view_of_leader);
@@ -417,6 +427,7 @@ int main(void)
     tcase_add_test(tcase, take_compares_what_was_decided_on);
     tcase_add_test(tcase, retake_ignores_our_own_trace);
     tcase_add_test(tcase, adoption);
+    tcase_add_test(tcase, no_fencing_suspension_while_another_member_leads);
     tcase_add_test(tcase, fencing_suspension);
     tcase_add_test(tcase, release_ends_the_holding_before_it_is_sent);
     tcase_add_loop_test(tcase, a_handover_without_a_clean_stop_names_no_successor, 0, 2);
