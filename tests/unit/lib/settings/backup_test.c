@@ -2,6 +2,7 @@
 #include "settings/backup.h"
 
 #include "base/clean.h"
+#include "base/mem.h"
 #include "loop/process.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "tests/unit/support/suite.h"
@@ -76,6 +77,43 @@ START_TEST(a_missing_program_does_not_crash_the_server)
 }
 END_TEST
 
+static const struct {
+    const char *stanza, *state_dir, *config_path;
+    const char *refused; /* the setting that the error names; NULL: accepted */
+} sections[] = {
+    { "main-1.a", "/state", "/etc/backup", NULL },
+    { "", "/state", NULL, "backup.stanza" },
+    { ".hidden", "/state", NULL, "backup.stanza" },
+    { "two words", "/state", NULL, "backup.stanza" },
+    { "ssssssssssssssssssssssssssssssssssssssssssssssssssssssssssssssss", "/state", NULL,
+      "backup.stanza" },
+    { "demo", NULL, NULL, "backup.state_dir" }, /* no data directory to derive it from */
+    { "demo", "state", NULL, "backup.state_dir" },
+    { "demo", "/state", "etc", "backup.config_path" },
+};
+
+static char *copy_or_null(const char *text)
+{
+    return text != NULL ? mem_strdup(text) : NULL;
+}
+
+START_TEST(an_invalid_section_names_the_setting)
+{
+    auto_free char *name = copy_or_null(sections[_i].stanza);
+    auto_free char *state_dir = copy_or_null(sections[_i].state_dir);
+    auto_free char *config_path = copy_or_null(sections[_i].config_path);
+    struct config config = { .backup = { .enabled = true,
+                                         .stanza = name,
+                                         .state_dir = state_dir,
+                                         .config_path = config_path } };
+    struct err err = { .code = ERR_OK };
+    const char *refused = sections[_i].refused;
+    ck_assert_int_eq(config_complete_backup(&config, &err), refused == NULL ? ERR_OK : ERR_INVALID);
+    if (refused != NULL)
+        ck_assert_msg(text_starts_with(err.text, refused), "%s", err.text);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("settings/backup");
@@ -83,6 +121,8 @@ int main(void)
     tcase_add_test(tests, paths_stay_text);
     tcase_add_test(tests, recovery_is_served_only_on_demand);
     tcase_add_test(tests, a_missing_program_does_not_crash_the_server);
+    tcase_add_loop_test(tests, an_invalid_section_names_the_setting, 0,
+                        (int)(sizeof(sections) / sizeof(sections[0])));
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

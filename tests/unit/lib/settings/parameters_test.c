@@ -79,6 +79,53 @@ START_TEST(what_is_ours)
 }
 END_TEST
 
+START_TEST(an_isolated_copy_leaves_the_archive_alone)
+{
+    settings.isolated = true;
+    struct parameters parameters =
+        with("{\"archive_mode\":\"on\",\"archive_command\":\"true\"}", &primary);
+    check(&parameters, "archive_mode", "off");
+    check(&parameters, "archive_command", "");
+    check(&parameters, "restore_command", "");
+    check(&parameters, "max_logical_replication_workers", "0");
+    parameters_done(&parameters);
+}
+END_TEST
+
+START_TEST(an_invalid_value_keeps_the_last_valid_one)
+{
+    json_t *last = json_pack("{s:s,s:s,s:s}", "wal_level", "logical", "wal_keep_size", "1GB",
+                             "work_mem", "8MB");
+    const struct parameter_node node = { .primary = true, .last_valid = last };
+    struct parameters parameters =
+        with("{\"wal_level\":\"logicl\",\"wal_keep_size\":\"big\",\"work_mem\":\"much\"}", &node);
+    check(&parameters, "wal_level", "logical");
+    check(&parameters, "wal_keep_size", "1024MB");
+    check(&parameters, "work_mem", "8MB");
+    ck_assert_ptr_nonnull(strstr(text_str(&warnings), "using the last valid value"));
+    parameters_done(&parameters);
+    json_decref(last);
+}
+END_TEST
+
+START_TEST(backups_set_archive_command_unless_a_library_archives)
+{
+    static char bin[] = "pgbackrest", data_dir[] = "/data", path[] = "/etc/backup/";
+    config.backup =
+        (struct config_backup){ .enabled = true, .bin = bin, .stanza = scope, .config_path = path };
+    config.postgresql.data_dir = data_dir;
+    struct parameters parameters = with("{}", &primary);
+    check(&parameters, "archive_mode", "on");
+    ck_assert_ptr_nonnull(
+        strstr(parameters_get(&parameters, "archive_command"),
+               "--config-path='/etc/backup' --stanza=demo --pg1-path='/data' archive-push"));
+    parameters_done(&parameters);
+    parameters = with("{\"archive_library\":\"basic_archive\"}", &primary);
+    check(&parameters, "archive_command", NULL);
+    parameters_done(&parameters);
+}
+END_TEST
+
 /* Only the command line's set is marked so: ALTER SYSTEM cannot win there. */
 START_TEST(command_line)
 {
@@ -107,6 +154,13 @@ static const struct {
     { "{\"max_connections\":\"\"}", "max_connections", "100", true },
     { "{\"max_connections\":\"200x\"}", "max_connections", "100", true },
     { "{\"max_connections\":999999999}", "max_connections", "100", true },
+    { "{\"wal_level\":\"archive\"}", "wal_level", "replica", false },
+    { "{\"wal_level\":\"HOT_STANDBY\"}", "wal_level", "replica", false },
+    { "{\"work_mem\":null}", "work_mem", NULL, false },
+    { "{\"jit\":true}", "jit", "on", false },
+    { "{\"jit\":false}", "jit", "off", false },
+    { "{\"include_dir\":\"conf.d\"}", "include_dir", NULL, true },
+    { "{\"include_if_exists\":\"a.conf\"}", "include_if_exists", NULL, true },
     { "{\"max_connections\":null}", "max_connections", "100", false },
     { "{\"max_wal_senders\":2}", "max_wal_senders", "10", true },
     { "{\"wal_level\":\"LOGICAL\"}", "wal_level", "logical", false },
@@ -378,6 +432,9 @@ int main(void)
     TCase *tc = tcase_create("parameters");
     tcase_add_checked_fixture(tc, begin, end);
     tcase_add_test(tc, what_is_ours);
+    tcase_add_test(tc, an_isolated_copy_leaves_the_archive_alone);
+    tcase_add_test(tc, an_invalid_value_keeps_the_last_valid_one);
+    tcase_add_test(tc, backups_set_archive_command_unless_a_library_archives);
     tcase_add_test(tc, command_line);
     tcase_add_loop_test(tc, users_values, 0, sizeof(values) / sizeof(values[0]));
     tcase_add_test(tc, own_sync_names);

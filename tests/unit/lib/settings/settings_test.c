@@ -172,6 +172,8 @@ static const struct {
     { "{\"pause\":\"perhaps\"}", "config: pause: expected true or false" },
     { "{\"postgresql\":{\"parameters\":[]}}", "config: postgresql.parameters: expected a mapping" },
     { "{\"postgresql\":{\"pg_hba\":{}}}", "config: postgresql.pg_hba: expected a list" },
+    { "{\"archive_ignore_before\":\"yesterday\"}",
+      "config: archive_ignore_before: expected the name" },
     { "[]", "config: expected a mapping of settings" },
     { "5", "config: expected a mapping of settings" },
 };
@@ -194,6 +196,46 @@ START_TEST(bad_values_under_the_file)
     ck_assert_msg(text_starts_with(err.text, "config: postgresql.parameters: "), "%s", err.text);
     ck_assert_int_eq(build("{}", "{\"postgresql\":{\"parameters\":5}}", &settings), ERR_INVALID);
     ck_assert_msg(text_starts_with(err.text, "local file: postgresql.param"), "%s", err.text);
+}
+END_TEST
+
+START_TEST(an_isolated_copy_is_no_standby_cluster)
+{
+    struct settings *settings =
+        built("{\"isolated\":true,\"standby_cluster\":{\"host\":\"a\"}}", "{}");
+    ck_assert(settings->isolated && !settings->standby.active);
+    settings_free(settings);
+}
+END_TEST
+
+START_TEST(declared_slots_need_use_slots)
+{
+    struct settings *settings =
+        built("{\"slots\":{\"a\":{}},\"postgresql\":{\"use_slots\":false}}", "{}");
+    ck_assert_str_eq(text_str(&warnings), "config: slots: ignored: postgresql.use_slots is off\n");
+    settings_free(settings);
+}
+END_TEST
+
+START_TEST(the_first_nonempty_spelling_applies)
+{
+    struct settings *settings = built(
+        "{\"slots\":{},\"permanent_slots\":{\"a\":{}},\"permanent_replication_slots\":{\"b\":{}},\"primary_start_timeout\":null,\"master_start_timeout\":5}",
+        "{}");
+    check_json(settings->slots, "{\"a\":{}}");
+    ck_assert_int_eq(settings->primary_start_timeout_s, 5);
+    settings_free(settings);
+}
+END_TEST
+
+START_TEST(oversized_authentication_files_are_refused)
+{
+    json_t *dcs = json_pack("{s:{s:[o]}}", "postgresql", _i == 0 ? "pg_hba" : "pg_ident",
+                            json_sprintf("#%*s", SETTINGS_LINES_BYTES_MAX, "x"));
+    struct settings *settings = NULL;
+    ck_assert_int_eq(settings_new(dcs, &config, &settings, &warnings, &err), ERR_INVALID);
+    ck_assert_ptr_nonnull(strstr(err.text, _i == 0 ? "pg_hba: more than" : "pg_ident: more than"));
+    json_decref(dcs);
 }
 END_TEST
 
@@ -311,6 +353,10 @@ int main(void)
     tcase_add_test(tc, floors);
     tcase_add_loop_test(tc, bad_values, 0, COUNT(bad));
     tcase_add_test(tc, bad_values_under_the_file);
+    tcase_add_test(tc, an_isolated_copy_is_no_standby_cluster);
+    tcase_add_test(tc, declared_slots_need_use_slots);
+    tcase_add_test(tc, the_first_nonempty_spelling_applies);
+    tcase_add_loop_test(tc, oversized_authentication_files_are_refused, 0, 2);
     tcase_add_test(tc, unknown_settings);
     tcase_add_loop_test(tc, patching, 0, COUNT(patches));
     tcase_add_test(tc, first_config);

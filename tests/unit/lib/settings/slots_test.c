@@ -40,6 +40,9 @@ static const char *const bad[] = {
     "{\"slots\":{\"\":{}}}",
     "{\"slots\":{\"pgvigil_archive\":{}}}",
     "{\"slots\":{\"pgvigil_seed\":{}}}",
+    "{\"slots\":{\"a\":{\"database\":\"\",\"plugin\":\"p\"}}}",
+    "{\"slots\":{\"ssssssssssssssssssssssssssssssssssssssssssssssssssssssssssssssss\":{}}}",
+    "{\"slots\":{\"a\":{\"plugin\":\"p\",\"database\":\"dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd\"}}}",
     "{\"slots\":{\"a\":1}}",
     "{\"slots\":{\"a\":\"logical\"}}",
     "{\"slots\":{\"a\":{\"type\":\"other\"}}}",
@@ -58,6 +61,19 @@ START_TEST(bad_entries_are_refused_only_when_written)
     ck_assert_int_eq(slot_settings_check(config, other, NULL), ERR_OK);
     slot_specs_read(json_object_get(config, "slots"), &specs, &warnings);
     ck_assert(specs.n == 0 && specs.incomplete && warnings.len > 0);
+}
+END_TEST
+
+START_TEST(an_invalid_entry_does_not_affect_the_others)
+{
+    auto_json json_t *config = parsed("{\"slots\":{\"b\":false,\"Old\":{},\"a\":\"\"}}");
+    auto_json json_t *written = parsed("{\"slots\":{\"b\":false}}");
+    ck_assert_int_eq(slot_settings_check(config, written, NULL), ERR_OK);
+    slot_specs_read(json_object_get(config, "slots"), &specs, NULL);
+    ck_assert(specs.n == 2 && specs.incomplete && specs.excess == 0);
+    ck_assert_str_eq(specs.item[0].name, "a");
+    ck_assert_str_eq(specs.item[1].name, "b");
+    ck_assert(!specs.item[0].logical && !specs.item[1].logical);
 }
 END_TEST
 
@@ -133,6 +149,7 @@ int main(void)
     tcase_add_test(tcase, reads_patronis_forms);
     tcase_add_loop_test(tcase, bad_entries_are_refused_only_when_written, 0,
                         sizeof(bad) / sizeof(bad[0]));
+    tcase_add_test(tcase, an_invalid_entry_does_not_affect_the_others);
     tcase_add_test(tcase, too_many);
     tcase_add_test(tcase, ignored_needs_every_attribute);
     tcase_add_loop_test(tcase, ignore_slots_is_a_list_of_matchers, 0,

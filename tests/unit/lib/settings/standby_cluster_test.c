@@ -25,6 +25,10 @@ static const struct {
     { "{\"host\":\"a\",\"port\":70000}", NULL, 0, false },
     { "{\"host\":\"a\",\"primary_slot_name\":\"it's\"}", NULL, 0, false },
     { "{\"host\":\"a\",\"recovery_min_apply_delay\":\"soon\"}", NULL, 0, false },
+    { "{\"host\":[\"a,b\"]}", NULL, 0, false },
+    { "{\"host\":[\"a\",\"\"]}", NULL, 0, false },
+    { "{\"host\":\"a\",\"recovery_min_apply_delay\":\"-1s\"}", NULL, 0, false },
+    { "{\"host\":\"a\",\"recovery_min_apply_delay\":\"25d\"}", NULL, 0, false },
 };
 
 START_TEST(sections)
