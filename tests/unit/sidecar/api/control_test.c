@@ -11,7 +11,19 @@
 enum stub_kind { LEADER, STANDBY };
 
 /* What changes in the stub before the request. */
-enum twist { PLAIN, PAUSED, UNLOCKED, NO_SYNC, ASYNC, ALONE, BUSY, SCHEDULED, FAILSAFE };
+enum twist {
+    PLAIN,
+    PAUSED,
+    UNLOCKED,
+    NO_SYNC,
+    ASYNC,
+    ALONE,
+    BUSY,
+    SCHEDULED,
+    FAILSAFE,
+    WITNESS,
+    PROMOTING
+};
 
 static struct api_stub stub;
 
@@ -35,6 +47,11 @@ static void prepare(enum stub_kind kind, enum twist twist)
         stub.members[0] = stub.members[1];
     if (twist == ALONE)
         stub.state.dcs.n_members = 1;
+    stub.state.witness = twist == WITNESS;
+    if (twist == PROMOTING) {
+        stub.view.lease.owns_key = stub.view.policy.promoting = stub.view.pg.in_recovery = true;
+        (void)text_copy(dcs->leader, sizeof(dcs->leader), stub.view.self);
+    }
     if (twist == BUSY)
         stub.state.running = "clone";
     if (twist == SCHEDULED)
@@ -130,6 +147,19 @@ static const struct {
     { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"17.5\"}", 0, "restart" },
     { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"18\"}", 400,
       "Invalid PostgreSQL version '18'. Please specify a version like 17.4" },
+    { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"17.4.\"}", 400, NULL },
+    { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"8.4\"}", 400, NULL },
+    { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"100.1\"}", 400, NULL },
+    { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"17.100\"}", 400, NULL },
+    { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"9.6.100\"}", 400, NULL },
+    { LEADER, PLAIN, "POST /restart", "{\"postgres_version\":\"9.6.1\"}", 503,
+      "restart conditions are not satisfied" },
+    { LEADER, PLAIN, "POST /restart", "{\"timeout\":\"soon\"}", 400,
+      "Timeout should be a positive number of seconds" },
+    { LEADER, PLAIN, "POST /restart", "{\"timeout\":true}", 400,
+      "Timeout should be a positive number of seconds" },
+    { LEADER, PLAIN, "POST /restart", "{\"timeout\":3000000000}", 400,
+      "Timeout should be a positive number of seconds" },
     { LEADER, BUSY, "POST /restart", "{}", 503, "clone already in progress" },
     { LEADER, PLAIN, "POST /restart", "{\"schedule\":\"2030-01-01T00:00:00Z\"}", 0,
       "schedule restart" },
@@ -162,6 +192,7 @@ static const struct {
     { LEADER, PLAIN, "POST /reload", "x", 0, "reload" }, /* never read */
     { LEADER, FAILSAFE, "POST /failsafe", "{\"name\":\"a\"}", 500, "Running as a leader" },
     { STANDBY, FAILSAFE, "POST /failsafe", "{\"name\":\"a\"}", 0, "failsafe" },
+    { STANDBY, WITNESS, "POST /failsafe", "{\"name\":\"a\"}", 502, NULL },
     { STANDBY, PLAIN, "POST /failsafe", "{\"name\":\"a\"}", 502, NULL },
     { STANDBY, PLAIN, "POST /reinitialize", "{\"schedule\":\"2099-01-01T00:00Z\"}", 400, NULL },
     { LEADER, PLAIN, "POST /switchover", "{\"leader\":\"a\",\"schedule\":\"2099\"}", 400, NULL },
@@ -177,6 +208,32 @@ static const struct {
     { LEADER, PLAIN, "DELETE /pgvigil/members/c/d", NULL, 501, NULL },
     { STANDBY, PLAIN, "DELETE /pgvigil/members/c", NULL, 503,
       "only the leader can remove a member; send the request to the leader" },
+    { LEADER, PLAIN, "POST /pgvigil/backup", NULL, 0, "backup" },
+    { LEADER, PLAIN, "POST /pgvigil/backup", "{\"type\":\"diff\",\"since\":1700000000}", 0,
+      "backup" },
+    { LEADER, PLAIN, "POST /pgvigil/backup", "{\"type\":\"weekly\"}", 400,
+      "type must be full, diff or incr" },
+    { LEADER, PLAIN, "POST /pgvigil/backup", "{\"since\":\"today\"}", 400,
+      "since must be a time in seconds since 1970" },
+    { LEADER, PLAIN, "POST /pgvigil/backup", "{\"typ\":\"full\"}", 400,
+      "unknown key; the keys are type and since" },
+    { STANDBY, WITNESS, "POST /pgvigil/backup", NULL, 503,
+      "this member is a witness; ask the leader" },
+    { LEADER, PLAIN, "POST /pgvigil/relocate", "{\"as\":\"copy\"}", 0, "relocate" },
+    { LEADER, PLAIN, "POST /pgvigil/relocate", "{\"as\":\"moved\",\"check\":true}", 0, "relocate" },
+    { LEADER, PLAIN, "POST /pgvigil/relocate", "{\"as\":\"clone\"}", 400,
+      "as must be \"copy\" or \"moved\"" },
+    { LEADER, PLAIN, "POST /pgvigil/relocate", "{\"as\":\"copy\",\"check\":\"true\"}", 400,
+      "check must be true or false" },
+    { LEADER, PLAIN, "POST /pgvigil/relocate", "{\"as\":\"copy\",\"dry_run\":true}", 400,
+      "Unsupported key in the request body: dry_run" },
+    { STANDBY, PLAIN, "POST /pgvigil/accept-loss", NULL, 409,
+      "no promotion of this member is pending" },
+    { STANDBY, PROMOTING, "POST /pgvigil/accept-loss", NULL, 0, "accept loss" },
+    { STANDBY, PROMOTING, "POST /pgvigil/accept-loss", "{\"check\":true}", 400,
+      "Unsupported key in the request body: check" },
+    { LEADER, PLAIN, "POST /pgvigil/etcd/recover", "{\"check\":true,\"force\":false}", 0,
+      "recover quorum" },
     { LEADER, PLAIN, "POST /pgvigil/potato", NULL, 501, NULL },
     { LEADER, PLAIN, "POST /potato", NULL, 501, NULL },
     { LEADER, PLAIN, "PUT /switchover", "{}", 501, NULL },
