@@ -248,13 +248,14 @@ static bool rewind_or_clone(const struct view *view, struct decision *decision,
     return decide_needs_reinit(view, decision, verdict, why);
 }
 
-/* This member's timeline began at a recovery target, and the cluster has never been on it. */
+/* This member's timeline began at a recovery target, and the leader's history does not show that
+ * the cluster has been on it. An unknown history is no evidence for discarding that data. */
 static bool was_recovered_to_target_by_hand(const struct view *view)
 {
     const struct timeline *own = &view->pg.timeline;
     lsn_t fork = history_fork_lsn(view);
-    return own->targeted && own->n > 0 && !cluster_kind(view)->data_is_copy && fork != LSN_NONE &&
-           fork <= own->entries[own->n - 1].switch_at;
+    return own->targeted && own->n > 0 && !cluster_kind(view)->data_is_copy &&
+           (fork == LSN_NONE || fork <= own->entries[own->n - 1].switch_at);
 }
 
 bool history_decide_repair(const struct view *view, struct decision *decision,

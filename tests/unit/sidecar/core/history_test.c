@@ -428,14 +428,14 @@ START_TEST(a_recovery_target_that_is_not_this_members_own_protects_nothing)
 }
 END_TEST
 
-START_TEST(data_that_was_recovered_by_hand_is_not_cloned_for_an_unknown_history)
+START_TEST(data_that_was_recovered_by_hand_is_kept_for_an_unknown_history)
 {
     struct view view;
     recovered_to_a_target(&view);
     view_edit_peer(&view, "b")->member.timeline = 3; /* of unknown content */
     view.pg.down.fork_checked = true;
     view.policy.clone_on_divergence = view.policy.auto_reclone = true;
-    view.policy.use_rewind = false;
+    view.policy.use_rewind = _i == 0;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
 }
 END_TEST
@@ -466,7 +466,8 @@ int main(void)
     tcase_add_test(tests, a_record_before_the_fork_proves_no_divergence);
     tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept, 0, 2);
     tcase_add_test(tests, a_recovery_target_that_is_not_this_members_own_protects_nothing);
-    tcase_add_test(tests, data_that_was_recovered_by_hand_is_not_cloned_for_an_unknown_history);
+    tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept_for_an_unknown_history, 0,
+                        2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
