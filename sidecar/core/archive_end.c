@@ -101,7 +101,7 @@ enum archive_verdict archive_end_handle_fetch(struct archive_end *search, const 
     bool found = fetch->outcome != FETCH_NOTHING;
     if (fetch->outcome == FETCH_BROKEN)
         return ARCHIVE_FAILS;
-    switch (search->stage) {
+    switch (search->stage) { /* coverage: there is no other stage */
     case STAGE_CURRENT:
     case STAGE_NEXT:
         return handle_segment_result(search, fetch);

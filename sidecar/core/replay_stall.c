@@ -254,7 +254,7 @@ static void raise_stall_alarm(struct alarms *alarms, const struct view *view,
     const struct replay_memory *memory = &view->memory.replay;
     char at[LSN_TEXT_MAX];
     lsn_format(view->pg.standby.replayed, at);
-    switch (memory->stall) {
+    switch (memory->stall) { /* coverage: there is no other value */
     case REPLAY_STALL_NONE:
         break;
     case REPLAY_STALL_HELD:

@@ -120,9 +120,10 @@ bool decide_switchover(const struct view *view, bool ignores_lag, struct decisio
         return false;
     if (request->candidate[0] == '\0') {
         const struct peer *successor = view_ready_successor(view);
+        if (successor == NULL && any_candidate_is_still_connecting(view))
+            return false;
         if (successor == NULL)
-            return !any_candidate_is_still_connecting(view) &&
-                   set_decision(decision, ACT_CLEAR_FAILOVER,
+            return set_decision(decision, ACT_CLEAR_FAILOVER,
                                 "switchover is not possible: no standby is ready");
         copy_member_name(decision->peer, successor->member.name);
     } else if (!ignores_lag &&
@@ -284,10 +285,12 @@ bool rule_post_promotion(const struct view *view, struct decision *decision)
     if (!is_leading_primary(view) || view_just_promoted(view))
         return false;
     /* Without /history, the other members cannot tell whether they have diverged (I2). */
-    if (!checkpoint_is_due(view) && !view->pg.slots_differ)
-        return view->pg.timeline.n > 0 && history_key_is_outdated(view) &&
-               set_decision(decision, ACT_POST_PROMOTION,
+    if (!checkpoint_is_due(view) && !view->pg.slots_differ) {
+        if (view->pg.timeline.n == 0 || !history_key_is_outdated(view))
+            return false;
+        return set_decision(decision, ACT_POST_PROMOTION,
                             "/history does not end with this primary's timeline");
+    }
     return set_decision(decision, ACT_POST_PROMOTION, "%s",
                         view->pg.slots_differ ? "replication slots need updating"
                                               : "no checkpoint since the promotion");

@@ -69,12 +69,13 @@ static bool decide_for_stalled_leader(const struct view *view, struct stall_verd
                                       struct decision *decision)
 {
     const struct peer *ready = view_ready_successor(view), *working = stall_find_successor(view);
-    if (view->guard.stop_requested) /* without a successor, the guard ends the stop (G2) */
-        return ready != NULL && stall_standbys_have_all_commits(view) &&
-               vote_enough_voters_running(view) &&
-               decide_kill_and_release_key(
-                   decision, stall,
-                   "shutdown was requested; ready to take over:", ready->member.name);
+    if (view->guard.stop_requested) { /* without a successor, the guard ends the stop (G2) */
+        if (ready == NULL || !stall_standbys_have_all_commits(view) ||
+            !vote_enough_voters_running(view))
+            return false;
+        return decide_kill_and_release_key(
+            decision, stall, "shutdown was requested; ready to take over:", ready->member.name);
+    }
     if (handle_failover_request(view, stall, decision))
         return true;
     if (!stall.blocks || working == NULL ||
