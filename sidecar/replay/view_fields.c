@@ -4,8 +4,8 @@
 #include <stddef.h>
 
 /* TYPE_##type is the descriptor of a C type: "struct mono" becomes "&mono". */
-#define TYPE_struct &
-#define TYPE_enum &
+#define TYPE_struct &/* NOLINT(bugprone-macro-parentheses): prefix of an expression */
+#define TYPE_enum &  /* NOLINT(bugprone-macro-parentheses) */
 #define TYPE_bool SCALAR(FIELD_BOOL)
 #define TYPE_int SCALAR(FIELD_INT)
 #define TYPE_unsigned SCALAR(FIELD_UNSIGNED)

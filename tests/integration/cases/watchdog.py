@@ -78,7 +78,8 @@ def watchdog(context):
     for pause in (True, False):
         a.rest("/config", "PATCH", {"pause": pause})
         wait_armed(on_a, not pause)
-    wait_for("the end of the pause is recorded", lambda: not json.loads(cluster.key("pgvigil/release")).get("lifted"), 20)
+    wait_for("the end of the pause is recorded",
+             lambda: not json.loads(cluster.key("pgvigil/release")).get("lifted"), 20)
     a.cut([b, cluster.witness])
     cluster.wait_leader(30, other_than=a)
     wait_armed(on_a, False)
