@@ -49,7 +49,7 @@ static const struct {
     [ACT_BOOTSTRAP] = { URGENCY_ROUTINE, URGENCY_DEADLINE },
     [ACT_DEMOTE_CLUSTER] = { URGENCY_END_SYNC, URGENCY_DEADLINE },
 
-    /* Plans that acquire or release the key, or stop the server for good, are cut short only for
+    /* Plans that acquire or release the key, or leave the server stopped, are preempted only for
      * safety (S4) or by the guard's grace period (G2). ACT_ABANDON must not interrupt them: the
      * watch may show our new key before etcd's reply arrives. */
     [ACT_ADOPT] = { URGENCY_ROUTINE, URGENCY_DEMOTE },

@@ -78,7 +78,7 @@ static bool leader_key_is_from_own_attempt(const struct view *view)
            view->dcs.leader_lease == view->lease.acquire_attempt_id;
 }
 
-/* Has this primary lost the leader key for good? An administrator's failover can replace a primary
+/* Is this primary's loss of the leader key final? A manual failover can replace a primary
  * whose fencing is suspended, and the suspension must not keep it running then (L8). */
 static bool primary_was_replaced(const struct view *view)
 {

@@ -73,7 +73,7 @@ START_TEST(crashed_primary)
     view.memory.rewind_checked = true; /* pg_rewind has read the WAL itself */
     view.pg.down.was_primary = true;
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_SAME);
-    view.pg.down.rewinding = true; /* begun anew since, and cut short */
+    view.pg.down.rewinding = true; /* a later pg_rewind was interrupted */
     ck_assert_int_eq(history_compare_with_leader(&view), HISTORY_DIVERGED);
 }
 END_TEST
@@ -163,7 +163,7 @@ END_TEST
 
 /* ---- what is done about it ------------------------------------------------------------- */
 
-static struct decision mend(const struct view *view, enum history_verdict verdict)
+static struct decision repair(const struct view *view, enum history_verdict verdict)
 {
     struct decision decision = { .action = ACT_WAIT };
     ck_assert(history_decide_repair(view, &decision, verdict));
@@ -173,7 +173,7 @@ static struct decision mend(const struct view *view, enum history_verdict verdic
 
 static void expect(const struct view *view, enum action action, const char *words)
 {
-    struct decision decision = mend(view, HISTORY_DIVERGED);
+    struct decision decision = repair(view, HISTORY_DIVERGED);
     ck_assert_int_eq(decision.action, action);
     SAYS(decision, words);
 }
@@ -185,7 +185,7 @@ START_TEST(mends)
     leader_on_two(&view);
     view.pg.standby.upstream[0] = '\0';
     expect(&view, ACT_REWIND, "has diverged from that of b");
-    struct decision decision = mend(&view, HISTORY_UNKNOWN);
+    struct decision decision = repair(&view, HISTORY_UNKNOWN);
     SAYS(decision, "may have diverged");
     view.memory.rewind_failed = true;
     expect(&view, ACT_WAIT, "pg_rewind failed");
@@ -204,7 +204,7 @@ START_TEST(never_clones_for_an_unknown_history)
     view.policy.clone_on_divergence = view.policy.clone_on_rewind_failure = true;
     view.policy.auto_reclone = view.memory.rewind_failed = true;
     view.policy.use_rewind = _i == 0;
-    struct decision decision = mend(&view, HISTORY_UNKNOWN);
+    struct decision decision = repair(&view, HISTORY_UNKNOWN);
     ck_assert(decision.action == ACT_WAIT && decision.needs_reinit);
 }
 END_TEST
@@ -405,7 +405,7 @@ START_TEST(data_that_was_recovered_by_hand_is_kept)
     view.policy.clone_on_divergence = view.policy.auto_reclone = true;
     view.policy.use_rewind = _i == 0;
     expect(&view, ACT_WAIT, "recovered to a target by hand");
-    ck_assert(mend(&view, HISTORY_DIVERGED).needs_reinit);
+    ck_assert(repair(&view, HISTORY_DIVERGED).needs_reinit);
 }
 END_TEST
 

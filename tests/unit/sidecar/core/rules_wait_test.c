@@ -94,7 +94,7 @@ START_TEST(switchover_ends_in_pause)
     view.pg.down.rewinding = true; /* nothing is rewound or cloned for it */
     DECIDES(&view, "pause", ACT_WAIT);
     view.pg.down.rewinding = false;
-    view.pg.down.clean_stop = false; /* it crashed: a person may want to look first */
+    view.pg.down.clean_stop = false; /* an administrator may want to examine the crash */
     DECIDES(&view, "pause", ACT_WAIT);
 }
 END_TEST
