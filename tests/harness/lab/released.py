@@ -25,7 +25,6 @@ class Version(NamedTuple):
         return self.commit[:7]
 
 
-# The programs and the chart of 0.1.0 call themselves 0.2.0.
 V0_1_0 = Version("0.1.0", "e5b45f2a38884aa0c202d2f20bfa083c921fc829",
                  ("pgvigil-guard", "pgvigil-sidecar", "pgvigilctl"), "3.5.16")
 V0_2_0 = Version("0.2.0", "05d1a51625366e36ed66929cf91267c5d543ef08",
