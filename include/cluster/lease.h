@@ -149,7 +149,9 @@ struct lease_holder {
     bool fencing_suspended;
     char name[LIMIT_NAME]; /* the holder's member name; "" if not recorded */
     int64_t mod_revision;  /* compared by the transaction that acquires the key */
-    /* With it, the successor may fetch the unsent WAL (W1); "": no offer. Not in recorded views. */
+    /* The last two are not in recorded views. */
+    bool crashed; /* the key was released without a clean shutdown (W2) */
+    /* With it, the successor may fetch the unsent WAL (W1); "": no offer. */
     char wal_token[WAL_TOKEN_MAX];
 };
 bool lease_may_acquire(const struct lease_holder *holder, int64_t own_lease_id);

@@ -109,6 +109,8 @@ enum err_code lease_holder_from_json(const char *bytes, size_t len, int64_t mod_
     if (code == ERR_OK)
         code = json_opt_bool(reader, "lifted", false, &holder.fencing_suspended, err);
     if (code == ERR_OK)
+        code = json_opt_bool(reader, "crashed", false, &holder.crashed, err);
+    if (code == ERR_OK)
         code = json_opt_string(reader, "name", "", &holder_name, err);
     if (code == ERR_OK) {
         (void)text_copy(holder.name, sizeof(holder.name), holder_name);
@@ -127,6 +129,8 @@ void lease_holder_write(struct text *to, const struct lease_holder *holder)
     json_object_set_new(object, "name", json_string(holder->name));
     if (holder->fencing_suspended)
         json_object_set_new(object, "lifted", json_true());
+    if (holder->crashed)
+        json_object_set_new(object, "crashed", json_true());
     if (holder->wal_token[0] != '\0')
         json_object_set_new(object, "wal_token", json_string(holder->wal_token));
     json_write(to, object);

@@ -13,6 +13,7 @@
 #include "etcd/lease.h"
 #include "sidecar/act/dcs_txn.h"
 #include "sidecar/core/dcs_step.h"
+#include "sidecar/core/rejoin.h"
 
 struct steps_dcs {
     struct steps_dcs_spec spec;
@@ -143,7 +144,7 @@ static enum err_code gather_step_input(const struct steps_dcs_spec *spec,
     if (kind == STEP_WRITE_HISTORY)
         input->has_value = spec->history(spec->arg, value) && !value->overflow &&
                            !text_equal(cluster_value(spec->cluster, KEY_HISTORY), text_str(value));
-    if (input->step->offers_wal)
+    if (kind == STEP_RELEASE_KEY && rejoin_offers_wal(input->view))
         input->wal_token = spec->offer_wal(spec->arg);
     size_t size = sizeof(input->data_id);
     if (kind == STEP_WRITE_DATA_ID &&

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "base/text.h"
+#include "sidecar/core/rejoin.h"
 
 enum { STEP_MS = 3000 }; /* the longest that a step may take */
 
@@ -218,6 +219,7 @@ static enum err_code release_key(const struct build *b)
     expect_own_leader_key(b);
     txn_delete(b->txn, TXN_LEADER);
     txn_put_holder(b->txn, b->op->lease, TXN_RELEASED);
+    b->txn->holder.crashed = rejoin_follows_crash(b->view);
     if (b->in->wal_token != NULL)
         (void)text_copy(b->txn->holder.wal_token, WAL_TOKEN_MAX, b->in->wal_token);
     if (b->in->step->name[0] != '\0' &&

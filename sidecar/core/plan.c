@@ -341,9 +341,7 @@ static void plan_release(struct plan_builder *plan)
         add_optional_step(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
     if (!view->guard.gone && !standby_leader_is_unfenced(view))
         add_step(plan, STEP_KILL_TREE, KILL_MS)->until_no_commits = true;
-    struct step *release = add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS);
-    release->as_failover = releases_as_failover(view);
-    release->offers_wal = rejoin_offers_wal(view);
+    add_step_for_peer(plan, STEP_RELEASE_KEY, QUICK_MS)->as_failover = releases_as_failover(view);
 }
 
 static void plan_abandon_lease(struct plan_builder *plan)

@@ -136,7 +136,6 @@ struct step {
     bool needs_clean_stop;
     /* END_REPLAY_BLOCKERS: an earlier attempt to promote may have appended WAL (W1). */
     bool repeated;
-    bool offers_wal;               /* RELEASE_KEY: the successor may fetch the unsent WAL (W1) */
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
     bool recovers;                 /* REWIND: pg_rewind may run crash recovery, which writes WAL */

@@ -3,8 +3,10 @@
  * and keeping no recycled segments for pg_rewind to copy (W2). */
 #include "sidecar/core/view.h"
 
-/* For a leader that releases the key, and for a standby that acquires it. */
+/* For a leader at the moment it releases the key; a planned stop may have ended in a kill. */
+bool rejoin_follows_crash(const struct view *view);
 bool rejoin_offers_wal(const struct view *view);
+/* For a standby that acquires the key. */
 bool rejoin_fetches_wal(const struct view *view);
 
 /* Once per cycle. Maintains memory.rewinder. */

@@ -318,6 +318,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     enum pg_state state = postgres->server.state;
     if (state == PG_DOWN) {
         datadir_scan_fill_view(postgres->scan, &pg);
+        if (pg.dir == DATA_DIR_UNKNOWN) /* the last scan may be from before a promotion */
+            pg.in_recovery = conf_role(postgres->conf)->standby;
     } else {
         fill_running_view(postgres, &pg);
         pg.state = state;

@@ -21,8 +21,10 @@ struct wal_offer {
     const struct pg_server *server;
     struct api_op *op;
     char token[WAL_TOKEN_MAX];
+    struct seal_secret secret;
     struct mono until;
-    uint64_t child; /* the guard's count of started servers */
+    struct mono guard_since;
+    uint64_t child; /* that guard's count of started servers */
     struct source *work;
     struct api_pending *pending; /* the request that `work` reads for */
 };
@@ -36,7 +38,7 @@ struct read_job {
 const char *wal_offer_open(struct wal_offer *offer)
 {
     uint64_t random[2];
-    offer->token[0] = '\0';
+    offer->until = (struct mono){ 0 };
     if (!seal_is_sufficient(offer->server->config)) {
         log_info("WAL: unsent WAL is not offered to the successor, because the REST API cannot "
                  "authenticate members as strongly as replication does");
@@ -46,7 +48,11 @@ const char *wal_offer_open(struct wal_offer *offer)
         return NULL;
     (void)snprintf(offer->token, sizeof(offer->token), "%016" PRIx64 "%016" PRIx64, random[0],
                    random[1]);
+    if (!seal_derive_secret(offer->token, offer->server->config->postgresql.replication.password,
+                            &offer->secret))
+        return NULL;
     offer->until = mono_add(loop_now(offer->server->loop), OFFER_MS);
+    offer->guard_since = guard_client_status(offer->server->guard)->guard_since;
     offer->child = guard_client_status(offer->server->guard)->children;
     return offer->token;
 }
@@ -54,17 +60,16 @@ const char *wal_offer_open(struct wal_offer *offer)
 /* A guard that has restarted counts from zero. */
 static bool is_open(const struct wal_offer *offer)
 {
-    uint64_t child = guard_client_status(offer->server->guard)->children;
+    const struct guard_status *guard = guard_client_status(offer->server->guard);
+    bool same_guard = guard->guard_since.ms == offer->guard_since.ms;
     return mono_before(loop_now(offer->server->loop), offer->until) &&
-           (child == offer->child || child == 0);
+           guard->children == (same_guard ? offer->child : 0);
 }
 
 static struct seal_context context_of(const struct wal_offer *offer, const struct wal_tail *tail,
                                       bool reply)
 {
-    return (struct seal_context){ offer->token,
-                                  offer->server->config->postgresql.replication.password, reply,
-                                  tail->timeline, tail->from };
+    return (struct seal_context){ &offer->secret, reply, tail->timeline, tail->from };
 }
 
 static void read_tail(void *arg)

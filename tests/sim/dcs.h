@@ -59,7 +59,7 @@ struct kv {
         int owner;
         int64_t lease, mod;
         bool released, lifted;
-        bool offers_wal;
+        bool crashed, offers_wal;
     } holder;
     struct {
         bool exists;

@@ -100,6 +100,7 @@ static void put_holder(struct kv *kv, const struct lease_holder *holder)
     kv->holder.owner = node_index(holder->name);
     kv->holder.lease = holder->lease_id;
     kv->holder.released = holder->released;
+    kv->holder.crashed = holder->crashed;
     kv->holder.offers_wal = holder->wal_token[0] != '\0';
     kv->holder.lifted = holder->fencing_suspended;
     kv->holder.mod = kv->rev;

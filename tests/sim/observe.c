@@ -39,6 +39,7 @@ static struct lease_holder holder_of(const struct kv *kv)
     struct lease_holder holder = { .exists = kv->holder.exists,
                                    .lease_id = kv->holder.lease,
                                    .released = kv->holder.released,
+                                   .crashed = kv->holder.crashed,
                                    .fencing_suspended = kv->holder.lifted,
                                    .mod_revision = kv->holder.mod };
     put_name(holder.name, kv->holder.exists ? kv->holder.owner : NODE_NONE);

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "sidecar/core/rejoin.h"
 #include "tests/sim/sim.h"
 
 static void resync(struct sim *sim, int i)
@@ -108,7 +109,7 @@ enum err_code step_dcs_build(struct sim *sim, int i, const struct step *step, st
         .plan_revision = node->requests.plan_revision,
         .config_exists = kv->config.exists,
         .has_value = true,
-        .wal_token = step->offers_wal ? "t" : NULL,
+        .wal_token = rejoin_offers_wal(&node->view) ? "t" : NULL,
     };
     if (kv->initialize.exists) {
         if (kv->initialize.system_id != 0)

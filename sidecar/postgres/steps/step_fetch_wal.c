@@ -18,6 +18,7 @@ struct fetch {
     struct http *http;
     const struct http_tls *tls;
     struct http_call *call;
+    struct seal_secret secret;
     lsn_t first, from;
 };
 
@@ -31,9 +32,8 @@ bool pg_is_appending_wal(void)
 
 static struct seal_context context_of(struct pg_op *op, bool reply)
 {
-    return (struct seal_context){ op->step.wal_token,
-                                  op->server->config->postgresql.replication.password, reply,
-                                  op->timeline, op_state(op, struct fetch)->from };
+    const struct fetch *fetch = op_state(op, struct fetch);
+    return (struct seal_context){ &fetch->secret, reply, op->timeline, fetch->from };
 }
 
 static void cancel_request(struct pg_op *op)
@@ -178,6 +178,11 @@ void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tl
         return;
     }
     *op_state(op, struct fetch) = (struct fetch){ .http = http, .tls = tls };
+    if (!seal_derive_secret(op->step.wal_token, config->postgresql.replication.password,
+                            &op_state(op, struct fetch)->secret)) {
+        op_fail(op, ERR_SYSTEM, "could not derive a key from the token of %s", op->step.name);
+        return;
+    }
     op->cleanup = cancel_request;
     op_query(op,
              "SELECT CASE WHEN pg_is_in_recovery() AND pg_last_wal_receive_lsn() IS NOT NULL"

@@ -5,10 +5,16 @@
 #include "cluster/lsn.h"
 #include "settings/config.h"
 
+struct seal_secret {
+    unsigned char bytes[32];
+};
+
+/* Takes a millisecond or two. `password` may be NULL; an empty token is refused. */
+bool seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret);
+
 /* A message opens only with the very context in which it was sealed. */
 struct seal_context {
-    const char *token;
-    const char *password; /* NULL: none */
+    const struct seal_secret *secret;
     bool reply;
     uint32_t timeline;
     lsn_t lsn;

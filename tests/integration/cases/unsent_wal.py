@@ -2,10 +2,13 @@
 import os
 import signal
 import subprocess
+from concurrent.futures import ThreadPoolExecutor
 
 from lab.cluster import wait_for
+from lab.docker import docker
 
 from . import case, evidence
+from .apart import container_of, up_apart
 from .archive import archiving, roles, wait_archived, wait_quiet, write_segments
 from .comeback import PGDATA, catch_up, up
 from .sidecar import SIDECAR
@@ -24,6 +27,13 @@ def crash_with_unsent(context, primary, sql):
     primary.sql(sql, options=LOCAL, timeout=30)
     os.kill(primary.postmaster(), signal.SIGKILL)
     return context.cluster.wait_leader(60, other_than=primary)
+
+
+def wait_first_checkpoint(primary):
+    """Also waits for the sidecar to have seen it, after which it requests no other."""
+    query = ("select timeline_id = ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int"
+             " from pg_control_checkpoint()")
+    wait_for("the first checkpoint", lambda: primary.sql(query) == [(True,)] and evidence.rule(primary) == "idle", 60)
 
 
 def recycles(node):
@@ -46,11 +56,47 @@ def unsent_wal(context):
     context.cluster.wait_sync(standby=old)
     assert old.sql("select count(*) from kept") == [(1000,)] and not evidence.planned(old, "pg_rewind")
     assert "wal_recycle" not in new.logs()
-    wait_for("the first checkpoint", lambda: new.sql("select timeline_id from pg_control_checkpoint()") == [(2,)], 60)
+    wait_first_checkpoint(new)
+    checkpoints = evidence.planned(old, "checkpoint")
     new.ctl("switchover", "--force")
     assert context.settle() is old
-    wait_for("the first checkpoint", lambda: old.sql("select timeline_id from pg_control_checkpoint()") == [(3,)], 60)
-    assert not evidence.planned(old, "fetch unsent WAL") and evidence.planned(old, "checkpoint") <= 2
+    wait_first_checkpoint(old)
+    assert not evidence.planned(old, "fetch unsent WAL") and evidence.planned(old, "checkpoint") <= checkpoints + 1
+
+
+@case("unsent-wal-container")
+def container_dies(context):
+    """The same when PostgreSQL's container dies, on a primary that began as a clone."""
+    cluster = up_apart(context)
+    context.load(pause=0.02)
+    cluster.leader().ctl("switchover", "--force")
+    old = context.settle()
+    wait_first_checkpoint(old)
+    (sender,) = (line for line in docker("top", container_of(old)).splitlines() if "walsender replicator" in line)
+    os.kill(int(sender.split()[1]), signal.SIGSTOP)
+    old.sql("create table kept as select 1", options=LOCAL)
+    docker("kill", container_of(old))
+    cluster.wait_leader(60, other_than=old)
+    docker("start", container_of(old))
+    context.settle()
+    assert old.sql("table kept") == [(1,)] and not evidence.planned(old, "pg_rewind")
+
+
+@case("unsent-wal-in-switchover")
+def crash_in_switchover(context):
+    """The same when the postmaster dies during the checkpoint that precedes a switchover."""
+    old, new = up(context)
+    wait_for("an idle checkpointer",
+             lambda: old.sql("select from pg_stat_activity where wait_event = 'CheckpointerMain'"), 60, 0.3)
+    assert old.signal(r"^postgres: .*checkpointer", signal.SIGSTOP) == 1
+    with ThreadPoolExecutor() as pool:
+        asked = pool.submit(old.rest, "/switchover", "POST", {"leader": old.name, "candidate": new.name}, 60)
+        wait_for("the handover's checkpoint",
+                 lambda: old.sql("select from pg_stat_activity where wait_event = 'CheckpointStart'"), 30)
+        crash_with_unsent(context, old, "create table kept as select 1")
+        assert asked.result()[0] == 200
+    context.settle()
+    assert old.sql("table kept") == [(1,)] and not evidence.planned(old, "pg_rewind")
 
 
 @case("unsent-wal-tls")

@@ -59,6 +59,12 @@ static bool on_config(void *arg, struct text *to)
     return true;
 }
 
+static const char *on_offer_wal(void *arg)
+{
+    (void)arg;
+    return "token";
+}
+
 static bool on_history(void *arg, struct text *to)
 {
     (void)arg;
@@ -100,6 +106,7 @@ void dcs_node_start(struct dcs_node *node, struct etcd_cluster *servers, const c
                                                           .publish = node->publish,
                                                           .config = on_config,
                                                           .history = on_history,
+                                                          .offer_wal = on_offer_wal,
                                                           .arg = node });
 }
 

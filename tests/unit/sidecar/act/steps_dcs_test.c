@@ -142,6 +142,8 @@ START_TEST(a_release_hands_on)
     dcs_node_wait(&b, sees_no_leader, 500);
     ck_assert_str_eq(value(&b, "failover"), "{\"leader\":\"a\",\"member\":\"b\"}");
     ck_assert(dcs_node_may_take(&b));
+    ck_assert_ptr_nonnull(
+        strstr(value(&b, "pgvigil/release"), "\"crashed\":true,\"wal_token\":\"token\""));
     take(&b);
     ck_assert_int_lt(mono_diff(clock_mono(), began), 1000);
     struct view *view = dcs_node_view(&b);

@@ -108,12 +108,17 @@ END_TEST
 
 START_TEST(a_message_opens_only_unchanged_and_in_its_context)
 {
-    const struct seal_context right = { "token", "secret", true, 1, 100 };
+    struct seal_secret secret, other_token, other_password, no_password;
+    ck_assert(!seal_derive_secret("", "secret", &secret));
+    ck_assert(seal_derive_secret("token", "secret", &secret));
+    ck_assert(seal_derive_secret("other", "secret", &other_token));
+    ck_assert(seal_derive_secret("token", "other", &other_password));
+    ck_assert(seal_derive_secret("token", NULL, &no_password));
+    const struct seal_context right = { &secret, true, 1, 100 };
     const struct seal_context wrong[] = {
-        { "other", "secret", true, 1, 100 }, { "token", "other", true, 1, 100 },
-        { "token", NULL, true, 1, 100 },     { "token", "secret", false, 1, 100 },
-        { "token", "secret", true, 2, 100 }, { "token", "secret", true, 1, 108 },
-        { "", "secret", true, 1, 100 },
+        { &other_token, true, 1, 100 }, { &other_password, true, 1, 100 },
+        { &no_password, true, 1, 100 }, { &secret, false, 1, 100 },
+        { &secret, true, 2, 100 },      { &secret, true, 1, 108 },
     };
     auto_text struct text plain = text_newf(99, "%.*s", _i, "WAL");
     auto_text struct text sealed = text_new(99);
