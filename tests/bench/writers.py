@@ -16,6 +16,7 @@ from lab.cluster import PASSWORDS
 POLL = 0.004       # between questions to a standby
 REFUSED = 0.005    # between connections that nobody listens for
 TURNED_AWAY = 0.015  # between connections that Postgres refuses itself: each costs it a process
+REPLAYING = 0.25   # the same for a standby that is not consistent yet, whose replay those processes would slow down
 
 
 class _Writer:
@@ -61,7 +62,9 @@ class _Writer:
                 with connection.cursor() as cursor:
                     pause = self._session(connection, cursor, writing)
             except psycopg2.Error as error:
-                if "refused" not in str(error):
+                if "Consistent recovery state" in str(error):
+                    pause = REPLAYING
+                elif "refused" not in str(error):
                     pause = TURNED_AWAY
                 if writing[0]:
                     with self.lock:
