@@ -14,7 +14,10 @@
 #include "sidecar/postgres/unsent_wal/tail.h"
 #include "json/json.h"
 
-enum { OFFER_MS = 10000 };
+enum {
+    OFFER_MS = 10000,
+    DERIVE_AFTER_MS = 2, /* the release goes out first, and etcd works on it meanwhile */
+};
 
 struct wal_offer {
     const struct postgres *postgres;
@@ -22,6 +25,7 @@ struct wal_offer {
     struct api_op *op;
     char token[WAL_TOKEN_MAX];
     struct seal_secret secret;
+    struct source *derive;
     struct mono until;
     struct mono guard_since;
     uint64_t child; /* that guard's count of started servers */
@@ -34,6 +38,14 @@ struct read_job {
     struct wal_tail tail;
     struct err err;
 };
+
+static void ensure_secret(void *arg)
+{
+    struct wal_offer *offer = arg;
+    if (!offer->secret.valid)
+        seal_derive_secret(offer->token, offer->server->config->postgresql.replication.password,
+                           &offer->secret);
+}
 
 const char *wal_offer_open(struct wal_offer *offer)
 {
@@ -48,9 +60,8 @@ const char *wal_offer_open(struct wal_offer *offer)
         return NULL;
     (void)snprintf(offer->token, sizeof(offer->token), "%016" PRIx64 "%016" PRIx64, random[0],
                    random[1]);
-    if (!seal_derive_secret(offer->token, offer->server->config->postgresql.replication.password,
-                            &offer->secret))
-        return NULL;
+    offer->secret.valid = false;
+    source_arm_in(offer->derive, DERIVE_AFTER_MS);
     offer->until = mono_add(loop_now(offer->server->loop), OFFER_MS);
     offer->guard_since = guard_client_status(offer->server->guard)->guard_since;
     offer->child = guard_client_status(offer->server->guard)->children;
@@ -114,6 +125,7 @@ static void serve(void *arg, const struct api_control_request *request, struct a
         api_pending_reply(pending, 409, "this member offers no WAL now");
         return;
     }
+    ensure_secret(offer);
     if (!seal_open(&context, json_string_or_empty(request->body, "proof"), &nothing)) {
         api_pending_reply(pending, 403, "wrong token or replication password");
         return;
@@ -130,6 +142,7 @@ struct wal_offer *wal_offer_new(const struct postgres *postgres, struct api_cont
     struct wal_offer *offer = mem_struct(struct wal_offer);
     offer->postgres = postgres;
     offer->server = postgres_server(postgres);
+    offer->derive = loop_timer(offer->server->loop, ensure_secret, offer);
     offer->op = &control->ops[API_UNSENT_WAL];
     *offer->op = (struct api_op){ serve, offer };
     return offer;
@@ -140,6 +153,7 @@ void wal_offer_free(struct wal_offer *offer)
     if (offer == NULL)
         return;
     offer->op->run = NULL;
+    source_free(offer->derive);
     source_free(offer->work);
     if (offer->pending != NULL)
         api_pending_reply(offer->pending, 503, "the sidecar is stopping");

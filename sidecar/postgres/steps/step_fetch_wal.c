@@ -178,14 +178,12 @@ void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tl
         return;
     }
     *op_state(op, struct fetch) = (struct fetch){ .http = http, .tls = tls };
-    if (!seal_derive_secret(op->step.wal_token, config->postgresql.replication.password,
-                            &op_state(op, struct fetch)->secret)) {
-        op_fail(op, ERR_SYSTEM, "could not derive a key from the token of %s", op->step.name);
-        return;
-    }
     op->cleanup = cancel_request;
     op_query(op,
              "SELECT CASE WHEN pg_is_in_recovery() AND pg_last_wal_receive_lsn() IS NOT NULL"
              " THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) END",
              1, after_position_read);
+    /* Meanwhile PostgreSQL answers. Without a secret, the request cannot be sealed. */
+    seal_derive_secret(op->step.wal_token, config->postgresql.replication.password,
+                       &op_state(op, struct fetch)->secret);
 }

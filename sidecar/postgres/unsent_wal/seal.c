@@ -17,13 +17,13 @@ enum { KEY_LEN = 32, NONCE_LEN = 12, TAG_LEN = 16, HEAD_LEN = NONCE_LEN + TAG_LE
 /* PostgreSQL's default for SCRAM, so that a captured message makes guessing no cheaper. */
 enum { ITERATIONS = 4096 };
 
-bool seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret)
+void seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret)
 {
     const char *known = password != NULL ? password : "";
-    return token[0] != '\0' &&
-           PKCS5_PBKDF2_HMAC(known, (int)strlen(known), (const unsigned char *)token,
-                             (int)strlen(token), ITERATIONS, EVP_sha256(),
-                             sizeof(ret_secret->bytes), ret_secret->bytes) == 1;
+    ret_secret->valid = token[0] != '\0' &&
+                        PKCS5_PBKDF2_HMAC(known, (int)strlen(known), (const unsigned char *)token,
+                                          (int)strlen(token), ITERATIONS, EVP_sha256(),
+                                          sizeof(ret_secret->bytes), ret_secret->bytes) == 1;
 }
 
 static bool derive_key(const struct seal_context *context, unsigned char ret_key[KEY_LEN])
@@ -31,7 +31,8 @@ static bool derive_key(const struct seal_context *context, unsigned char ret_key
     char purpose[128];
     (void)snprintf(purpose, sizeof(purpose), "pgvigil unsent WAL %s %" PRIu32 " %" PRIu64,
                    context->reply ? "reply" : "request", context->timeline, context->lsn);
-    return HMAC(EVP_sha256(), context->secret->bytes, sizeof(context->secret->bytes),
+    return context->secret->valid &&
+           HMAC(EVP_sha256(), context->secret->bytes, sizeof(context->secret->bytes),
                 (const unsigned char *)purpose, strlen(purpose), ret_key, NULL) != NULL;
 }
 

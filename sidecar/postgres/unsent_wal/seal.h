@@ -6,11 +6,12 @@
 #include "settings/config.h"
 
 struct seal_secret {
+    bool valid; /* otherwise it seals and opens nothing */
     unsigned char bytes[32];
 };
 
-/* Takes a millisecond or two. `password` may be NULL; an empty token is refused. */
-bool seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret);
+/* Takes some milliseconds. `password` may be NULL; an empty token gives no valid secret. */
+void seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret);
 
 /* A message opens only with the very context in which it was sealed. */
 struct seal_context {

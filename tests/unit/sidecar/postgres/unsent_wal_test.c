@@ -108,12 +108,12 @@ END_TEST
 
 START_TEST(a_message_opens_only_unchanged_and_in_its_context)
 {
-    struct seal_secret secret, other_token, other_password, no_password;
-    ck_assert(!seal_derive_secret("", "secret", &secret));
-    ck_assert(seal_derive_secret("token", "secret", &secret));
-    ck_assert(seal_derive_secret("other", "secret", &other_token));
-    ck_assert(seal_derive_secret("token", "other", &other_password));
-    ck_assert(seal_derive_secret("token", NULL, &no_password));
+    struct seal_secret secret, other_token, other_password, no_password, no_token;
+    seal_derive_secret("", "secret", &no_token);
+    seal_derive_secret("token", "secret", &secret);
+    seal_derive_secret("other", "secret", &other_token);
+    seal_derive_secret("token", "other", &other_password);
+    seal_derive_secret("token", NULL, &no_password);
     const struct seal_context right = { &secret, true, 1, 100 };
     const struct seal_context wrong[] = {
         { &other_token, true, 1, 100 }, { &other_password, true, 1, 100 },
@@ -123,6 +123,7 @@ START_TEST(a_message_opens_only_unchanged_and_in_its_context)
     auto_text struct text plain = text_newf(99, "%.*s", _i, "WAL");
     auto_text struct text sealed = text_new(99);
     auto_text struct text opened = text_new(99);
+    ck_assert(!seal_message(&(struct seal_context){ .secret = &no_token }, &plain, &sealed));
     ck_assert(seal_message(&right, &plain, &sealed));
     for (size_t i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++)
         ck_assert(!seal_open(&wrong[i], sealed.data, &opened));
