@@ -32,6 +32,12 @@ def first(log, words, after=0.0):
     return next((at for at, message in log if at >= after and words in message), None)
 
 
+def promotion_seconds(new, since):
+    """PostgreSQL's own part of a takeover."""
+    log = server_log(new, since)
+    return first(log, "ready to accept connections") - first(log, "received promote request")
+
+
 def phases(fault, old, new, since, committed, synchronous):
     """{phase: seconds}, in order. The last two arguments are seconds after `since`, when the fault began. A phase
     whose end was not logged counts towards the next one."""

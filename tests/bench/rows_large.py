@@ -5,6 +5,7 @@ import time
 import rows_gap
 import rows_other
 from clusters import wait_ready
+from phases import promotion_seconds
 from samples import Row
 
 from lab.cluster import DATA, Cluster, wait_for
@@ -51,21 +52,29 @@ def measure(cluster):
     time.sleep(SETTLE_S)
     idle = {}
     rows_other.at_rest(cluster, False, 1, IDLE_S, idle.update)
+    since = time.time()
     gap, _ = rows_gap.gap_once(cluster, rows_gap.postmaster_killed, None, 60)
-    return gap, {"cycle_ms": round(1000 * max(node.metric("pgvigil_longest_cycle_seconds") for node in cluster.data)),
+    return gap, {"promotion": round(promotion_seconds(cluster.wait_leader(), since), 3),
+                 "cycle_ms": round(1000 * max(node.metric("pgvigil_longest_cycle_seconds") for node in cluster.data)),
                  "cpu_percent": round(max(idle["cpu"].values()), 2),
                  "private_mb": round(max(memory["Private_Dirty"] for memory in idle["memory"].values()), 1)}
 
 
 def rows(samples):
-    def near_plain(values):
-        plain = samples.values("large-plain")
-        return bool(plain) and values[-1] <= 1.5 * plain[-1]
+    def near_plain(name):
+        """What PostgreSQL's promotion takes longer than in the plain cluster does not count."""
+        def met(_):
+            plain = [sample for sample in samples.all("large-plain") if sample["value"] is not None]
+            return bool(plain) and all(
+                sample["value"] - max(0, sample["promotion"] - plain[-1]["promotion"]) <= 1.5 * plain[-1]["value"]
+                for sample in samples.all(name) if sample["value"] is not None)
+        return met
 
     def small(_):
         return all(sample.get("private_mb", 0) < 6 for sample in samples.all("large-plain"))
     return [Row(name_of(kind, n), f"write gap, postmaster killed: {f'{n} {kind}' if n else kind}", "s", 1,
-                [("≤ 1.5 × plain", near_plain) if n else ("private memory < 6 MB", small)]) for kind, n in SIZES]
+                [("≤ 1.5 × plain", near_plain(name_of(kind, n))) if n else ("private memory < 6 MB", small)])
+            for kind, n in SIZES]
 
 
 def run(bench):
@@ -77,7 +86,8 @@ def run(bench):
 def report(samples):
     found = [(size, sample) for size in SIZES for sample in samples.all(name_of(*size)) if sample["value"] is not None]
     if found:
-        print("| Cluster | Write gap | Longest cycle | Idle CPU | Private memory |\n|---|---|---|---|---|")
+        print("| Cluster | Write gap | Of it, promotion | Longest cycle | Idle CPU | Private memory |")
+        print("|---|---|---|---|---|---|")
     for (kind, n), sample in found:
-        print(f"| {n or ''} {kind} | {sample['value']:.2f} s | {sample['cycle_ms']} ms | {sample['cpu_percent']} % "
-              f"| {sample['private_mb']} MB |")
+        print(f"| {n or ''} {kind} | {sample['value']:.2f} s | {sample['promotion']:.2f} s | {sample['cycle_ms']} ms "
+              f"| {sample['cpu_percent']} % | {sample['private_mb']} MB |")

@@ -304,7 +304,7 @@ class Cluster:
         self.grace = grace
         self.shared = shared
         self.nodes = [Node(self, f"n{i + 1}", i + 1, False) for i in range(data)]
-        self.nodes.append(Node(self, "w", 9, True))
+        self.nodes.append(Node(self, "w", max(9, data + 1), True))
         self.voters = [self.nodes[0], self.nodes[1], self.nodes[-1]]
 
     @property
