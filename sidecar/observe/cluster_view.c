@@ -217,6 +217,7 @@ static void read_peers(struct etcd_table *table, const char *self, struct dcs_vi
     }
 }
 
+/* With thousands of slots, parsing this key again at every change of another delays a failover. */
 static void read_status(const struct etcd_table *table, struct dcs_view *view)
 {
     struct etcd_entry *entry = etcd_table_find(table, KEY_STATUS);
@@ -224,10 +225,12 @@ static void read_status(const struct etcd_table *table, struct dcs_view *view)
         return;
     auto_status struct status status = { .optime = LSN_NONE };
     struct err err;
-    if (status_from_json(entry->value, entry->len, &status, &err) == ERR_OK)
-        view->optime = status.optime;
-    else
-        warn_unparsable_key(entry, &err);
+    if (entry->memo == 0) {
+        if (status_from_json(entry->value, entry->len, &status, &err) != ERR_OK)
+            warn_unparsable_key(entry, &err);
+        entry->memo = status.optime;
+    }
+    view->optime = entry->memo;
 }
 
 /* True if the member's timeline follows the `last` entry of /history. A primary whose timeline

@@ -201,6 +201,7 @@ void probe_read_server_info(const PGresult *result, struct probe_state *ret)
 void probe_lists_done(struct probe_lists *lists)
 {
     free(lists->slots);
+    free(lists->slots_json);
     free(lists->senders);
     free(lists->settings);
     *lists = (struct probe_lists){ .slots = NULL };
@@ -245,14 +246,20 @@ static void read_slot(const json_t *row, struct pg_slot_fact *slot)
 enum err_code probe_lists_read_slots(struct probe_lists *lists, const char *json,
                                      struct pg_facts *facts, struct err *err)
 {
-    auto_json json_t *rows = parse_rows(json);
-    if (!json_is_array(rows))
-        return err_set(err, ERR_PROTOCOL, "cannot read the list of replication slots");
-    facts->n_slots = json_array_size(rows);
-    facts->slots = list_reserve(lists->slots, lists->slots_capacity, facts->n_slots);
-    for (size_t i = 0; i < facts->n_slots; i++)
-        read_slot(json_array_get(rows, i), &facts->slots[i]);
-    named_sort(facts->slots, facts->n_slots, sizeof(*facts->slots));
+    if (!text_equal(lists->slots_json, json)) {
+        auto_json json_t *rows = parse_rows(json);
+        if (!json_is_array(rows))
+            return err_set(err, ERR_PROTOCOL, "cannot read the list of replication slots");
+        lists->n_slots = json_array_size(rows);
+        list_reserve(lists->slots, lists->slots_capacity, lists->n_slots);
+        for (size_t i = 0; i < lists->n_slots; i++)
+            read_slot(json_array_get(rows, i), &lists->slots[i]);
+        named_sort(lists->slots, lists->n_slots, sizeof(*lists->slots));
+        free(lists->slots_json);
+        lists->slots_json = mem_strdup(json);
+    }
+    facts->n_slots = lists->n_slots;
+    facts->slots = lists->slots;
     return ERR_OK;
 }
 

@@ -17,7 +17,8 @@ enum { PROBE_SERVER_INFO_COLUMNS = 5, PROBE_MAIN_COLUMNS = 23 };
 /* The storage that the lists in `struct probe_state` point into. */
 struct probe_lists {
     struct pg_slot_fact *slots;
-    size_t slots_capacity;
+    size_t n_slots, slots_capacity;
+    char *slots_json; /* their source, which is costly to parse and rarely changes in a failover */
     struct pg_walsender_fact *senders;
     size_t senders_capacity;
     struct probe_setting *settings;

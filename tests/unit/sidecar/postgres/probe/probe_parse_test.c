@@ -26,6 +26,8 @@ START_TEST(every_slot_is_listed)
         &json,
         "[\"cdc\",\"logical\",7,\"0/1\",\"reserved\",true,\"9\",\"p\",\"d\",\"0/2\",true,false]]");
     ck_assert_int_eq(probe_lists_read_slots(&lists, text_str(&json), &facts, NULL), ERR_OK);
+    facts = (struct pg_facts){ .n_slots = 0 }; /* the second reading finds the same text */
+    ck_assert_int_eq(probe_lists_read_slots(&lists, text_str(&json), &facts, NULL), ERR_OK);
     ck_assert_uint_eq(facts.n_slots, MANY + 1);
     ck_assert_uint_eq(slots_find(&facts, "s4321")->restart_lsn, 4321);
     const struct pg_slot_fact *cdc = slots_find(&facts, "cdc");
