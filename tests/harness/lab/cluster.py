@@ -280,7 +280,7 @@ class Node:
             connection.autocommit = True
             with connection.cursor() as cursor:
                 cursor.execute(query, args or None)
-                return cursor.fetchall() if cursor.description else []
+                return [] if cursor.description is None else cursor.fetchall()
         finally:
             connection.close()
 

@@ -69,8 +69,10 @@ def container_dies(context):
     """The same when PostgreSQL's container dies, on a primary that began as a clone."""
     cluster = up_apart(context)
     context.load(pause=0.02)
-    cluster.leader().ctl("switchover", "--force")
-    old = context.settle()
+    first = cluster.leader()
+    first.ctl("switchover", "--force")
+    old = cluster.wait_leader(60, other_than=first)
+    cluster.wait_sync(standby=first)
     wait_first_checkpoint(old)
     (sender,) = (line for line in docker("top", container_of(old)).splitlines() if "walsender replicator" in line)
     os.kill(int(sender.split()[1]), signal.SIGSTOP)
@@ -87,12 +89,12 @@ def crash_in_switchover(context):
     """The same when the postmaster dies during the checkpoint that precedes a switchover."""
     old, new = up(context)
     wait_for("an idle checkpointer",
-             lambda: old.sql("select from pg_stat_activity where wait_event = 'CheckpointerMain'"), 60, 0.3)
+             lambda: old.sql("select 1 from pg_stat_activity where wait_event = 'CheckpointerMain'"), 60, 0.3)
     assert old.signal(r"^postgres: .*checkpointer", signal.SIGSTOP) == 1
     with ThreadPoolExecutor() as pool:
         asked = pool.submit(old.rest, "/switchover", "POST", {"leader": old.name, "candidate": new.name}, 60)
         wait_for("the handover's checkpoint",
-                 lambda: old.sql("select from pg_stat_activity where wait_event = 'CheckpointStart'"), 30)
+                 lambda: old.sql("select 1 from pg_stat_activity where wait_event = 'CheckpointStart'"), 30)
         crash_with_unsent(context, old, "create table kept as select 1")
         assert asked.result()[0] == 200
     context.settle()
@@ -142,7 +144,7 @@ def next_segment(context):
     def is_removed():
         wait_archived(cluster, write_segments(new, 1))
         new.sql("checkpoint", timeout=60)
-        return not new.sql("select from pg_ls_waldir() where name = %s", segment)
+        return not new.sql("select 1 from pg_ls_waldir() where name = %s", segment)
     wait_for("a checkpoint removes the segment", is_removed, 90, 2)
     wait_quiet(old, new)
 
