@@ -10,17 +10,19 @@ enum { RETURN_MS = 30 * 60 * 1000 };
 
 bool rejoin_follows_crash(const struct view *view)
 {
-    return cluster_kind(view)->leader_is_primary && !view->pg.in_recovery &&
-           !view->pg.down.clean_stop && view->pg.primary.shutdown_at == LSN_NONE;
+    const struct pg_view *pg = &view->pg;
+    bool clean = pg->down.clean_stop || pg->primary.shutdown_at != LSN_NONE ||
+                 (pg->dir == DATA_DIR_UNKNOWN && pg->down.stopped_as_asked);
+    return cluster_kind(view)->leader_is_primary && !pg->in_recovery && !clean;
 }
 
-/* In a pause, an administrator may start the server at any moment. After a failed start, the unsent
+/* In a pause, an administrator may start the server at any moment. After a failed start or recovery, the unsent
  * WAL may be the cause, and would keep the successor down too. */
 bool rejoin_offers_wal(const struct view *view)
 {
     bool intact = view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_UNKNOWN;
     return rejoin_follows_crash(view) && !view->policy.pause && intact &&
-           view->pg.start_failures == 0;
+           view->pg.start_failures == 0 && !view->pg.down.recovery_failed;
 }
 
 bool rejoin_fetches_wal(const struct view *view)

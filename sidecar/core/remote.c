@@ -30,7 +30,7 @@ bool standby_leader_is_unfenced(const struct view *view)
            view_standby_is_running(view);
 }
 
-/* Until the stopped directory is inspected, in_recovery may be from before the last promotion. */
+/* Until the stopped directory is inspected, in_recovery may miss a promotion that no probe saw. */
 bool cluster_demotion_in_progress(const struct view *view)
 {
     return view->policy.standby_cluster && view->lease.owns_key &&

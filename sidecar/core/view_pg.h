@@ -79,6 +79,10 @@ struct walsender {
     FIELD(bool, restored_by_hand) /* the reason for DATA_DIR_BROKEN */                             \
     /* the control file shows "shut down" or "shut down in recovery" */                            \
     FIELD(bool, clean_stop)                                                                        \
+    /* a requested stop ended with exit status 0, which is known before clean_stop */              \
+    FIELD(bool, stopped_as_asked)                                                                  \
+    /* the postmaster gave up during its own crash recovery */                                     \
+    FIELD(bool, recovery_failed)                                                                   \
     FIELD(bool, was_primary) /* the control file shows that it last ran as primary */              \
     /* pg_rewind was interrupted, so only a clone can repair the data */                           \
     FIELD(bool, rewinding)                                                                         \

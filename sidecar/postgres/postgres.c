@@ -320,6 +320,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
         datadir_scan_fill_view(postgres->scan, &pg);
         if (pg.dir == DATA_DIR_UNKNOWN) /* the last scan may be from before a promotion */
             pg.in_recovery = conf_role(postgres->conf)->standby;
+        pg.down.stopped_as_asked = postmaster_start_history(postgres->postmaster)->stopped_as_asked;
+        pg.down.recovery_failed = postmaster_start_history(postgres->postmaster)->recovery_failed;
     } else {
         fill_running_view(postgres, &pg);
         pg.state = state;

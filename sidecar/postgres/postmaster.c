@@ -53,6 +53,9 @@ static void record_postmaster_exit(struct postmaster *postmaster, const struct g
     bool wanted = starts->stop_requested || guard->killed_by_deadline || guard->stop_requested;
     starts->stop_requested = false;
     starts->exits += !wanted;
+    starts->stopped_as_asked = wanted && exited_cleanly(starts, guard);
+    starts->recovery_failed = postmaster->closed && guard->connected &&
+                              WIFEXITED(guard->exit_status) && guard->exit_status != 0;
     if (starts->answered && (!wanted || postmaster->closed) && !exited_cleanly(starts, guard))
         record_crash(postmaster);
     postmaster->checkpointer = 0;

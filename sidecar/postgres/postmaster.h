@@ -10,10 +10,12 @@ struct start_history {
     uint64_t child;
     bool answered;       /* the current postmaster has answered a query */
     bool stop_requested; /* the sidecar has asked it to stop */
-    lsn_t shutdown_at;   /* LSN of its finished shutdown checkpoint; see pg_view */
-    unsigned failures;   /* consecutive failed starts */
-    unsigned exits;      /* all exits that nobody requested */
-    unsigned crashes;    /* of any process of a server that had opened */
+    /* How the last one exited; see pg_view. */
+    bool stopped_as_asked, recovery_failed;
+    lsn_t shutdown_at; /* LSN of its finished shutdown checkpoint; see pg_view */
+    unsigned failures; /* consecutive failed starts */
+    unsigned exits;    /* all exits that nobody requested */
+    unsigned crashes;  /* of any process of a server that had opened */
     struct mono crashed_at;
 };
 

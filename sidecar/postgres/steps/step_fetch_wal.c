@@ -152,6 +152,14 @@ static void request_piece(struct pg_op *op)
     fetch->call = http_start(fetch->http, &request, on_response, op);
 }
 
+static void ensure_secret(struct pg_op *op)
+{
+    struct seal_secret *secret = &op_state(op, struct fetch)->secret;
+    if (!secret->valid)
+        seal_derive_secret(op->step.wal_token, op->server->config->postgresql.replication.password,
+                           secret);
+}
+
 static void after_position_read(struct pg_op *op, const struct session_answer *answer)
 {
     struct fetch *fetch = op_state(op, struct fetch);
@@ -162,6 +170,7 @@ static void after_position_read(struct pg_op *op, const struct session_answer *a
         return;
     }
     fetch->from = fetch->first;
+    ensure_secret(op);
     request_piece(op);
 }
 
@@ -183,7 +192,5 @@ void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tl
              "SELECT CASE WHEN pg_is_in_recovery() AND pg_last_wal_receive_lsn() IS NOT NULL"
              " THEN greatest(pg_last_wal_receive_lsn(), pg_last_wal_replay_lsn()) END",
              1, after_position_read);
-    /* Meanwhile PostgreSQL answers. Without a secret, the request cannot be sealed. */
-    seal_derive_secret(op->step.wal_token, config->postgresql.replication.password,
-                       &op_state(op, struct fetch)->secret);
+    op_run_after(op, 1, ensure_secret); /* once the query has been sent */
 }

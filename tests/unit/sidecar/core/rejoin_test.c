@@ -18,6 +18,8 @@ START_TEST(a_clean_shutdown_is_no_crash)
     view.pg.down.clean_stop = _i == 0;
     view.pg.primary.shutdown_at = _i == 1 ? VIEW_LSN : LSN_NONE;
     view.pg.in_recovery = _i == 2;
+    view.pg.down.stopped_as_asked = _i == 3;
+    view.pg.dir = _i == 3 ? DATA_DIR_UNKNOWN : DATA_DIR_VALID;
     ck_assert(!rejoin_follows_crash(&view) && !rejoin_offers_wal(&view));
 }
 END_TEST
@@ -31,6 +33,7 @@ START_TEST(wal_in_doubt_is_not_offered)
     view.pg.start_failures = _i == 0;
     view.pg.dir = _i == 1 ? DATA_DIR_BROKEN : DATA_DIR_VALID;
     view.policy.pause = _i == 2;
+    view.pg.down.recovery_failed = _i == 3;
     ck_assert(rejoin_follows_crash(&view) && !rejoin_offers_wal(&view));
 }
 END_TEST
@@ -84,8 +87,8 @@ int main(void)
 {
     Suite *suite = suite_create("core/rejoin");
     TCase *tests = tcase_create("rules");
-    tcase_add_loop_test(tests, a_clean_shutdown_is_no_crash, 0, 3);
-    tcase_add_loop_test(tests, wal_in_doubt_is_not_offered, 0, 3);
+    tcase_add_loop_test(tests, a_clean_shutdown_is_no_crash, 0, 4);
+    tcase_add_loop_test(tests, wal_in_doubt_is_not_offered, 0, 4);
     tcase_add_test(tests, recycling_is_suspended_after_a_crash_or_loss);
     tcase_add_loop_test(tests, the_suspension_ends_with_the_rejoin_or_in_time, 0, 3);
     suite_add_tcase(suite, tests);
