@@ -158,13 +158,6 @@ def node_stopped(context, stop, **options):
     return within("write gap", gap, 1.0)
 
 
-def by_signal(name):
-    def stop(node):
-        docker("kill", "-s", name, node.container)
-        wait_for(f"the end of {node}", lambda: not node.running, 30)
-    return stop
-
-
 @case("container-stop", short=True)
 def container_stop(context):
     """Container stop of the primary with the raft leader, grace 30 s: handed over as in a switchover."""
@@ -176,20 +169,11 @@ def container_stop(context):
 
 @case("container-stop-grace-10")
 def container_stop_short(context):
-    """The same with a grace of 10 s, of which the guards know."""
-    return node_stopped(context, lambda node: node.stop(10), grace=10)
-
-
-@case("node-sigint")
-def node_sigint(context):
-    """SIGINT to the primary's node, as from an image whose STOPSIGNAL is that."""
-    return node_stopped(context, by_signal("INT"))
-
-
-@case("node-sigquit")
-def node_sigquit(context):
-    """SIGQUIT to the primary's node."""
-    return node_stopped(context, by_signal("QUIT"))
+    """The same with a grace of 10 s, of which the guards know, and an image whose STOPSIGNAL is SIGINT."""
+    def stop(node):
+        node.stop(10)
+        assert docker("inspect", "-f", "{{.State.ExitCode}}", node.container) != "137", f"{node} had to be killed"
+    return node_stopped(context, stop, grace=10, docker_options=["--stop-signal", "SIGINT"])
 
 
 def node_killed(context, ttl, raft_leader_there):
