@@ -106,35 +106,29 @@ def came_after_shutdown(old, new):
     assert fork > record, f"shutdown record at {record:X}, promoted from {fork:X}"
 
 
-def switched(context, body):
-    cluster = context.up()
-    writer = context.load()
-    old = cluster.leader()
-    candidate = next(n for n in cluster.data if n is not old)
-    began = now()
-    status, answer = old.rest("/switchover", "POST", body(old, candidate), timeout=30)
-    assert status == 200 and f'over to "{candidate.name}"' in answer, (status, answer)
-    assert cluster.wait_leader(10, other_than=old) is candidate
-    writer.wait_writes(30)
-    gap = writer.gap(began - 1)
-    context.settle()
+def follows_without_rewind(old):
     wait_for("the old primary follows", lambda: old.rest("/replica")[0] == 200, 30)
     # with the shutdown record on both sides there is nothing to rewind, even where pg_rewind was asked
     assert evidence.planned(old, "pg_rewind") == old.logs().count("no rewind required"), f"{old} was rewound"
-    evidence.assert_handed_over(old)
-    return within("write gap", gap, 1.0)
 
 
 @case("switchover", short=True)
 def switchover(context):
     """To a named candidate, through REST."""
-    return switched(context, lambda old, candidate: {"leader": old.name, "candidate": candidate.name})
-
-
-@case("switchover-unnamed", short=True)
-def switchover_unnamed(context):
-    """To whoever is fit: the request names no candidate."""
-    return switched(context, lambda old, candidate: {"leader": old.name})
+    cluster = context.up()
+    writer = context.load()
+    old = cluster.leader()
+    candidate = next(n for n in cluster.data if n is not old)
+    began = now()
+    status, answer = old.rest("/switchover", "POST", {"leader": old.name, "candidate": candidate.name}, timeout=30)
+    assert status == 200 and f'over to "{candidate.name}"' in answer, (status, answer)
+    assert cluster.wait_leader(10, other_than=old) is candidate
+    writer.wait_writes(30)
+    gap = writer.gap(began - 1)
+    context.settle()
+    follows_without_rewind(old)
+    evidence.assert_handed_over(old)
+    return within("write gap", gap, 1.0)
 
 
 def node_stopped(context, stop, **options):

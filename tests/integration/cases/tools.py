@@ -11,6 +11,7 @@ from lab.cluster import PASSWORDS, wait_for
 from lab.docker import pid_of
 
 from . import case, evidence, within
+from .failover import follows_without_rewind
 
 
 class Tool:
@@ -135,6 +136,9 @@ def moves(context, cluster, tool):
         writer.wait_writes(30)
         evidence.assert_handed_over(old)
         gaps.append(writer.gap(began - 0.1))
+        if command[0] == "switchover":
+            cluster.wait_sync(60, standby=old)
+            follows_without_rewind(old)
     old, new = pair(cluster)
     out = tool("switchover", "demo", "--leader", new.name, "--candidate", old.name, "--force", ok=False)
     assert "is not the leader" in out, out
