@@ -310,40 +310,32 @@ def who_answers(address):
         connection.close()
 
 
-def vip_moves(context, arguments):
-    """arguments(node): what tells that vip-manager whom to ask."""
+@case("vip-manager", short=True)
+def vip_manager(context):
+    """One vip-manager watches the leader key in etcd, another asks REST: each one's address follows the primary."""
     cluster = context.up(ttl=3)
     context.load()
-    address = f"{cluster.subnet}.77"
+    by_etcd, by_rest = f"{cluster.subnet}.77", f"{cluster.subnet}.78"
     for node in cluster.data:
-        context.more.append(VipManager(node, address, arguments(node)).close)
+        context.more.append(VipManager(node, by_etcd, [
+            "--dcs-type", "etcd", "--dcs-endpoints", ",".join(f"http://{v.ip}:2379" for v in cluster.voters),
+            "--trigger-key", "/service/demo/leader", "--trigger-value", node.name]).close)
+        context.more.append(VipManager(node, by_rest, [
+            "--dcs-type", "patroni", "--dcs-endpoints", "http://127.0.0.1:8008/", "--trigger-key", "/leader",
+            "--trigger-value", "200"]).close)
 
-    def holders():
+    def holders(address):
         return [n for n in cluster.data if address in n.exec("ip", "-4", "addr", "show", "eth0")]
+
+    def wait_addresses(primary):
+        for address in (by_etcd, by_rest):
+            wait_for(f"{address} on {primary}", lambda a=address: holders(a) == [primary], 20, 0.1)
+            wait_for(f"a primary behind {address}", lambda a=address: who_answers(a), 10, 0.1)
     for turn in range(2):
         old, new = pair(cluster)
-        wait_for(f"the address on {old}", lambda n=old: holders() == [n], 20, 0.1)
-        wait_for("a primary behind the address", lambda: who_answers(address), 10, 0.1)
+        wait_addresses(old)
         cluster.wait_sync(60, standby=new)
         status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=30)
         assert status == 200, (turn, status, body)
-    old, _ = pair(cluster)
-    wait_for(f"the address on {old}", lambda: holders() == [old], 20, 0.1)
-    wait_for("a primary behind the address", lambda: who_answers(address), 10, 0.1)
-    return f"{address} moved twice"
-
-
-@case("vip-manager-etcd", short=True)
-def vip_etcd(context):
-    """vip-manager watches the leader key in etcd: the address follows the primary."""
-    return vip_moves(context, lambda node: [
-        "--dcs-type", "etcd", "--dcs-endpoints", ",".join(f"http://{v.ip}:2379" for v in node.cluster.voters),
-        "--trigger-key", "/service/demo/leader", "--trigger-value", node.name])
-
-
-@case("vip-manager-rest")
-def vip_rest(context):
-    """vip-manager asks the node's REST API (its dcs-type patroni)."""
-    return vip_moves(context, lambda node: [
-        "--dcs-type", "patroni", "--dcs-endpoints", "http://127.0.0.1:8008/", "--trigger-key", "/leader",
-        "--trigger-value", "200"])
+    wait_addresses(cluster.wait_leader())
+    return f"{by_etcd} and {by_rest} moved twice"
