@@ -63,26 +63,18 @@ def fail_over_and_rewind(context, primary):
     assert primary.exec("stat", "-c", "%i %W", f"{DATA}/pg/data") == directory, "it was cloned"
 
 
-@case("session-serializable")
-def serializable(context):
-    """Failover works with default_transaction_isolation = serializable, which a standby refuses."""
+@case("session-settings")
+def session_settings(context):
+    """Failover and rewind ignore a serializable default, which a standby refuses, and the rewind role's settings."""
     cluster, primary, _ = start(context)
     set_parameters(cluster, default_transaction_isolation="serializable")
-    fail_over_and_rewind(context, primary)
-    patch(primary, parameters={"default_transaction_isolation": None})
-    context.settle()
-
-
-@case("session-timeouts-rewind")
-def timeouts(context):
-    """pg_rewind ignores timeouts and other settings of its role."""
-    _, primary, _ = start(context)
     primary.sql("create role powerless; grant powerless to rewinder")
     settings = ["idle_session_timeout = 1", "statement_timeout = 1", "role = powerless",
                 "local_preload_libraries = missing"] + (["transaction_timeout = 1"] if int(PG) >= 17 else [])
     for setting in settings:
         primary.sql(f"alter role rewinder set {setting}")
     fail_over_and_rewind(context, primary)
+    patch(primary, parameters={"default_transaction_isolation": None})
     context.settle()
 
 
