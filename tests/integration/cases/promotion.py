@@ -158,20 +158,11 @@ def wait_cut_off(standby):
 
 @case("failover-asynchronous-archive")
 def asynchronous_archive(context):
-    """Without synchronous replication, a failover waits for a stuck archive with commits that the standby lacks."""
-    lose_primary_with_hung_archive(context, *up_with_archive(context, 1 << 30))
-
-
-@case("failover-before-scheduled-switchover")
-def before_scheduled_switchover(context):
-    """The standby also waits for the archive if it is the candidate of a switchover that has not begun."""
+    """Without synchronous replication, a failover waits for a stuck archive with commits that the standby lacks.
+    That the standby is the candidate of a switchover that has not begun changes nothing."""
     primary, standby = up_with_archive(context, 1 << 30)
     request = {"leader": primary.name, "candidate": standby.name, "scheduled_at": "2099-01-01T00:00:00+00:00"}
     wait_for("a scheduled switchover", lambda: primary.rest("/switchover", "POST", request)[0] == 202, 30, 0.5)
-    lose_primary_with_hung_archive(context, primary, standby)
-
-
-def lose_primary_with_hung_archive(context, primary, standby):
     touch(standby, "hang")
     standby.cut_ports([primary], [5432])
     wait_for("a restart without restore_command", lambda: standby.sql("show restore_command") == [("",)], 90, 0.3)
