@@ -81,21 +81,6 @@ def backup_without_pins(context):
     context.settle()
 
 
-@case("lowered-minimum-reaches-standby")
-def lowered_minimum_reaches_standby(context):
-    """Once the primary has restarted with fewer connections, the standby's restart becomes pending."""
-    cluster = context.up()
-    context.load(pause=0.02)
-    primary, standby = roles(cluster)
-    set_parameters(cluster, max_connections=45)
-    assert not standby.rest("/patroni")[1].get("pending_restart")
-    primary.ctl("restart", primary.name, "--force")
-    wait_for("the pending restart", lambda: standby.rest("/patroni")[1].get("pending_restart"), 60, 0.3)
-    primary.ctl("restart", standby.name, "--force")
-    assert standby.sql("show max_connections") == [("45",)]
-    context.settle()
-
-
 @case("certificate-expiry-metric")
 def certificate_expiry_metric(context):
     """The expiry of a certificate that only PostgreSQL uses is a metric."""

@@ -5,6 +5,7 @@ import threading
 from lab.cluster import PASSWORDS, wait_for
 
 from . import case, evidence, now
+from .bad_config import set_parameters
 from .three import streaming, up_three
 
 
@@ -93,28 +94,24 @@ def restart(node):
 
 @case("max-connections-lowered", short=True)
 def lowered(context):
-    """max_connections lowered: a standby keeps the higher value until the primary has been restarted."""
-    cluster = context.up(ttl=3)
+    """max_connections lowered: a standby keeps the higher value until the primary has been restarted, and only then is
+    its own restart pending."""
+    cluster = context.up()
     context.load()
     primary = cluster.leader()
     standby = next(n for n in cluster.data if n is not primary)
-    status, _ = primary.rest("/config", "PATCH", {"postgresql": {"parameters": {"max_connections": 50}}})
-    assert status == 200, status
+    set_parameters(cluster, max_connections=50)
     wait_for("pending restart", lambda: primary.rest("/patroni")[1].get("pending_restart"), 20)
+    assert not standby.rest("/patroni")[1].get("pending_restart")
     restart(standby)
     wait_for("the standby runs", lambda: standby.name in streaming(primary), 40)
     assert standby.sql("show max_connections")[0][0] == "60", "lower than the primary's: recovery would stop"
     restart(primary)
-    leader = cluster.wait_leader(40)
-    for node in cluster.data:
-        def value(n=node):
-            if n.sql("show max_connections")[0][0] == "50":
-                return True
-            if n is not cluster.leader():
-                restart(n)
-            return False
-        wait_for(f"max_connections on {node}", value, 60, 1)
-    assert leader is not None
+    cluster.wait_leader(40)
+    wait_for("max_connections on the primary", lambda: primary.sql("show max_connections")[0][0] == "50", 60, 1)
+    wait_for("the standby's pending restart", lambda: standby.rest("/patroni")[1].get("pending_restart"), 60, 0.3)
+    primary.ctl("restart", standby.name, "--force")
+    assert standby.sql("show max_connections")[0][0] == "50"
     context.settle()
     return "standby kept 60 until the primary had 50"
 
