@@ -9,7 +9,7 @@ from lab.docker import docker
 from . import case
 from .archive import roles
 from .cascade import set_tags
-from .slots import CDC, check_stream, consume, patch, slots_of, switch_over, wait_slot, wait_synchronized
+from .slots import CDC, check_stream, consume, patch, slots_of, switch_over, wait_synchronized
 
 QUIET = "-c log_min_error_statement=panic"  # or the whole statement is logged for each logical slot
 
@@ -54,27 +54,6 @@ def crash(cluster, old, new):
     assert cluster.wait_leader(60, other_than=old) is new
 
 
-@case("slots-beside-many")
-def beside_many(context):
-    """A declared logical slot is published and survives a failover beside 70 slots that were made by hand."""
-    cluster = context.up(dcs=room(100))
-    old, new = roles(cluster)
-    patch(cluster, {"slots": {"cdc": CDC}})
-    wait_slot(old, "cdc")
-    context.load(pause=0.05)
-    wait_synchronized(new, "cdc")
-    make_by_hand(old, physical=names("by_hand", 70))
-    received = consume(old)
-    position = slots_of(old)["cdc"]
-    wait_for("the slot's position in /status", lambda: published(cluster).get("cdc") == position, 30, 0.5)
-    wait_for("a metric for every slot",
-             lambda: old.rest("/metrics")[1].count("pgvigil_slot_retained_bytes{") == 72, 30, 0.5)
-    wait_slot(new, "cdc", position)
-    crash(cluster, old, new)
-    leader = context.settle()
-    return check_stream(context, leader, received | consume(leader))
-
-
 @case("slots-thousand")
 def thousand(context):
     """1,000 declared slots, physical and logical, keep their positions in a failover beside 1,000 made by hand."""
@@ -89,6 +68,10 @@ def thousand(context):
     first = {(ack.node, ack.lane, ack.number) for ack in context.writer.acks}
     positions = advance(old, physical + logical[:-1])
     wait_positions(new, {**positions, logical[-1]: 1})
+    wait_synchronized(new, logical[0])
+    wait_for("the slots' positions in /status", lambda: positions.items() <= published(cluster).items(), 30, 0.5)
+    wait_for("a metric for every slot",
+             lambda: old.rest("/metrics")[1].count("pgvigil_slot_retained_bytes{") == 2001, 30, 0.5)
     assert set(published(cluster)) == {*physical, *logical, old.name, new.name}
     assert set(slots_of(old)) >= {*by_hand[0], *by_hand[1]}
 
