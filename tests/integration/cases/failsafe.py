@@ -83,7 +83,7 @@ def etcd_stopped_3(context):
     return stepped_down(context, 3, 20)
 
 
-def failsafe(context, ttl, seconds):
+def failsafe(context, ttl, seconds, restart_standby=False):
     cluster, writer, primary, postmaster, _ = etcd_away(context, ttl, seconds, dcs={"failsafe_mode": True})
     standby = other_than(cluster, primary)
     wait_failsafe(cluster)
@@ -94,6 +94,10 @@ def failsafe(context, ttl, seconds):
     wait_until(began + seconds)
     assert primary.rest("/primary")[0] == 200 and standby.rest("/replica")[0] == 200
     assert metric(standby, "patroni_failsafe_mode_is_active") == 1
+    if restart_standby:
+        assert standby.signal(SIDECAR, signal.SIGKILL) >= 1
+        seconds += 2 * ttl
+        wait_until(began + seconds)
     thaw_etcd(cluster)
     wait_for("a renewal counts again", lambda: metric(primary, "patroni_failsafe_mode_is_active") == 0, 60, 0.2)
     back = now()
@@ -105,8 +109,9 @@ def failsafe(context, ttl, seconds):
 
 @case("failsafe-etcd-stopped-60s")
 def failsafe_60(context):
-    """etcd stopped everywhere for 60 s, failsafe on: every member acknowledges the primary, no write fails (L6)."""
-    return failsafe(context, 10, 60)
+    """etcd stopped everywhere for 60 s, failsafe on: every member acknowledges the primary, no write fails (L6).
+    Then, still without etcd, the standby's sidecar is killed and restarted: it acknowledges again."""
+    return failsafe(context, 10, 60, restart_standby=True)
 
 
 @case("failsafe-etcd-stopped-20s", short=True)
@@ -130,22 +135,6 @@ def failsafe_member_silent(context):
     writer.wait_writes(60)
     context.settle()
     return f"last commit {last - began:.1f} s after etcd stood still"
-
-
-@case("failsafe-standby-restarted")
-def failsafe_standby_restarted(context):
-    """etcd stopped everywhere, failsafe on; the standby's sidecar is killed and restarted: it acknowledges again."""
-    cluster, writer, primary, postmaster, _ = etcd_away(context, 10, 25, dcs={"failsafe_mode": True})
-    standby = other_than(cluster, primary)
-    wait_failsafe(cluster)
-    began = freeze_etcd(cluster)
-    wait_for("failsafe holds", lambda: metric(primary, "patroni_failsafe_mode_is_active") == 1, 15, 0.2)
-    assert standby.signal(SIDECAR, signal.SIGKILL) >= 1
-    wait_until(began + 25)
-    thaw_etcd(cluster)
-    words = unharmed(writer, primary, postmaster, began, now() - 0.5)
-    context.settle()
-    return words
 
 
 @case("failsafe-cut-from-etcd")
