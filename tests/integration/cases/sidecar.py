@@ -89,12 +89,6 @@ def sidecar_killed(context):
     return no_overlap(context, freeze_supervisor_and_kill, 3, 3 + 1, thaw_supervisor)
 
 
-@case("sidecar-killed-for-good-ttl10")
-def sidecar_killed_10(context):
-    """The same at ttl 10."""
-    return no_overlap(context, freeze_supervisor_and_kill, 10, 10 + 1, thaw_supervisor)
-
-
 @case("sidecar-stopped", short=True)
 def sidecar_stopped(context):
     """Sidecar SIGSTOPped: the same; SIGCONT later: it finds itself deposed and follows."""
