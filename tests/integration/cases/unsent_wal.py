@@ -124,11 +124,14 @@ def with_tls(context):
 def next_segment(context):
     """The unsent WAL completes a segment, which reaches the archive with the same bytes."""
     cluster, old, new = archiving(context, ttl=10)
-    for _ in range(3):  # gives the standby recycled segments
+
+    def standby_has_spare():
         wait_archived(cluster, write_segments(old, 2))
         old.sql("checkpoint", timeout=60)
         catch_up(old, new)
         new.sql("checkpoint", timeout=60)
+        return new.sql("select 1 from pg_ls_waldir() where length(name) = 24 and name > %s", current_segment(old))
+    wait_for("a recycled segment on the standby", standby_has_spare, 120)
     old.sql("select pg_logical_emit_message(true, 'test', repeat('x', 16500000 - file_offset))"
             " from pg_walfile_name_offset(pg_current_wal_insert_lsn())", timeout=60)
     segment = current_segment(old)
