@@ -184,7 +184,8 @@ def requests(context):
         fault(a)
         began = now()
         request(a, b)
-        said.append(within(request.__name__, first_commit(context, b, began), 1.5 * TTL))
+        bound = 1.5 * TTL if request is restart else TTL + 1
+        said.append(within(request.__name__, first_commit(context, b, began), bound))
         stall.end_stall(a)
         rejoined(context, a)
         a, b = b, a
