@@ -19,6 +19,7 @@ from .workload import Workload, read_ledger
 
 BOUND_S = 120  # from the end of the faults, or from the last remedy
 LIMIT_S = 600  # for a member that is still catching up, which takes as long as the machine needs
+SLOT_RESTART_S = 300  # between two restarts for the copy of one logical slot (docs/replication/slots.md)
 PATIENCE_S = 20  # for which an alarm must stand before the operator acts on it
 MAXIMUM_REMEDIES = 6
 CONFIGURATION_ALARMS = {"config-rejected", "config-invalid", "setting-ignored", "hba-rejected", "start-failed"}
@@ -69,6 +70,8 @@ class Healing:
             except (CommandFailed, psycopg2.Error) as error:
                 missing = str(error).strip()
             alarms = self.site.alarms()
+            if any(code == "slot-failing" and "once in 5 minutes" in text for (_, code), text in alarms.items()):
+                self.deadline = max(self.deadline, self.began + SLOT_RESTART_S + BOUND_S)
             with contextlib.suppress(psycopg2.Error):  # the remedy is tried again
                 self._follow(alarms)
             if time.monotonic() > self.deadline:
