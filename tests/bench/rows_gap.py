@@ -3,7 +3,7 @@ import os
 import signal
 import time
 
-from clusters import SIDECAR, now, wait_ready
+from clusters import SIDECAR, now, synchronous_on, wait_ready
 from lab.cluster import Timeout, wait_for
 from writers import Writers
 
@@ -126,8 +126,10 @@ def primary_that_writes(cluster, writers, raft_leader_there):
 
 def gap_once(cluster, prepared, raft_leader_there, bound):
     """The longest gap in seconds, and what else is worth keeping."""
-    wait_ready(cluster)
-    with Writers(cluster) as writers:
+    primary = wait_ready(cluster)
+    # A writer that polls a standby which cannot take over only takes CPU time from the one that does.
+    candidates = [primary, synchronous_on(cluster.data)] if len(cluster.data) > 2 else None
+    with Writers(cluster, nodes=candidates) as writers:
         old, changes = primary_that_writes(cluster, writers, raft_leader_there)
         hurt = prepared(cluster, old)
         writers.forget()

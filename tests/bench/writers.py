@@ -110,11 +110,11 @@ def _process(pipe, host, name, options):
 
 
 class Writers:
-    """`each` processes for every data node of a cluster. acks: [(began, ended, node name)], in order of their end.
+    """`each` processes for every data node, or for `nodes`. acks: [(began, ended, node name)], in order of their end.
 
     `routes`: {name: libpq parameters}, one more writer each. routed: {name: [when its commits ended]}."""
 
-    def __init__(self, cluster, each=1, synchronous_commit="on", pause=0.002, routes=None):
+    def __init__(self, cluster, each=1, synchronous_commit="on", pause=0.002, routes=None, nodes=None):
         leader = cluster.wait_leader()
         leader.sql("create table if not exists bench(number bigserial primary key, writer text)", timeout=20)
         leader.sql("truncate bench", timeout=20)
@@ -123,7 +123,7 @@ class Writers:
         self.routed = {name: [] for name in routes or {}}
         self.rows, self.disconnects = set(), dict.fromkeys(self.routed, 0)
         options = {"synchronous_commit": synchronous_commit, "pause": pause}
-        for node in cluster.data:
+        for node in nodes or cluster.data:
             for number in range(each):
                 self._start(node.name, node.ip, f"{node.name}-{number}", options)
         for name, route in (routes or {}).items():
