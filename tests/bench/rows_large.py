@@ -4,11 +4,12 @@ import time
 
 import rows_gap
 import rows_other
-from clusters import wait_ready
+from clusters import synchronous_on, wait_ready
 from phases import promotion_seconds
 from samples import Row
 
 from lab.cluster import DATA, Cluster, wait_for
+from lab.docker import docker
 
 ROLES_FILE = f"{DATA}/roles.yml"
 COUNTS = {"slots": "pg_replication_slots where slot_name", "roles": "pg_roles where rolname",
@@ -47,11 +48,18 @@ def start(bench, kind, n):
         node.sql("checkpoint", timeout=900)
 
 
+def yield_processors(cluster):
+    """Standbys that cannot take over would have machines of their own. Here they get the CPU time that is left."""
+    for node in set(cluster.data) - {cluster.wait_leader(), synchronous_on(cluster.data), *cluster.voters}:
+        docker("update", "--cpu-shares", "2", node.container)
+
+
 def measure(cluster):
     """CPU and memory are those of the sidecar and its guards, on the member where they are highest."""
     time.sleep(SETTLE_S)
     idle = {}
     rows_other.at_rest(cluster, False, 1, IDLE_S, idle.update)
+    yield_processors(cluster)
     since = time.time()
     gap, _ = rows_gap.gap_once(cluster, rows_gap.postmaster_killed, None, 60)
     return gap, {"promotion": round(promotion_seconds(cluster.wait_leader(), since), 3),
