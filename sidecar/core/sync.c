@@ -263,10 +263,18 @@ void sync_note_add_result(struct memory *memory, const struct view *view, const 
 
 /* ---- choosing standbys to add ---- */
 
+/* A standby can stream without opening for sessions until a transaction with many subtransactions
+ * has ended (V1). In strict mode, that transaction's commit waits for it. */
+static bool state_allows_joining(const struct view *view, const struct member *member)
+{
+    return member->state == MEMBER_RUNNING ||
+           (member->state == MEMBER_STARTING && view->policy.sync_strict);
+}
+
 bool sync_may_join(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    if (!peer->has_key || peer->member.state != MEMBER_RUNNING || peer->member.tags.nosync)
+    if (!peer->has_key || !state_allows_joining(view, &peer->member) || peer->member.tags.nosync)
         return false;
     if (!cascade_streams_from_leader(view, peer->member.name))
         return false;
@@ -281,12 +289,15 @@ bool sync_may_join(const struct view *view, const struct peer *peer)
            sender->flush + (lsn_t)max_lag_to_join_bytes(view) >= view->pg.position;
 }
 
-/* Ranks failover candidates first, then by sync_priority, flush position and name. */
+/* Ranks failover candidates first, then those that accept sessions, then by sync_priority, flush
+ * position and name. */
 static bool is_better_standby_to_add(const struct view *view, const struct peer *a,
                                      const struct peer *b)
 {
     if (a->member.tags.nofailover != b->member.tags.nofailover)
         return b->member.tags.nofailover;
+    if (a->member.state != b->member.state)
+        return a->member.state == MEMBER_RUNNING;
     if (a->member.tags.sync_priority != b->member.tags.sync_priority)
         return a->member.tags.sync_priority > b->member.tags.sync_priority;
     lsn_t flush_a = view_walsender(view, a->member.name)->flush;
@@ -336,7 +347,8 @@ static void add_higher_priority_standby(const struct view *view, struct names *e
         if (sync_on_probation(view, view->dcs.peers[i].member.name))
             names_add(&passed_over, view->dcs.peers[i].member.name);
     const struct peer *joiner = best_standby_to_add(view, &passed_over);
-    if (joiner == NULL || sync_standbys_to_keep(view, why).n != expanded->n)
+    if (joiner == NULL || joiner->member.state != MEMBER_RUNNING ||
+        sync_standbys_to_keep(view, why).n != expanded->n)
         return;
     const struct peer *lowest = lowest_ranked(view, expanded);
     if (outranks(joiner, lowest) &&

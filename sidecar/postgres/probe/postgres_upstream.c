@@ -57,7 +57,8 @@ static void upstream_slot_name(const struct upstream *upstream, char ret_slot[LI
 }
 
 /* Reports a missing or occupied slot. `answer` is its active_pid, 0 if inactive, empty if missing.
- * Each attempt of this standby has a new WAL sender, so the same PID twice is another client. */
+ * Each attempt of this standby has a new WAL sender, so the same PID twice is another client.
+ * Without a session, however, this standby may be streaming unseen (V1). */
 static void check_slot_result(struct upstream *upstream, const char *answer)
 {
     char slot[LIMIT_NAME], fault[LIMIT_REASON] = "", *end;
@@ -65,7 +66,7 @@ static void check_slot_result(struct upstream *upstream, const char *answer)
     upstream_slot_name(upstream, slot);
     if (slot[0] != '\0' && end == answer)
         (void)snprintf(fault, sizeof(fault), "replication slot \"%s\" does not exist there", slot);
-    else if (pid != 0 && pid == upstream->slot_pid)
+    else if (pid != 0 && pid == upstream->slot_pid && upstream->server->state == PG_UP)
         (void)snprintf(fault, sizeof(fault), "replication slot \"%s\" is active for PID %ld there",
                        slot, pid);
     upstream->slot_pid = pid;

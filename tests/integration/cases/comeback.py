@@ -125,6 +125,24 @@ def strict_new_sidecar(context):
     closed_standby_takes_over(context, True)
 
 
+@case("subtransactions-strict-clone")
+def strict_clone(context):
+    """A new clone becomes synchronous although it cannot open before a commit that waits for it."""
+    primary, standby = up(context, ttl=5, dcs=STRICT)
+    overflow_snapshot(context, primary, [])
+    former = standby.postmaster()
+    standby.ctl("reinit", "--force", standby.name)
+    wait_for("the clone streams",
+             lambda: standby.postmaster() not in (former, None) and standby.pids("walreceiver streaming"), 120, 0.3)
+    wait_for("it is synchronous", lambda: context.cluster.sync_standbys() == [standby.name], 30, 0.3)
+    context.writer.wait_writes()
+    assert standby.rest("/patroni")[1]["state"] == "starting"
+    primary.kill()
+    assert context.cluster.wait_leader() is standby
+    primary.start()
+    assert context.settle() is standby
+
+
 @case("subtransactions-quorum")
 def quorum(context):
     """Voters that never open elect one of them."""

@@ -230,6 +230,21 @@ START_TEST(joins_what_streams)
 }
 END_TEST
 
+START_TEST(unopened_standby_joins_last_in_strict_mode)
+{
+    struct view view;
+    alone(&view);
+    view.policy.sync_strict = true;
+    view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
+    struct names grown = sync_set_with_new_standbys(&view);
+    ck_assert(names_has(&grown, "b"));
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    grown = sync_set_with_new_standbys(&view);
+    ck_assert(grown.n == 1 && names_has(&grown, "c"));
+}
+END_TEST
+
 /* S2: only what could be `sync` at once: exactly one walsender, in its slot, streaming, near. */
 START_TEST(does_not_join)
 {
@@ -600,6 +615,7 @@ int main(void)
     tcase_add_test(tests, one_makes_room);
     tcase_add_test(tests, one_too_many);
     tcase_add_test(tests, joins_what_streams);
+    tcase_add_test(tests, unopened_standby_joins_last_in_strict_mode);
     tcase_add_loop_test(tests, does_not_join, 0, 9);
     tcase_add_test(tests, maximum_lag);
     tcase_add_test(tests, late_ones_are_held_back);
