@@ -14,10 +14,7 @@
 #include "sidecar/postgres/unsent_wal/tail.h"
 #include "json/json.h"
 
-enum {
-    OFFER_MS = 10000,
-    DERIVE_AFTER_MS = 2, /* the release goes out first, and etcd works on it meanwhile */
-};
+enum { OFFER_MS = 10000 };
 
 struct wal_offer {
     const struct postgres *postgres;
@@ -25,8 +22,8 @@ struct wal_offer {
     struct api_op *op;
     char token[WAL_TOKEN_MAX];
     struct seal_secret secret;
-    struct source *derive;
-    struct mono until;
+    struct source *prepare;
+    struct mono until; /* 0: the token has not been offered */
     struct mono guard_since;
     uint64_t child; /* that guard's count of started servers */
     struct source *work;
@@ -39,32 +36,41 @@ struct read_job {
     struct err err;
 };
 
-static void ensure_secret(void *arg)
+static void ensure_secret(struct wal_offer *offer)
+{
+    seal_derive_secret(offer->token, offer->server->config->postgresql.replication.password,
+                       &offer->secret);
+}
+
+/* Chooses the token for the next offer. Its secret is derived in advance, because after a crash
+ * this process competes for CPU time with all exiting backends. */
+static void prepare_token(void *arg)
 {
     struct wal_offer *offer = arg;
-    if (!offer->secret.valid)
-        seal_derive_secret(offer->token, offer->server->config->postgresql.replication.password,
-                           &offer->secret);
+    uint64_t random[2];
+    offer->token[0] = '\0';
+    offer->until = (struct mono){ 0 };
+    if (getrandom(random, sizeof(random), GRND_NONBLOCK) == (ssize_t)sizeof(random))
+        (void)snprintf(offer->token, sizeof(offer->token), "%016" PRIx64 "%016" PRIx64, random[0],
+                       random[1]);
+    ensure_secret(offer);
 }
 
 const char *wal_offer_open(struct wal_offer *offer)
 {
-    uint64_t random[2];
-    offer->until = (struct mono){ 0 };
     if (!seal_is_sufficient(offer->server->config)) {
         log_info("WAL: unsent WAL is not offered to the successor, because the REST API cannot "
                  "authenticate members as strongly as replication does");
         return NULL;
     }
-    if (getrandom(random, sizeof(random), GRND_NONBLOCK) != (ssize_t)sizeof(random))
+    if (offer->until.ms != 0 || offer->token[0] == '\0') /* a token serves one offer */
+        prepare_token(offer);
+    if (offer->token[0] == '\0')
         return NULL;
-    (void)snprintf(offer->token, sizeof(offer->token), "%016" PRIx64 "%016" PRIx64, random[0],
-                   random[1]);
-    offer->secret.valid = false;
-    source_arm_in(offer->derive, DERIVE_AFTER_MS);
     offer->until = mono_add(loop_now(offer->server->loop), OFFER_MS);
     offer->guard_since = guard_client_status(offer->server->guard)->guard_since;
     offer->child = guard_client_status(offer->server->guard)->children;
+    source_arm_at(offer->prepare, offer->until);
     return offer->token;
 }
 
@@ -125,7 +131,7 @@ static void serve(void *arg, const struct api_control_request *request, struct a
         api_pending_reply(pending, 409, "this member offers no WAL now");
         return;
     }
-    ensure_secret(offer);
+    ensure_secret(offer); /* the password may have been rotated */
     if (!seal_open(&context, json_string_or_empty(request->body, "proof"), &nothing)) {
         api_pending_reply(pending, 403, "wrong token or replication password");
         return;
@@ -142,7 +148,8 @@ struct wal_offer *wal_offer_new(const struct postgres *postgres, struct api_cont
     struct wal_offer *offer = mem_struct(struct wal_offer);
     offer->postgres = postgres;
     offer->server = postgres_server(postgres);
-    offer->derive = loop_timer(offer->server->loop, ensure_secret, offer);
+    offer->prepare = loop_timer(offer->server->loop, prepare_token, offer);
+    source_arm_in(offer->prepare, 0);
     offer->op = &control->ops[API_UNSENT_WAL];
     *offer->op = (struct api_op){ serve, offer };
     return offer;
@@ -153,7 +160,7 @@ void wal_offer_free(struct wal_offer *offer)
     if (offer == NULL)
         return;
     offer->op->run = NULL;
-    source_free(offer->derive);
+    source_free(offer->prepare);
     source_free(offer->work);
     if (offer->pending != NULL)
         api_pending_reply(offer->pending, 503, "the sidecar is stopping");

@@ -155,9 +155,8 @@ static void request_piece(struct pg_op *op)
 static void ensure_secret(struct pg_op *op)
 {
     struct seal_secret *secret = &op_state(op, struct fetch)->secret;
-    if (!secret->valid)
-        seal_derive_secret(op->step.wal_token, op->server->config->postgresql.replication.password,
-                           secret);
+    seal_derive_secret(op->step.wal_token, op->server->config->postgresql.replication.password,
+                       secret);
 }
 
 static void after_position_read(struct pg_op *op, const struct session_answer *answer)

@@ -17,13 +17,22 @@ enum { KEY_LEN = 32, NONCE_LEN = 12, TAG_LEN = 16, HEAD_LEN = NONCE_LEN + TAG_LE
 /* PostgreSQL's default for SCRAM, so that a captured message makes guessing no cheaper. */
 enum { ITERATIONS = 4096 };
 
-void seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret)
+void seal_derive_secret(const char *token, const char *password, struct seal_secret *secret)
 {
     const char *known = password != NULL ? password : "";
-    ret_secret->valid = token[0] != '\0' &&
-                        PKCS5_PBKDF2_HMAC(known, (int)strlen(known), (const unsigned char *)token,
-                                          (int)strlen(token), ITERATIONS, EVP_sha256(),
-                                          sizeof(ret_secret->bytes), ret_secret->bytes) == 1;
+    unsigned char source[sizeof(secret->source)];
+    if (token[0] == '\0' ||
+        HMAC(EVP_sha256(), token, (int)strlen(token), (const unsigned char *)known, strlen(known),
+             source, NULL) == NULL) {
+        secret->valid = false;
+        return;
+    }
+    if (secret->valid && memcmp(secret->source, source, sizeof(source)) == 0)
+        return;
+    memcpy(secret->source, source, sizeof(source));
+    secret->valid = PKCS5_PBKDF2_HMAC(known, (int)strlen(known), (const unsigned char *)token,
+                                      (int)strlen(token), ITERATIONS, EVP_sha256(),
+                                      sizeof(secret->bytes), secret->bytes) == 1;
 }
 
 static bool derive_key(const struct seal_context *context, unsigned char ret_key[KEY_LEN])

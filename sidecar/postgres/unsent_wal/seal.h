@@ -8,10 +8,11 @@
 struct seal_secret {
     bool valid; /* otherwise it seals and opens nothing */
     unsigned char bytes[32];
+    unsigned char source[32]; /* a digest of the token and the password */
 };
 
-/* Takes some milliseconds. `password` may be NULL; an empty token gives no valid secret. */
-void seal_derive_secret(const char *token, const char *password, struct seal_secret *ret_secret);
+/* Takes some milliseconds, unless `secret` is valid and has the same source already. `password` may be NULL; an empty token gives no valid secret. */
+void seal_derive_secret(const char *token, const char *password, struct seal_secret *secret);
 
 /* A message opens only with the very context in which it was sealed. */
 struct seal_context {

@@ -108,9 +108,10 @@ END_TEST
 
 START_TEST(a_message_opens_only_unchanged_and_in_its_context)
 {
-    struct seal_secret secret, other_token, other_password, no_password, no_token;
+    static struct seal_secret secret, other_token, other_password, no_password, no_token;
     seal_derive_secret("", "secret", &no_token);
     seal_derive_secret("token", "secret", &secret);
+    other_token = other_password = secret; /* another source replaces a valid secret */
     seal_derive_secret("other", "secret", &other_token);
     seal_derive_secret("token", "other", &other_password);
     seal_derive_secret("token", NULL, &no_password);
