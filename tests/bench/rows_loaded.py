@@ -41,7 +41,10 @@ def with_parameters(config):
 
 class LoadedPatroni(PatroniCluster):
     def config_of(self, node):
-        return with_parameters(super().config_of(node))
+        """Replay after pg_rewind starts at a spread checkpoint's redo point, whose WAL Patroni does not keep."""
+        config = with_parameters(super().config_of(node))
+        config["bootstrap"]["dcs"]["postgresql"]["parameters"]["wal_keep_size"] = "1GB"
+        return config
 
 
 class LoadedCluster(Cluster):
