@@ -151,6 +151,7 @@ void child_continue_killing(struct child *child, struct mono now)
         child_send_sigkills(child, now);
     if (!child->exiting && all_descendants_are_exiting()) {
         child->exiting = true;
+        deprioritize_exiting_children();
         os_log("all remaining child processes are exiting");
     }
 }

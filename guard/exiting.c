@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #include "guard/proc.h"
@@ -14,6 +15,7 @@ enum {
     STAT_FLAGS = 9, /* fields of /proc/<pid>/stat, see proc(5) */
     STAT_THREADS = 20,
     PF_EXITING = 0x4,
+    EXITING_NICE = 10, /* a tenth of the usual weight, so they still end soon on a busy machine */
 };
 
 /* Reads the whole file as a string. Returns false if it cannot be read or does not fit. */
@@ -75,4 +77,15 @@ bool all_descendants_are_exiting(void)
     /* Read our children again, to detect a process that was reparented to us during the check.
      * Nothing is reaped meanwhile, so the list can only grow. */
     return read_children(getpid(), after, sizeof(after)) && strcmp(before, after) == 0;
+}
+
+void deprioritize_exiting_children(void)
+{
+    char list[LIST_MAX];
+    if (!read_children(getpid(), list, sizeof(list)))
+        return;
+    char *at = list;
+    for (long pid = strtol(at, &at, 10); pid > 0; pid = strtol(at, &at, 10))
+        if (getpriority(PRIO_PROCESS, (id_t)pid) < EXITING_NICE)
+            (void)setpriority(PRIO_PROCESS, (id_t)pid, EXITING_NICE);
 }

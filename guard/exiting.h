@@ -9,3 +9,7 @@
 /* Returns true only if /proc shows that every descendant of this process is exiting. The caller
  * must be a child subreaper, and must call from the thread that reaps. */
 bool all_descendants_are_exiting(void);
+
+/* Lowers their CPU priority, after all_descendants_are_exiting has returned true. The sidecar
+ * releases the leader key and serves the unsent WAL while they unmap their memory. */
+void deprioritize_exiting_children(void);

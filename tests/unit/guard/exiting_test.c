@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -99,10 +100,23 @@ START_TEST(a_thread_that_outlives_the_main_one_counts)
 }
 END_TEST
 
+START_TEST(only_children_lose_priority)
+{
+    int own = getpriority(PRIO_PROCESS, 0);
+    pid_t pid = sleeper();
+    kill_without_reaping(pid);
+    deprioritize_exiting_children();
+    ck_assert_int_eq(getpriority(PRIO_PROCESS, (id_t)pid), own > 10 ? own : 10);
+    ck_assert_int_eq(getpriority(PRIO_PROCESS, 0), own);
+    ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("guard/exiting");
     TCase *tests = tcase_create("exiting");
+    tcase_add_test(tests, only_children_lose_priority);
     tcase_add_test(tests, every_child_counts);
     tcase_add_test(tests, an_orphan_counts);
     tcase_add_test(tests, a_thread_that_outlives_the_main_one_counts);
