@@ -120,18 +120,32 @@ int quorum_size_in_sync_key(const struct view *view)
     return view->policy.sync_quorum || sync->quorum > 0 ? sync_state_commit_rule(sync).needed : 0;
 }
 
-bool quorum_rule_with_new_standbys(const struct view *view, struct commit_rule *ret_rule)
+static bool may_become_voter(const struct view *view, const struct peer *peer)
+{
+    return sync_may_join(view, peer) && sync_standby_fault(view, peer->member.name) == NULL;
+}
+
+/* Returns the voters that stay and the standbys that may join them. */
+static struct names voter_pool(const struct view *view)
 {
     char why[LIMIT_REASON];
     struct names pool = quorum_voters_to_keep(view, why);
     bool too_few = (int)preferred_voters(view, &pool).n < view->policy.sync_count;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
-        const char *name = peer->member.name;
-        if (sync_may_join(view, peer) && sync_standby_fault(view, name) == NULL &&
-            (too_few || !sync_on_probation(view, name)))
-            names_add(&pool, name);
+        if (may_become_voter(view, peer) && !sync_is_last_resort(view, peer) &&
+            (too_few || !sync_on_probation(view, peer->member.name)))
+            names_add(&pool, peer->member.name);
     }
+    for (size_t i = 0; i < view->dcs.n_peers && (int)pool.n < view->policy.sync_count; i++)
+        if (may_become_voter(view, &view->dcs.peers[i]))
+            names_add(&pool, view->dcs.peers[i].member.name);
+    return pool;
+}
+
+bool quorum_rule_with_new_standbys(const struct view *view, struct commit_rule *ret_rule)
+{
+    const struct names pool = voter_pool(view);
     struct commit_rule expanded = { .names = choose_voters(view, &pool) };
     /* Commits would stall if they had to wait for a voter that is far behind. */
     int caught_up = 0;

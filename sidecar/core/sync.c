@@ -6,7 +6,7 @@
 #include "base/text.h"
 #include "sidecar/core/cascade.h"
 
-static const struct peer *best_standby_to_add(const struct view *view, const struct names *present);
+static const struct peer *best_replacement(const struct view *view, const struct names *present);
 static const struct sync_backoff *find_backoff(const struct memory *memory, const char *name);
 
 /* Commits wait, and the position that they wait for (flush, or replay with remote_apply) has not
@@ -48,7 +48,7 @@ static bool should_replace_with_candidate(const struct view *view, const struct 
     const struct names *present = &view->dcs.sync.standbys;
     if (!cannot_lead(peer) || (int)present->n < view->policy.sync_count)
         return false;
-    const struct peer *joiner = best_standby_to_add(view, present);
+    const struct peer *joiner = best_replacement(view, present);
     if (joiner == NULL || cannot_lead(joiner))
         return false;
     const struct sync_backoff *backoff = find_backoff(&view->memory, joiner->member.name);
@@ -86,17 +86,19 @@ static const char *removal_reason(const struct view *view, const char *name)
     if (fault != NULL)
         return fault;
     const struct peer *peer = view_peer(view, name);
-    if (sync_standby_lags(view, peer) && sync_has_standby_to_add(view))
+    if (sync_standby_lags(view, peer) && best_replacement(view, &view->dcs.sync.standbys) != NULL)
         return "lags more than maximum_lag_on_syncnode, and another standby can replace it";
     if (should_replace_with_candidate(view, peer))
         return "is not a failover candidate, and another standby can replace it";
     return NULL;
 }
 
-static bool outranks(const struct peer *a, const struct peer *b)
+static bool outranks(const struct view *view, const struct peer *a, const struct peer *b)
 {
     if (cannot_lead(a) != cannot_lead(b))
         return cannot_lead(b);
+    if (sync_is_last_resort(view, a) != sync_is_last_resort(view, b))
+        return sync_is_last_resort(view, b);
     return a->member.tags.sync_priority > b->member.tags.sync_priority;
 }
 
@@ -106,7 +108,7 @@ static const struct peer *lowest_ranked(const struct view *view, const struct na
     const struct peer *lowest = view_peer(view, names->name[0]);
     for (size_t i = 1; i < names->n; i++) {
         const struct peer *peer = view_peer(view, names->name[i]);
-        if (!outranks(peer, lowest))
+        if (!outranks(view, peer, lowest))
             lowest = peer;
     }
     return lowest;
@@ -263,18 +265,16 @@ void sync_note_add_result(struct memory *memory, const struct view *view, const 
 
 /* ---- choosing standbys to add ---- */
 
-/* A standby can stream without opening for sessions until a transaction with many subtransactions
- * has ended (V1). In strict mode, that transaction's commit waits for it. */
-static bool state_allows_joining(const struct view *view, const struct member *member)
+bool sync_is_last_resort(const struct view *view, const struct peer *peer)
 {
-    return member->state == MEMBER_RUNNING ||
-           (member->state == MEMBER_STARTING && view->policy.sync_strict);
+    return peer->member.state == MEMBER_STARTING && view->policy.sync_strict;
 }
 
 bool sync_may_join(const struct view *view, const struct peer *peer)
 {
     const struct walsender *sender = view_walsender(view, peer->member.name);
-    if (!peer->has_key || !state_allows_joining(view, &peer->member) || peer->member.tags.nosync)
+    bool usable = peer->member.state == MEMBER_RUNNING || sync_is_last_resort(view, peer);
+    if (!peer->has_key || !usable || peer->member.tags.nosync)
         return false;
     if (!cascade_streams_from_leader(view, peer->member.name))
         return false;
@@ -320,6 +320,16 @@ static const struct peer *best_standby_to_add(const struct view *view, const str
     return best;
 }
 
+/* Returns the best standby that may take the place of one that works. */
+static const struct peer *best_replacement(const struct view *view, const struct names *present)
+{
+    struct names passed_over = *present;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (sync_is_last_resort(view, &view->dcs.peers[i]))
+            names_add(&passed_over, view->dcs.peers[i].member.name);
+    return best_standby_to_add(view, &passed_over);
+}
+
 bool sync_has_standby_to_add(const struct view *view)
 {
     return best_standby_to_add(view, &view->dcs.sync.standbys) != NULL;
@@ -336,23 +346,23 @@ bool sync_expects_standby_soon(const struct view *view)
     return false;
 }
 
-/* Adds a member with a higher sync_priority to a full set, and sync_standbys_to_keep then removes
- * the lowest ranked. In that order, no commit is acknowledged with fewer copies than
- * synchronous_node_count. */
-static void add_higher_priority_standby(const struct view *view, struct names *expanded)
+/* Adds a member to a full set if it has a higher sync_priority, or replaces a last resort.
+ * sync_standbys_to_keep then removes the lowest ranked. In that order, no commit is acknowledged with
+ * fewer copies than synchronous_node_count. */
+static void add_better_standby(const struct view *view, struct names *expanded)
 {
     char why[LIMIT_REASON];
     struct names passed_over = *expanded;
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (sync_on_probation(view, view->dcs.peers[i].member.name))
             names_add(&passed_over, view->dcs.peers[i].member.name);
-    const struct peer *joiner = best_standby_to_add(view, &passed_over);
-    if (joiner == NULL || joiner->member.state != MEMBER_RUNNING ||
-        sync_standbys_to_keep(view, why).n != expanded->n)
+    const struct peer *joiner = best_replacement(view, &passed_over);
+    if (joiner == NULL || sync_standbys_to_keep(view, why).n != expanded->n)
         return;
     const struct peer *lowest = lowest_ranked(view, expanded);
-    if (outranks(joiner, lowest) &&
-        joiner->member.tags.sync_priority > lowest->member.tags.sync_priority)
+    if (outranks(view, joiner, lowest) &&
+        (sync_is_last_resort(view, lowest) ||
+         joiner->member.tags.sync_priority > lowest->member.tags.sync_priority))
         names_add(expanded, joiner->member.name);
 }
 
@@ -360,7 +370,7 @@ struct names sync_set_with_new_standbys(const struct view *view)
 {
     struct names expanded = view->dcs.sync.standbys;
     if ((int)expanded.n == view->policy.sync_count)
-        add_higher_priority_standby(view, &expanded);
+        add_better_standby(view, &expanded);
     while ((int)expanded.n < view->policy.sync_count && !names_full(&expanded)) {
         const struct peer *joiner = best_standby_to_add(view, &expanded);
         if (joiner == NULL)

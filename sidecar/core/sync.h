@@ -47,6 +47,10 @@ struct names sync_standbys_to_keep(const struct view *view, char ret_why[LIMIT_R
  */
 struct names sync_set_with_new_standbys(const struct view *view);
 
+/* A standby can stream without opening for sessions until a transaction with many subtransactions
+ * has ended (V1). In strict mode that transaction's commit waits for it, so it joins if no other can. */
+bool sync_is_last_resort(const struct view *view, const struct peer *peer);
+
 /* The peer streams from its slot and has caught up, so commits could wait for it now. */
 bool sync_may_join(const struct view *view, const struct peer *peer);
 

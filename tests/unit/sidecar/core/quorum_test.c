@@ -355,6 +355,17 @@ START_TEST(crash_with_too_few_voters_restarts_in_place)
 }
 END_TEST
 
+START_TEST(unopened_standby_votes_only_if_needed)
+{
+    leads("bc", "b", 1);
+    view.policy.sync_strict = true;
+    view_edit_peer(&view, "c")->member.state = MEMBER_STARTING;
+    expect_idle();
+    view.policy.sync_count = 2;
+    expect(ACT_SYNC_ADD, "bc", 2);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/quorum");
@@ -368,6 +379,7 @@ int main(void)
     tcase_add_test(tests, weaker_parameter_empties_sync);
     tcase_add_loop_test(tests, strict_mode_keeps_the_last_voters, 0, 2);
     tcase_add_loop_test(tests, irregular_member, 0, 3);
+    tcase_add_test(tests, unopened_standby_votes_only_if_needed);
     tcase_add_test(tests, choice_among_irregular_members);
     tcase_add_test(tests, lagging_voter_leaves_and_does_not_flap);
     tcase_add_loop_test(tests, enough_voters_have_flushed, 0, 5);

@@ -245,6 +245,41 @@ START_TEST(unopened_standby_joins_last_in_strict_mode)
 }
 END_TEST
 
+START_TEST(unopened_standby_yields_its_place)
+{
+    struct view view;
+    char why[LIMIT_REASON];
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    view_add_peer(&view, "c");
+    view_add_walsender(&view, "c");
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
+    view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
+    view.dcs.sync.standbys = sync_set_with_new_standbys(&view);
+    ck_assert_uint_eq(view.dcs.sync.standbys.n, 2);
+    view.dcs.sync.standbys = sync_standbys_to_keep(&view, why);
+    ck_assert(view.dcs.sync.standbys.n == 1 && names_has(&view.dcs.sync.standbys, "c"));
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
+}
+END_TEST
+
+START_TEST(unopened_standby_replaces_none)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.sync_strict = true;
+    view_edit_peer(&view, "b")->member.tags.nofailover = true;
+    struct member *unopened = &view_add_peer(&view, "c")->member;
+    view_add_walsender(&view, "c");
+    unopened->state = MEMBER_STARTING;
+    unopened->tags.sync_priority = 9;
+    expect_stays(&view);
+    ck_assert_uint_eq(sync_set_with_new_standbys(&view).n, 1);
+    unopened->state = MEMBER_RUNNING;
+    expect_leaves(&view, "b is not a failover candidate");
+}
+END_TEST
+
 /* S2: only what could be `sync` at once: exactly one walsender, in its slot, streaming, near. */
 START_TEST(does_not_join)
 {
@@ -616,6 +651,8 @@ int main(void)
     tcase_add_test(tests, one_too_many);
     tcase_add_test(tests, joins_what_streams);
     tcase_add_test(tests, unopened_standby_joins_last_in_strict_mode);
+    tcase_add_test(tests, unopened_standby_yields_its_place);
+    tcase_add_test(tests, unopened_standby_replaces_none);
     tcase_add_loop_test(tests, does_not_join, 0, 9);
     tcase_add_test(tests, maximum_lag);
     tcase_add_test(tests, late_ones_are_held_back);
