@@ -22,7 +22,7 @@ bool rejoin_offers_wal(const struct view *view)
 {
     bool intact = view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_UNKNOWN;
     return rejoin_follows_crash(view) && !view->policy.pause && intact &&
-           view->pg.start_failures == 0 && !view->pg.down.recovery_failed;
+           view->pg.start_failures == 0 && !view->pg.recovery_failed;
 }
 
 bool rejoin_fetches_wal(const struct view *view)

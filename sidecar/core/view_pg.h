@@ -81,8 +81,6 @@ struct walsender {
     FIELD(bool, clean_stop)                                                                        \
     /* a requested stop ended with exit status 0, which is known before clean_stop */              \
     FIELD(bool, stopped_as_asked)                                                                  \
-    /* the postmaster gave up during its own crash recovery */                                     \
-    FIELD(bool, recovery_failed)                                                                   \
     FIELD(bool, was_primary) /* the control file shows that it last ran as primary */              \
     /* pg_rewind was interrupted, so only a clone can repair the data */                           \
     FIELD(bool, rewinding)                                                                         \
@@ -173,6 +171,8 @@ struct pg_primary_view {
     FIELD(bool, in_backup) /* a base backup or a rewound directory that is not consistent yet */   \
     /* consecutive starts that failed before the server answered */                                \
     FIELD(unsigned, start_failures)                                                                \
+    /* the postmaster gave up during its own crash recovery */                                     \
+    FIELD(bool, recovery_failed)                                                                   \
     /* the last start failed, and a fallback configuration is yet to be tried */                   \
     FIELD(bool, fallback_due)                                                                      \
     FIELD(struct mono, state_since)                                                                \

@@ -321,13 +321,13 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
         if (pg.dir == DATA_DIR_UNKNOWN) /* the last scan may be from before a promotion */
             pg.in_recovery = conf_role(postgres->conf)->standby;
         pg.down.stopped_as_asked = postmaster_start_history(postgres->postmaster)->stopped_as_asked;
-        pg.down.recovery_failed = postmaster_start_history(postgres->postmaster)->recovery_failed;
     } else {
         fill_running_view(postgres, &pg);
         pg.state = state;
     }
     pg.state_since = postgres->server.state_since;
     pg.start_failures = postmaster_start_history(postgres->postmaster)->failures;
+    pg.recovery_failed = postmaster_start_history(postgres->postmaster)->recovery_failed;
     pg.no_space = mono_before(view->now, postgres->activity.no_space_until);
     view->pg = pg;
     conf_fill_view(postgres->conf, view);

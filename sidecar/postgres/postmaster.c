@@ -45,6 +45,13 @@ static bool exited_cleanly(const struct start_history *starts, const struct guar
            guard->exit_status == 0;
 }
 
+static bool gave_up_in_recovery(const struct postmaster *postmaster,
+                                const struct guard_status *guard)
+{
+    return postmaster->closed && guard->connected && WIFEXITED(guard->exit_status) &&
+           guard->exit_status != 0;
+}
+
 /* Records that a postmaster has exited. That is a failed start if it never answered a query and no
  * stop was intended. */
 static void record_postmaster_exit(struct postmaster *postmaster, const struct guard_status *guard)
@@ -54,8 +61,7 @@ static void record_postmaster_exit(struct postmaster *postmaster, const struct g
     starts->stop_requested = false;
     starts->exits += !wanted;
     starts->stopped_as_asked = wanted && exited_cleanly(starts, guard);
-    starts->recovery_failed = postmaster->closed && guard->connected &&
-                              WIFEXITED(guard->exit_status) && guard->exit_status != 0;
+    starts->recovery_failed = gave_up_in_recovery(postmaster, guard);
     if (starts->answered && (!wanted || postmaster->closed) && !exited_cleanly(starts, guard))
         record_crash(postmaster);
     postmaster->checkpointer = 0;
@@ -111,6 +117,9 @@ static void apply_guard_status(struct postmaster *postmaster, const struct guard
         track_new_postmaster(postmaster, guard);
     else if (server->running && guard->child == GUARD_CHILD_NONE)
         record_postmaster_exit(postmaster, guard);
+    /* The leader key can be released before the last process has exited. */
+    if (guard->child != GUARD_CHILD_NONE)
+        starts->recovery_failed = !running && gave_up_in_recovery(postmaster, guard);
     /* A DYING child counts as running until the guard reports that no process is left (G1). */
     if (running || guard->child == GUARD_CHILD_NONE)
         server->running = running;

@@ -101,6 +101,22 @@ def crash_in_switchover(context):
     assert old.sql("table kept") == [(1,)] and not evidence.planned(old, "pg_rewind")
 
 
+@case("unsent-wal-unreplayable")
+def unreplayable(context):
+    """WAL on which the primary's own crash recovery has failed is not passed on."""
+    old, new = up(context)
+    old.sql("checkpoint", timeout=60)
+    old.exec("mkdir", "/tmp/space")
+    assert old.signal("walsender replicator", signal.SIGSTOP)
+    old.sql("create tablespace space location '/tmp/space'", options=LOCAL, timeout=30)
+    old.exec("rm", "-r", "/tmp/space")
+    assert old.signal("walsender replicator", signal.SIGKILL)
+    assert context.cluster.wait_leader(60, other_than=old) is new
+    assert not evidence.planned(new, "fetch unsent WAL")
+    assert context.settle() is new
+    assert not old.sql("select 1 from pg_tablespace where spcname = 'space'")
+
+
 @case("unsent-wal-tls")
 def with_tls(context):
     """The same with pgvigil.tls, whose REST API stays plain HTTP."""

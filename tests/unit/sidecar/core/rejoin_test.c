@@ -33,7 +33,7 @@ START_TEST(wal_in_doubt_is_not_offered)
     view.pg.start_failures = _i == 0;
     view.pg.dir = _i == 1 ? DATA_DIR_BROKEN : DATA_DIR_VALID;
     view.policy.pause = _i == 2;
-    view.pg.down.recovery_failed = _i == 3;
+    view.pg.recovery_failed = _i == 3;
     ck_assert(rejoin_follows_crash(&view) && !rejoin_offers_wal(&view));
 }
 END_TEST
