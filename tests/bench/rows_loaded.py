@@ -41,9 +41,11 @@ def with_parameters(config):
 
 class LoadedPatroni(PatroniCluster):
     def config_of(self, node):
-        """Replay after pg_rewind starts at a spread checkpoint's redo point, whose WAL Patroni does not keep."""
+        """Replay after pg_rewind starts at a spread checkpoint's redo point, whose WAL Patroni does not keep.
+
+        Two intervals' worth is enough, and pg_rewind would copy any more."""
         config = with_parameters(super().config_of(node))
-        config["bootstrap"]["dcs"]["postgresql"]["parameters"]["wal_keep_size"] = "1GB"
+        config["bootstrap"]["dcs"]["postgresql"]["parameters"]["wal_keep_size"] = "512MB"
         return config
 
 
