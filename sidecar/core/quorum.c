@@ -27,7 +27,8 @@ static bool can_lead(const struct peer *peer)
  * failover, unless commits wait for all voters. */
 static bool is_preferred_voter(const struct view *view, const struct peer *peer)
 {
-    return can_lead(peer) && peer->member.votes && !sync_standby_lags(view, peer);
+    return can_lead(peer) && peer->member.votes && !sync_standby_lags(view, peer) &&
+           !sync_is_last_resort(view, peer);
 }
 
 static lsn_t peer_flush_lsn(const struct view *view, const struct peer *peer)
@@ -45,6 +46,8 @@ static bool is_better_extra_voter(const struct view *view, const struct peer *a,
         return sync_standby_lags(view, b);
     if (can_lead(a) != can_lead(b))
         return can_lead(a);
+    if (sync_is_last_resort(view, a) != sync_is_last_resort(view, b))
+        return sync_is_last_resort(view, b);
     if (names_has(voters, a->member.name) != names_has(voters, b->member.name))
         return names_has(voters, a->member.name);
     return peer_flush_lsn(view, a) > peer_flush_lsn(view, b);

@@ -363,6 +363,11 @@ START_TEST(unopened_standby_votes_only_if_needed)
     expect_idle();
     view.policy.sync_count = 2;
     expect(ACT_SYNC_ADD, "bc", 2);
+    view.policy.sync_count = 1;
+    settled("c", 1);
+    expect(ACT_SYNC_ADD, "b", 1);
+    settled("b", 1);
+    expect_idle();
 }
 END_TEST
 
