@@ -48,7 +48,8 @@ static bool exited_cleanly(const struct start_history *starts, const struct guar
 static bool gave_up_in_recovery(const struct postmaster *postmaster,
                                 const struct guard_status *guard)
 {
-    return postmaster->closed && guard->connected && WIFEXITED(guard->exit_status) &&
+    bool recovering = postmaster->closed || !postmaster->starts.answered;
+    return recovering && guard->connected && WIFEXITED(guard->exit_status) &&
            guard->exit_status != 0;
 }
 
