@@ -115,6 +115,7 @@ def many_senders(context):
     receivers = names("receiver", 40)
     context.load(pause=0.05)
     standby.stop()
+    primary.sql("checkpoint", timeout=60)  # otherwise each receiver compresses the full segment of the base backup
     make_by_hand(primary, physical=receivers)
     source = f"host={primary.ip} user=replicator password={PASSWORDS['replicator']}"
     docker("exec", "-d", cluster.witness.container, "sh", "-c",
