@@ -137,13 +137,14 @@ def pooler_postmaster_killed(context):
         clients.wait_writes()
     assert all(map(works, idle))
     # Until the agent knows of the crash, PgBouncer can refuse a reconnecting client (docs/configure/pooler.md).
-    failed = [client for at, client, error in clients.errors
+    # A login's auth_query can be in flight too, after the same client has lost its transaction.
+    failed = [(client, "bouncer config error" in error) for at, client, error in clients.errors
               if not (at <= held_at and error.startswith("connection to") and "login has been failing" in error)]
     assert len(failed) == len(set(failed)), clients.errors
     primary = context.settle()
     assert not clients.missing(primary)
     assert 0 <= history_rows(primary) - bench.result.transactions <= 16, bench.result.output
-    return f"{len(failed)} of 8 clients had an error; write gap {clients.gap(began):.2f} s"
+    return f"{len(dict(failed))} of 8 clients had an error; write gap {clients.gap(began):.2f} s"
 
 
 @case("pooler-node-lost")
