@@ -62,9 +62,22 @@ static struct names preferred_voters(const struct view *view, const struct names
     return preferred;
 }
 
+/* Is this a voter that has not opened, without which commits would wait for a slower one? */
+static bool is_not_replaced_yet(const struct view *view, const struct peer *peer,
+                                const struct names *others)
+{
+    if (!sync_is_last_resort(view, peer) || !names_has(&view->dcs.sync.standbys, peer->member.name))
+        return false;
+    int as_far = 0;
+    for (size_t i = 0; i < others->n; i++)
+        as_far +=
+            peer_flush_lsn(view, view_peer(view, others->name[i])) >= peer_flush_lsn(view, peer);
+    return as_far < view->policy.sync_count;
+}
+
 /*
- * Returns all preferred voters in the pool, filled up with others to synchronous_node_count. Every
- * name in the pool must be a peer.
+ * Returns all preferred voters in the pool, filled up with others to synchronous_node_count, and
+ * the voters that those cannot replace yet. Every name in the pool must be a peer.
  */
 static struct names choose_voters(const struct view *view, const struct names *pool)
 {
@@ -81,6 +94,10 @@ static struct names choose_voters(const struct view *view, const struct names *p
             break;
         names_add(&chosen, best->member.name);
     }
+    const struct names ranked = chosen;
+    for (size_t i = 0; i < pool->n; i++)
+        if (is_not_replaced_yet(view, view_peer(view, pool->name[i]), &ranked))
+            names_add(&chosen, pool->name[i]);
     return chosen;
 }
 

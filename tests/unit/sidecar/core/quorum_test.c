@@ -371,6 +371,23 @@ START_TEST(unopened_standby_votes_only_if_needed)
 }
 END_TEST
 
+START_TEST(unopened_voter_stays_until_another_has_its_wal)
+{
+    leads("bc", "bc", 1);
+    view.policy.sync_strict = true;
+    view_edit_peer(&view, "c")->member.state = MEMBER_STARTING;
+    view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
+    expect_idle();
+    view_edit_walsender(&view, "b")->flush = LSN_NONE;
+    expect_idle();
+    view_edit_walsender(&view, "b")->flush = VIEW_LSN;
+    expect(ACT_SYNC_REMOVE, "b", 1);
+    view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
+    settled("c", 1);
+    expect(ACT_SYNC_ADD, "bc", 1);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/quorum");
@@ -385,6 +402,7 @@ int main(void)
     tcase_add_loop_test(tests, strict_mode_keeps_the_last_voters, 0, 2);
     tcase_add_loop_test(tests, irregular_member, 0, 3);
     tcase_add_test(tests, unopened_standby_votes_only_if_needed);
+    tcase_add_test(tests, unopened_voter_stays_until_another_has_its_wal);
     tcase_add_test(tests, choice_among_irregular_members);
     tcase_add_test(tests, lagging_voter_leaves_and_does_not_flap);
     tcase_add_loop_test(tests, enough_voters_have_flushed, 0, 5);
