@@ -21,6 +21,7 @@ void doctor_collect_certificates(json_t *survey, const struct config *config, in
 
 /* Runs every check on the collected state, and returns the report (new reference). */
 json_t *doctor_evaluate(const json_t *survey);
+bool doctor_has_finding(const json_t *report, const char *code);
 int doctor_exit_status(const json_t *report);
 
 void doctor_write(struct text *to, const json_t *report, enum ctl_format format);

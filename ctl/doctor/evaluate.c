@@ -78,6 +78,17 @@ json_t *doctor_evaluate(const json_t *survey)
                      "status", level_names[worst], "checks", results);
 }
 
+bool doctor_has_finding(const json_t *report, const char *code)
+{
+    size_t i, j;
+    json_t *check, *finding;
+    json_array_foreach (json_object_get(report, "checks"), i, check)
+        json_array_foreach (json_object_get(check, "findings"), j, finding)
+            if (strcmp(json_string_or_empty(finding, "code"), code) == 0)
+                return true;
+    return false;
+}
+
 int doctor_exit_status(const json_t *report)
 {
     const char *status = json_string_or_empty(report, "status");

@@ -1,7 +1,11 @@
 """pgvigilctl doctor on healthy and broken clusters."""
+import contextlib
 import datetime
+import http.server
 import json
 import signal
+import socket
+import threading
 
 from lab.cluster import wait_for
 from lab.docker import run
@@ -68,7 +72,8 @@ def degraded(context):
         report = wait_healthy(node, *options)
         assert {name for name, status in report.checks.items() if status != "ok"} == {
             "archive", "backup", "certificates"}
-    assert all(name in witness.ctl("doctor") for name in CHECKS)
+    text = witness.ctl("doctor", ok=None)
+    assert all(name in text for name in CHECKS), text
     for options in ("--wait", "--timeout 0", "--timeout soon", "n1"):
         assert witness.exec("sh", "-c", f"pgvigilctl doctor {options} >/dev/null 2>&1; echo $?") == "2", options
     report = Report(witness, "-e", f"http://{witness.ip}:{witness.etcd_port}", "--scope", "misspelt")
@@ -97,13 +102,43 @@ def degraded(context):
     context.settle()
 
 
+@contextlib.contextmanager
+def reporting_etcd(node, reachable):
+    """The URL of a relay to the node's REST API, whose statuses report these values in turn for etcd."""
+    class Relay(http.server.BaseHTTPRequestHandler):
+        def do_GET(self):
+            body = node.rest(self.path)[1]
+            if "details" in body:
+                body["details"]["etcd"]["reachable"] = reachable.pop(0)
+            self.send_response(200)
+            self.end_headers()
+            self.wfile.write(json.dumps(body).encode())
+
+        def log_message(self, *_):
+            pass
+
+    with socket.create_connection((node.ip, node.rest_port)) as probe:
+        host = probe.getsockname()[0]
+    with http.server.ThreadingHTTPServer((host, 0), Relay) as server:
+        threading.Thread(target=server.serve_forever, daemon=True).start()
+        try:
+            yield f"http://{host}:{server.server_port}"
+        finally:
+            server.shutdown()
+
+
 @case("doctor-no-quorum")
 def no_quorum(context):
-    """With two of three members frozen, doctor names the cause in bounded time and calls nothing else healthy."""
+    """A member that misses etcd for a moment is no problem. With two of three members frozen, doctor names the cause
+    in bounded time and calls nothing else healthy."""
     cluster = context.up(ttl=5)
     context.load()
     primary, standby = roles(cluster)
     wait_healthy(standby)
+    for lasts in (False, True):
+        with reporting_etcd(cluster.witness, [False, not lasts]) as url:
+            report = Report(standby, "-d", url)
+        assert (("quorum", "etcd-unreachable", cluster.witness.name) in report.problems) == lasts, report
     frozen = (primary, cluster.witness)
     for node in frozen:
         assert node.signal(SIDECAR + r"|^\S*etcd ", signal.SIGSTOP) == 2
