@@ -25,10 +25,17 @@ static bool can_lead(const struct peer *peer)
 /* Can this standby lead and vote, and does it keep up? Any voter can be the only one with a commit,
  * or be needed for its vote. One that cannot lead or does not vote would therefore block a
  * failover, unless commits wait for all voters. */
-static bool is_preferred_voter(const struct view *view, const struct peer *peer)
+static bool is_regular_voter(const struct view *view, const struct peer *peer)
 {
-    return can_lead(peer) && peer->member.votes && !sync_standby_lags(view, peer) &&
-           !sync_is_last_resort(view, peer);
+    return can_lead(peer) && peer->member.votes && !sync_standby_lags(view, peer);
+}
+
+static int count_regular_voters(const struct view *view, const struct names *names)
+{
+    int count = 0;
+    for (size_t i = 0; i < names->n; i++)
+        count += is_regular_voter(view, view_peer(view, names->name[i]));
+    return count;
 }
 
 static lsn_t peer_flush_lsn(const struct view *view, const struct peer *peer)
@@ -56,9 +63,11 @@ static bool is_better_extra_voter(const struct view *view, const struct peer *a,
 static struct names preferred_voters(const struct view *view, const struct names *pool)
 {
     struct names preferred = { .n = 0 };
-    for (size_t i = 0; i < pool->n; i++)
-        if (is_preferred_voter(view, view_peer(view, pool->name[i])))
+    for (size_t i = 0; i < pool->n; i++) {
+        const struct peer *peer = view_peer(view, pool->name[i]);
+        if (is_regular_voter(view, peer) && !sync_is_last_resort(view, peer))
             names_add(&preferred, pool->name[i]);
+    }
     return preferred;
 }
 
@@ -67,6 +76,8 @@ static bool is_not_replaced_yet(const struct view *view, const struct peer *peer
                                 const struct names *others)
 {
     if (!sync_is_last_resort(view, peer) || !names_has(&view->dcs.sync.standbys, peer->member.name))
+        return false;
+    if (!is_regular_voter(view, peer) || count_regular_voters(view, others) < (int)others->n)
         return false;
     int as_far = 0;
     for (size_t i = 0; i < others->n; i++)
@@ -150,7 +161,7 @@ static struct names voter_pool(const struct view *view)
 {
     char why[LIMIT_REASON];
     struct names pool = quorum_voters_to_keep(view, why);
-    bool too_few = (int)preferred_voters(view, &pool).n < view->policy.sync_count;
+    bool too_few = count_regular_voters(view, &pool) < view->policy.sync_count;
     for (size_t i = 0; i < view->dcs.n_peers; i++) {
         const struct peer *peer = &view->dcs.peers[i];
         if (may_become_voter(view, peer) && !sync_is_last_resort(view, peer) &&

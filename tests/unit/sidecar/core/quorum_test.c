@@ -385,6 +385,16 @@ START_TEST(unopened_voter_stays_until_another_has_its_wal)
     view_edit_walsender(&view, "b")->flush = VIEW_LSN - 1;
     settled("c", 1);
     expect(ACT_SYNC_ADD, "bc", 1);
+    view.memory.failed[0] = (struct sync_backoff){ .name = "b", .retry_at = mono_add(view.now, 1) };
+    view.memory.n_failed = 1;
+    expect_idle(); /* b is on probation */
+    view.memory.n_failed = 0;
+    /* A failover could need the vote of either, or find the last commit only on c. */
+    view_edit_peer(&view, "b")->member.votes = false;
+    expect(ACT_SYNC_ADD, "b", 1);
+    view_edit_peer(&view, "b")->member.votes = true;
+    view_edit_peer(&view, "c")->member.tags.nofailover = true;
+    expect(ACT_SYNC_ADD, "b", 1);
 }
 END_TEST
 
