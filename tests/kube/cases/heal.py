@@ -3,14 +3,21 @@ from kubelab.cluster import wait_for
 from kubelab.release import container_status
 
 from . import case
+from .tls import assert_secure
 
 
 @case("install", short=True)
 def install(context):
-    """helm install with an image whose STOPSIGNAL is SIGINT, and helm test."""
+    """helm install with an image whose STOPSIGNAL is SIGINT, and helm test.
+    With default values etcd refuses anonymous clients, replication is verified, and clients may choose."""
     release, primary = context.up()
     release.test()
     wait_for("a pod with the role of a replica", lambda: release.labelled("replica"), 20)
+    assert_secure(release)
+    assert release.event("Plaintext") is None
+    release.in_container(f"{release.name}-0", "sidecar", "pgvigilctl", "list")
+    for pod in release.nodes_of_members():
+        assert "ignoring common name" not in release.kubectl("logs", pod, "-c", "etcd")
     return f"primary {primary}"
 
 

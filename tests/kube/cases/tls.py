@@ -11,7 +11,6 @@ from lab import released
 from lab.docker import CommandFailed
 
 from . import DEFAULTS, case
-from .heal import postmaster_killed
 
 ROLLOUT_S = 400
 DNS_S = 45  # the address of a replaced pod or Service stays cached for 30 s
@@ -104,18 +103,6 @@ def expect_refusal(context, mode):
     wait_rollout(release)
     release.wait_healthy(180)
     assert data_pods() == before
-
-
-@case("tls-default", short=True)
-def default(context):
-    """Default values: etcd refuses anonymous clients, replication is verified, clients may choose; failover works."""
-    release, _ = context.up()
-    assert_secure(release)
-    assert release.event("Plaintext") is None
-    release.in_container(f"{release.name}-0", "sidecar", "pgvigilctl", "list")
-    for pod in release.nodes_of_members():
-        assert "ignoring common name" not in release.kubectl("logs", pod, "-c", "etcd")
-    return postmaster_killed(context)
 
 
 @case("tls-ca-lost")
