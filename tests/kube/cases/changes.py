@@ -21,7 +21,7 @@ def change_template(context):
     return began, before
 
 
-@case("rolling-restart", both=True)
+@case("rolling-restart-slice", routing="slice")
 def rolling_restart(context):
     """A changed pod template: standby and witness first, then the primary after a switchover."""
     began, before = change_template(context)
