@@ -5,10 +5,12 @@ import signal
 
 from lab.cluster import BIN, DATA, wait_for
 from lab.docker import docker
+from suite import speed
 
 from . import case, evidence, now, within
 
 ROUTED = 1.2  # seconds: kube-proxy holds a change back for one at most, and has to write it
+LINGERS = 2   # seconds for which a former primary's guards outlive PostgreSQL
 
 
 @case("postmaster-killed", short=True)
@@ -143,7 +145,9 @@ def node_stopped(context, stop, **options):
     writer.wait_writes(30)
     gap = writer.gap(began - 1)
     stayed = ended - min(ack.at for ack in list(writer.acks) if ack.node == new.name and ack.at > began)
-    assert stayed > ROUTED, f"{old} was gone {stayed:.2f} s after {new} had its first write: whom kube-proxy still led there had no answer"
+    assert stayed > ROUTED or not speed.enforced, f"{old} was gone {stayed:.2f} s after {new} had its first write: whom kube-proxy still led there had no answer"
+    lingered = ended - max(ack.at for ack in list(writer.acks) if ack.node == old.name)
+    assert lingered > LINGERS, f"{old} was gone {lingered:.2f} s after its last write"
     came_after_shutdown(old, new)
     assert evidence.message("the guard exited unexpectedly") not in old.logs(), "an end in order was taken for a death"
     old.start()
