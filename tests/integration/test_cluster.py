@@ -24,7 +24,7 @@ SANITIZED = ("postmaster-killed", "switchover", "node-killed-ttl3", "both-data-l
              "settings-reload-and-restart")
 # What `make check` runs. The longest cases start early, so that the lanes end together.
 CHECK = ("partition-primary-from-all", "pooler-switchover", "doctor-degraded", "diverged-old-primary",
-         "container-stop", "all-killed", "node-crashed", "node-killed-ttl3", "sidecar-restarted-ttl3",
+         "container-stop", "all-killed", "node-crashed", "node-killed-ttl3", "sidecar-restarted",
          "postmaster-killed", "standby-killed", "switchover")
 # These use nothing that lab/processes.py lacks: no images, volumes or packet filters.
 WITHOUT_CONTAINERS = ("node-crashed", "postmaster-killed", "switchover", "standby-killed", "standby-stopped",

@@ -499,7 +499,7 @@ class Cluster:
 
         def moved():
             holder = self.raft_leader()
-            if holder is not node:  # etcd gives a transfer up that takes longer than an election
+            if holder not in (None, node):  # etcd gives a transfer up that takes longer than an election
                 holder.exec("etcdctl", f"--endpoints=http://{holder.ip}:{holder.etcd_port}", "move-leader", format(wanted, "x"))
             return self.raft_leader() is node
         wait_for(f"raft leader {node}", moved, 20)

@@ -48,10 +48,10 @@ def slots(node):
     return {row[0] for row in node.sql("select slot_name from pg_replication_slots")}
 
 
-def archiving(context, ttl=3, **parameters):
+def archiving(context, **parameters):
     """A cluster under load whose archive is up to date; (cluster, primary, standby)."""
     parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "wal_keep_size": "16MB", **parameters}
-    cluster = context.up(ttl=ttl, shared=True, edit=small_wal, dcs={"postgresql": {"parameters": parameters}})
+    cluster = context.up(shared=True, edit=small_wal, dcs={"postgresql": {"parameters": parameters}})
     context.load()
     primary, standby = roles(cluster)
     (name,) = write_segments(primary, 1)
@@ -171,7 +171,7 @@ def quick_switchover(context, old, new):
 @case("switchover-archiver-hung", short=True)
 def archiver_hung(context):
     """A hung archiver does not delay a switchover, and its files are archived afterwards."""
-    cluster, old, new = archiving(context, ttl=10)
+    cluster, old, new = archiving(context)
     cluster.witness.exec("touch", "/shared/hang")
     names = write_segments(old, 2)
     words = quick_switchover(context, old, new)

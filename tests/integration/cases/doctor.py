@@ -163,7 +163,7 @@ def no_quorum(context):
 @case("doctor-archive")
 def failing_archive(context):
     """A failing archive_command is reported under "archive" until it works again."""
-    cluster, primary, _ = archiving(context, ttl=10)
+    cluster, primary, _ = archiving(context)
     assert wait_healthy(cluster.witness).checks["archive"] == "ok"
     backlog(context, primary)
     wait_problems(cluster.witness, {("archive", "archive-failing", primary.name)})

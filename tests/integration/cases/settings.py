@@ -44,7 +44,7 @@ def refused_by_reload(cluster, writer, primary):
 @case("settings-reload-and-restart", short=True)
 def settings(context):
     """Reload-only parameters and pg_hba take effect; a restart-only one shows as pending restart until it is restarted."""
-    cluster = context.up(ttl=3, edit=hba_of_the_cluster)
+    cluster = context.up(edit=hba_of_the_cluster)
     primary = cluster.leader()
     status, _ = primary.rest("/config", "PATCH", {"postgresql": {"parameters": {"work_mem": "7MB",
                                                                                 "max_connections": 80}}})

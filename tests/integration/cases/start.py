@@ -130,7 +130,7 @@ def foreign(context):
 def diverge(context, postgresql=None, before=lambda cluster: None, **options):
     """A primary that has commits of its own is killed while its standby is cut off; it comes back and has diverged.
     before(cluster) is called on the healthy cluster."""
-    cluster = context.up(ttl=3, dcs={"postgresql": postgresql or {}}, **options)
+    cluster = context.up(dcs={"postgresql": postgresql or {}}, **options)
     before(cluster)
     writer = context.load()
     old = cluster.leader()

@@ -51,7 +51,7 @@ def assert_secure(cluster):
     members = json.loads(cluster.etcd("member", "list", "-w", "json"))["members"]
     assert [member["peerURLs"][0][:6] for member in members] == ["https:"] * 3
     for node in cluster.voters:
-        assert can_write(standby, node, "https", *AS_MEMBER)
+        wait_for(f"a write to {node} over TLS", lambda n=node: can_write(standby, n, "https", *AS_MEMBER), 10)
         assert not can_write(standby, node, "http"), f"{node} accepts plaintext"
     assert not can_write(standby, primary, "https", AS_MEMBER[0]), "etcd needs no client certificate"
     assert "sslmode='verify-full'" in standby.sql("show primary_conninfo")[0][0]

@@ -217,18 +217,18 @@ def scheduled_restart(context, cluster, node, check):
     tool = Patronictl(cluster)
     context.more.append(tool.close)
 
-    def seen():
-        return next(m for m in node.rest("/cluster")[1]["members"] if m["name"] == node.name).get("scheduled_restart")
+    def seen(by):
+        return next(m for m in by.rest("/cluster")[1]["members"] if m["name"] == node.name).get("scheduled_restart")
     status, body = node.rest("/restart", "POST", {"schedule": "2099-01-01T00:00:00+00:00", "restart_pending": True})
     assert (status, body) == (202, "Restart scheduled"), (status, body)
-    wait_for("the scheduled restart in /cluster", seen, 5)
+    wait_for("the scheduled restart in /cluster", lambda: all(map(seen, cluster.data)), 5)
     check("cluster_has_scheduled_action", want=2)
     row = tool.members()[node.name]
     assert "2099-01-01" in row["Scheduled restart"], row
     assert "2099-01-01" in node.ctl("list"), "not in pgvigilctl list"
     out = tool("flush", "demo", node.name, "restart", "--force")
     assert f"Success: flush scheduled restart for member {node.name}" in out, out
-    wait_for("no scheduled restart in /cluster", lambda: not seen(), 5)
+    wait_for("no scheduled restart in /cluster", lambda: not any(map(seen, cluster.data)), 5)
     check("cluster_has_scheduled_action")
 
 
@@ -272,7 +272,7 @@ def check_patroni(context):
     check("node_patroni_version", "--patroni-version", version, node=primary)
     status, _ = primary.rest("/config", "PATCH", {"pause": True, "postgresql": {"parameters": {"max_connections": 70}}})
     assert status == 200
-    wait_for("maintenance", lambda: primary.rest("/cluster")[1].get("pause"), 10)
+    wait_for("maintenance", lambda: all(n.rest("/cluster")[1].get("pause") for n in cluster.data), 10)
     check("cluster_is_in_maintenance", want=2)
     wait_for("pending restart", lambda: standby.rest("/patroni")[1].get("pending_restart"), 10)
     check("node_is_pending_restart", node=standby, want=2)
@@ -280,7 +280,7 @@ def check_patroni(context):
     assert status == 200
     wait_for("no maintenance", lambda: not primary.rest("/cluster")[1].get("pause"), 10)
     standby.stop(30)
-    wait_for("one member", lambda: "CRITICAL" in check("cluster_has_replica", "--critical", "1:", want=(2, 3)), 20, 0.5)
+    wait_for("one member", lambda: "CRITICAL" in check("cluster_has_replica", "--critical", "1:", want=(0, 2, 3)), 20, 0.5)
     check("cluster_has_leader")
     return "14 checks"
 
@@ -313,7 +313,7 @@ def who_answers(address):
 @case("vip-manager", short=True)
 def vip_manager(context):
     """One vip-manager watches the leader key in etcd, another asks REST: each one's address follows the primary."""
-    cluster = context.up(ttl=3)
+    cluster = context.up()
     context.load()
     by_etcd, by_rest = f"{cluster.subnet}.77", f"{cluster.subnet}.78"
     for node in cluster.data:

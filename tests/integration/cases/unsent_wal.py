@@ -139,7 +139,7 @@ def with_tls(context):
 @case("unsent-wal-next-segment")
 def next_segment(context):
     """The unsent WAL completes a segment, which reaches the archive with the same bytes."""
-    cluster, old, new = archiving(context, ttl=10)
+    cluster, old, new = archiving(context)
 
     def standby_has_spare():
         wait_archived(cluster, write_segments(old, 2))
