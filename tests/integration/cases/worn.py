@@ -115,7 +115,7 @@ def wait_confirmed(cluster, leader):
 @case("many-promotions")
 def many_promotions(context):
     """A cluster in its 142nd timeline or later, whose history is longer than what is compared: failover and rewind as ever."""
-    cluster = context.up(ttl=3)
+    cluster = context.up()
     for _ in range(2):  # a standby confirms in between: that must not be older than the histories are long
         first = cluster.leader()
         wait_confirmed(cluster, first)
