@@ -51,7 +51,7 @@ def guard_environment(context):
     wait_for("archiving", lambda: old.sql("select last_archived_wal from pg_stat_archiver") == [(segment,)], 8)
     docker("kill", container_of(old))
     cluster.wait_leader(30, other_than=old)
-    old.exec("rm", f"{DATA}/pg/data/pg_wal/{segment}")
+    assert old.exec("find", f"{DATA}/pg/data/pg_wal", "-name", segment, "-print", "-delete")  # its pin too
     old.heal()
     docker("start", container_of(old))
     check_environment(old, "rewind.env")
