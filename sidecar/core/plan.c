@@ -432,12 +432,12 @@ static void plan_restart(struct plan_builder *plan)
     plan_start_primary(plan);
 }
 
-/* Stops the server, to restart it without restore_command. Skips before_stop, because a promotion
- * may be waiting for this restart. */
+/* Stops the server, to restart it without restore_command. A promotion may be waiting for this
+ * restart, so it skips before_stop, and waits for no cascading standby or archiver. */
 static void plan_bypass_archive(struct plan_builder *plan)
 {
     add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
-    add_stop_and_kill(plan, STOP_MS);
+    add_urgent_stop(plan, STOP_MS, "", false);
 }
 
 /* --- rejoining --- */

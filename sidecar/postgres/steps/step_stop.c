@@ -20,8 +20,8 @@ struct stop {
     unsigned rounds;        /* rounds of expedite_stop that have seen the shutdown checkpoint */
 };
 
-/* Keeps WAL senders and the archiver from delaying the fast shutdown of a primary while clients
- * wait for the next primary.
+/* Keeps WAL senders and the archiver from delaying a fast shutdown while clients wait for the next
+ * primary. A standby has both if it cascades and has archive_mode = always.
  *
  * PostgreSQL waits for logical WAL senders before the shutdown checkpoint, and for physical ones
  * and the archiver after it. Only the standbys in step.names need the shutdown record. The other
@@ -47,7 +47,7 @@ static void stop_archiver_if_due(struct pg_op *op, const struct tool_result *res
 {
     struct controldata control;
     if (result->exit_code != 0 || controldata_parse(result->output, &control, NULL) != ERR_OK ||
-        control.state != CONTROL_SHUT_DOWN ||
+        !controldata_is_shut_down(&control) ||
         ++op_state(op, struct stop)->rounds < ARCHIVER_ROUNDS || op_elapsed_ms(op) < ARCHIVER_MS ||
         op->ticket != NULL)
         return;

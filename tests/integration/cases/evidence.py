@@ -51,11 +51,15 @@ def planned(node, step):
     return sum(step in steps.split(", ") for steps in plans)
 
 
+def assert_no_shutdown_timed_out(node):
+    message("step: %s failed after")
+    assert f"step: {message('fast stop')} failed after" not in node.logs(), f"the shutdown of {node} timed out"
+
+
 def assert_handed_over(old):
     """The former leader released its key, and did not wait for the timeout of a shutdown before that."""
     leader_key.assert_handed_over(old.cluster.etcd)
-    message("step: %s failed after")
-    assert f"step: {message('fast stop')} failed after" not in old.logs(), f"the shutdown of {old} timed out"
+    assert_no_shutdown_timed_out(old)
 
 
 def assert_no_standby_timed_out(primary):

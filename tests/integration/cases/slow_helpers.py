@@ -52,6 +52,33 @@ def restore_hung(context):
     return words
 
 
+@case("restore-command-hung-with-consumers")
+def restore_hung_with_consumers(context):
+    """The standby's archiver hangs too, and its WAL consumer is frozen. Its restart waits for neither."""
+    cluster = context.up(dcs={"postgresql": {"parameters": {
+        "restore_command": RESTORE, "archive_mode": "always",
+        "archive_command": "while test -e /tmp/hang; do touch /tmp/archiving; sleep 0.1; done"}}})
+    writer = context.load()
+    old, new = roles(cluster)
+    source = f"host={new.ip} user=postgres password={PASSWORDS['postgres']}"
+    docker("exec", "-d", cluster.witness.container, "pg_receivewal", "-D", "/tmp", "-d", source)
+    wait_for("the consumer streams", lambda: new.sql("select state from pg_stat_replication") == [("streaming",)], 20, 0.2)
+    assert cluster.witness.signal(r"^\S*pg_receivewal", signal.SIGSTOP) == 1
+    new.exec("touch", "/tmp/hang")
+    old.sql("select pg_switch_wal()")
+    wait_for("the standby's archiver hangs", lambda: new.exec("ls", "/tmp/archiving"), 20, 0.2)
+    began = now()
+    os.kill(old.postmaster(), signal.SIGKILL)
+    cluster.wait_leader(60, other_than=old)
+    writer.wait_writes(30)
+    assert evidence.planned(new, "disable restore_command")
+    evidence.assert_no_shutdown_timed_out(new)
+    words = within("write gap", writer.gap(began), cluster.ttl)
+    new.exec("rm", "/tmp/hang")
+    context.settle()
+    return words
+
+
 @case("remote-apply-replay-paused")
 def replay_paused(context):
     """One remote_apply commit waits for a paused standby while other commits keep its flush position moving."""

@@ -38,6 +38,15 @@ START_TEST(the_lease_is_checked_after_pre_promote)
 }
 END_TEST
 
+START_TEST(restart_without_restore_command_waits_for_no_consumer)
+{
+    const struct step *step = step_of(ACT_BYPASS_ARCHIVE, STEP_STOP_FAST);
+    ck_assert(step->urgent);
+    ck_assert_uint_eq(step->names.n, 0);
+    ck_assert(!step->until_no_commits && !step[1].until_no_commits);
+}
+END_TEST
+
 START_TEST(only_planned_stops_run_before_stop)
 {
     static const enum action planned[] = { ACT_HANDOVER, ACT_RESTART, ACT_LEAVE, ACT_RECLONE };
@@ -139,6 +148,7 @@ int main(void)
     TCase *tests = tcase_create("plan_scripts");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, the_lease_is_checked_after_pre_promote);
+    tcase_add_test(tests, restart_without_restore_command_waits_for_no_consumer);
     tcase_add_loop_test(tests, only_planned_stops_run_before_stop, 0, 4);
     tcase_add_test(tests, primary_stop_timeout);
     tcase_add_loop_test(tests, what_ends_a_script, 0, 5);
