@@ -355,6 +355,9 @@ static void on_healed(struct sim *sim, const struct event *event)
     (void)event;
     sim->healed_us = sim->now_us;
     sim->healed_primary = sim->healed_copies = false;
+    for (int i = 0; i < sim->n;
+         i++) /* a shutdown that already hangs must still be ended by a kill */
+        sim->pg[i].hung = false;
     fault_person_looks(sim);
     say_line(sim, -1, "everything is healed");
 }

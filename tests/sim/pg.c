@@ -322,7 +322,7 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->restore_hung_us = 0;
     pg->without_archive = sim->node[node].bypasses_archive;
     pg->replaying = pg->start != START_FAILS_AT_ONCE;
-    pg->hung = rng_chance(&sim->rng, 20);
+    pg->hung = rng_chance(&sim->rng, 20) && sim->healed_us == 0;
     pg->sync_names = pg->sync_names_disk;
     pg->flag = pg->sync_names.kind != SYNC_NAMES_EMPTY;
     pg->connected = false;

@@ -50,6 +50,7 @@ static const struct {
     { 33276, NULL, "the operator counted an accept on a frozen node as done" },
     { 6408, NULL, "a stopping node released the key beside a primary that was started by hand" },
     { 7481, NULL, "a search of the WAL that had no result was never repeated" },
+    { 19730, NULL, "backends still hung in two shutdowns in a row after the faults had ended" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };
 
