@@ -72,7 +72,7 @@ def degraded(context):
         report = wait_healthy(node, *options)
         assert {name for name, status in report.checks.items() if status != "ok"} == {
             "archive", "backup", "certificates"}
-    text = witness.ctl("doctor", ok=None)
+    text = wait_for("exit status 0 with the text format", lambda: witness.ctl("doctor"), 60, 0.5)
     assert all(name in text for name in CHECKS), text
     for options in ("--wait", "--timeout 0", "--timeout soon", "n1"):
         assert witness.exec("sh", "-c", f"pgvigilctl doctor {options} >/dev/null 2>&1; echo $?") == "2", options
