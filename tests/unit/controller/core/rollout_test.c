@@ -556,6 +556,69 @@ START_TEST(recovery_takes_no_second_vote)
 }
 END_TEST
 
+START_TEST(the_primary_restarts_last_whatever_its_name)
+{
+    all_new();
+    (void)text_copy(cluster.leader, LIMIT_NAME, "db-1");
+    cluster.n_members = 0;
+    add_member("db-0", MEMBER_ROLE_REPLICA);
+    add_member("db-1", MEMBER_ROLE_PRIMARY);
+    names_add(&view.pending_restarts, "db-0");
+    names_add(&view.pending_restarts, "db-1");
+    ck_assert_str_eq(decided(), "restart db-0");
+}
+END_TEST
+
+START_TEST(a_standby_leader_does_not_count_as_a_streaming_standby)
+{
+    all_new();
+    cluster.sync = (struct sync_state){ .exists = false };
+    cluster.members[0].role = MEMBER_ROLE_STANDBY_LEADER;
+    cluster.members[0].streaming = true;
+    names_add(&view.pending_restarts, "db-0");
+    ck_assert_str_eq(decided(), "restart db-0");
+    cluster.members[1].streaming = false;
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
+}
+END_TEST
+
+START_TEST(a_single_member_restarts_without_a_synchronous_standby)
+{
+    all_new();
+    pods.n = cluster.n_members = 1;
+    view.replicas = 1;
+    cluster.sync.standbys.n = 0;
+    names_add(&view.pending_restarts, "db-0");
+    ck_assert_str_eq(decided(), "restart db-0");
+}
+END_TEST
+
+START_TEST(a_pod_on_a_lost_node_does_not_hold_the_rollout_after_a_scale_in)
+{
+    struct pod *surplus = add_pod("db-2", COMPONENT_DATA, "old");
+    surplus->deleting = true;
+    ck_assert_int_eq(rollout_decide(&view).action, ROLLOUT_WAIT);
+    surplus->overdue_ms = 1;
+    ck_assert_str_eq(decided(), "delete db-1");
+}
+END_TEST
+
+START_TEST(recovery_needs_no_votes_for_a_pod_that_has_none)
+{
+    cluster.leader[0] = '\0';
+    cluster.configured = true;
+    (void)text_copy(pods.pod[0].revision, LIMIT_LABEL, "new");
+    view.voters.known = false;
+    pods.pod[1].has_running_container = false;
+    ck_assert_str_eq(replaced(), "none");
+    if (_i == 0)
+        view.witness_exists = false;
+    else
+        voting("0");
+    ck_assert_str_eq(replaced(), "db-1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("roll");
@@ -583,6 +646,11 @@ int main(void)
     tcase_add_loop_test(tcase, a_primary_that_lost_its_lease_keeps_its_vote, 0, 2);
     tcase_add_test(tcase, a_stale_pod_status_is_no_evidence);
     tcase_add_test(tcase, recovery_takes_no_second_vote);
+    tcase_add_test(tcase, the_primary_restarts_last_whatever_its_name);
+    tcase_add_test(tcase, a_standby_leader_does_not_count_as_a_streaming_standby);
+    tcase_add_test(tcase, a_single_member_restarts_without_a_synchronous_standby);
+    tcase_add_test(tcase, a_pod_on_a_lost_node_does_not_hold_the_rollout_after_a_scale_in);
+    tcase_add_loop_test(tcase, recovery_needs_no_votes_for_a_pod_that_has_none, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
