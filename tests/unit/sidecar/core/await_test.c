@@ -369,6 +369,32 @@ START_TEST(a_step_without_a_peer_reaches_no_leader)
 }
 END_TEST
 
+/* The rules can repair such a primary, but only once the plan has ended. */
+START_TEST(a_primary_that_refuses_the_sidecar_ends_the_wait)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.pg.state = PG_STARTING;
+    view.pg.no_session = NO_SESSION_FAILING;
+    ck_assert_int_eq(ask(&view, STEP_AWAIT_PRIMARY), AWAIT_FAILED);
+    view.pg.in_recovery = true; /* the promotion may still open it */
+    ck_assert_int_eq(ask(&view, STEP_AWAIT_PRIMARY), AWAIT_NOT_YET);
+}
+END_TEST
+
+START_TEST(a_checkpoint_is_awaited_only_on_a_running_primary)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.pg.primary.checkpointed = false;
+    ck_assert_int_eq(ask(&view, STEP_CHECKPOINT), AWAIT_NOT_YET);
+    view.pg.in_recovery = _i == 0;
+    view.pg.state = _i == 1 ? PG_STOPPING : PG_UP;
+    view.pg.primary.checkpointed = _i == 2;
+    ck_assert_int_eq(ask(&view, STEP_CHECKPOINT), AWAIT_YES);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/await");
@@ -390,6 +416,8 @@ int main(void)
     tcase_add_test(tests, shutdown_record);
     tcase_add_test(tests, no_shutdown_record);
     tcase_add_test(tests, a_step_without_a_peer_reaches_no_leader);
+    tcase_add_test(tests, a_primary_that_refuses_the_sidecar_ends_the_wait);
+    tcase_add_loop_test(tests, a_checkpoint_is_awaited_only_on_a_running_primary, 0, 3);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

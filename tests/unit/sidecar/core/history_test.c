@@ -440,6 +440,22 @@ START_TEST(data_that_was_recovered_by_hand_is_kept_for_an_unknown_history)
 }
 END_TEST
 
+/* Two interrupted promotions can choose the same number. */
+START_TEST(the_latest_timeline_is_recognized_by_its_fork)
+{
+    struct view view;
+    leader_on_two(&view);
+    view.dcs.history_end = view.dcs.confirmed.entries[0];
+    ck_assert(!history_is_latest(&view));
+    view.pg.timeline = view.dcs.confirmed;
+    ck_assert(history_is_latest(&view));
+    view.pg.timeline.entries[0].switch_at--;
+    ck_assert(!history_is_latest(&view));
+    view.pg.timeline.tli++; /* promoted, and /history is not written yet */
+    ck_assert(history_is_latest(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/history");
@@ -468,6 +484,7 @@ int main(void)
     tcase_add_test(tests, a_recovery_target_that_is_not_this_members_own_protects_nothing);
     tcase_add_loop_test(tests, data_that_was_recovered_by_hand_is_kept_for_an_unknown_history, 0,
                         2);
+    tcase_add_test(tests, the_latest_timeline_is_recognized_by_its_fork);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -26,6 +26,8 @@ static const struct {
     { "3D000", "FATAL:  database \"d\" does not exist", LOGIN_FAULT_ACCESS },
     { "55000", "FATAL:  cannot connect to invalid database \"d\"", LOGIN_FAULT_ACCESS },
     { "42501", "FATAL:  permission denied for database \"d\"", LOGIN_FAULT_ACCESS },
+    { "42501", "FATAL:  permission denied for database \"base/d\"", LOGIN_FAULT_ACCESS },
+    { "42501", "FATAL:  permission denied for database \"base/\"", LOGIN_FAULT_ACCESS },
 };
 
 START_TEST(only_a_failure_that_every_client_shares_is_the_servers)
@@ -52,6 +54,16 @@ START_TEST(a_login_that_hangs_is_no_evidence)
 }
 END_TEST
 
+START_TEST(only_lost_shared_memory_calls_for_a_restart)
+{
+    ck_assert(login_fault_ends_with_restart(
+        "FATAL:  58P01: could not open shared memory segment \"/PostgreSQL.123\""));
+    ck_assert(!login_fault_ends_with_restart("FATAL:  58P01: could not open file \"base/5/1259\""));
+    ck_assert(!login_fault_ends_with_restart(
+        "FATAL:  53100: could not resize shared memory segment \"/PostgreSQL.123\""));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("login_fault");
@@ -60,6 +72,7 @@ int main(void)
                         sizeof(failures) / sizeof(failures[0]));
     tcase_add_test(tests, a_login_that_hangs_is_no_evidence);
     tcase_add_test(tests, another_database_is_tried_only_after_a_refusal);
+    tcase_add_test(tests, only_lost_shared_memory_calls_for_a_restart);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

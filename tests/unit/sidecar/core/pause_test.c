@@ -440,6 +440,46 @@ START_TEST(a_voter_stays_connected_to_an_unmanaged_last_leader)
 }
 END_TEST
 
+/* The flag would keep the requested candidate from being promoted. */
+START_TEST(last_leader_does_not_mark_during_a_failover)
+{
+    struct view view;
+    paused(&view, restarted_sidecar);
+    view.dcs.holder.released = true;
+    DECIDES(&view, "pause", ACT_SUSPEND_FENCING);
+    view_ask_failover(&view, "", "b");
+    DECIDES(&view, "pause", ACT_WAIT);
+    view.pg.down.unmanaged = view.pg.down.unmanaged_primary = FACT_TRUE;
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+}
+END_TEST
+
+/* It has acknowledged no commit that the candidate could lack. */
+START_TEST(a_crashed_standby_leader_may_switch_over)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    paused(&view, view_of_lost_postmaster);
+    view.policy.standby_cluster = view.pg.in_recovery = true;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_ask_failover(&view, "a", "b");
+    ck_assert(pause_decide_failover_request(&view, &decision));
+    ck_assert_int_eq(decision.action, ACT_RELEASE);
+    ck_assert_str_eq(decision.peer, "b");
+}
+END_TEST
+
+/* S1: the candidate has every acknowledged commit. */
+START_TEST(a_synchronous_switchover_needs_no_clean_shutdown)
+{
+    struct view view;
+    paused(&view, view_of_lost_postmaster);
+    view_ask_failover(&view, "a", "b");
+    pass_check(&view);
+    ck_assert_str_eq(DECIDES(&view, "release-to-successor", ACT_RELEASE).peer, "b");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/pause");
@@ -468,6 +508,9 @@ int main(void)
     tcase_add_test(tests, no_failover_past_an_unmanaged_primary_without_the_guard);
     tcase_add_test(tests, only_a_primary_must_shut_down_cleanly_before_a_switchover);
     tcase_add_test(tests, a_voter_stays_connected_to_an_unmanaged_last_leader);
+    tcase_add_test(tests, last_leader_does_not_mark_during_a_failover);
+    tcase_add_test(tests, a_crashed_standby_leader_may_switch_over);
+    tcase_add_test(tests, a_synchronous_switchover_needs_no_clean_shutdown);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

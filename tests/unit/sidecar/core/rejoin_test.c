@@ -83,6 +83,34 @@ START_TEST(the_suspension_ends_with_the_rejoin_or_in_time)
 }
 END_TEST
 
+START_TEST(the_suspension_needs_pg_rewind_and_a_promotion)
+{
+    static struct view view;
+    succeed(&view, false, false);
+    ck_assert(rejoin_suspends_recycling(&view));
+    view.policy.use_rewind = _i != 0;
+    view.pg.in_recovery = _i == 1;
+    if (_i == 2)
+        view.memory.promoted_at = (struct mono){ 0 };
+    ck_assert(!rejoin_suspends_recycling(&view));
+}
+END_TEST
+
+START_TEST(offered_wal_is_fetched_only_by_an_open_standby_outside_a_pause)
+{
+    static struct view view;
+    view_of_leaderless(&view);
+    view.dcs.holder =
+        (struct lease_holder){ .exists = true, .released = true, .name = "b", .wal_token = "t" };
+    ck_assert(rejoin_fetches_wal(&view));
+    view.pg.state = _i == 0 ? PG_STARTING : PG_UP;
+    view.pg.in_recovery = _i != 1;
+    view.policy.pause = _i == 2;
+    view.dcs.n_peers = _i == 3 ? 0 : 1;
+    ck_assert(!rejoin_fetches_wal(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rejoin");
@@ -91,6 +119,9 @@ int main(void)
     tcase_add_loop_test(tests, wal_in_doubt_is_not_offered, 0, 4);
     tcase_add_test(tests, recycling_is_suspended_after_a_crash_or_loss);
     tcase_add_loop_test(tests, the_suspension_ends_with_the_rejoin_or_in_time, 0, 3);
+    tcase_add_loop_test(tests, the_suspension_needs_pg_rewind_and_a_promotion, 0, 3);
+    tcase_add_loop_test(tests, offered_wal_is_fetched_only_by_an_open_standby_outside_a_pause, 0,
+                        4);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

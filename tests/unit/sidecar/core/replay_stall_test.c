@@ -491,6 +491,20 @@ START_TEST(io_of_the_startup_process_is_progress)
 }
 END_TEST
 
+/* S1: no other member may have every acknowledged commit. */
+START_TEST(a_member_of_sync_stays_eligible_unless_its_replay_hangs)
+{
+    view.memory.replay.stall = _i == 0 ? REPLAY_STALL_DIVERGED : REPLAY_STALL_NO_WAL;
+    view.memory.replay.left_behind = _i == 1;
+    ck_assert(replay_blocks_promotion(&view));
+    view.dcs.sync =
+        (struct sync_state){ .exists = true, .leader = "b", .standbys = view_names("a", NULL) };
+    ck_assert(!replay_blocks_promotion(&view));
+    view.memory.replay.stall = REPLAY_STALL_HUNG;
+    ck_assert(replay_blocks_promotion(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/replay_stall");
@@ -529,6 +543,7 @@ int main(void)
     tcase_add_test(tests, a_member_of_sync_may_take_over_unless_its_replay_hangs);
     tcase_add_loop_test(tests, only_a_start_that_a_running_primary_refuses_is_reported, 0, 3);
     tcase_add_test(tests, io_of_the_startup_process_is_progress);
+    tcase_add_loop_test(tests, a_member_of_sync_stays_eligible_unless_its_replay_hangs, 0, 2);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

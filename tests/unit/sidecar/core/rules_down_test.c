@@ -68,6 +68,9 @@ START_TEST(releases_without_a_guard)
     view.dcs.reachable = false;
     DECIDES(&view, "guard-away", ACT_WAIT);
     view.dcs.reachable = true;
+    view.dcs.loaded = false;
+    DECIDES(&view, "guard-away", ACT_WAIT);
+    view.dcs.loaded = true;
     view.no_time_jump = false;
     DECIDES(&view, "guard-away", ACT_WAIT);
     view.no_time_jump = true;

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "../../support/view_stub.h"
+#include "sidecar/core/history.h"
 #include "sidecar/core/rules.h"
 #include "tests/unit/support/suite.h"
 
@@ -270,6 +271,24 @@ START_TEST(wal_is_missing)
 }
 END_TEST
 
+/* A refusal by another standby says nothing about the leader's history. */
+START_TEST(does_not_rewind_when_a_cascading_upstream_refuses)
+{
+    struct view view;
+    struct decision decision = { .action = ACT_WAIT };
+    diverged(&view);
+    view.dcs.confirmed_exists = false;
+    view.pg.standby.follow_stuck = view.pg.standby.starved = true;
+    view.pg.standby.upstream_check = UPSTREAM_SERVES;
+    view_add_peer(&view, "c");
+    copy_member_name(view.tags.replicatefrom, "c");
+    copy_member_name(view.pg.standby.upstream, "c");
+    ck_assert(!rule_rewind_running_standby(&view, &decision));
+    copy_member_name(view.pg.standby.upstream, "b");
+    DECIDES(&view, "rewind-running", ACT_REWIND);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/rules_standby");
@@ -287,6 +306,7 @@ int main(void)
     tcase_add_loop_test(tests, reloads_for_a_moved_upstream, 0, 2);
     tcase_add_test(tests, each_alone);
     tcase_add_test(tests, wal_is_missing);
+    tcase_add_test(tests, does_not_rewind_when_a_cascading_upstream_refuses);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

@@ -555,6 +555,84 @@ START_TEST(a_slow_self_test_counts_until_the_next_is_overdue)
 }
 END_TEST
 
+START_TEST(a_stalled_leader_clears_an_obsolete_request)
+{
+    stalled_leader(TTL);
+    view_ask_failover(&view, "c", "b");
+    ck_assert(DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER).preempts);
+}
+END_TEST
+
+START_TEST(an_asynchronous_shutdown_under_way_is_not_preempted)
+{
+    stalled_leader(TTL);
+    asynchronous();
+    view_ask_failover(&view, "a", "b");
+    view_edit_walsender(&view, "b")->flush--;
+    DECIDES(&view, "stalled", ACT_CLEAR_FAILOVER);
+    view.pg.state = PG_STOPPING;
+    view.pg.state_since = view.now;
+    ck_assert(!DECIDES(&view, "stopping", ACT_WAIT).preempts);
+}
+END_TEST
+
+static void leader_with_failing_logins(void)
+{
+    stalled_leader(0);
+    view.pg.stall = (struct stall_facts){ .login_since = ago(4 * TTL) };
+}
+
+START_TEST(failing_logins_do_not_release_the_key_without_etcd)
+{
+    leader_with_failing_logins();
+    DECIDES(&view, "stalled", ACT_RELEASE);
+    view.dcs.reachable = false;
+    DECIDES(&view, "store-away", ACT_WAIT);
+}
+END_TEST
+
+/* The usual handover needs a session. */
+START_TEST(a_failover_kills_an_asynchronous_leader_that_gives_no_session)
+{
+    leader_with_failing_logins();
+    asynchronous();
+    view.pg.state = PG_STARTING;
+    view.pg.no_session = NO_SESSION_FAILING;
+    DECIDES(&view, "starting", ACT_WAIT);
+    view_ask_failover(&view, "", "b");
+    ck_assert_str_eq(DECIDES(&view, "stalled", ACT_RELEASE).peer, "b");
+}
+END_TEST
+
+START_TEST(without_a_stall_timeout_failing_logins_restart_only_on_request)
+{
+    leader_with_failing_logins();
+    asynchronous();
+    view.pg.stall.restart_repairs = true;
+    DECIDES(&view, "stalled", ACT_RESTART);
+    view.policy.stall_timeout_ms = 0;
+    DECIDES(&view, "idle", ACT_WAIT);
+    view.requests.restart = true;
+    DECIDES(&view, "stalled", ACT_RESTART);
+    view.pg.state = PG_STOPPING;
+    view.pg.state_since = view.now;
+    DECIDES(&view, "stopping", ACT_WAIT);
+}
+END_TEST
+
+/* Without a leader, only a fault that a restart repairs is worth waiting for. */
+START_TEST(a_standby_with_failing_logins_is_only_the_last_resort)
+{
+    view_of_standby(&view);
+    view.pg.stall = (struct stall_facts){ .login_since = ago(TTL) };
+    ck_assert(stall_blocks_promotion(&view));
+    view.dcs.leader_exists = false;
+    ck_assert(!stall_blocks_promotion(&view));
+    view.pg.stall.restart_repairs = true;
+    ck_assert(stall_blocks_promotion(&view));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/stall");
@@ -593,6 +671,12 @@ int main(void)
     tcase_add_test(tests, failing_logins_replace_a_leader_only_without_loss);
     tcase_add_test(tests, a_standby_without_new_sessions_restarts_once_when_it_is_needed);
     tcase_add_test(tests, a_slow_self_test_counts_until_the_next_is_overdue);
+    tcase_add_test(tests, a_stalled_leader_clears_an_obsolete_request);
+    tcase_add_test(tests, an_asynchronous_shutdown_under_way_is_not_preempted);
+    tcase_add_test(tests, failing_logins_do_not_release_the_key_without_etcd);
+    tcase_add_test(tests, a_failover_kills_an_asynchronous_leader_that_gives_no_session);
+    tcase_add_test(tests, without_a_stall_timeout_failing_logins_restart_only_on_request);
+    tcase_add_test(tests, a_standby_with_failing_logins_is_only_the_last_resort);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

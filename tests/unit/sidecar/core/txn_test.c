@@ -418,6 +418,17 @@ START_TEST(a_response_or_another_revision_ends_the_doubt)
 }
 END_TEST
 
+START_TEST(a_skipped_timeline_number_is_recorded_even_if_history_is_current)
+{
+    reset(view_of_leader);
+    view.pg.timeline = (struct timeline){ .tli = 3, .n = 1, .entries = { { 1, VIEW_LSN } } };
+    SENDS(STEP_WRITE_HISTORY, "leader.create=100 -> timeline");
+    ck_assert_uint_eq(op.txn.timeline, 3);
+    view.dcs.timeline = 3;
+    SENDS_NOTHING(STEP_WRITE_HISTORY);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("txn");
@@ -440,6 +451,7 @@ int main(void)
     tcase_add_test(tcase, attempts_end_at_the_deadline);
     tcase_add_test(tcase, an_earlier_attempt_is_recognised_by_all_its_writes);
     tcase_add_test(tcase, a_response_or_another_revision_ends_the_doubt);
+    tcase_add_test(tcase, a_skipped_timeline_number_is_recorded_even_if_history_is_current);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
