@@ -11,6 +11,7 @@
 #include "http/http.h"
 #include "sidecar/observe/peer_answer.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/until.h"
 #include "json/json.h"
 
 static struct loop *loop;
@@ -60,6 +61,12 @@ static void teardown(void)
     loop_free(loop);
 }
 
+static bool has_result(size_t peer)
+{
+    peers_fill_view(peers, clock_mono(), &view);
+    return view.peers[peer].asked;
+}
+
 /* Part 4: all at once, bounded by 1 s; who does not answer does not block. */
 START_TEST(all_are_asked_at_once)
 {
@@ -70,8 +77,7 @@ START_TEST(all_are_asked_at_once)
     add_peer("dead", "http://127.0.0.1:1/patroni");
     struct mono began = clock_mono();
     peers_request_status(peers, &view, 500);
-    run_for(loop, 300);
-    peers_fill_view(peers, clock_mono(), &view);
+    WAIT_UNTIL(loop, has_result(0) && has_result(1) && has_result(4));
     ck_assert(view.peers[0].asked && view.peers[0].answered && view.peers[0].in_recovery);
     ck_assert_uint_eq(view.peers[0].position, 500);
     ck_assert_uint_eq(view.peers[0].timeline.tli, 3);
@@ -81,8 +87,7 @@ START_TEST(all_are_asked_at_once)
     ck_assert(view.peers[3].asked && !view.peers[3].answered);
     ck_assert(view.peers[4].asked && !view.peers[4].answered);
     ck_assert(!peers_idle(peers));
-    while (!peers_idle(peers))
-        run_for(loop, 10);
+    WAIT_UNTIL(loop, peers_idle(peers));
     ck_assert_int_le(mono_diff(clock_mono(), began), 1300);
     peers_fill_view(peers, clock_mono(), &view);
     ck_assert(view.peers[2].asked && !view.peers[2].answered);
@@ -97,25 +102,23 @@ START_TEST(answers_grow_old)
 {
     add_peer("b", stubs[0].url);
     peers_request_status(peers, &view, 500);
-    run_for(loop, 100);
-    peers_request_status(peers, &view, 500);
-    run_for(loop, 100);
+    WAIT_UNTIL(loop, peers_idle(peers));
+    struct mono answered = clock_mono();
+    peers_request_status(peers, &view, 60000);
+    ck_assert(peers_idle(peers));
     ck_assert_int_eq(stubs[0].asked, 1);
-    peers_request_status(peers, &view, 100);
-    run_for(loop, 100);
-    ck_assert_int_eq(stubs[0].asked, 2);
     stubs[0].body = "{\"state\":\"stopped\"}"; /* its Postgres cannot be asked: no answer */
     run_for(loop, 600);
     peers_request_status(peers, &view, 500);
-    run_for(loop, 100);
-    peers_fill_view(peers, clock_mono(), &view);
+    WAIT_UNTIL(loop, peers_idle(peers));
+    ck_assert_int_eq(stubs[0].asked, 2);
+    struct mono failed = clock_mono();
+    peers_fill_view(peers, mono_add(answered, 1000), &view);
     ck_assert(view.peers[0].answered); /* the former one */
-    run_for(loop, 1500);
     view.peers[0].answered = false;
-    peers_fill_view(peers, clock_mono(), &view);
+    peers_fill_view(peers, mono_add(answered, 2100), &view);
     ck_assert(view.peers[0].asked && !view.peers[0].answered);
-    run_for(loop, 800);
-    peers_fill_view(peers, clock_mono(), &view);
+    peers_fill_view(peers, mono_add(failed, 2100), &view);
     ck_assert(!view.peers[0].asked);
 }
 END_TEST
