@@ -36,7 +36,7 @@ TIMED = ("postmaster-killed", "dns-down-postmaster-killed", "reader-blocks-repla
          "partition-primary-from-all", "quorum-failover", "stall-fsync", "stall-postmaster-stopped", "stall-unkillable",
          "stall-requests", "standby-stopped", "standby-killed", "standby-returns-with-everything",
          "standby-silent-ttl3", "standby-silent-ttl10", "sidecar-restarted", "witness-lost-ttl10", "pooler-node-lost",
-         "pooler-bounds", "backup-async-throughput")
+         "pooler-bounds", "backup-async-throughput", "restore-command-hung-with-consumers")
 # These have a stage of "make check-all" to themselves, and otherwise run only by name.
 OWN_STAGE = ("debian-package",)
 

@@ -38,12 +38,17 @@ START_TEST(the_lease_is_checked_after_pre_promote)
 }
 END_TEST
 
-START_TEST(restart_without_restore_command_waits_for_no_consumer)
+START_TEST(a_standby_waits_for_consumers_only_under_a_leader)
 {
-    const struct step *step = step_of(ACT_BYPASS_ARCHIVE, STEP_STOP_FAST);
+    static const enum action restarts[] = { ACT_BYPASS_ARCHIVE, ACT_RESTART };
+    view_of_standby(&view);
+    ck_assert(!step_of(restarts[_i], STEP_STOP_FAST)->urgent);
+    view.dcs.leader_exists = false;
+    const struct step *step = step_of(restarts[_i], STEP_STOP_FAST);
     ck_assert(step->urgent);
     ck_assert_uint_eq(step->names.n, 0);
     ck_assert(!step->until_no_commits && !step[1].until_no_commits);
+    ck_assert_ptr_null(step_of(restarts[_i], STEP_AWAIT_SYNC_REMOVAL));
 }
 END_TEST
 
@@ -148,7 +153,7 @@ int main(void)
     TCase *tests = tcase_create("plan_scripts");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, the_lease_is_checked_after_pre_promote);
-    tcase_add_test(tests, restart_without_restore_command_waits_for_no_consumer);
+    tcase_add_loop_test(tests, a_standby_waits_for_consumers_only_under_a_leader, 0, 2);
     tcase_add_loop_test(tests, only_planned_stops_run_before_stop, 0, 4);
     tcase_add_test(tests, primary_stop_timeout);
     tcase_add_loop_test(tests, what_ends_a_script, 0, 5);
