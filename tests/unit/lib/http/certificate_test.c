@@ -103,6 +103,33 @@ START_TEST(a_digest_has_at_most_64_digits)
 }
 END_TEST
 
+/* Appends a copy of the CA's certificate that expires at this time. */
+static void add_expiring(time_t expiry_s)
+{
+    BIO *out = BIO_new(BIO_s_mem());
+    X509 *x509 = X509_dup(pki.ca_cert);
+    ASN1_TIME_set(X509_getm_notAfter(x509), expiry_s);
+    X509_sign(x509, pki.ca_key, EVP_sha256());
+    PEM_write_bio_X509(out, x509);
+    char *bytes;
+    long len = BIO_get_mem_data(out, &bytes);
+    text_add_bytes(&cert, bytes, (size_t)len);
+    X509_free(x509);
+    BIO_free(out);
+}
+
+START_TEST(a_chain_expires_with_its_first_certificate_and_authorities_with_the_last)
+{
+    ck_assert_int_eq(certificate_expiry_s("not PEM", false), 0);
+    add_expiring(2000000000);
+    add_expiring(1900000000);
+    add_expiring(2100000000);
+    add_expiring(2050000000);
+    ck_assert_int_eq(certificate_expiry_s(text_str(&cert), false), 1900000000);
+    ck_assert_int_eq(certificate_expiry_s(text_str(&cert), true), 2100000000);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("http/certificate");
@@ -113,6 +140,7 @@ int main(void)
     tcase_add_test(tcase, a_missing_part_is_named);
     tcase_add_test(tcase, a_host_name_is_matched_too);
     tcase_add_test(tcase, a_digest_has_at_most_64_digits);
+    tcase_add_test(tcase, a_chain_expires_with_its_first_certificate_and_authorities_with_the_last);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -140,6 +140,8 @@ START_TEST(history_gives_content_to_its_leader_only)
     /* A promotion has skipped a number, or /history is out of date. */
     put("members/b", "{\"role\":\"primary\",\"timeline\":5,\"pgvigil_fork\":[3,300]}");
     ck_assert_uint_eq(read()->peers[0].timeline.tli, 0);
+    put("members/b", "{\"role\":\"primary\",\"timeline\":5,\"pgvigil_fork\":[2,199]}");
+    ck_assert_uint_eq(read()->peers[0].timeline.tli, 0);
     put("members/b", "{\"role\":\"primary\",\"timeline\":5,\"pgvigil_fork\":[2,200]}");
     ck_assert_uint_eq(read()->peers[0].timeline.tli, 5);
 }
@@ -220,6 +222,52 @@ START_TEST(an_unusable_history_gives_no_timeline)
 }
 END_TEST
 
+START_TEST(only_a_valid_number_is_the_recorded_timeline)
+{
+    static const struct {
+        const char *value;
+        uint32_t timeline;
+    } cases[] = { { "5", 5 },          { "4294967295", UINT32_MAX },
+                  { "4294967301", 0 }, { "-1", 0 },
+                  { "\"5\"", 0 },      { "five", 0 } };
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        put("pgvigil/timeline", cases[i].value);
+        ck_assert_uint_eq(read()->timeline, cases[i].timeline);
+    }
+}
+END_TEST
+
+START_TEST(a_standby_leader_has_the_timeline_that_history_describes)
+{
+    put("members/b", "{\"role\":\"standby_leader\",\"timeline\":1}");
+    ck_assert_uint_eq(read()->peers[0].timeline.tli, 1); /* it needs no history */
+    put("members/b", "{\"role\":\"standby_leader\",\"timeline\":2}");
+    ck_assert_uint_eq(read()->peers[0].timeline.tli, 0);
+    put("history", "[[1,100,\"x\",\"2026-01-31T00:00:00+00:00\",\"c\"]]");
+    ck_assert_uint_eq(read()->peers[0].timeline.tli, 2);
+    ck_assert_uint_eq(words.view.peers[0].timeline.entries[0].switch_at, 100);
+}
+END_TEST
+
+START_TEST(a_published_receive_position_is_kept)
+{
+    put("members/b", "{\"role\":\"replica\",\"xlog_location\":4711,\"receive_lsn\":4000}");
+    ck_assert_uint_eq(read()->peers[0].member.receive_lsn, 4000);
+}
+END_TEST
+
+/* L6: the member that was left out can never answer. */
+START_TEST(a_failsafe_list_with_an_impossible_name_is_incomplete)
+{
+    char list[LIMIT_NAME + 32];
+    (void)snprintf(list, sizeof(list), "{\"a\":\"\",\"%0*d\":\"\"}", (int)LIMIT_NAME, 0);
+    put("failsafe", list);
+    ck_assert_uint_eq(read()->failsafe.n, 2);
+    ck_assert(names_has(&words.view.failsafe, "a"));
+    ck_assert(names_has(&words.view.failsafe, "/unreadable"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cluster_view");
@@ -237,6 +285,10 @@ int main(void)
     tcase_add_test(tcase, keys_with_impossible_names_are_not_members);
     tcase_add_test(tcase, unreadable_status_and_own_key_claim_nothing);
     tcase_add_test(tcase, an_unusable_history_gives_no_timeline);
+    tcase_add_test(tcase, only_a_valid_number_is_the_recorded_timeline);
+    tcase_add_test(tcase, a_standby_leader_has_the_timeline_that_history_describes);
+    tcase_add_test(tcase, a_published_receive_position_is_kept);
+    tcase_add_test(tcase, a_failsafe_list_with_an_impossible_name_is_incomplete);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -137,6 +137,7 @@ START_TEST(answers_are_parsed)
         { "{\"xlog\":{}}", ERR_OK, 0, true },
         { "{\"xlog\":null}", ERR_PROTOCOL, 0, false },
         { "{\"xlog\":{\"location\":\"0/1\"}}", ERR_PROTOCOL, 0, false },
+        { "{\"xlog\":{\"received_location\":\"0/1\"}}", ERR_PROTOCOL, 0, false },
         { "{}", ERR_PROTOCOL, 0, false },
         { "[", ERR_PROTOCOL, 0, false },
         { "", ERR_PROTOCOL, 0, false },
@@ -163,6 +164,7 @@ START_TEST(votes_are_parsed)
     } cases[] = {
         { STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":7,\"location\":10}}}", { 7, 10 } },
         { STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":-1,\"location\":10}}}", { 0, 0 } },
+        { STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":7,\"location\":-1}}}", { 0, 0 } },
         { STANDBY_B ",\"pgvigil\":{\"vote\":true}}", { 0, 0 } },
         { STANDBY_B ",\"pgvigil\":{}}", { 0, 0 } },
         { STANDBY_B "}", { VOTE_OF_PATRONI, 9 } },
@@ -180,6 +182,55 @@ START_TEST(votes_are_parsed)
 }
 END_TEST
 
+static void ask_and_fill(void)
+{
+    peers_request_status(peers, &view, 0);
+    WAIT_UNTIL(loop, peers_idle(peers));
+    peers_fill_view(peers, clock_mono(), &view);
+}
+
+/* S9: a pod's address may have passed to another member. */
+START_TEST(a_vote_counts_only_for_the_member_that_cast_it)
+{
+    stubs[0].body = stubs[1].body =
+        STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":7,\"location\":10}}}";
+    add_peer("b", stubs[0].url);
+    add_peer("c", stubs[1].url);
+    ask_and_fill();
+    ck_assert(view.peers[0].answered && view.peers[1].answered);
+    ck_assert_uint_eq(view.peers[0].vote.position, 10);
+    ck_assert_uint_eq(view.peers[1].vote.position, LSN_NONE);
+}
+END_TEST
+
+/* It dates from before the promotion. */
+START_TEST(the_answer_of_the_new_leader_is_ignored)
+{
+    add_peer("b", stubs[0].url);
+    add_peer("c", stubs[1].url);
+    view.leader_exists = true;
+    text_copy(view.leader, sizeof(view.leader), "b");
+    view.peers[0].timeline.tli = 4;
+    ask_and_fill();
+    ck_assert(!view.peers[0].answered && view.peers[1].answered);
+    ck_assert_uint_eq(view.peers[0].timeline.tli, 4);
+}
+END_TEST
+
+START_TEST(new_members_are_asked_however_many_have_left)
+{
+    for (int member = 0; member <= LIMIT_MEMBERS; member++) {
+        char name[LIMIT_NAME];
+        (void)snprintf(name, sizeof(name), "m%d", member);
+        view.n_peers = 0;
+        view.peers[0].answered = false;
+        add_peer(name, stubs[0].url);
+        ask_and_fill();
+        ck_assert_msg(view.peers[0].answered, "%s", name);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("peers");
@@ -190,6 +241,9 @@ int main(void)
     tcase_add_test(tcase, answers_grow_old);
     tcase_add_test(tcase, answers_are_parsed);
     tcase_add_test(tcase, votes_are_parsed);
+    tcase_add_test(tcase, a_vote_counts_only_for_the_member_that_cast_it);
+    tcase_add_test(tcase, the_answer_of_the_new_leader_is_ignored);
+    tcase_add_test(tcase, new_members_are_asked_however_many_have_left);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
