@@ -3,11 +3,11 @@
 struct names stops_from_json(const json_t *json)
 {
     struct names names = { .n = 0 };
-    size_t at;
-    const json_t *name;
-    json_array_foreach (json, at, name)
-        if (json_is_string(name))
-            names_add(&names, json_string_value(name));
+    for (size_t i = 0; i < json_array_size(json); i++) {
+        const char *name = json_string_value(json_array_get(json, i));
+        if (name != NULL)
+            names_add(&names, name);
+    }
     return names;
 }
 

@@ -396,8 +396,11 @@ bool candidate_decide_resumption(const struct view *view, struct decision *decis
     if (!wanted || requested_other_candidate(view) != NULL ||
         reason_not_to_acquire_key(view) != NULL)
         return false;
-    if (!candidate_is_eligible(view, text))
-        return view->dcs.recording && set_decision(decision, ACT_WAIT, "no leader: %s", text);
+    if (!candidate_is_eligible(view, text)) {
+        if (!view->dcs.recording)
+            return false;
+        return set_decision(decision, ACT_WAIT, "no leader: %s", text);
+    }
     const char *delay = view->dcs.leader_exists ? "its previous leader key has not expired yet"
                                                 : reason_to_delay_acquiring_key(view, text);
     decision->resumes = decision->poll_peers = true;
