@@ -596,6 +596,48 @@ START_TEST(last_leader_does_not_resume_a_cluster_that_etcd_does_not_know)
 }
 END_TEST
 
+START_TEST(only_a_starting_rival_that_sends_wal_delays_an_open_standby)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    make_asynchronous(&view);
+    view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
+    view.pg.standby.streaming = true;
+    candidate_update_memory(&view);
+    DECIDES(&view, "race", ACT_WAIT);
+    copy_member_name(view.pg.standby.upstream, "c");
+    DECIDES(&view, "race", ACT_ACQUIRE);
+}
+END_TEST
+
+START_TEST(starting_rival_is_timed_only_during_a_race)
+{
+    struct view view;
+    view_of_leaderless(&view);
+    view_edit_peer(&view, "b")->member.state = MEMBER_STARTING;
+    candidate_update_memory(&view);
+    ck_assert_int_eq(view.memory.rival_starts_since.ms, view.now.ms);
+    view_edit_peer(&view, "b")->has_key = _i != 0;
+    view.dcs.leader_exists = _i == 1;
+    view.pg.state = _i == 2 ? PG_STARTING : PG_UP;
+    candidate_update_memory(&view);
+    ck_assert_int_eq(view.memory.rival_starts_since.ms, 0);
+}
+END_TEST
+
+START_TEST(last_leader_waits_for_its_old_key_but_not_for_a_lost_member)
+{
+    struct view view;
+    view_of_stopped_leader(&view);
+    struct peer *peer = view_edit_peer(&view, "b");
+    peer->has_key = peer->asked = false;
+    DECIDES(&view, "resume-primary", ACT_ACQUIRE);
+    view.dcs.leader_exists = true;
+    copy_member_name(view.dcs.leader, "a");
+    ck_assert(DECIDES(&view, "resume-primary", ACT_WAIT).resumes);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("core/comeback");
@@ -630,6 +672,9 @@ int main(void)
     tcase_add_test(tests, alarm_proposes_a_failover_only_if_the_leader_would_yield);
     tcase_add_test(tests, alarm_does_not_change_during_a_takeover);
     tcase_add_test(tests, last_leader_does_not_resume_a_cluster_that_etcd_does_not_know);
+    tcase_add_test(tests, only_a_starting_rival_that_sends_wal_delays_an_open_standby);
+    tcase_add_loop_test(tests, starting_rival_is_timed_only_during_a_race, 0, 3);
+    tcase_add_test(tests, last_leader_waits_for_its_old_key_but_not_for_a_lost_member);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
