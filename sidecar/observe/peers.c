@@ -134,13 +134,13 @@ void peers_request_status(struct peers *peers, const struct dcs_view *view, int6
 static void fill_peer(const struct query *query, struct mono now, struct peer *peer)
 {
     bool asked_lately = query->sent.ms != INT64_MAX && mono_diff(now, query->sent) < PEER_ANSWER_MS;
-    /* A peer with a request in progress does not count as asked, unless the previous request has
-     * just failed. Otherwise two silent peers whose requests overlap would block a failover
-     * forever. */
+    /* A peer that was asked and has not answered counts as unreachable, so a request in progress
+     * counts only beside a recent result. That includes a failure, or two silent peers whose
+     * requests overlap would block a failover forever. */
     bool failed_lately =
         query->failed_at.ms != 0 && mono_diff(now, query->failed_at) < PEER_ANSWER_MS;
-    peer->asked = asked_lately && (query->call == NULL || query->answered || failed_lately);
     peer->answered = query->answered && mono_diff(now, query->answer_sent) < PEER_ANSWER_MS;
+    peer->asked = asked_lately && (query->call == NULL || peer->answered || failed_lately);
     if (!peer->answered)
         return;
     peer->in_recovery = query->answer.in_recovery;

@@ -123,6 +123,20 @@ START_TEST(answers_grow_old)
 }
 END_TEST
 
+/* A leader race would otherwise pass over a rival that is about to report more WAL. */
+START_TEST(an_expired_answer_does_not_make_a_peer_unreachable)
+{
+    add_peer("b", stubs[0].url);
+    peers_request_status(peers, &view, 0);
+    WAIT_UNTIL(loop, peers_idle(peers));
+    WAIT_UNTIL(loop, !has_result(0));
+    peers_request_status(peers, &view, 0);
+    ck_assert(!has_result(0));
+    WAIT_UNTIL(loop, has_result(0));
+    ck_assert(view.peers[0].answered);
+}
+END_TEST
+
 START_TEST(answers_are_parsed)
 {
     static const struct {
@@ -239,6 +253,7 @@ int main(void)
     tcase_add_checked_fixture(tcase, setup, teardown);
     tcase_add_test(tcase, all_are_asked_at_once);
     tcase_add_test(tcase, answers_grow_old);
+    tcase_add_test(tcase, an_expired_answer_does_not_make_a_peer_unreachable);
     tcase_add_test(tcase, answers_are_parsed);
     tcase_add_test(tcase, votes_are_parsed);
     tcase_add_test(tcase, a_vote_counts_only_for_the_member_that_cast_it);
