@@ -126,6 +126,13 @@ START_TEST(a_port_that_is_taken)
 }
 END_TEST
 
+START_TEST(an_oversized_body_is_refused_before_it_is_sent)
+{
+    ck_assert_ptr_nonnull(
+        strstr(ask("GET /known HTTP/1.1\r\nContent-Length: 99999999\r\n\r\n"), " 413 "));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("status");
@@ -136,6 +143,7 @@ int main(void)
     tcase_add_test(tcase, who_does_not_behave);
     tcase_add_test(tcase, both_families);
     tcase_add_test(tcase, a_port_that_is_taken);
+    tcase_add_test(tcase, an_oversized_body_is_refused_before_it_is_sent);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
