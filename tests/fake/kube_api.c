@@ -339,7 +339,8 @@ static void change(struct connection *connection, const char *path, const json_t
     }
 }
 
-static void make(struct connection *connection, const char *path, const json_t *body)
+static void make(struct connection *connection, const char *path, const char *query,
+                 const json_t *body)
 {
     struct kube_api *api = connection->api;
     const char *name =
@@ -350,10 +351,28 @@ static void make(struct connection *connection, const char *path, const json_t *
         refuse(connection, 409, "already exists");
         return;
     }
+    char dry_run[8];
+    if (parameter(query, "dryRun", dry_run, sizeof(dry_run))[0] != '\0') {
+        answer(connection, 201, body);
+        return;
+    }
     json_t *made = json_deep_copy(body);
     take_string_data(made);
     kube_api_put(api, text_str(&full), made);
     answer(connection, 201, kube_api_get(api, text_str(&full)));
+}
+
+static void remove_object(struct connection *connection, const char *path, const json_t *options)
+{
+    const json_t *object = kube_api_get(connection->api, path);
+    auto_json json_t *wanted =
+        json_pack("{s:O*}", "metadata", json_object_get(options, "preconditions"));
+    if (differs(wanted, object, "uid") || differs(wanted, object, "resourceVersion")) {
+        refuse(connection, 409, "Precondition failed");
+        return;
+    }
+    answer(connection, 200, object);
+    kube_api_delete(connection->api, path);
 }
 
 static void note_patience(struct kube_api *api, const char *query)
@@ -379,11 +398,10 @@ static void serve(struct connection *connection, const char *method, char *path,
     } else if (strcmp(method, "PUT") == 0 && ++api->counts.puts > 0)
         change(connection, path, body, false);
     else if (strcmp(method, "POST") == 0 && ++api->counts.posts > 0)
-        make(connection, path, body);
-    else if (strcmp(method, "DELETE") == 0 && find(api, path) != NULL) {
-        answer(connection, 200, kube_api_get(api, path));
-        kube_api_delete(api, path);
-    } else if (parameter(query, "watch", text, sizeof(text))[0] == '1')
+        make(connection, path, query, body);
+    else if (strcmp(method, "DELETE") == 0 && find(api, path) != NULL)
+        remove_object(connection, path, body);
+    else if (parameter(query, "watch", text, sizeof(text))[0] == '1')
         watch(connection, path, query);
     else if (query != NULL && strstr(query, "limit=") != NULL)
         list(connection, path, query);

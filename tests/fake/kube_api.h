@@ -1,7 +1,7 @@
 #pragma once
 /* A Kubernetes API as the controller uses it, on the loop of the test: any collection of objects,
  * named by their paths; resourceVersion, uid, list in pages, watch with bookmarks, merge patch, 409 on
- * another uid or version, 410 for what is compacted; and faults on order. */
+ * another uid or version, 410 for what is compacted, dry runs of a POST; and faults on order. */
 #include <jansson.h>
 #include <stdbool.h>
 

@@ -182,6 +182,50 @@ START_TEST(versions)
 }
 END_TEST
 
+static struct pod with_changes(json_t *changes)
+{
+    auto_json json_t *object = example();
+    struct pod pod;
+    ck_assert_int_eq(json_object_update_recursive(object, changes), 0);
+    json_decref(changes);
+    ck_assert_int_eq(pod_from_json(object, "role", &pod, NULL), ERR_OK);
+    return pod;
+}
+
+START_TEST(only_the_controllers_own_gate_and_finalizer_count)
+{
+    const bool own = _i == 0;
+    const struct pod pod = with_changes(
+        json_pack("{s:{s:[s,s*],s:{s:s}},s:{s:[{s:s},{s:s}]}}", "metadata", "finalizers",
+                  "example.com/a", own ? POD_REPLACING_FINALIZER : NULL, "annotations",
+                  POD_SOURCE_ANNOTATION, "u-0", "spec", "schedulingGates", "name", "example.com/a",
+                  "name", own ? POD_SCHEDULING_GATE : "example.com/b"));
+    ck_assert(pod.replacing == own && pod.gated == own);
+    ck_assert_str_eq(pod.source_uid, "u-0");
+}
+END_TEST
+
+START_TEST(a_pod_has_ended_only_in_a_final_phase)
+{
+    static const char *const phases[] = { "Succeeded", "Failed", "Unknown", "Pending" };
+    const struct pod pod = with_changes(json_pack("{s:{s:s}}", "status", "phase", phases[_i]));
+    ck_assert_int_eq(pod.ended, _i < 2);
+}
+END_TEST
+
+START_TEST(a_late_update_of_a_replaced_pod_is_ignored)
+{
+    static struct pod_table table;
+    const struct pod old = { .name = "db-0", .uid = "old", .version = 1, .maybe_primary = true };
+    const struct pod new = { .name = "db-0", .uid = "new", .version = 2 };
+    ck_assert(pod_table_put(&table, &old) && pod_table_put(&table, &new));
+    ck_assert(!pod_table_put(&table, &old) && !pod_table_remove(&table, old.name, old.uid));
+    ck_assert_uint_eq(table.pods.n, 1);
+    ck_assert_str_eq(table.pods.pod[0].uid, "new");
+    ck_assert(!table.pods.pod[0].maybe_primary);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pods");
@@ -194,6 +238,9 @@ int main(void)
     tcase_add_test(tcase, ended_pods_without_data_are_gone);
     tcase_add_test(tcase, versions);
     tcase_add_test(tcase, poolers_make_room_for_a_member);
+    tcase_add_loop_test(tcase, only_the_controllers_own_gate_and_finalizer_count, 0, 2);
+    tcase_add_loop_test(tcase, a_pod_has_ended_only_in_a_final_phase, 0, 4);
+    tcase_add_test(tcase, a_late_update_of_a_replaced_pod_is_ignored);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
