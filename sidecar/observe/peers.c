@@ -86,11 +86,13 @@ static void on_answer(void *arg, const struct http_result *result)
 {
     struct query *query = arg;
     struct err err = { .code = result->code };
-    struct peer_answer answer;
+    struct peer_answer answer = { 0 };
     if (result->code != ERR_OK)
         err_set(&err, result->code, "%s", result->error);
     else
         peer_answer_parse(result->body, result->body_len, &answer, &err);
+    if (err.code == ERR_OK && answer.name[0] != '\0' && strcmp(answer.name, query->name) != 0)
+        err_set(&err, ERR_CONFLICT, "its address now belongs to %s", answer.name);
     if (err.code == ERR_OK) {
         query->answered = true;
         query->answer_sent = query->sent;
@@ -145,9 +147,7 @@ static void fill_peer(const struct query *query, struct mono now, struct peer *p
         return;
     peer->in_recovery = query->answer.in_recovery;
     peer->position = query->answer.position;
-    bool name_matches =
-        strcmp(query->answer.name, peer->member.name) == 0; /* addresses get reused */
-    peer->vote = name_matches ? query->answer.vote : (struct vote){ .position = LSN_NONE };
+    peer->vote = query->answer.vote;
     if (peer->timeline.tli != query->answer.timeline) /* else keep the history read from etcd */
         peer->timeline = (struct timeline){ .tli = query->answer.timeline };
 }

@@ -204,15 +204,17 @@ static void ask_and_fill(void)
 }
 
 /* S9: a pod's address may have passed to another member. */
-START_TEST(a_vote_counts_only_for_the_member_that_cast_it)
+START_TEST(an_answer_counts_only_for_the_member_that_gave_it)
 {
     stubs[0].body = stubs[1].body =
         STANDBY_B ",\"pgvigil\":{\"vote\":{\"revision\":7,\"location\":10}}}";
     add_peer("b", stubs[0].url);
     add_peer("c", stubs[1].url);
     ask_and_fill();
-    ck_assert(view.peers[0].answered && view.peers[1].answered);
+    ck_assert(view.peers[0].answered);
     ck_assert_uint_eq(view.peers[0].vote.position, 10);
+    ck_assert(view.peers[1].asked && !view.peers[1].answered);
+    ck_assert_uint_eq(view.peers[1].position, LSN_NONE);
     ck_assert_uint_eq(view.peers[1].vote.position, LSN_NONE);
 }
 END_TEST
@@ -256,7 +258,7 @@ int main(void)
     tcase_add_test(tcase, an_expired_answer_does_not_make_a_peer_unreachable);
     tcase_add_test(tcase, answers_are_parsed);
     tcase_add_test(tcase, votes_are_parsed);
-    tcase_add_test(tcase, a_vote_counts_only_for_the_member_that_cast_it);
+    tcase_add_test(tcase, an_answer_counts_only_for_the_member_that_gave_it);
     tcase_add_test(tcase, the_answer_of_the_new_leader_is_ignored);
     tcase_add_test(tcase, new_members_are_asked_however_many_have_left);
     suite_add_tcase(suite, tcase);
