@@ -168,6 +168,9 @@ static void publish(struct sidecar *sidecar, const struct member *self)
         confirmed_add_record_boundary(&sidecar->boundaries, facts->boundary);
         publish_status(sidecar->publish, view->pg.position);
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
+    } else if (!view->lease.owns_key) {
+        publish_status(sidecar->publish,
+                       LSN_NONE); /* or its next term could begin with this position */
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
