@@ -418,23 +418,22 @@ static void plan_stop_standby(struct plan_builder *plan)
     add_planned_stop(plan, STOP_MS);
 }
 
-/* Stops a standby that is to start again. Unless another member leads, clients may be waiting for
- * its promotion. */
-static void add_stop_to_restart(struct plan_builder *plan)
+/* Unless another member leads, clients may be waiting for this standby's promotion, and nobody would
+ * remove it from /sync. */
+static void add_stop_to_restart_standby(struct plan_builder *plan)
 {
-    if (view_other_leads(plan->view))
-        add_stop_and_kill(plan, STOP_MS);
-    else
-        add_urgent_stop(plan, STOP_MS, "", false);
+    if (view_other_leads(plan->view)) {
+        plan_stop_standby(plan);
+        return;
+    }
+    add_before_stop_script(plan);
+    add_urgent_stop(plan, STOP_MS, "", false);
 }
 
 static void plan_restart(struct plan_builder *plan)
 {
     if (!view_is_primary(plan->view)) {
-        if (view_other_leads(plan->view)) /* only a leader removes it */
-            add_leave_sync(plan, false);
-        add_before_stop_script(plan);
-        add_stop_to_restart(plan);
+        add_stop_to_restart_standby(plan);
         add_step_for_peer(plan, STEP_START_STANDBY, QUICK_MS);
         return;
     }
@@ -445,12 +444,12 @@ static void plan_restart(struct plan_builder *plan)
     plan_start_primary(plan);
 }
 
-/* Stops the server, to restart it without restore_command. Skips before_stop, because a promotion
- * may be waiting for this restart. */
+/* Stops the server, to restart it without restore_command. A promotion, or commits in strict mode,
+ * may be waiting for this restart, so it skips before_stop and waits for no archiver. */
 static void plan_bypass_archive(struct plan_builder *plan)
 {
     add_step(plan, STEP_BYPASS_ARCHIVE, QUICK_MS);
-    add_stop_to_restart(plan);
+    add_urgent_stop(plan, STOP_MS, "", false);
 }
 
 /* --- rejoining --- */

@@ -38,11 +38,12 @@ START_TEST(the_lease_is_checked_after_pre_promote)
 }
 END_TEST
 
-START_TEST(a_standby_waits_for_consumers_only_under_a_leader)
+START_TEST(a_restart_that_clients_may_wait_for_is_urgent)
 {
     static const enum action restarts[] = { ACT_BYPASS_ARCHIVE, ACT_RESTART };
     view_of_standby(&view);
-    ck_assert(!step_of(restarts[_i], STEP_STOP_FAST)->urgent);
+    ck_assert(step_of(restarts[_i], STEP_STOP_FAST)->urgent ==
+              (restarts[_i] == ACT_BYPASS_ARCHIVE));
     view.dcs.leader_exists = false;
     const struct step *step = step_of(restarts[_i], STEP_STOP_FAST);
     ck_assert(step->urgent);
@@ -153,7 +154,7 @@ int main(void)
     TCase *tests = tcase_create("plan_scripts");
     tcase_add_checked_fixture(tests, set_up, NULL);
     tcase_add_test(tests, the_lease_is_checked_after_pre_promote);
-    tcase_add_loop_test(tests, a_standby_waits_for_consumers_only_under_a_leader, 0, 2);
+    tcase_add_loop_test(tests, a_restart_that_clients_may_wait_for_is_urgent, 0, 2);
     tcase_add_loop_test(tests, only_planned_stops_run_before_stop, 0, 4);
     tcase_add_test(tests, primary_stop_timeout);
     tcase_add_loop_test(tests, what_ends_a_script, 0, 5);
