@@ -169,8 +169,8 @@ static void publish(struct sidecar *sidecar, const struct member *self)
         publish_status(sidecar->publish, view->pg.position);
         failsafe_key_publish(sidecar->publish, sidecar->cluster, self, view);
     } else if (!view->lease.owns_key) {
-        publish_status(sidecar->publish,
-                       LSN_NONE); /* or its next term could begin with this position */
+        /* A retry could otherwise write the old position once this member holds the key again. */
+        publish_status(sidecar->publish, LSN_NONE);
     }
     archive_keys_exchange(postgres_archiver(sidecar->postgres), sidecar->cluster, view,
                           sidecar->publish);
