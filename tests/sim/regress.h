@@ -51,6 +51,8 @@ static const struct {
     { 6408, NULL, "a stopping node released the key beside a primary that was started by hand" },
     { 7481, NULL, "a search of the WAL that had no result was never repeated" },
     { 19730, NULL, "backends still hung in two shutdowns in a row after the faults had ended" },
+    { 45143, NULL,
+      "a reinit from the remote was judged by the server of a member that does not exist" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },
 };
 
