@@ -263,8 +263,9 @@ void pause_update_memory(struct view *view)
 {
     struct pause_memory *memory = &view->memory.pause;
     bool paused = view->policy.pause, down = !view->guard.tree_alive;
+    /* The guard's report that the server is down may arrive only after the pause. */
     memory->exposed = view->pg.state != PG_UP &&
-                      (memory->exposed || (down && (paused || has_own_suspension_flag(view))));
+                      (memory->exposed || paused || (down && has_own_suspension_flag(view)));
     memory->checked &= down && reason_to_stop_unmanaged(view) != NULL;
     memory->leaderless = !view->dcs.leader_exists && (memory->leaderless || paused);
     memory->stays_down &= paused && down;

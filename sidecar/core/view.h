@@ -132,7 +132,7 @@ struct cascade_memory {
 
 /* State of manual operations while the cluster is paused (core/pause.h). */
 #define PAUSE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                     \
-    /* PostgreSQL was down during a pause, so an unmanaged server may be running */                \
+    /* PostgreSQL was not up during a pause, so an unmanaged server may be running */                \
     FIELD(bool, exposed)                                                                           \
     /* An unmanaged server was stopped or ruled out at a time when no new one could start. */      \
     FIELD(bool, checked)                                                                           \

@@ -46,6 +46,21 @@ START_TEST(no_check_without_a_pause)
 }
 END_TEST
 
+START_TEST(checks_if_the_guard_reports_the_stop_only_after_the_pause)
+{
+    struct view view;
+    view_of_leader(&view);
+    view.policy.pause = true;
+    view.pg.state = PG_STOPPING;
+    pause_update_memory(&view);
+    struct pause_memory memory = view.memory.pause;
+    view_of_lost_postmaster(&view);
+    view.memory.pause = memory;
+    pause_update_memory(&view);
+    DECIDES(&view, "stop-unmanaged", ACT_STOP_UNMANAGED);
+}
+END_TEST
+
 /* I1: also if none was seen. */
 START_TEST(checks_before_the_key_is_released)
 {
@@ -485,6 +500,7 @@ int main(void)
     Suite *suite = suite_create("core/pause");
     TCase *tests = tcase_create("pause");
     tcase_add_test(tests, no_check_without_a_pause);
+    tcase_add_test(tests, checks_if_the_guard_reports_the_stop_only_after_the_pause);
     tcase_add_test(tests, checks_before_the_key_is_released);
     tcase_add_test(tests, unmanaged_primary_bars_the_race_and_stays_leader);
     tcase_add_loop_test(tests, unmanaged_primary_stops_before_the_key_goes, 0, 4);
