@@ -62,7 +62,8 @@ def restore_hung_with_consumers(context):
     old, new = roles(cluster)
     source = f"host={new.ip} user=postgres password={PASSWORDS['postgres']}"
     docker("exec", "-d", cluster.witness.container, "pg_receivewal", "-D", "/tmp", "-d", source)
-    wait_for("the consumer streams", lambda: new.sql("select 1 from pg_stat_replication where state = 'streaming'"), 20, 0.2)
+    wait_for("the consumer streams",
+             lambda: new.sql("select 1 from pg_stat_replication where state = 'streaming'"), 20, 0.2)
     assert cluster.witness.signal(r"^\S*pg_receivewal", signal.SIGSTOP) == 1
     new.exec("touch", "/tmp/hang")
     old.sql("select pg_switch_wal()")
