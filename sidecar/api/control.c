@@ -9,6 +9,7 @@
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/promotion.h"
+#include "sidecar/core/remote.h"
 #include "json/json.h"
 
 #define API_REQUEST_NAME(name, text) [API_##name] = (text),
@@ -208,6 +209,10 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     /* A standby leader may be reinitialized, because it clones from the remote server. */
     if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
+    if (leads && !remote_can_be_copied(state->view, reply.control.from_leader))
+        return reply_text(
+            503, "standby_cluster has no host to copy the data from; set its host, or "
+                 "its create_replica_methods to a method with no_leader and omit from_leader");
     if (!reply.control.force && state->running != NULL)
         return reply_textf(503, "%s already in progress", state->running);
     return reply;

@@ -85,7 +85,7 @@ static void update_requests(struct view *view, struct effects *effects)
     struct admin_requests *requests = &view->requests;
     /* A member that becomes leader drops its reinit request. Otherwise the old request would delete
      * its data when it is a standby again. */
-    if (requests->reinit && view->lease.owns_key && !cluster_kind(view)->data_is_copy) {
+    if (requests->reinit && view->lease.owns_key && !remote_reinit_is_due(view)) {
         requests->reinit = false;
         effects->reinit_canceled = true;
     }
@@ -375,6 +375,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     case MACHINE_REINIT:
         view->requests.reinit = effects.cycle_now = true;
         view->requests.from_leader = event->reinit.from_leader;
+        view->requests.from_remote = remote_is_wal_source(view);
         break;
     case MACHINE_ACCEPT_LOSS:
         view->requests.accept_loss = effects.cycle_now = true;

@@ -47,6 +47,18 @@ bool remote_history_is_needed(const struct view *view)
     return pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream);
 }
 
+bool remote_can_be_copied(const struct view *view, bool basebackup)
+{
+    return view->policy.remote_streams || (view->policy.remote_restores && !basebackup);
+}
+
+bool remote_reinit_is_due(const struct view *view)
+{
+    const struct admin_requests *requests = &view->requests;
+    return requests->reinit && requests->from_remote && view->policy.standby_cluster &&
+           !view->policy.promoting && remote_can_be_copied(view, requests->from_leader);
+}
+
 bool has_diverged_from_remote(const struct view *view)
 {
     const struct pg_view *pg = &view->pg;

@@ -29,6 +29,11 @@ bool cluster_demotion_in_progress(const struct view *view);
 bool remote_history_is_needed(const struct view *view);
 /* The local WAL has records that the remote primary lacks. False while that is not known. */
 bool has_diverged_from_remote(const struct view *view);
+/* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
+bool remote_can_be_copied(const struct view *view, bool basebackup);
+/* Is a reinit pending that may copy the remote? One that was requested under another leader asked
+ * for that leader's data, and this member may by now have the last copy (I2). */
+bool remote_reinit_is_due(const struct view *view);
 /* A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
  * so the check for a replaced etcd does not apply (S6). */
 bool initializes_standby_cluster(const struct view *view);

@@ -65,7 +65,7 @@ static bool decide_repair(const struct view *view, struct decision *decision)
 {
     if (!may_rewind_or_clone(view))
         return false;
-    if (view->requests.reinit)
+    if (remote_reinit_is_due(view))
         return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
     if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
         return false;

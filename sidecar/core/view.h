@@ -69,6 +69,7 @@ struct guard_view {
     FIELD(bool, standby_cluster)    /* set in /config; rules use core/cluster_kind.h */            \
     FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                \
     FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                    \
+    FIELD(bool, remote_restores)    /* standby_cluster has a replica method with no_leader */      \
     /* standby_cluster was removed, and applies only until the promotion (core/promotion.h). */    \
     FIELD(bool, promoting)                                                                         \
     FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */  \
@@ -100,6 +101,7 @@ struct poolers_view {
     FIELD(bool, reload)                                                                            \
     FIELD(bool, reinit)                                                                            \
     FIELD(bool, from_leader) /* the reinit ignores members tagged clonefrom */                     \
+    FIELD(bool, from_remote) /* the reinit was requested to copy a standby cluster's remote */     \
     FIELD(bool, accept_loss) /* promote this member without waiting for further WAL */             \
     /* "pgvigilctl accept" was run on an empty etcd: initialize it from this member's data. */     \
     FIELD(bool, claim)
@@ -132,7 +134,7 @@ struct cascade_memory {
 
 /* State of manual operations while the cluster is paused (core/pause.h). */
 #define PAUSE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                     \
-    /* PostgreSQL was not up during a pause, so an unmanaged server may be running */                \
+    /* PostgreSQL was not up during a pause, so an unmanaged server may be running */              \
     FIELD(bool, exposed)                                                                           \
     /* An unmanaged server was stopped or ruled out at a time when no new one could start. */      \
     FIELD(bool, checked)                                                                           \

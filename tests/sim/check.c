@@ -264,8 +264,6 @@ void check_replaced(struct sim *sim, int node)
 void check_leader_lived(struct sim *sim, int node)
 {
     const struct runner *runner = &sim->node[node].runner;
-    if (runner->peer_is_remote) /* not modelled; evidence.c still requires a reinit request */
-        return;
     int leader = runner->peer;
     const struct pg *pg = &sim->pg[leader];
     bool leads = pg->state == PG_UP && !pg->in_recovery;

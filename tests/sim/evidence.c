@@ -182,8 +182,6 @@ void evidence_for_recovery(struct sim *sim, int node)
 static const char *objection_to_removal(const struct sim *sim, int node, bool deletes)
 {
     const struct pg *pg = &sim->pg[node];
-    if (sim->node[node].runner.peer_is_remote && !pg->unmanaged) /* the remote has no host to ask */
-        return sim->evidence[node].reinit ? NULL : "no reinit was requested";
     const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
     if (objection != NULL || sim->evidence[node].reinit)
         return objection;

@@ -23,7 +23,6 @@ struct runner {
     uint32_t frame; /* the operation whose frame the guard has not answered; 0: none */
     int64_t began_us;
     int peer; /* that the plan's decision names */
-    bool peer_is_remote;
     bool accepts_loss;
 };
 

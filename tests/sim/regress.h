@@ -52,7 +52,7 @@ static const struct {
     { 7481, NULL, "a search of the WAL that had no result was never repeated" },
     { 19730, NULL, "backends still hung in two shutdowns in a row after the faults had ended" },
     { 45143, NULL,
-      "a reinit from the remote was judged by the server of a member that does not exist" },
+      "a reinit outlasted the standby leader, and deleted data without a source (I2)" },
     { 66622, NULL,
       "the guard reported nothing during a pause in which a server was started by hand" },
     { 99, "two-processes", "a removed standby released a commit that a remaining one lacked (S2)" },

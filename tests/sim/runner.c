@@ -1,5 +1,4 @@
 /* Carries out the machine's effects on the models, as sidecar_send does in the product. */
-#include "sidecar/core/remote.h"
 #include "tests/sim/sim.h"
 
 /* "Crashes between any two plan steps". */
@@ -49,7 +48,6 @@ static void begin_plan(struct sim *sim, int i)
     const struct decision *decision = &node->machine.decision;
     runner->began_us = sim->now_us;
     runner->peer = node_index(decision->peer);
-    runner->peer_is_remote = is_remote_primary_name(decision->peer);
     sim->evidence[i].reached = false;
     runner->accepts_loss = decision->accepts_loss;
     step_dcs_plan_began(sim, i);

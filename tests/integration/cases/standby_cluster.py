@@ -5,7 +5,7 @@ from types import SimpleNamespace
 from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.writer import Writer
 
-from . import case, replica_methods
+from . import case, evidence, replica_methods
 
 RESTORE = "cp /shared/%f %p"
 SITE_B = ("n3", "n4")
@@ -71,6 +71,14 @@ def swap(context, demoted, promoted, *source):
     assert context.cluster.leader() in promoted
 
 
+def reinit_leader(site, state="streaming"):
+    leader, _ = wait_site(site, state)
+    clones = evidence.planned(leader, "remove data")
+    leader.ctl("reinit", leader.name, "--force", "--wait")
+    assert evidence.planned(leader, "remove data") == clones + 1
+    return wait_site(site, state)
+
+
 def assert_not_rewound(nodes):
     for node in nodes:
         assert "pg_rewind" not in node.logs(), f"{node} was rewound"
@@ -132,6 +140,9 @@ def standby_cluster_failover(context):
     assert wait_site(b) == (second, first)
     assert first.postmaster() == postmaster
 
+    reinit_leader(b)
+    wait_rows(writer, b)
+
 
 @case("standby-cluster-diverged")
 def standby_cluster_diverged(context):
@@ -162,7 +173,8 @@ def standby_cluster_archive(context):
     writer = context.load()
     source = {"host": None, "port": None, "restore_command": RESTORE}
     assert b[0].rest("/config", "PATCH", {"standby_cluster": source})[0] == 200
-    wait_site(b, "in archive recovery")
+    leader, _ = wait_site(b, "in archive recovery")
+    assert "has no host" in leader.ctl("reinit", leader.name, "--force", ok=False)
     swap(context, a, b, "--restore-command", RESTORE)
     writer.stop()
     wait_rows(writer, b)
@@ -193,6 +205,7 @@ def standby_cluster_from_backup(context):
     assert standby_leader([second]) is second
     first.start()
     assert wait_site(b, "in archive recovery") == (second, first)
+    second, first = reinit_leader(b, "in archive recovery")
 
     writer.stop()
     primary.sql("select pg_switch_wal()")

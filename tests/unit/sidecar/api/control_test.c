@@ -22,7 +22,10 @@ enum twist {
     SCHEDULED,
     FAILSAFE,
     WITNESS,
-    PROMOTING
+    PROMOTING,
+    REMOTE_HOST,
+    REMOTE_METHOD,
+    REMOTE_ARCHIVE
 };
 
 static struct api_stub stub;
@@ -51,6 +54,11 @@ static void prepare(enum stub_kind kind, enum twist twist)
     if (twist == PROMOTING) {
         stub.view.lease.owns_key = stub.view.policy.promoting = stub.view.pg.in_recovery = true;
         (void)text_copy(dcs->leader, sizeof(dcs->leader), stub.view.self);
+    }
+    if (twist >= REMOTE_HOST) {
+        stub.state.postgres.role = MEMBER_ROLE_STANDBY_LEADER;
+        stub.view.policy.remote_streams = twist == REMOTE_HOST;
+        stub.view.policy.remote_restores = twist == REMOTE_METHOD;
     }
     if (twist == BUSY)
         stub.state.running = "clone";
@@ -183,6 +191,10 @@ static const struct {
     { STANDBY, BUSY, "POST /reinitialize", "{\"force\":\"false\"}", 503,
       "clone already in progress" },
     { STANDBY, PLAIN, "POST /reinitialize", NULL, 0, "reinitialize" },
+    { LEADER, REMOTE_HOST, "POST /reinitialize", "{\"from_leader\":true}", 0, "reinitialize" },
+    { LEADER, REMOTE_METHOD, "POST /reinitialize", NULL, 0, "reinitialize" },
+    { LEADER, REMOTE_METHOD, "POST /reinitialize", "{\"from_leader\":true}", 503, NULL },
+    { LEADER, REMOTE_ARCHIVE, "POST /reinitialize", NULL, 503, NULL },
 
     { LEADER, PLAIN, "POST /reload", NULL, 0, "reload" },
     { LEADER, PLAIN, "PATCH /config", "{\"ttl\":5}", 0, "patch config" },

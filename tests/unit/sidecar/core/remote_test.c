@@ -303,8 +303,10 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
     view.pg.standby.archive = false;
     view.memory.clone_unproven = true;
     waits(&view, "no longer has the WAL", true);
-    view.requests.reinit = true;
+    view.requests.reinit = view.requests.from_remote = true;
     view.policy.remote_streams = false;
+    waits(&view, "no longer has the WAL", true);
+    view.policy.remote_restores = true;
     PLANS(&view, ACT_RECLONE, "fast stop?, kill, " RECLONE("remove data"));
 }
 END_TEST
@@ -418,9 +420,44 @@ START_TEST(the_machine_keeps_orders_and_forgets_rewinds)
     machine_init(&machine, &view, (struct mono){ 1 }, 0);
     standby_leader(&view);
     observe(&machine);
-    view.requests.reinit = view.memory.rewind_failed = true;
+    (void)machine_step(&machine, &(struct machine_event){ .kind = MACHINE_REINIT });
+    view.memory.rewind_failed = true;
     observe(&machine);
     ck_assert(view.requests.reinit && !view.memory.rewind_failed);
+}
+END_TEST
+
+/* I2: the member may have the last copy. */
+START_TEST(a_reinit_under_a_leader_does_not_copy_the_remote)
+{
+    static struct machine machine;
+    struct view view;
+    machine_init(&machine, &view, (struct mono){ 1 }, 0);
+    view_of_standby(&view);
+    set_standby_cluster(&view);
+    (void)machine_step(&machine, &(struct machine_event){ .kind = MACHINE_REINIT });
+    const struct admin_requests requests = view.requests;
+    stranded(&view);
+    view.requests = requests;
+    DECIDES(&view, "start-standby", ACT_START_STANDBY);
+    standby_leader(&view);
+    view.requests = requests;
+    observe(&machine);
+    ck_assert(!view.requests.reinit);
+}
+END_TEST
+
+START_TEST(a_reinit_from_the_remote_ends_with_its_source)
+{
+    struct view view;
+    standby_leader(&view);
+    view.requests.reinit = view.requests.from_remote = true;
+    ck_assert(remote_reinit_is_due(&view));
+    view.policy.promoting = _i == 0;
+    view.policy.standby_cluster = _i != 1;
+    view.policy.remote_streams = _i < 2;
+    view.policy.remote_restores = view.requests.from_leader = _i == 3;
+    ck_assert(!remote_reinit_is_due(&view));
 }
 END_TEST
 
@@ -475,6 +512,8 @@ int main(void)
     tcase_add_test(tcase, bootstrap_writes_config_before_anybody_can_race);
     tcase_add_test(tcase, members_follow_the_standby_leader);
     tcase_add_test(tcase, the_machine_keeps_orders_and_forgets_rewinds);
+    tcase_add_test(tcase, a_reinit_under_a_leader_does_not_copy_the_remote);
+    tcase_add_loop_test(tcase, a_reinit_from_the_remote_ends_with_its_source, 0, 4);
     tcase_add_loop_test(tcase, data_of_another_scope_may_found_a_standby_cluster, 0, 2);
     tcase_add_test(tcase, histories_that_do_not_overlap_prove_no_divergence);
     suite_add_tcase(suite, tcase);
