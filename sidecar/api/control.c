@@ -194,6 +194,15 @@ struct reply api_delete_restart(const struct api_state *state, const struct requ
     return reply_with_control_request(API_RESTART_CANCEL);
 }
 
+/* A standby cluster's member that cannot start could never become the leader, so it may copy the
+ * remote without one. */
+static bool needs_copy_of_remote(const struct api_state *state)
+{
+    const struct view *view = state->view;
+    return view != NULL && view->dcs.reachable && remote_is_wal_source(view) &&
+           view->pg.state != PG_UP && alarm_active(&state->alarms, ALARM_REINIT_REQUIRED);
+}
+
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)
 {
     static const char *const known[] = { "force", "from_leader", "from-leader", NULL };
@@ -203,13 +212,18 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     reply.control.force = field_is_true(request->json, "force");
     reply.control.from_leader =
         field_is_true(request->json, "from_leader") || field_is_true(request->json, "from-leader");
-    if (api_cluster_unlocked(state))
+    bool leaderless = api_cluster_unlocked(state);
+    if (leaderless && !needs_copy_of_remote(state))
         return reply_text(503, "Cluster has no leader, can not reinitialize");
     bool leads = api_holds_lock(state, request->now) || view_self_leads(state->view);
     /* A standby leader may be reinitialized, because it clones from the remote server. */
     if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
-    if (leads && !remote_can_be_copied(state->view, reply.control.from_leader))
+    if ((leads || leaderless) && state->view->policy.promoting)
+        return reply_text(
+            503,
+            "the standby cluster is being promoted; set standby_cluster again to copy the remote");
+    if ((leads || leaderless) && !remote_can_be_copied(state->view, reply.control.from_leader))
         return reply_text(
             503, "standby_cluster has no host to copy the data from; set its host, or "
                  "its create_replica_methods to a method with no_leader and omit from_leader");

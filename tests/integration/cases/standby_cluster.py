@@ -165,6 +165,22 @@ def standby_cluster_diverged(context):
         assert "pg_rewind" in node.logs()
 
 
+@case("standby-cluster-last-copy-broken")
+def standby_cluster_last_copy_broken(context):
+    """The only running member's data is damaged, so nobody leads. The command in its alarm copies the remote."""
+    _, _, b = two_sites(context)
+    writer = context.load()
+    last, other = wait_site(b)
+    other.kill()
+    last.exec("truncate", "--size=0", f"{DATA}/global/pg_control")
+    assert last.signal(r"^\S*/?postgres .*(-D|data)", signal.SIGKILL)
+    wait_for("the alarm", lambda: f"reinit {last.name}" in last.alarms().get("reinit-required", ""), 60)
+    wait_for("no leader", lambda: last.rest("/patroni")[1].get("cluster_unlocked"), 30)
+    last.ctl("reinit", last.name, "--force", "--wait")
+    assert standby_leader([last]) is last
+    wait_rows(writer, [last])
+
+
 @case("standby-cluster-archive")
 def standby_cluster_archive(context):
     """Two sites that share only a WAL archive swap roles, and the former primary follows without a rewind."""

@@ -273,6 +273,22 @@ START_TEST(table)
 END_TEST
 
 /* What an order carries. */
+START_TEST(a_stranded_member_may_copy_the_remote)
+{
+    prepare(STANDBY, UNLOCKED);
+    stub.view.policy.standby_cluster = _i != 1;
+    stub.view.policy.remote_streams = _i != 2;
+    stub.view.policy.promoting = _i == 3;
+    stub.view.dcs.reachable = _i != 4;
+    stub.view.pg.state = _i == 5 ? PG_UP : PG_DOWN;
+    if (_i != 6)
+        alarm_raise(&stub.state.alarms, ALARM_REINIT_REQUIRED, "the data directory is not usable");
+    struct reply reply = api_stub_ask(&stub, "POST /reinitialize", NULL);
+    ck_assert_int_eq(reply.status, _i == 0 ? 0 : 503);
+    reply_done(&reply);
+}
+END_TEST
+
 START_TEST(orders)
 {
     prepare(STANDBY, UNLOCKED);
@@ -410,6 +426,7 @@ int main(void)
     TCase *tcase = tcase_create("orders");
     tcase_add_loop_test(tcase, table, 0, (int)(sizeof(rows) / sizeof(rows[0])));
     tcase_add_test(tcase, orders);
+    tcase_add_loop_test(tcase, a_stranded_member_may_copy_the_remote, 0, 7);
     tcase_add_test(tcase, addresses);
     tcase_add_test(tcase, members_are_allowed);
     tcase_add_test(tcase, names_are_allowed);

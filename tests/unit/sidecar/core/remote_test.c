@@ -297,7 +297,8 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
     waits(&view, "no longer has the WAL", true);
     view.policy.clone_on_rewind_failure = true;
     PLANS(&view, ACT_RECLONE,
-          "reach the leader:" REMOTE_NAME ", fast stop?, kill, " RECLONE("remove data"));
+          "reach the leader:" REMOTE_NAME
+          ", fast stop?, kill, " RECLONE("remove data:" REMOTE_NAME));
     view.policy.clone_on_divergence = view.policy.auto_reclone = view.pg.standby.archive = true;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
     view.pg.standby.archive = false;
@@ -307,7 +308,7 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
     view.policy.remote_streams = false;
     waits(&view, "no longer has the WAL", true);
     view.policy.remote_restores = true;
-    PLANS(&view, ACT_RECLONE, "fast stop?, kill, " RECLONE("remove data"));
+    PLANS(&view, ACT_RECLONE, "fast stop?, kill, " RECLONE("remove data:" REMOTE_NAME));
 }
 END_TEST
 
