@@ -15,10 +15,10 @@ import sys
 # is low here is what integration tests run.
 FLOORS = {"sidecar/core": 100, "sidecar/postgres/slots/rules": 100,
           "lib/cluster": 100, "backup/core": 90, "backup": 15, "pooler/core": 100, "pooler": 10,
-          "controller": 69, "controller/core": 93, "controller/kube": 73, "controller/pki": 70, "lib/status": 76,
-          "controller/dcs": 62, "ctl": 17, "lib/base": 59, "lib/etcd": 81, "lib/http": 89, "lib/json": 91, "lib/loop": 78,
+          "controller": 70, "controller/core": 96, "controller/kube": 78, "controller/pki": 70, "lib/status": 79,
+          "controller/dcs": 62, "ctl": 17, "lib/base": 59, "lib/etcd": 81, "lib/http": 90, "lib/json": 91, "lib/loop": 78,
           "lib/settings": 89, "sidecar": 22, "sidecar/act": 74, "sidecar/api": 72, "sidecar/etcd_member": 79,
-          "guard": 34, "sidecar/observe": 81, "sidecar/postgres": 45, "sidecar/postgres/storage": 28, "ctl/doctor": 54}
+          "guard": 34, "sidecar/observe": 89, "sidecar/postgres": 45, "sidecar/postgres/storage": 28, "ctl/doctor": 54}
 # Folders that share one floor.
 COUNTED_WITH = {"lib/postgres": "sidecar/postgres",
                 "sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
