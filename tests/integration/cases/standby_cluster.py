@@ -172,7 +172,7 @@ def standby_cluster_last_copy_broken(context):
     writer = context.load()
     last, other = wait_site(b)
     other.kill()
-    last.exec("truncate", "--size=0", f"{DATA}/global/pg_control")
+    last.exec("truncate", "--size=0", f"{DATA}/pg/data/global/pg_control")
     assert last.signal(r"^\S*/?postgres .*(-D|data)", signal.SIGKILL)
     wait_for("the alarm", lambda: f"reinit {last.name}" in last.alarms().get("reinit-required", ""), 60)
     wait_for("no leader", lambda: last.rest("/patroni")[1].get("cluster_unlocked"), 30)
