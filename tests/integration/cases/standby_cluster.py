@@ -1,4 +1,5 @@
 """Standby clusters. Site A is n1, n2 and the witness; site B is n3 and n4, with another scope in A's etcd."""
+import os
 import signal
 from types import SimpleNamespace
 
@@ -125,7 +126,8 @@ def standby_cluster_failover(context):
     second.kill()
     assert standby_leader(b) is first
     primary = cluster.wait_leader()
-    assert primary in a and primary.signal(r"^\S*/?postgres .*(-D|data)", signal.SIGKILL)
+    assert primary in a
+    os.kill(primary.postmaster(), signal.SIGKILL)
     cluster.wait_leader(other_than=primary)
     second.start()
     assert wait_site(b) == (first, second)
@@ -173,7 +175,7 @@ def standby_cluster_last_copy_broken(context):
     last, other = wait_site(b)
     other.kill()
     last.exec("truncate", "--size=0", f"{DATA}/pg/data/global/pg_control")
-    assert last.signal(r"^\S*/?postgres .*(-D|data)", signal.SIGKILL)
+    os.kill(last.postmaster(), signal.SIGKILL)
     wait_for("the alarm", lambda: f"reinit {last.name}" in last.alarms().get("reinit-required", ""), 60)
     wait_for("no leader", lambda: last.rest("/patroni")[1].get("cluster_unlocked"), 30)
     last.ctl("reinit", last.name, "--force", "--wait")
