@@ -230,6 +230,12 @@ static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
         auto_json json_t *status = fetch_status(ctl, member);
         if (status != NULL)
             print_progress(status, &last);
+        const char *canceled = json_text_at_path(status, "pgvigil.reinit_canceled");
+        if (canceled[0] != '\0') {
+            fprintf(stderr, "Failed: reinitialize for member %s was canceled because %s\n", name,
+                    canceled);
+            return false;
+        }
         if (strcmp(json_string_or_empty(status, "state"), "running") == 0) {
             printf("Reinitialize is completed on: %s\n", name);
             return true;

@@ -199,7 +199,7 @@ void sidecar_send(void *arg, const struct machine_event *event)
     if (effects.write_record)
         recorder_write_state_file(sidecar->recorder);
     if (effects.reinit_canceled)
-        log_warn("reinit: request canceled because this member is now the leader");
+        log_warn("reinit: request canceled because %s", sidecar->view.requests.reinit_canceled);
     if (effects.ended.step == OUTCOME_FAILED && effects.ended.kind == STEP_PAUSE_POOLERS)
         pooler_polls_log_unpaused(sidecar->pooler_polls);
     if (effects.ended.step != OUTCOME_NONE)

@@ -52,6 +52,16 @@ bool methods_work_without_leader(const struct config *config, const struct text_
     return false;
 }
 
+bool methods_are_all_unknown(const struct config *config, const struct text_list *names)
+{
+    for (size_t i = 0; i < names->n; i++) {
+        const struct method method = method_for_replica(config, names->item[i]);
+        if (method.basebackup || method.section != NULL)
+            return false;
+    }
+    return names->n > 0;
+}
+
 void config_warn_methods(const struct config *config, struct text *warnings)
 {
     const struct text_list *names = &config->postgresql.create_replica_methods;

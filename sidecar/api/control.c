@@ -203,6 +203,19 @@ static bool needs_copy_of_remote(const struct api_state *state)
            view->pg.state != PG_UP && alarm_active(&state->alarms, ALARM_REINIT_REQUIRED);
 }
 
+static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
+{
+    if (view->policy.promoting)
+        return "the standby cluster is being promoted; set standby_cluster again to copy the remote";
+    if (remote_can_be_copied(view, basebackup)) /* a standby leader deletes /sync by itself */
+        return view->dcs.leader_exists ? NULL : remote_repair_objection(view);
+    if (view->policy.remote_streams)
+        return "this member's file has no section for any method in "
+               "standby_cluster.create_replica_methods; add one, or use from_leader";
+    return "standby_cluster has no host to copy the data from; set its host, or "
+           "its create_replica_methods to a method with no_leader and omit from_leader";
+}
+
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)
 {
     static const char *const known[] = { "force", "from_leader", "from-leader", NULL };
@@ -219,14 +232,11 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     /* A standby leader may be reinitialized, because it clones from the remote server. */
     if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
-    if ((leads || leaderless) && state->view->policy.promoting)
-        return reply_text(
-            503,
-            "the standby cluster is being promoted; set standby_cluster again to copy the remote");
-    if ((leads || leaderless) && !remote_can_be_copied(state->view, reply.control.from_leader))
-        return reply_text(
-            503, "standby_cluster has no host to copy the data from; set its host, or "
-                 "its create_replica_methods to a method with no_leader and omit from_leader");
+    const char *objection =
+        leads || leaderless ? objection_to_copying_remote(state->view, reply.control.from_leader)
+                            : NULL;
+    if (objection != NULL)
+        return reply_text(503, objection);
     if (!reply.control.force && state->running != NULL)
         return reply_textf(503, "%s already in progress", state->running);
     return reply;

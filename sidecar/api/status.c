@@ -248,8 +248,10 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now)
         json_object_set_new(object, "etcd_voter", json_boolean(state->etcd.voter));
     add_lease_fields(object, state, now);
     add_leadership_fields(object, state, now);
-    if (state->view != NULL)
+    if (state->view != NULL) {
+        add_text(object, "reinit_canceled", state->view->requests.reinit_canceled);
         add_failover_vote(object, state->view);
+    }
     return object;
 }
 

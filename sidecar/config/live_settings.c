@@ -266,6 +266,8 @@ struct policy live_settings_policy(const struct live_settings *live, const struc
                           settings->standby.restore_command[0] != '\0',
         .remote_restores =
             methods_work_without_leader(local, &settings->standby.create_replica_methods),
+        .remote_methods_unknown =
+            methods_are_all_unknown(local, &settings->standby.create_replica_methods),
         /* Without a bootstrap section, a replica method that needs no leader replaces initdb. */
         .may_bootstrap = local->bootstrap.tree != NULL || !no_leader,
         .clone_without_leader = no_leader,

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/cluster_kind.h"
+#include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
@@ -158,7 +159,8 @@ static enum await check_peer_still_leads(const struct view *view, const struct s
 {
     bool leads = view->dcs.leader_exists && strcmp(view->dcs.leader, step->name) == 0;
     bool feeds_leader = !view_other_leads(view) && step->name[0] != '\0' &&
-                        strcmp(cluster_kind(view)->leader_upstream, step->name) == 0;
+                        strcmp(cluster_kind(view)->leader_upstream, step->name) == 0 &&
+                        remote_can_repair(view);
     return leads || feeds_leader ? AWAIT_YES : AWAIT_FAILED;
 }
 

@@ -15,7 +15,7 @@ struct effects {
     bool guard_silent;
     bool replace_guard; /* the guard that we started died: kill its processes and start another */
     bool write_record;  /* write the state file (record.writing), then send MACHINE_RECORDED (S6) */
-    bool reinit_canceled; /* the member became the leader before it was cloned */
+    bool reinit_canceled; /* see requests.reinit_canceled */
 
     /* A step has ended: cancel its operation. Its plan has ended too unless plan is
      * OUTCOME_NONE. */

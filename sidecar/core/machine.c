@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/text.h"
 #include "sidecar/core/candidate.h"
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/cluster_kind.h"
@@ -80,15 +81,33 @@ static void update_memory(struct machine *machine)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
-static void update_requests(struct view *view, struct effects *effects)
+static void cancel_reinit(struct admin_requests *requests, const char *why, struct effects *effects)
+{
+    requests->reinit = false;
+    (void)text_copy(requests->reinit_canceled, sizeof(requests->reinit_canceled), why);
+    effects->reinit_canceled = true;
+}
+
+/* Drops a reinit request that cannot be carried out. Otherwise it would delete the data at some
+ * later time, such as when a member that became the leader is a standby again. */
+static void drop_obsolete_reinit(struct view *view, struct effects *effects)
 {
     struct admin_requests *requests = &view->requests;
-    /* A member that becomes leader drops its reinit request. Otherwise the old request would delete
-     * its data when it is a standby again. */
-    if (requests->reinit && view->lease.owns_key && !remote_reinit_is_due(view)) {
-        requests->reinit = false;
-        effects->reinit_canceled = true;
-    }
+    if (!requests->reinit || remote_reinit_is_due(view))
+        return;
+    if (requests->from_remote && !view_other_leads(view))
+        cancel_reinit(requests, "standby_cluster no longer has a source to copy", effects);
+    else if (view->lease.owns_key)
+        cancel_reinit(requests, "this member is now the leader", effects);
+}
+
+static void update_requests(struct machine *machine, struct effects *effects)
+{
+    struct view *view = machine->view;
+    struct admin_requests *requests = &view->requests;
+    /* A running plan checks its source itself, until it removes the data. */
+    if (run_current_action(&machine->run) != ACT_RECLONE)
+        drop_obsolete_reinit(view, effects);
     if (view->dcs.initialize != 0)
         requests->claim = false;
     if (requests->start_timeout_ms != 0)
@@ -110,7 +129,7 @@ static void observe_and_decide(struct machine *machine, const struct machine_eve
     effects->write_record =
         state_record_check_etcd_identity(&machine->record, view, event->observed.dcs);
     update_memory(machine);
-    update_requests(view, effects);
+    update_requests(machine, effects);
     effects->cycle_now |= promotion_update_memory(view);
     machine->decision = decide(view);
     if (machine_defers_decision(machine))
@@ -228,6 +247,13 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(&view->memory, end);
     record_resumption_result(&view->memory, end);
+    /* The remote may be gone for good, and a pending reinit keeps this member out of service. */
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_REACH_LEADER &&
+        remote_is_wal_source(view) && remote_reinit_is_due(view))
+        cancel_reinit(
+            &view->requests,
+            "the connection to the remote primary failed; see this member's log for the cause",
+            effects);
     if (end->action == ACT_READ_WAL)
         view->memory.wal_searched_at = view->now;
     /* ERR_REFUSED: the script was cut short because the promotion had become impossible. */
@@ -374,6 +400,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         break;
     case MACHINE_REINIT:
         view->requests.reinit = effects.cycle_now = true;
+        view->requests.reinit_canceled[0] = '\0';
         view->requests.from_leader = event->reinit.from_leader;
         view->requests.from_remote = remote_is_wal_source(view);
         break;

@@ -49,7 +49,27 @@ bool remote_history_is_needed(const struct view *view)
 
 bool remote_can_be_copied(const struct view *view, bool basebackup)
 {
-    return view->policy.remote_streams || (view->policy.remote_restores && !basebackup);
+    const struct policy *policy = &view->policy;
+    if (basebackup)
+        return policy->remote_streams;
+    return policy->remote_restores || (policy->remote_streams && !policy->remote_methods_unknown);
+}
+
+bool remote_can_repair(const struct view *view)
+{
+    return !view->policy.promoting &&
+           (view->policy.remote_streams ||
+            remote_can_be_copied(view, view->requests.reinit && view->requests.from_leader));
+}
+
+const char *remote_repair_objection(const struct view *view)
+{
+    if (sync_lists_member(&view->dcs.sync, view->self))
+        return "/sync still names this member, so it may have commits that the remote lacks; "
+               "start the other member that /sync names, and wait until it leads";
+    if (view_distrusts_dcs(view))
+        return "etcd has been replaced or restored; see \"pgvigilctl doctor\"";
+    return NULL;
 }
 
 bool remote_reinit_is_due(const struct view *view)

@@ -30,7 +30,8 @@ static bool repair_divergence(const struct view *view, struct decision *decision
         return set_decision(decision, ACT_REWIND,
                             "the local timeline has diverged from that of the remote primary");
     bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
-    if (!removes && !(failed && history_may_move_data_aside(view)))
+    if (!remote_can_be_copied(view, false) ||
+        (!removes && !(failed && history_may_move_data_aside(view))))
         return false;
     decision->keeps_data = !removes;
     return set_decision(
@@ -44,7 +45,7 @@ static bool repair_missing_wal(const struct view *view, struct decision *decisio
     const struct policy *policy = &view->policy;
     bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
                    !view->pg.standby.archive && !view->memory.clone_unproven;
-    if (!removes && !history_may_move_data_aside(view))
+    if (!remote_can_be_copied(view, false) || (!removes && !history_may_move_data_aside(view)))
         return false;
     decision->keeps_data = !removes;
     return set_decision(decision, ACT_RECLONE,
@@ -58,7 +59,7 @@ static bool may_rewind_or_clone(const struct view *view)
 {
     bool stranded = !view->dcs.leader_exists && view->pg.state != PG_UP;
     return (stranded || view_self_leads(view)) && !view_is_primary(view) &&
-           !sync_lists_member(&view->dcs.sync, view->self) && !view_distrusts_dcs(view);
+           remote_repair_objection(view) == NULL;
 }
 
 static bool decide_repair(const struct view *view, struct decision *decision)

@@ -70,6 +70,8 @@ struct guard_view {
     FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                \
     FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                    \
     FIELD(bool, remote_restores)    /* standby_cluster has a replica method with no_leader */      \
+    /* This member's file defines none of standby_cluster's replica methods. */                    \
+    FIELD(bool, remote_methods_unknown)                                                            \
     /* standby_cluster was removed, and applies only until the promotion (core/promotion.h). */    \
     FIELD(bool, promoting)                                                                         \
     FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */  \
@@ -100,9 +102,10 @@ struct poolers_view {
     FIELD(int64_t, start_timeout_ms)                                                               \
     FIELD(bool, reload)                                                                            \
     FIELD(bool, reinit)                                                                            \
-    FIELD(bool, from_leader) /* the reinit ignores members tagged clonefrom */                     \
-    FIELD(bool, from_remote) /* the reinit was requested to copy a standby cluster's remote */     \
-    FIELD(bool, accept_loss) /* promote this member without waiting for further WAL */             \
+    FIELD(bool, from_leader)   /* the reinit ignores members tagged clonefrom */                   \
+    FIELD(bool, from_remote)   /* the reinit was requested to copy a standby cluster's remote */   \
+    TEXT(reinit_canceled, 128) /* why the last reinit was dropped; "": it was not */               \
+    FIELD(bool, accept_loss)   /* promote this member without waiting for further WAL */           \
     /* "pgvigilctl accept" was run on an empty etcd: initialize it from this member's data. */     \
     FIELD(bool, claim)
 struct admin_requests {

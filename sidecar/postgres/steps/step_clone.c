@@ -529,7 +529,8 @@ void pg_remove_data(struct pg_op *op, bool *clear_orphans)
     struct remove_job *job = mem_struct(struct remove_job);
     /* Only a reinit honors keep_data. The remove_data_directory_on_* settings always remove the
      * files. */
-    job->by = op->reinit ? populate_mode_of(current_method(op)) : POPULATE_BY_TOOL;
+    job->by = op->reinit && find_usable_method(op) ? populate_mode_of(current_method(op))
+                                                   : POPULATE_BY_TOOL;
     log_warn("%s data directory %s", job->by == POPULATE_BY_DELTA ? "replacing" : "removing",
              op->server->paths.data);
     job->waldir = configured_waldir(op);

@@ -183,6 +183,34 @@ def standby_cluster_last_copy_broken(context):
     wait_rows(writer, [last])
 
 
+@case("standby-cluster-reinit-without-source")
+def standby_cluster_reinit_without_source(context):
+    """A reinit that cannot copy the remote says so, and leaves the leader in service with its data."""
+    cluster, a, b = two_sites(context)
+    writer = context.load()
+    leader, _ = wait_site(b)
+
+    def set_source(**source):
+        assert leader.rest("/config", "PATCH", {"standby_cluster": source})[0] == 200
+        wait_for("the new /config", lambda: all(
+            leader.rest("/config")[1]["standby_cluster"].get(key) == value for key, value in source.items()), 30)
+
+    set_source(create_replica_methods=["missing"])
+    assert "has no section" in leader.ctl("reinit", leader.name, "--force", ok=False)
+    set_source(create_replica_methods=None, port=5439)
+    wait_for("no action", lambda: "not streaming" in leader.rest("/patroni")[1]["pgvigil"]["reason"], 30)
+    assert "was canceled because the connection" in leader.ctl("reinit", leader.name, "--force", "--wait", ok=False)
+    assert standby_leader(b) is leader
+    set_source(port=5432)
+    assert wait_site(b)[0] is leader
+    wait_rows(writer, b)
+    assert evidence.planned(leader, "remove data") == 1, "the request was retried"
+    assert "removing data directory" not in leader.logs()
+    assert cluster.leader() in a
+    reinit_leader(b)
+    wait_rows(writer, b)
+
+
 @case("standby-cluster-archive")
 def standby_cluster_archive(context):
     """Two sites that share only a WAL archive swap roles, and the former primary follows without a rewind."""

@@ -102,6 +102,11 @@ START_TEST(flags_are_read_as_people_write_them)
     ck_assert(method_for_replica(config, "b").no_leader);
     ck_assert(method_for_replica(config, "c").no_leader);
     ck_assert(!methods_work_without_leader(config, &config->postgresql.create_replica_methods));
+    ck_assert(!methods_are_all_unknown(config, &config->postgresql.create_replica_methods));
+    ck_assert(!methods_are_all_unknown(config, &(struct text_list){ 0 }));
+    config_free(config);
+    config = load("data_dir: d, create_replica_methods: [x, y]");
+    ck_assert(methods_are_all_unknown(config, &config->postgresql.create_replica_methods));
     config_free(config);
 }
 END_TEST

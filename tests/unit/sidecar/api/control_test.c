@@ -281,6 +281,10 @@ START_TEST(a_stranded_member_may_copy_the_remote)
     stub.view.policy.promoting = _i == 3;
     stub.view.dcs.reachable = _i != 4;
     stub.view.pg.state = _i == 5 ? PG_UP : PG_DOWN;
+    stub.view.policy.remote_methods_unknown = _i == 7;
+    if (_i != 8)
+        stub.view.dcs.sync = (struct sync_state){ 0 };
+    stub.view.dcs.same_cluster = _i != 9;
     if (_i != 6)
         alarm_raise(&stub.state.alarms, ALARM_REINIT_REQUIRED, "the data directory is not usable");
     struct reply reply = api_stub_ask(&stub, "POST /reinitialize", NULL);
@@ -426,7 +430,7 @@ int main(void)
     TCase *tcase = tcase_create("orders");
     tcase_add_loop_test(tcase, table, 0, (int)(sizeof(rows) / sizeof(rows[0])));
     tcase_add_test(tcase, orders);
-    tcase_add_loop_test(tcase, a_stranded_member_may_copy_the_remote, 0, 7);
+    tcase_add_loop_test(tcase, a_stranded_member_may_copy_the_remote, 0, 10);
     tcase_add_test(tcase, addresses);
     tcase_add_test(tcase, members_are_allowed);
     tcase_add_test(tcase, names_are_allowed);

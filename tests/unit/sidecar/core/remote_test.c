@@ -462,6 +462,88 @@ START_TEST(a_reinit_from_the_remote_ends_with_its_source)
 }
 END_TEST
 
+static void begin_reinit(struct machine *machine, struct view *view, enum step_kind kind)
+{
+    machine_init(machine, view, (struct mono){ 1 }, 0);
+    standby_leader(view);
+    (void)machine_step(machine, &(struct machine_event){ .kind = MACHINE_REINIT });
+    machine->run.plan = (struct plan){ ACT_RECLONE, 1, { { .kind = kind, .name = REMOTE_NAME } } };
+    (void)machine_step(machine, &(struct machine_event){ .kind = MACHINE_ACT });
+}
+
+static struct effects end_operation(struct machine *machine, enum err_code code)
+{
+    (void)machine_step(machine,
+                       &(struct machine_event){ MACHINE_OPERATION_ENDED, .operation = { code } });
+    return machine_step(machine, &(struct machine_event){ .kind = MACHINE_ACT });
+}
+
+START_TEST(a_reinit_does_not_wait_for_the_remote)
+{
+    static struct machine machine;
+    struct view view;
+    begin_reinit(&machine, &view, STEP_REACH_LEADER);
+    ck_assert(end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+    ck_assert(!view.requests.reinit);
+    ck_assert_ptr_nonnull(strstr(view.requests.reinit_canceled, "remote primary failed"));
+    (void)machine_step(&machine, &(struct machine_event){ .kind = MACHINE_REINIT });
+    ck_assert_str_eq(view.requests.reinit_canceled, "");
+
+    begin_reinit(&machine, &view, STEP_BASE_BACKUP);
+    ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+
+    /* Another member has become the leader, and is copied instead. */
+    begin_reinit(&machine, &view, STEP_REACH_LEADER);
+    view.lease.owns_key = false;
+    copy_member_name(view.dcs.leader, "b");
+    ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+    view.policy.promoting = true;
+    observe(&machine);
+    ck_assert(view.requests.reinit);
+}
+END_TEST
+
+/* I2: a promotion needs the data, and without a source nothing could replace it. */
+START_TEST(a_running_reinit_ends_with_its_source)
+{
+    static struct machine machine;
+    struct view view;
+    begin_reinit(&machine, &view, _i == 0 ? STEP_REACH_LEADER : STEP_ARCHIVE_WAL);
+    view.policy.promoting = _i <= 1;
+    view.policy.remote_streams = _i <= 1;
+    view.policy.remote_restores = _i >= 3;
+    view.requests.from_leader = _i == 3;
+    observe(&machine);
+    ck_assert(view.requests.reinit);
+    ck_assert_int_eq(end_operation(&machine, ERR_OK).ended.plan,
+                     _i == 4 ? OUTCOME_COMPLETED : OUTCOME_FAILED);
+    observe(&machine);
+    ck_assert(!view.requests.reinit);
+    ck_assert_str_eq(view.requests.reinit_canceled,
+                     _i == 4 ? "" : "standby_cluster no longer has a source to copy");
+}
+END_TEST
+
+START_TEST(no_data_is_removed_for_an_unknown_method)
+{
+    struct view view;
+    standby_leader(&view);
+    stuck(&view);
+    view.pg.standby.wal_missing = view.policy.clone_on_rewind_failure = true;
+    DECIDES(&view, "follow-remote", ACT_RECLONE);
+    view.policy.remote_methods_unknown = true;
+    waits(&view, "no longer has the WAL", true);
+    view.pg.down.rewinding = true;
+    waits(&view, "no longer has the WAL", true);
+    view.requests.reinit = view.requests.from_remote = true;
+    ck_assert(!remote_reinit_is_due(&view));
+    view.requests.from_leader = true;
+    ck_assert(remote_reinit_is_due(&view));
+    view.requests.reinit = view.policy.remote_streams = false;
+    ck_assert(!remote_can_repair(&view));
+}
+END_TEST
+
 START_TEST(data_of_another_scope_may_found_a_standby_cluster)
 {
     static struct machine machine;
@@ -515,6 +597,9 @@ int main(void)
     tcase_add_test(tcase, the_machine_keeps_orders_and_forgets_rewinds);
     tcase_add_test(tcase, a_reinit_under_a_leader_does_not_copy_the_remote);
     tcase_add_loop_test(tcase, a_reinit_from_the_remote_ends_with_its_source, 0, 4);
+    tcase_add_test(tcase, a_reinit_does_not_wait_for_the_remote);
+    tcase_add_loop_test(tcase, a_running_reinit_ends_with_its_source, 0, 5);
+    tcase_add_test(tcase, no_data_is_removed_for_an_unknown_method);
     tcase_add_loop_test(tcase, data_of_another_scope_may_found_a_standby_cluster, 0, 2);
     tcase_add_test(tcase, histories_that_do_not_overlap_prove_no_divergence);
     suite_add_tcase(suite, tcase);
