@@ -159,8 +159,7 @@ static enum await check_peer_still_leads(const struct view *view, const struct s
 {
     bool leads = view->dcs.leader_exists && strcmp(view->dcs.leader, step->name) == 0;
     bool feeds_leader = !view_other_leads(view) && step->name[0] != '\0' &&
-                        strcmp(cluster_kind(view)->leader_upstream, step->name) == 0 &&
-                        remote_can_repair(view);
+                        strcmp(cluster_kind(view)->leader_upstream, step->name) == 0;
     return leads || feeds_leader ? AWAIT_YES : AWAIT_FAILED;
 }
 
@@ -312,4 +311,15 @@ enum await step_check_condition(const struct view *view, const struct step *step
         return AWAIT_YES;
     }
     return AWAIT_YES;
+}
+
+bool step_may_begin(const struct view *view, const struct step *step)
+{
+    bool clones = step->kind == STEP_REMOVE_DATA || step->kind == STEP_SET_ASIDE;
+    if (!is_remote_primary_name(step->name) || (!clones && step->kind != STEP_REWIND))
+        return true;
+    if (!view->policy.standby_cluster || view->policy.promoting)
+        return false;
+    return clones ? remote_can_be_copied(view, view->requests.reinit && view->requests.from_leader)
+                  : view->policy.remote_streams;
 }

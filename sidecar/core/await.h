@@ -34,3 +34,6 @@ bool standby_replay_lags(const struct view *view, const char *name);
 /* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
  * therefore all of its WAL. */
 struct names standbys_with_shutdown_record(const struct view *view);
+/* False if the step would give up local data for a standby cluster's remote that is no longer its
+ * source, such as after "pgvigilctl promote-cluster" (I2). */
+bool step_may_begin(const struct view *view, const struct step *step);

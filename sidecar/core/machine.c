@@ -105,7 +105,7 @@ static void update_requests(struct machine *machine, struct effects *effects)
 {
     struct view *view = machine->view;
     struct admin_requests *requests = &view->requests;
-    /* A running plan checks its source itself, until it removes the data. */
+    /* A running plan checks its source itself before it removes the data (step_may_begin). */
     if (run_current_action(&machine->run) != ACT_RECLONE)
         drop_obsolete_reinit(view, effects);
     if (view->dcs.initialize != 0)
@@ -247,9 +247,10 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(&view->memory, end);
     record_resumption_result(&view->memory, end);
-    /* The remote may be gone for good, and a pending reinit keeps this member out of service. */
+    /* The remote may be gone for good, and a pending reinit keeps this member out of service. Once
+     * the data is gone, only the reinit can bring the member back. */
     if (end->plan == OUTCOME_FAILED && end->kind == STEP_REACH_LEADER &&
-        remote_is_wal_source(view) && remote_reinit_is_due(view))
+        view->pg.dir != DATA_DIR_EMPTY && remote_is_wal_source(view) && remote_reinit_is_due(view))
         cancel_reinit(
             &view->requests,
             "the connection to the remote primary failed; see this member's log for the cause",

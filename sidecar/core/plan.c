@@ -526,7 +526,7 @@ static void plan_reclone(struct plan_builder *plan)
     add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
     if (keeps_data)
-        add_step(plan, STEP_SET_ASIDE, UNBOUNDED);
+        add_step_for_peer(plan, STEP_SET_ASIDE, UNBOUNDED);
     else /* the source selects the list of replica methods, and with it keep_data */
         add_step_for_peer(plan, STEP_REMOVE_DATA, UNBOUNDED);
     add_clone(plan);

@@ -55,13 +55,6 @@ bool remote_can_be_copied(const struct view *view, bool basebackup)
     return policy->remote_restores || (policy->remote_streams && !policy->remote_methods_unknown);
 }
 
-bool remote_can_repair(const struct view *view)
-{
-    return !view->policy.promoting &&
-           (view->policy.remote_streams ||
-            remote_can_be_copied(view, view->requests.reinit && view->requests.from_leader));
-}
-
 const char *remote_repair_objection(const struct view *view)
 {
     if (sync_lists_member(&view->dcs.sync, view->self))

@@ -31,8 +31,6 @@ bool remote_history_is_needed(const struct view *view);
 bool has_diverged_from_remote(const struct view *view);
 /* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
 bool remote_can_be_copied(const struct view *view, bool basebackup);
-/* A rewind or a clone against the remote may go on: it has a source, and no promotion is due. */
-bool remote_can_repair(const struct view *view);
 /* Why this member's data must not be rewound or replaced from the remote, or NULL (I2). */
 const char *remote_repair_objection(const struct view *view);
 /* Is a reinit pending that may copy the remote? One that was requested under another leader asked

@@ -90,8 +90,16 @@ void run_advance(struct run *run, const struct view *view, struct effects *effec
     enum run_outcome outcome = step_outcome(run, view);
     if (outcome == OUTCOME_NONE)
         return;
+    bool fails = outcome == OUTCOME_FAILED && !run->plan.steps[run->at].optional;
+    if (!fails && run->at + 1 < run->plan.n &&
+        !step_may_begin(view, &run->plan.steps[run->at + 1])) {
+        err_set(&run->failure, ERR_REFUSED, "standby_cluster has changed, so the data is kept");
+        run->plan.steps[run->at].optional = false;
+        outcome = OUTCOME_FAILED;
+        fails = true;
+    }
     end_step(run, view, outcome, effects);
-    if (outcome == OUTCOME_FAILED && !run->plan.steps[run->at].optional) {
+    if (fails) {
         end_plan(run, run->failure.code == ERR_CANCELLED ? OUTCOME_INTERRUPTED : OUTCOME_FAILED,
                  effects);
     } else if (run->at + 1 == run->plan.n) {

@@ -74,6 +74,12 @@ static bool find_usable_method(struct pg_op *op)
     return false;
 }
 
+/* The name comes from /config, whose editors must not choose what a member's shell runs. */
+static bool is_undefined_remote_method(const struct pg_op *op, struct method method)
+{
+    return op->remote && !method.basebackup && method.section == NULL;
+}
+
 static enum populate_mode populate_mode_of(struct method method)
 {
     if (method.basebackup)
@@ -389,8 +395,7 @@ static void run_method(struct pg_op *op)
         op_fail(op, ERR_CANCELLED, "create_replica_methods has changed during the clone");
         return;
     }
-    /* The name comes from /config, whose editors must not choose what a member's shell runs. */
-    if (op->remote && !method.basebackup && method.section == NULL) {
+    if (is_undefined_remote_method(op, method)) {
         struct err err;
         (void)err_set(&err, ERR_INVALID,
                       "standby_cluster.create_replica_methods: this member's file has no section "
@@ -526,11 +531,12 @@ void pg_remove_data(struct pg_op *op, bool *clear_orphans)
         op_fail(op, ERR_CONFLICT, "cannot remove the data directory while PostgreSQL is running");
         return;
     }
+    while (find_usable_method(op) && is_undefined_remote_method(op, current_method(op)))
+        clone_state(op)->method++;
     struct remove_job *job = mem_struct(struct remove_job);
     /* Only a reinit honors keep_data. The remove_data_directory_on_* settings always remove the
      * files. */
-    job->by = op->reinit && find_usable_method(op) ? populate_mode_of(current_method(op))
-                                                   : POPULATE_BY_TOOL;
+    job->by = op->reinit ? populate_mode_of(current_method(op)) : POPULATE_BY_TOOL;
     log_warn("%s data directory %s", job->by == POPULATE_BY_DELTA ? "replacing" : "removing",
              op->server->paths.data);
     job->waldir = configured_waldir(op);

@@ -214,7 +214,8 @@ def standby_cluster_reinit_without_source(context):
 @case("standby-cluster-archive")
 def standby_cluster_archive(context):
     """Two sites that share only a WAL archive swap roles, and the former primary follows without a rewind."""
-    archiving = {"archive_mode": "on", "archive_command": "cp %p /shared/%f.tmp && mv /shared/%f.tmp /shared/%f"}
+    slow_copy = "sleep 1 && cp %p /shared/%f.tmp && mv /shared/%f.tmp /shared/%f"  # the demotion must wait for it
+    archiving = {"archive_mode": "on", "archive_command": slow_copy}
     cluster, a, b = two_sites(context, shared=True, dcs={"postgresql": {"parameters": archiving}})
     writer = context.load()
     source = {"host": None, "port": None, "restore_command": RESTORE}

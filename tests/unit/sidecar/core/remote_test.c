@@ -408,10 +408,10 @@ START_TEST(members_follow_the_standby_leader)
 }
 END_TEST
 
-static void observe(struct machine *machine)
+static struct effects observe(struct machine *machine)
 {
     const struct machine_event event = { MACHINE_OBSERVED, .observed.dcs.cluster_id = 1 };
-    (void)machine_step(machine, &event);
+    return machine_step(machine, &event);
 }
 
 START_TEST(the_machine_keeps_orders_and_forgets_rewinds)
@@ -492,6 +492,17 @@ START_TEST(a_reinit_does_not_wait_for_the_remote)
     begin_reinit(&machine, &view, STEP_BASE_BACKUP);
     ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
 
+    begin_reinit(&machine, &view, STEP_REACH_LEADER);
+    view.pg.dir = DATA_DIR_EMPTY;
+    ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+
+    begin_reinit(&machine, &view, STEP_REACH_LEADER);
+    view.policy.promoting = true;
+    (void)end_operation(&machine, ERR_UNREACHABLE);
+    observe(&machine);
+    ck_assert_str_eq(view.requests.reinit_canceled,
+                     "standby_cluster no longer has a source to copy");
+
     /* Another member has become the leader, and is copied instead. */
     begin_reinit(&machine, &view, STEP_REACH_LEADER);
     view.lease.owns_key = false;
@@ -504,23 +515,32 @@ START_TEST(a_reinit_does_not_wait_for_the_remote)
 END_TEST
 
 /* I2: a promotion needs the data, and without a source nothing could replace it. */
-START_TEST(a_running_reinit_ends_with_its_source)
+START_TEST(data_is_not_given_up_for_a_former_source)
 {
+    enum { UNCHANGED, PROMOTING, PROMOTED, NO_HOST, METHOD_ONLY, FROM_LEADER, UNKNOWN_METHOD };
+    static const enum step_kind kinds[] = { STEP_REMOVE_DATA, STEP_SET_ASIDE, STEP_REWIND,
+                                            STEP_ARCHIVE_WAL };
     static struct machine machine;
     struct view view;
-    begin_reinit(&machine, &view, _i == 0 ? STEP_REACH_LEADER : STEP_ARCHIVE_WAL);
-    view.policy.promoting = _i <= 1;
-    view.policy.remote_streams = _i <= 1;
-    view.policy.remote_restores = _i >= 3;
-    view.requests.from_leader = _i == 3;
-    observe(&machine);
-    ck_assert(view.requests.reinit);
-    ck_assert_int_eq(end_operation(&machine, ERR_OK).ended.plan,
-                     _i == 4 ? OUTCOME_COMPLETED : OUTCOME_FAILED);
-    observe(&machine);
-    ck_assert(!view.requests.reinit);
-    ck_assert_str_eq(view.requests.reinit_canceled,
-                     _i == 4 ? "" : "standby_cluster no longer has a source to copy");
+    enum step_kind next = kinds[_i % 4];
+    int change = _i / 4;
+    begin_reinit(&machine, &view, STEP_RECOVER);
+    machine.run.plan.steps[0].optional = true;
+    machine.run.plan.steps[machine.run.plan.n++] =
+        (struct step){ .kind = next, .name = REMOTE_NAME };
+    view.policy.promoting = change == PROMOTING;
+    view.policy.standby_cluster = change != PROMOTED;
+    view.policy.remote_streams = change < NO_HOST || change == UNKNOWN_METHOD;
+    view.policy.remote_restores = change == METHOD_ONLY || change == FROM_LEADER;
+    view.policy.remote_methods_unknown = change == UNKNOWN_METHOD;
+    view.requests.reinit = next != STEP_SET_ASIDE || change == FROM_LEADER;
+    view.requests.from_leader = change == FROM_LEADER;
+    ck_assert(!observe(&machine).reinit_canceled);
+    bool goes_on = change == UNCHANGED || next == STEP_ARCHIVE_WAL ||
+                   change == (next == STEP_REWIND ? UNKNOWN_METHOD : METHOD_ONLY);
+    struct effects effects = end_operation(&machine, ERR_OK);
+    ck_assert_int_eq(effects.start_step, goes_on);
+    ck_assert_int_eq(effects.ended.plan, goes_on ? OUTCOME_NONE : OUTCOME_FAILED);
 }
 END_TEST
 
@@ -539,8 +559,6 @@ START_TEST(no_data_is_removed_for_an_unknown_method)
     ck_assert(!remote_reinit_is_due(&view));
     view.requests.from_leader = true;
     ck_assert(remote_reinit_is_due(&view));
-    view.requests.reinit = view.policy.remote_streams = false;
-    ck_assert(!remote_can_repair(&view));
 }
 END_TEST
 
@@ -598,7 +616,7 @@ int main(void)
     tcase_add_test(tcase, a_reinit_under_a_leader_does_not_copy_the_remote);
     tcase_add_loop_test(tcase, a_reinit_from_the_remote_ends_with_its_source, 0, 4);
     tcase_add_test(tcase, a_reinit_does_not_wait_for_the_remote);
-    tcase_add_loop_test(tcase, a_running_reinit_ends_with_its_source, 0, 5);
+    tcase_add_loop_test(tcase, data_is_not_given_up_for_a_former_source, 0, 7 * 4);
     tcase_add_test(tcase, no_data_is_removed_for_an_unknown_method);
     tcase_add_loop_test(tcase, data_of_another_scope_may_found_a_standby_cluster, 0, 2);
     tcase_add_test(tcase, histories_that_do_not_overlap_prove_no_divergence);
