@@ -199,8 +199,11 @@ struct reply api_delete_restart(const struct api_state *state, const struct requ
 static bool needs_copy_of_remote(const struct api_state *state)
 {
     const struct view *view = state->view;
-    return view != NULL && view->dcs.reachable && remote_is_wal_source(view) &&
-           view->pg.state != PG_UP && alarm_active(&state->alarms, ALARM_REINIT_REQUIRED);
+    if (view == NULL || !view->dcs.reachable || !remote_is_wal_source(view) ||
+        view->pg.state == PG_UP)
+        return false;
+    return (view->pg.dir == DATA_DIR_EMPTY && view->dcs.initialize != 0) ||
+           view->pg.down.rewinding || alarm_active(&state->alarms, ALARM_REINIT_REQUIRED);
 }
 
 static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
@@ -208,7 +211,8 @@ static const char *objection_to_copying_remote(const struct view *view, bool bas
     if (view->policy.promoting)
         return "the standby cluster is being promoted; set standby_cluster again to copy the remote";
     if (remote_can_be_copied(view, basebackup)) /* a standby leader deletes /sync by itself */
-        return view->dcs.leader_exists ? NULL : remote_repair_objection(view);
+        return view->dcs.leader_exists && !view_distrusts_dcs(view) ? NULL
+                                                                    : remote_repair_objection(view);
     if (view->policy.remote_streams)
         return "this member's file has no section for any method in "
                "standby_cluster.create_replica_methods; add one, or use from_leader";

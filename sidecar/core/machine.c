@@ -232,6 +232,17 @@ static void record_resumption_result(struct memory *memory, const struct ended *
         memory->may_resume = FACT_FALSE;
 }
 
+/* The remote may be gone for good, and a pending reinit keeps this member out of service. That does
+ * not matter once the data is gone. */
+static bool reinit_found_no_remote(const struct machine *machine, const struct ended *end)
+{
+    const struct view *view = machine->view;
+    bool has_data = view->pg.dir != DATA_DIR_EMPTY && view->pg.dir != DATA_DIR_UNKNOWN;
+    return end->plan == OUTCOME_FAILED && end->kind == STEP_REACH_LEADER &&
+           is_remote_primary_name(machine->run.plan.steps[machine->run.at].name) && has_data &&
+           remote_is_wal_source(view) && remote_reinit_is_due(view);
+}
+
 static void handle_plan_end(struct machine *machine, struct effects *effects)
 {
     struct view *view = machine->view;
@@ -247,10 +258,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(&view->memory, end);
     record_resumption_result(&view->memory, end);
-    /* The remote may be gone for good, and a pending reinit keeps this member out of service. Once
-     * the data is gone, only the reinit can bring the member back. */
-    if (end->plan == OUTCOME_FAILED && end->kind == STEP_REACH_LEADER &&
-        view->pg.dir != DATA_DIR_EMPTY && remote_is_wal_source(view) && remote_reinit_is_due(view))
+    if (reinit_found_no_remote(machine, end))
         cancel_reinit(
             &view->requests,
             "the connection to the remote primary failed; see this member's log for the cause",

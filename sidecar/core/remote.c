@@ -57,11 +57,11 @@ bool remote_can_be_copied(const struct view *view, bool basebackup)
 
 const char *remote_repair_objection(const struct view *view)
 {
-    if (sync_lists_member(&view->dcs.sync, view->self))
-        return "/sync still names this member, so it may have commits that the remote lacks; "
-               "start the other member that /sync names, and wait until it leads";
     if (view_distrusts_dcs(view))
         return "etcd has been replaced or restored; see \"pgvigilctl doctor\"";
+    if (sync_lists_member(&view->dcs.sync, view->self))
+        return "/sync still names this member, so it may have commits that the remote lacks; "
+               "repair its data, or start another member and wait until that one leads";
     return NULL;
 }
 

@@ -57,6 +57,7 @@ static void prepare(enum stub_kind kind, enum twist twist)
     }
     if (twist >= REMOTE_HOST) {
         stub.state.postgres.role = MEMBER_ROLE_STANDBY_LEADER;
+        dcs->same_cluster = true;
         stub.view.policy.remote_streams = twist == REMOTE_HOST;
         stub.view.policy.remote_restores = twist == REMOTE_METHOD;
     }
@@ -285,10 +286,13 @@ START_TEST(a_stranded_member_may_copy_the_remote)
     if (_i != 8)
         stub.view.dcs.sync = (struct sync_state){ 0 };
     stub.view.dcs.same_cluster = _i != 9;
-    if (_i != 6)
+    stub.view.dcs.initialize = _i == 12 ? 0 : 42;
+    stub.view.pg.dir = _i == 10 || _i == 12 ? DATA_DIR_EMPTY : DATA_DIR_VALID;
+    stub.view.pg.down.rewinding = _i == 11;
+    if (_i != 6 && _i < 10)
         alarm_raise(&stub.state.alarms, ALARM_REINIT_REQUIRED, "the data directory is not usable");
     struct reply reply = api_stub_ask(&stub, "POST /reinitialize", NULL);
-    ck_assert_int_eq(reply.status, _i == 0 ? 0 : 503);
+    ck_assert_int_eq(reply.status, _i == 0 || _i == 10 || _i == 11 ? 0 : 503);
     reply_done(&reply);
 }
 END_TEST
@@ -430,7 +434,7 @@ int main(void)
     TCase *tcase = tcase_create("orders");
     tcase_add_loop_test(tcase, table, 0, (int)(sizeof(rows) / sizeof(rows[0])));
     tcase_add_test(tcase, orders);
-    tcase_add_loop_test(tcase, a_stranded_member_may_copy_the_remote, 0, 10);
+    tcase_add_loop_test(tcase, a_stranded_member_may_copy_the_remote, 0, 13);
     tcase_add_test(tcase, addresses);
     tcase_add_test(tcase, members_are_allowed);
     tcase_add_test(tcase, names_are_allowed);

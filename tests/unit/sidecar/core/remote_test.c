@@ -492,9 +492,14 @@ START_TEST(a_reinit_does_not_wait_for_the_remote)
     begin_reinit(&machine, &view, STEP_BASE_BACKUP);
     ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
 
-    begin_reinit(&machine, &view, STEP_REACH_LEADER);
-    view.pg.dir = DATA_DIR_EMPTY;
-    ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+    for (int i = 0; i < 3; i++) {
+        begin_reinit(&machine, &view, STEP_REACH_LEADER);
+        if (i == 0)
+            copy_member_name(machine.run.plan.steps[0].name, "b");
+        else
+            view.pg.dir = i == 1 ? DATA_DIR_EMPTY : DATA_DIR_UNKNOWN;
+        ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+    }
 
     begin_reinit(&machine, &view, STEP_REACH_LEADER);
     view.policy.promoting = true;
@@ -559,6 +564,11 @@ START_TEST(no_data_is_removed_for_an_unknown_method)
     ck_assert(!remote_reinit_is_due(&view));
     view.requests.from_leader = true;
     ck_assert(remote_reinit_is_due(&view));
+    stranded(&view);
+    view.pg.down.rewinding = view.policy.clone_on_rewind_failure =
+        view.policy.remote_methods_unknown = true;
+    ck_assert_ptr_nonnull(
+        strstr(DECIDES(&view, "start-standby", ACT_WAIT).reason, "pgvigilctl reinit"));
 }
 END_TEST
 
