@@ -537,6 +537,7 @@ END_TEST
 static TCase *order(void)
 {
     TCase *tests = tcase_create("order");
+    tcase_set_timeout(tests, 60); /* on a busy machine the search outlasts the default */
     tcase_add_test(tests, total_order);
     tcase_add_test(tests, every_permutation);
     tcase_add_test(tests, one_winner);

@@ -81,6 +81,7 @@ int main(void)
 {
     Suite *suite = suite_create("core/decide");
     TCase *tests = tcase_create("decide");
+    tcase_set_timeout(tests, 60); /* on a busy machine the search outlasts the default */
     tcase_add_test(tests, order_of_rules);
     tcase_add_test(tests, names_are_unique);
     tcase_add_test(tests, always_decides);

@@ -285,7 +285,7 @@ START_TEST(tools)
     run_until(is_run_answered);
     ck_assert_int_eq(world.run_code, ERR_CANCELLED);
     world.run_answers = 0;
-    run.deadline = mono_add(clock_mono(), 100);
+    run.deadline = mono_add(clock_mono(), 1000); /* the guard refuses one that has passed */
     guard_run(world.client, &run);
     run_until(is_run_answered);
     ck_assert_int_eq(world.run_code, ERR_TIMEOUT);
