@@ -18,7 +18,9 @@ struct method method_for_bootstrap(const struct config *config);
 
 /* Returns true if any of the named replica methods works without a running source server. */
 bool methods_work_without_leader(const struct config *config, const struct text_list *names);
-/* Returns true if methods are named, and none of them is built in or has a section. */
+/* Returns true if this replica method is not built in and has no section. */
+bool method_is_unknown(struct method method);
+/* Returns true if methods are named, and all of them are unknown. */
 bool methods_are_all_unknown(const struct config *config, const struct text_list *names);
 
 /* Reads a boolean key that may be written as true, 1, "1" or "on". */

@@ -52,13 +52,16 @@ bool methods_work_without_leader(const struct config *config, const struct text_
     return false;
 }
 
+bool method_is_unknown(struct method method)
+{
+    return !method.basebackup && method.section == NULL;
+}
+
 bool methods_are_all_unknown(const struct config *config, const struct text_list *names)
 {
-    for (size_t i = 0; i < names->n; i++) {
-        const struct method method = method_for_replica(config, names->item[i]);
-        if (method.basebackup || method.section != NULL)
+    for (size_t i = 0; i < names->n; i++)
+        if (!method_is_unknown(method_for_replica(config, names->item[i])))
             return false;
-    }
     return names->n > 0;
 }
 
@@ -67,7 +70,7 @@ void config_warn_methods(const struct config *config, struct text *warnings)
     const struct text_list *names = &config->postgresql.create_replica_methods;
     for (size_t i = 0; i < names->n; i++) {
         const struct method method = method_for_replica(config, names->item[i]);
-        if (!method.basebackup && method.section == NULL)
+        if (method_is_unknown(method))
             text_addf(warnings,
                       "postgresql.create_replica_methods: there is no section postgresql.%s, so "
                       "the name is run as a command\n",

@@ -77,7 +77,7 @@ static bool find_usable_method(struct pg_op *op)
 /* The name comes from /config, whose editors must not choose what a member's shell runs. */
 static bool is_undefined_remote_method(const struct pg_op *op, struct method method)
 {
-    return op->remote && !method.basebackup && method.section == NULL;
+    return op->remote && method_is_unknown(method);
 }
 
 static enum populate_mode populate_mode_of(struct method method)
