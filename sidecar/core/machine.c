@@ -232,8 +232,8 @@ static void record_resumption_result(struct memory *memory, const struct ended *
         memory->may_resume = FACT_FALSE;
 }
 
-/* The remote may be gone for good, and a pending reinit keeps this member out of service. That does
- * not matter once the data is gone. */
+/* The remote may be permanently lost, and a member with a pending reinit fails its health checks
+ * and does not start PostgreSQL. A member without data is unavailable anyway, so it retries. */
 static bool reinit_found_no_remote(const struct machine *machine, const struct ended *end)
 {
     const struct view *view = machine->view;

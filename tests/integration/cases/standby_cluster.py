@@ -185,7 +185,7 @@ def standby_cluster_last_copy_broken(context):
 
 @case("standby-cluster-reinit-without-source")
 def standby_cluster_reinit_without_source(context):
-    """A reinit that cannot copy the remote says so, and leaves the leader in service with its data."""
+    """A reinit that cannot copy the remote reports the cause. The leader keeps its data and stays available."""
     cluster, a, b = two_sites(context)
     writer = context.load()
     leader, _ = wait_site(b)
