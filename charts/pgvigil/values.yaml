@@ -94,7 +94,7 @@ postgres:
   extraVolumeMounts: []
 
 sidecar:
-  image: pgvigil/sidecar:0.4.0
+  image: pgvigil/sidecar:0.5.0
   logLevel: info
   # The CPU request is well above normal use so that failover stays fast on a busy node.
   resources:
@@ -102,7 +102,7 @@ sidecar:
     limits: {memory: 128Mi}
 
 etcd:
-  image: pgvigil/etcd:0.4.0
+  image: pgvigil/etcd:0.5.0
   # Each failover step writes to etcd, so CPU starvation here delays failover.
   resources:
     requests: {cpu: 100m, memory: 96Mi}
@@ -126,7 +126,7 @@ serviceAccount:
 
 # Also accepts nodeSelector, tolerations, affinity and priorityClassName, like witness.
 controller:
-  image: pgvigil/controller:0.4.0
+  image: pgvigil/controller:0.5.0
   replicas: 2
   logLevel: info
   # Switch over when the primary's node is cordoned, and delay the rollout of a pod on a cordoned node. Creates a

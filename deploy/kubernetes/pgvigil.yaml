@@ -9,8 +9,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   podSelector: 
     matchLabels: 
@@ -61,8 +61,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   podSelector: 
     matchLabels: 
@@ -108,8 +108,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   podSelector: 
     matchLabels: 
@@ -148,8 +148,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   minAvailable: 2
   selector: 
@@ -170,8 +170,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   maxUnavailable: 1
   selector: 
@@ -190,8 +190,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 # Only the controller's pods mount its token, and say so themselves.
 automountServiceAccountToken: false
 ---
@@ -204,8 +204,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 data:
   data.yml: |
     scope: "db"
@@ -398,8 +398,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
   annotations:
     pgvigil/revision: "cd30e15214047d9c"
     pgvigil/tls: "auto"
@@ -434,8 +434,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 data:
   roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"cd30e15214047d9c\",\"roles\":[]}"
 
@@ -449,8 +449,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 rules:
   - apiGroups: [""]
     resources: [pods]
@@ -526,8 +526,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: db-controller}
 subjects:
   - {kind: ServiceAccount, name: db-controller, namespace: "default"}
@@ -543,8 +543,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -568,8 +568,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -591,8 +591,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   type: ClusterIP
   ipFamilyPolicy: PreferDualStack
@@ -613,8 +613,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   replicas: 2
   revisionHistoryLimit: 2
@@ -633,7 +633,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/component: controller
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
@@ -677,7 +677,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       containers:
         - name: controller
-          image: pgvigil/controller:0.4.0
+          image: pgvigil/controller:0.5.0
           imagePullPolicy: IfNotPresent
           env:
             - {name: PGVIGIL_RELEASE, value: "db"}
@@ -743,8 +743,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
 spec:
   replicas: 1
   revisionHistoryLimit: 0
@@ -763,7 +763,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/component: ready
     spec:
       # Also removes the pod from a lost node, where it would block Recreate.
@@ -789,7 +789,7 @@ spec:
         - name: rollout
           # Each attempt reads the certificates again.
           command: [/bin/sh, -c, 'until pgvigilctl rollout cd30e15214047d9c --wait --timeout 60; do sleep 1; done']
-          image: pgvigil/sidecar:0.4.0
+          image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -824,7 +824,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
-          image: pgvigil/sidecar:0.4.0
+          image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext: 
             allowPrivilegeEscalation: false
@@ -847,8 +847,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
   annotations:
     pgvigil/revision: "cd30e15214047d9c"
 spec:
@@ -869,7 +869,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/component: witness
         pgvigil/member: "true"
       annotations:
@@ -909,7 +909,7 @@ spec:
         - {key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 30}
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.4.0
+          image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           command:
             - /bin/sh
@@ -931,7 +931,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.4.0
+          image: pgvigil/etcd:0.5.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -958,7 +958,7 @@ spec:
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
       containers:
         - name: sidecar
-          image: pgvigil/sidecar:0.4.0
+          image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, --witness, /etc/pgvigil/pgvigil.yml]
           env:
@@ -1028,8 +1028,8 @@ metadata:
     app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.4.0"
-    helm.sh/chart: pgvigil-0.4.0
+    app.kubernetes.io/version: "0.5.0"
+    helm.sh/chart: pgvigil-0.5.0
   annotations:
     pgvigil/revision: "cd30e15214047d9c"
     pgvigil/replicas: "2"
@@ -1052,7 +1052,7 @@ spec:
         app.kubernetes.io/name: pgvigil
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
-        app.kubernetes.io/version: "0.4.0"
+        app.kubernetes.io/version: "0.5.0"
         app.kubernetes.io/component: data
         pgvigil/member: "true"
       annotations:
@@ -1084,7 +1084,7 @@ spec:
       
       initContainers:
         - name: prepare
-          image: pgvigil/sidecar:0.4.0
+          image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           command:
             - /bin/sh
@@ -1106,7 +1106,7 @@ spec:
           volumeMounts:
             - {name: run, mountPath: /run/pgvigil}
         - name: etcd
-          image: pgvigil/etcd:0.4.0
+          image: pgvigil/etcd:0.5.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [/run/pgvigil/guard, --socket, /run/pgvigil/etcd.sock, --lock, /var/lib/etcd/lock, --no-deadline, --grace, "120"]
@@ -1132,7 +1132,7 @@ spec:
             
             - {name: tls, mountPath: /etc/pgvigil/tls, readOnly: true}
         - name: sidecar
-          image: pgvigil/sidecar:0.4.0
+          image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           restartPolicy: Always
           command: [pgvigil-guard, --supervise, --grace, "120", --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]
