@@ -78,8 +78,7 @@ def draw_configuration(seed: int) -> Configuration:
         resizable_disks=(resizable_disks := dice.random() < 0.3),
         checkpoint_timeout_s=dice.choice([30, 30, 60, 300]),
         wal_mb_per_s=dice.choice([0.5, 3] if resizable_disks else [0.5, 3, 6, 6]),  # those disks are in memory
-        upgrade=(upgrade := dice.random() < 0.15),
-        # Either can keep a member of release 0.3.0 from being promoted.
-        subtransactions=dice.random() < 0.6 and not upgrade,
-        stuck_readers=dice.random() < 0.5 and not upgrade,
+        upgrade=dice.random() < 0.15,
+        subtransactions=dice.random() < 0.6,
+        stuck_readers=dice.random() < 0.5,
     )
