@@ -125,4 +125,6 @@ def test_cluster(case, context, record_property):
     except (Skip, NoHistory) as reason:
         pytest.skip(str(reason))
     context.check_primaries()
+    if reasons := context.check_copies():
+        record_property("note", f"copies not compared: {'; '.join(reasons)}")
     context.check_logs()

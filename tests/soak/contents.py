@@ -1,10 +1,12 @@
-"""Check 3, once the workload has stopped: the standbys, the logical consumer and a restore match the primary."""
+"""Check 3: the standbys, the logical consumer and a restore match the primary."""
+import contextlib
 import os
 import subprocess
+from collections.abc import Iterator
 
 import psycopg2
 
-from lab import backup
+from lab import backup, copies
 from lab.cluster import CLIENT_BIN, Node, Timeout, wait_for
 from lab.docker import CommandFailed
 
@@ -13,26 +15,20 @@ from .consumer import Consumer
 from .deployment import Site
 from .history import Finding
 from .session import PASSWORD, USER, Session, query
+from .workload import Workload
 
 BOUND_S = 180
 RESTORED = "/shared/restored"
 
 
-def digest(node: Node) -> dict[str, tuple[int, int]]:
-    """{table: (rows, checksum)}, without unlogged tables, which are not replicated."""
-    with Session(node) as session:
-        tables = session.query("select relname from pg_class where relnamespace = 'public'::regnamespace"
-                               " and relkind = 'r' and relpersistence = 'p'")
-        return {name: session.query(f"select count(*), sum(hashtextextended(t::text, 0)) from {name} t", timeout=60)[0]
-                for name, in tables}
-
-
-def compare(name: str, node: Node, expected: dict[str, tuple[int, int]]) -> None:
-    found = digest(node)
-    if different := {table: (found.get(table), expected.get(table)) for table in found.keys() | expected.keys()
-                     if found.get(table) != expected.get(table)}:
-        raise Finding(3, f"{name} differs from the primary in (rows, checksum): {different}")
-    amcheck(name, node)
+@contextlib.contextmanager
+def comparing() -> Iterator[None]:
+    try:
+        yield
+    except copies.Different as error:
+        raise Finding(3, str(error)) from None
+    except copies.NotCompared as error:
+        raise Finding(3, f"the copies cannot be compared: {error}") from None
 
 
 def amcheck(name: str, node: Node) -> None:
@@ -43,17 +39,11 @@ def amcheck(name: str, node: Node) -> None:
         raise Finding(3, f"pg_amcheck fails on {name}: {(done.stdout + done.stderr)[-1000:]}")
 
 
-def check_standbys(site: Site, primary: Node) -> None:
-    (end,), = query(primary, "select pg_current_wal_flush_lsn()")
-    expected = digest(primary)
-    amcheck(primary.name, primary)
-    for node in set(site.data) - {primary}:
-        try:
-            wait_for(f"replay of {end} on {node}",
-                     lambda n=node: query(n, "select pg_last_wal_replay_lsn() >= %s", end)[0][0], BOUND_S, 0.5)
-        except Timeout as error:
-            raise Finding(3, str(error)) from None
-        compare(node.name, node, expected)
+def check_copies(site: Site, workload: Workload) -> None:
+    members = [node for node in site.data if node is not site.delayed or not site.delay_s]
+    with comparing():
+        copies.insist(lambda: workload.primary, members, BOUND_S, Session)
+    site.log(f"{members} have equal contents" + (f"; {site.delayed} is delayed" if members != site.data else ""))
 
 
 def check_consumer(consumer: Consumer, rows: set[int]) -> None:
@@ -99,4 +89,6 @@ def check_restore(site: Site, primary: Node) -> None:
         restore(site)
     except (CommandFailed, Timeout, psycopg2.Error) as error:
         raise Finding(3, f"the latest backup cannot be restored: {error}. Alarms: {site.alarms() or 'none'}") from None
-    compare("the restored backup", site.spare, digest(primary))
+    with comparing():
+        copies.Comparison(primary, BOUND_S, Session).check(site.spare, follows=False)
+    amcheck("the restored backup", site.spare)

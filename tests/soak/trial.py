@@ -119,6 +119,7 @@ class Trial:
         self._check_unlogged(unlogged)
         self._check_replacements(primary)
         self._check_slot(primary)
+        contents.check_copies(site, self.workload)
         self.copied_until = marker.sent
 
     def _follow_up_mistakes(self) -> None:
@@ -283,7 +284,9 @@ class Trial:
         primary = self.workload.primary
         with Session(primary) as session:
             finish_prepared(session)
-        contents.check_standbys(site, primary)
+        contents.check_copies(site, self.workload)
+        for node in site.data:
+            contents.amcheck(node.name, node)
         if self.consumer:
             contents.check_consumer(self.consumer, ledger_of(primary))
         if self.configuration.archive != "none":

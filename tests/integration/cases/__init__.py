@@ -4,6 +4,7 @@ import re
 import time
 
 from lab.cluster import Cluster, wait_for
+from lab.copies import compare_if_whole, insist
 from lab.processes import ProcessCluster
 from lab.writer import Writer
 from suite.speed import within
@@ -44,6 +45,7 @@ class Context:
         self.writer = None
         self.more = []
         self.others = []  # nodes beside the cluster's, whose logs count too
+        self.damaged = []  # members whose data the case leaves damaged on purpose
 
     def make(self, **options):
         """A cluster, not started."""
@@ -83,6 +85,13 @@ class Context:
         overlap = self.writer.stop().overlap()
         assert overlap <= 0, f"two nodes acknowledged commits side by side for {overlap:.3f} s"
 
+    def check_copies(self):
+        """The standbys that stream have the primary's contents. Returns why any member was not compared."""
+        if self.cluster is None:
+            return []
+        sound = [node for node in self.cluster.data if node not in self.damaged]
+        return [f"{node} was damaged on purpose" for node in self.damaged] + compare_if_whole(sound)
+
     def check_logs(self):
         """No sanitizer has anything to say in the log of a node."""
         for node in self.cluster.nodes + self.others if self.cluster else []:
@@ -114,6 +123,10 @@ class Context:
             standby = self.cluster.node(name)
             wait_for(f"every acknowledged row on {name}", lambda s=standby: not self.writer.missing(s), 20, 0.2)
         return leader
+
+    def compare_copies(self, timeout=90):
+        """Every data member has the primary's contents. Unlike check_copies(), this waits for each of them."""
+        insist(self.cluster.wait_leader, self.cluster.data, timeout)
 
     def gap_since(self, since):
         return self.writer.gap(since)
