@@ -378,8 +378,12 @@ static void plan_member_slot(struct planning *planning, const struct slot_member
     struct slot_spec spec = { .logical = false };
     text_copy(spec.name, sizeof(spec.name), member->name);
     if (planning->leads) {
-        if (slot != NULL && slot->physical && member->managed)
+        if (slot == NULL || !slot->physical || !member->managed)
+            return;
+        if (input->use_slots || !input->config_known || slot_fact_is_ignored(input, slot))
             plan_cascaded_advance(planning, slot);
+        else
+            plan_drop(planning, slot, "use_slots is off");
         return;
     }
     /* Keep the slot as long as the leader lists it in /status. */
