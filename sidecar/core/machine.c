@@ -213,14 +213,16 @@ static void record_plan_success(struct view *view, enum action action)
         view->memory.handed_over = true;
 }
 
-/* Remembers whether pg_rewind succeeded or failed. An unreachable leader does not count as a failed
- * rewind, so the rewind is retried after a delay. If pg_rewind had already begun to change the
- * data, a marker file records that (pg.rewinding). */
-static void record_rewind_result(struct memory *memory, const struct ended *end)
+/* Remembers whether pg_rewind succeeded or failed. It is retried after a delay if the leader was
+ * unreachable, or if the volume is full and the settings do not allow deleting the data. If
+ * pg_rewind had already begun to change the data, a marker file records that (pg.rewinding). */
+static void record_rewind_result(struct view *view, const struct ended *end)
 {
-    memory->rewind_checked = end->plan == OUTCOME_COMPLETED;
-    memory->rewind_failed = end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND &&
-                            end->failure.code != ERR_UNREACHABLE;
+    bool retried = end->failure.code == ERR_UNREACHABLE ||
+                   (end->failure.code == ERR_LIMIT && !view->policy.clone_on_rewind_failure);
+    view->memory.rewind_checked = end->plan == OUTCOME_COMPLETED;
+    view->memory.rewind_failed =
+        end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;
 }
 
 /* An archive that does not respond must not keep the cluster down. */
@@ -256,7 +258,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan != OUTCOME_INTERRUPTED && satisfies_restart_request(end))
         view->requests.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
-        record_rewind_result(&view->memory, end);
+        record_rewind_result(view, end);
     record_resumption_result(&view->memory, end);
     if (reinit_found_no_remote(machine, end))
         cancel_reinit(

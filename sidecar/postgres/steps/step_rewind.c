@@ -46,6 +46,29 @@ static bool is_connection_failure(const char *output)
     return false;
 }
 
+/* Makes a failure for lack of space ERR_LIMIT, which is retried. Only for data that pg_rewind is
+ * known not to have changed. */
+static void note_lack_of_space(struct err *err, const char *output)
+{
+    if (strstr(output, "No space left on device") == NULL &&
+        strstr(output, "Disk quota exceeded") == NULL &&
+        strstr(output, "Check free disk space") == NULL)
+        return;
+    err->code = ERR_LIMIT;
+    (void)err_wrap(err, "the volume is full, and nothing was rewound; enlarge it, or replace this "
+                        "member's data with \"pgvigilctl reinit\"");
+}
+
+/* True only if pg_rewind's complete output shows that it has at most read the data (I2). */
+static bool rewound_nothing(const struct tool_result *result)
+{
+    /* With any other error code, the guard did not start pg_rewind. */
+    if (result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT || result->cut)
+        return false;
+    return strstr(result->output, point_of_no_return) == NULL ||
+           strstr(result->output, "could not fetch file list") != NULL;
+}
+
 static lsn_t parse_fork_lsn(const char *output)
 {
     char text[LSN_TEXT_MAX];
@@ -154,18 +177,16 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
     if (tool_check_result(result, "pg_rewind", &err) != ERR_OK &&
         is_connection_failure(result->output))
         err.code = ERR_UNREACHABLE;
-    op_state(op, struct rewind)->err = err;
-    bool touched =
-        strstr(result->output, point_of_no_return) != NULL &&
-        strstr(result->output, "could not fetch file list") == NULL; /* it has only read so far */
-    /* With any other error code, the guard did not start pg_rewind. */
-    bool interrupted = result->code == ERR_CANCELLED || result->code == ERR_TIMEOUT;
-    if (err.code != ERR_OK && (touched || interrupted)) {
+    if (err.code != ERR_OK && !rewound_nothing(result)) {
         op_finish_and_rescan(op, err.code, &err);
         return;
     }
-    bool again = err.code != ERR_OK && (switch_login(op, result->output) ||
-                                        fallback_on_recovery_failure(op->conf, result->output));
+    if (err.code != ERR_OK)
+        note_lack_of_space(&err, result->output);
+    op_state(op, struct rewind)->err = err;
+    bool again = err.code != ERR_OK && err.code != ERR_LIMIT &&
+                 (switch_login(op, result->output) ||
+                  fallback_on_recovery_failure(op->conf, result->output));
     struct cleanup_job *job = mem_struct(struct cleanup_job);
     job->segment_size = op->found->control.segment_size;
     memcpy(job->moved_log, op_state(op, struct rewind)->moved_log, LIMIT_PATH);
@@ -290,8 +311,13 @@ static void after_prepare(struct pg_op *op, enum err_code code, const struct err
     struct recovery_job *job = op->job;
     conf_record_written_files(op->conf, take(job->survey));
     memcpy(op_state(op, struct rewind)->moved_log, job->moved_log, LIMIT_PATH);
-    if (!op_fail_if_error(op, code, err))
+    if (code == ERR_OK) {
         run_rewind(op);
+        return;
+    }
+    struct err failure = *err;
+    note_lack_of_space(&failure, err->text);
+    op_finish(op, failure.code, &failure);
 }
 
 static struct recovery_job *new_recovery_job(struct pg_op *op)
