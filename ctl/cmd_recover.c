@@ -100,20 +100,27 @@ static bool request_recovery(struct ctl *ctl, const struct recover_member *chose
     return good;
 }
 
-/* Polls the member once, and prints its status if that has changed. Returns true if it is an etcd
- * voter, with another member ID than `former` unless that is NULL. */
-static bool poll_is_voter(struct ctl *ctl, const char *url, const struct recover_member *former,
-                          struct text *last)
+static void print_changed_status(const json_t *body, struct text *last)
 {
-    auto_json json_t *body = ctl_get_json(ctl, url, NULL, 3000);
-    if (body == NULL)
-        return false;
     const char *status_message = json_string_or_empty(body, "says");
     if (strcmp(status_message, text_str(last)) != 0)
         printf("  %s\n", status_message);
     text_clear(last);
     text_add(last, status_message);
-    return recover_is_voter(body, former);
+}
+
+/* The data is not given up automatically: etcd may have exited for another reason, or another
+ * member may have a sound copy. */
+static int fail_for_unusable_data(const struct ctl *ctl, const struct recover_member *chosen)
+{
+    printf("\nIf another member's etcd data may be intact, select that member with --member.\n"
+           "Otherwise start an empty etcd cluster, which keeps PostgreSQL's data. Run this on %s,\n"
+           "in its pgvigil.etcd.data_dir (on this node, that is %s):\n\n"
+           "    mv member member.damaged\n"
+           "    pgvigilctl recover-quorum --force --member %s\n\n"
+           "Then run \"pgvigilctl accept MEMBER\" for each data member, the newest data first.\n",
+           chosen->name, ctl->config->managed.data_dir, chosen->name);
+    return ctl_fail("etcd does not start with the data of %s; its log has the cause", chosen->name);
 }
 
 static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen, bool joins)
@@ -123,7 +130,13 @@ static int wait_for_quorum(struct ctl *ctl, const struct recover_member *chosen,
     struct mono until = mono_add(clock_mono(), FORM_WAIT_MS);
     do {
         loop_run_for(ctl->loop, 1000);
-        if (poll_is_voter(ctl, url, joins ? chosen : NULL, &last)) {
+        auto_json json_t *body = ctl_get_json(ctl, url, NULL, 3000);
+        if (body == NULL)
+            continue;
+        print_changed_status(body, &last);
+        if (!joins && json_true_at(body, "rebuild_failed"))
+            return fail_for_unusable_data(ctl, chosen);
+        if (recover_is_voter(body, joins ? chosen : NULL)) {
             printf(joins ? "Success: %s has rejoined as a voting member.\n"
                          : "Success: %s has formed a quorum. Erased members join it when they "
                            "start.\n",

@@ -24,6 +24,7 @@ struct operation {
     enum member_action action; /* MEMBER_WAIT: none */
     struct etcd_call *call;
     uint64_t target;
+    uint64_t from; /* MEMBER_MOVE: the raft leader; 0: this member */
     struct mono pause_until;
     enum member_action failed; /* the last action, if it failed; else MEMBER_WAIT */
     int unhealthy_refusals;    /* consecutive, up to MEMBER_REFUSALS_MAX */
@@ -141,11 +142,11 @@ static void on_successor_status(void *arg, const struct etcd_status_result *resu
     struct actor *actor = arg;
     struct operation *operation = &actor->operation;
     const struct etcd_status_result *us = observer_status(actor->observer);
+    uint64_t leader = operation->from != 0 ? operation->from : us->outcome.header.member_id;
     struct etcd_outcome outcome = result->outcome;
     if (outcome.code == ERR_OK &&
         (result->learner || outcome.header.member_id != operation->target ||
-         result->leader != us->outcome.header.member_id ||
-         result->raft_applied + SUCCESSOR_LAG_MAX < us->raft_applied)) {
+         result->leader != leader || result->raft_applied + SUCCESSOR_LAG_MAX < us->raft_applied)) {
         outcome.code = ERR_CONFLICT;
         outcome.error = "the new raft leader has not caught up";
     }
@@ -154,9 +155,11 @@ static void on_successor_status(void *arg, const struct etcd_status_result *resu
         return;
     }
     operation->call = etcd_call_free(operation->call);
+    struct etcd_options options = local_request_options(actor, MOVE_MS);
+    if (operation->from != 0)
+        options.endpoint = endpoint_of(actor, operation->from);
     operation->call =
-        etcd_move_leader(actor->io->etcd, operation->target, local_request_options(actor, MOVE_MS),
-                         on_operation_done, actor);
+        etcd_move_leader(actor->io->etcd, operation->target, options, on_operation_done, actor);
 }
 
 static struct etcd_call *start_raft_leader_transfer(struct actor *actor, uint64_t target)
@@ -187,6 +190,7 @@ void actor_give_up_raft_leadership(struct actor *actor)
     etcd_call_free(operation->call);
     operation->action = MEMBER_MOVE;
     operation->target = target;
+    operation->from = 0;
     operation->call = start_raft_leader_transfer(actor, target);
 }
 
@@ -329,6 +333,7 @@ void actor_start_action(struct actor *actor, const struct member_decision *decis
         return;
     operation->action = decision->action;
     operation->target = decision->target;
+    operation->from = decision->from;
     operation->call = start_etcd_request(actor, decision);
 }
 
@@ -343,6 +348,8 @@ void actor_fill_view(const struct actor *actor, struct member_view *view)
     view->tried_id = actor->tried_id;
     view->unhealthy_refusals = actor->operation.unhealthy_refusals;
     view->may_move = member_interval_elapsed(actor->moved_at, view->now, MEMBER_MOVE_MS);
+    view->may_move_off_slow =
+        member_interval_elapsed(actor->moved_at, view->now, MEMBER_SLOW_MOVE_MS);
     view->may_compact = member_interval_elapsed(actor->compacted_at, view->now, COMPACT_EVERY_MS);
     view->may_defrag = member_interval_elapsed(actor->defragged_at, view->now, DEFRAG_EVERY_MS);
 }

@@ -283,7 +283,8 @@ bool etcd_member_stop(struct etcd_member *member)
 
 void etcd_member_set_leader(struct etcd_member *member, const char *leader, bool may_move)
 {
-    bool leads = may_move && leader != NULL && strcmp(leader, member->io.config->name) == 0;
+    member->view.holds_leader_key = leader != NULL && strcmp(leader, member->io.config->name) == 0;
+    bool leads = may_move && member->view.holds_leader_key;
     if (leads && !member->postgres_leader_here)
         request_cycle(member);
     member->postgres_leader_here = leads;

@@ -8,6 +8,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "cluster/rest.h"
+#include "sidecar/etcd_member/flush_watch.h"
 #include "sidecar/etcd_member/peer_status.h"
 
 enum {
@@ -73,6 +74,7 @@ struct observer {
 
     struct peer_watch peers[LIMIT_MEMBERS];
     struct traffic_watch traffic;
+    struct flush_watch *flushes;
     int endpoint; /* of our own etcd */
     struct {
         struct etcd_call *call;
@@ -194,6 +196,8 @@ static void on_health_hint(void *arg)
 {
     struct observer *observer = arg;
     observer->status.wanted = true;
+    if (observer->io->view->holds_leader_key)
+        flush_watch_hurry(observer->flushes);
     source_trigger(observer->io->cycle);
 }
 
@@ -595,6 +599,7 @@ void observer_fill_view(const struct observer *observer, struct member_view *vie
     fill_member_list(observer, view);
     fill_own_status(observer, view);
     fill_db_sizes(observer, view);
+    flush_watch_fill_view(observer->flushes, view);
     view->max_learners = etcd_child_max_learners(observer->io->child);
     view->quota_bytes = ETCD_QUOTA_BYTES;
 }
@@ -688,6 +693,7 @@ struct observer *observer_new(const struct member_io *io, struct member_view *vi
     observer->list.attempts_left = POLL_ATTEMPTS;
     observer->scanned = now_of(observer);
     observer->traffic.asked = MONO_NEVER;
+    observer->flushes = flush_watch_new(io);
     etcd_set_health_listener(io->etcd, on_health_hint, observer);
     return observer;
 }
@@ -698,6 +704,7 @@ void observer_free(struct observer *observer)
     etcd_call_free(observer->status.call);
     etcd_call_free(observer->list.call);
     http_call_free(observer->traffic.call);
+    flush_watch_free(observer->flushes);
     for (size_t at = 0; at < LIMIT_MEMBERS; at++) {
         http_call_free(observer->peers[at].call);
         etcd_call_free(observer->peers[at].status);

@@ -43,6 +43,8 @@ void peer_status_write(struct text *to, const char *name, const struct member_pe
     add_flag(to, "witness", status->witness);
     if (status->rebuilding)
         add_flag(to, "founds", true);
+    if (status->rebuild_failed)
+        add_flag(to, "rebuild_failed", true);
     if (status->plaintext)
         add_flag(to, "plaintext", true);
     append_last_heard_times(to, status);

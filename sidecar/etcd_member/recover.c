@@ -177,6 +177,9 @@ void recovery_update_view(struct recovery *recovery, struct member_view *view)
     view->request = recovery->request;
     view->new_generation = recovery->generation;
     cancel_conflicting_rebuild(recovery, view);
+    us->rebuild_failed = member_rebuild_failed(view);
+    if (us->rebuild_failed) /* another member may try its data at once */
+        recovery->rebuild_since = MONO_NEVER;
 }
 
 void recovery_complete(struct recovery *recovery)

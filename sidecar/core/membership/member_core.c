@@ -33,6 +33,7 @@ static const struct {
     { "ask", member_rule_wait_to_be_added, DOWN },
 
     { "outlived", member_rule_stop_superseded, RUNNING },
+    { "slow-disk", member_rule_move_off_slow_disk, RUNNING },
     { "silent", member_rule_unresponsive, RUNNING },
     { "remember", member_rule_write_marker, RUNNING },
     { "no-quorum", member_rule_no_quorum, RUNNING },

@@ -13,9 +13,10 @@ enum {
     MEMBER_TRIES = 3,          /* failed joins until the learner is removed and added again */
     MEMBER_DATA_FAILURES_MAX = 10, /* etcd exits until its data is moved aside: about a minute */
     MEMBER_NOSPACE_DEFRAG_MS =
-        600000,             /* minimum interval between defragmentations under NOSPACE (E5) */
-    MEMBER_MOVE_MS = 60000, /* raft leadership is moved at most once a minute */
-    MEMBER_LOST_MS = 5000,  /* time without a quorum until an administrator is warned */
+        600000,                 /* minimum interval between defragmentations under NOSPACE (E5) */
+    MEMBER_MOVE_MS = 60000,     /* raft leadership is moved at most once a minute */
+    MEMBER_SLOW_MOVE_MS = 3000, /* or this often, if the raft leader has a slow disk */
+    MEMBER_LOST_MS = 5000,      /* time without a quorum until an administrator is warned */
     /* Refusals to add a member (about 15 s) until raft leadership is moved. etcd refuses for 5 s
      * after every new connection to a voter (E1). */
     MEMBER_REFUSALS_MAX = 30,
@@ -55,6 +56,7 @@ struct member_decision {
     bool at_once;    /* MEMBER_END: use SIGKILL */
     size_t peer;     /* MEMBER_ADD: index of the configured member */
     uint64_t target; /* REMOVE, PROMOTE, MOVE, DEFRAG: the etcd member ID */
+    uint64_t from;   /* MOVE: the raft leader; 0: this member */
 };
 
 struct member_decision member_decide(const struct member_view *view);
@@ -66,6 +68,9 @@ int64_t member_generation(const struct member_view *view);
 
 /* Returns a peer that votes in another quorum, with a generation other than ours, or NULL (E4). */
 const struct member_peer *member_in_other_quorum(const struct member_view *view);
+
+/* A requested rebuild has ended because etcd exited with the existing data (E4). */
+bool member_rebuild_failed(const struct member_view *view);
 
 /*
  * Whether the quorum needs this member's vote. SPARE: the others have a quorum without it. NEEDED:

@@ -63,13 +63,14 @@ member_rule_fn member_rule_replacement_blocked;
 member_rule_fn member_rule_two_quorums;
 member_rule_fn member_rule_idle;
 
-/* Raft leader placement and maintenance, on the raft leader's node (member_upkeep.c). */
+/* Raft leader placement and maintenance (member_upkeep.c). */
 member_rule_fn member_rule_compact;
 member_rule_fn member_rule_nospace_defrag;
 member_rule_fn member_rule_disarm_nospace_alarm;
 member_rule_fn member_rule_no_space;
 member_rule_fn member_rule_move_raft_leader;
 member_rule_fn member_rule_move_leader_if_add_refused;
+member_rule_fn member_rule_move_off_slow_disk;
 member_rule_fn member_rule_defrag;
 
 /* Turning TLS on (member_tls.c). */

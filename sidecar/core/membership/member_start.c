@@ -103,6 +103,13 @@ bool member_rule_discard_superseded_data(const struct member_view *view,
                                us->data ? "data" : "cluster");
 }
 
+bool member_rebuild_failed(const struct member_view *view)
+{
+    const struct member_peer_status *us = &member_own_peer(view)->status;
+    return view->request == MEMBER_REQUEST_NONE && us->requested != 0 && us->data &&
+           !view->guard.alive && view->guard.data_failures > 0;
+}
+
 /* Keeps etcd stopped if the quorum was rebuilt here, and the former cluster is still alive or the
  * outcome is unknown (E4). The rebuilt data would form a quorum by itself and stop the former
  * members. Rewrites the marker file so that the others no longer see a newer generation here. */
@@ -113,6 +120,11 @@ bool member_rule_unconfirmed_rebuild(const struct member_view *view,
     const struct member_peer *other_voter = member_in_other_quorum(view);
     if (!us->data || (other_voter == NULL && us->requested == 0))
         return false;
+    if (other_voter == NULL && member_rebuild_failed(view))
+        return member_warn(
+            decision,
+            "etcd exited while rebuilding the quorum; see its output in the log. If its data is damaged on every member, rename \"member\" in etcd's data directory here, and run \"pgvigilctl recover-quorum --force --member %s\"",
+            member_own_peer(view)->name);
     if (other_voter == NULL)
         return member_warn(
             decision,

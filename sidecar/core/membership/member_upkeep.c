@@ -1,4 +1,4 @@
-/* Raft leader placement and maintenance (E5), done by the sidecar on the raft leader's node. */
+/* Raft leader placement and maintenance (E5), mostly by the sidecar on the raft leader's node. */
 #include <stdio.h>
 
 #include "sidecar/core/membership/member_rules.h"
@@ -37,7 +37,10 @@ static const struct member_listed *choose_raft_successor(const struct member_vie
         const struct member_listed *listed = &view->list.members[at];
         if (!is_healthy_voter(view, listed))
             continue;
-        if (member_peer_of_entry(view, listed)->status.witness)
+        const struct member_peer *peer = member_peer_of_entry(view, listed);
+        if (peer->flushes.was_slow && !member_own_peer(view)->flushes.was_slow)
+            continue;
+        if (peer->status.witness)
             return listed;
         if (best == NULL)
             best = listed;
@@ -69,6 +72,50 @@ bool member_rule_move_raft_leader(const struct member_view *view, struct member_
     return member_set_decision(decision, MEMBER_MOVE,
                                "the raft leader is on the primary's node; moving it to %s",
                                to->name);
+}
+
+/* Ranks a voter as the successor of a slow raft leader; 0: it is not known to be faster. */
+static int rank_as_fast_successor(const struct member_view *view, const struct member_peer *peer)
+{
+    if (!peer->answered || !peer->status.voter || !peer->flushes.current || peer->flushes.slow)
+        return 0;
+    if (peer->flushes.was_slow)
+        return 1;
+    if (peer == member_own_peer(view))
+        return 2;
+    return peer->status.witness ? 4 : 3;
+}
+
+/* Every lease renewal waits for the raft leader's disk, and one that is slow can still send enough
+ * heartbeats to prevent an election. The holder of the leader key acts, because it notices first.
+ * It cannot wait for a current member list, which that raft leader would have to confirm. */
+bool member_rule_move_off_slow_disk(const struct member_view *view,
+                                    struct member_decision *decision)
+{
+    const struct member_listed *from = NULL, *to = NULL;
+    int best = 0, leaders = 0;
+    if (!view->holds_leader_key || !view->may_move_off_slow)
+        return false;
+    for (size_t at = 0; at < view->list.n; at++) {
+        const struct member_listed *listed = &view->list.members[at];
+        const struct member_peer *peer = member_peer_of_entry(view, listed);
+        if (peer == NULL || listed->learner)
+            continue;
+        if (peer->flushes.current && peer->flushes.leads) {
+            leaders++;
+            from = peer->flushes.slow ? listed : NULL;
+        } else if (rank_as_fast_successor(view, peer) > best) {
+            best = rank_as_fast_successor(view, peer);
+            to = listed;
+        }
+    }
+    if (leaders != 1 || from == NULL || to == NULL)
+        return false;
+    decision->from = from->id;
+    decision->target = to->id;
+    return member_set_decision(decision, MEMBER_MOVE,
+                               "the raft leader %s has a slow disk; moving leadership to %s",
+                               from->name, to->name);
 }
 
 /* Moves raft leadership if etcd keeps refusing to add a member. etcd adds a member only if the raft

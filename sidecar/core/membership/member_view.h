@@ -29,6 +29,7 @@ struct member_peer_status {
     int64_t generation;  /* from the marker */
     int64_t requested;   /* from the marker; set only in our own status */
     bool rebuilding;     /* an administrator has just requested a quorum rebuild there */
+    bool rebuild_failed; /* etcd exited with this data; set only in our own status */
     bool wants_to_join;  /* it has no data and asks to be added (E1, E3) */
     int64_t tries;       /* attempts to join under its latest member ID */
     bool running;        /* its etcd responds */
@@ -44,6 +45,14 @@ struct member_peer_status {
     } contacts[LIMIT_MEMBERS];
 };
 
+/* What the metrics of a member's etcd show about its disk. */
+struct member_flushes {
+    bool current;  /* they were just read, because requests to etcd are late or failing */
+    bool leads;    /* it was the raft leader then */
+    bool slow;     /* a flush took over half a second in the last few seconds */
+    bool was_slow; /* or in the last minute */
+};
+
 /* A configured member. */
 struct member_peer {
     char name[LIMIT_NAME];
@@ -51,6 +60,7 @@ struct member_peer {
     char api_url[LIMIT_URL];
     bool answered; /* its sidecar responded within MEMBER_ANSWER_MS */
     struct member_peer_status status;
+    struct member_flushes flushes;
 };
 
 /* An entry of etcd's member list. */
@@ -147,6 +157,8 @@ struct member_view {
     /* Raft leader placement. */
     /* this node is a running primary with over half its lease left and no plan in progress */
     bool we_lead_postgres;
+    bool holds_leader_key;
+    bool may_move_off_slow; /* raft leadership was not moved in the last MEMBER_SLOW_MOVE_MS */
     bool may_move;          /* raft leadership was not moved in the last MEMBER_MOVE_MS */
     int unhealthy_refusals; /* consecutive operations that etcd refused with "unhealthy cluster" */
     /* Maintenance (E5). */

@@ -1,7 +1,9 @@
 """Disks that hang, and processes that outlive SIGKILL."""
+import contextlib
 import os
 import subprocess
 import tempfile
+from collections.abc import Iterator
 from typing import Any
 
 VOLUME = "/var/lib/pgvigil/pg"
@@ -32,6 +34,20 @@ def hang(node: Any, sidecar: bool = False, writes: bool = False, ms: int = 0, di
 
 def end_stall(node: Any) -> None:
     node.exec("rm", "-f", "/tmp/hang")
+
+
+@contextlib.contextmanager
+def slow_etcd(node: Any, ms: int) -> Iterator[None]:
+    """Each flush of the node's etcd takes `ms`. Go makes its own system calls, so hang.c cannot do this."""
+    pid, = node.pids(r"^\S*etcd ")
+    calls = "fsync,fdatasync"
+    with subprocess.Popen(["strace", "-fqq", "-o", "/dev/null", "-p", str(pid), "-e", f"trace={calls}",
+                           "-e", f"inject={calls}:delay_enter={ms}ms"]) as tracer:
+        try:
+            yield
+            assert tracer.poll() is None, f"strace or the etcd of {node} has exited"
+        finally:
+            tracer.terminate()
 
 
 class Freezer:

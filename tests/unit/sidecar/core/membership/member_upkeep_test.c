@@ -228,11 +228,54 @@ START_TEST(no_space_by_etcds_word)
 }
 END_TEST
 
+START_TEST(raft_leader_leaves_a_slow_disk)
+{
+    struct member_view view = leading_view();
+    view.me.leader = 3;
+    view.holds_leader_key = view.may_move_off_slow = view.peers[WITNESS].flushes.leads = true;
+    for (size_t at = 0; at < N; at++)
+        view.peers[at].flushes.current = true;
+    expect(&view, "calm", MEMBER_WAIT, 0);
+    view.peers[WITNESS].flushes.slow = true;
+    view.may_move = view.list.current = false;
+    expect(&view, "slow-disk", MEMBER_MOVE, 2);
+    ck_assert_uint_eq(member_decide(&view).from, 3);
+    view.list.current = true;
+    view.peers[STANDBY].flushes.slow = true;
+    expect(&view, "slow-disk", MEMBER_MOVE, 1);
+    bool *const bars[] = { &view.holds_leader_key,
+                           &view.may_move_off_slow,
+                           &view.peers[US].flushes.slow,
+                           &view.peers[US].flushes.current,
+                           &view.peers[WITNESS].flushes.current,
+                           &view.peers[STANDBY].flushes.leads };
+    for (size_t i = 0; i < sizeof(bars) / sizeof(bars[0]); i++) {
+        *bars[i] = !*bars[i];
+        expect(&view, "calm", MEMBER_WAIT, 0);
+        *bars[i] = !*bars[i];
+    }
+}
+END_TEST
+
+START_TEST(raft_leader_does_not_move_to_a_slower_disk)
+{
+    struct member_view view = leading_view();
+    view.we_lead_postgres = view.peers[WITNESS].flushes.was_slow = true;
+    expect(&view, "move", MEMBER_MOVE, 2);
+    view.peers[STANDBY].flushes.was_slow = true;
+    expect(&view, "calm", MEMBER_WAIT, 0);
+    view.peers[US].flushes.was_slow = true;
+    expect(&view, "move", MEMBER_MOVE, 3);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("member_upkeep");
     TCase *tcase = tcase_create("rules");
     tcase_add_test(tcase, raft_leader_leaves_the_primary);
+    tcase_add_test(tcase, raft_leader_leaves_a_slow_disk);
+    tcase_add_test(tcase, raft_leader_does_not_move_to_a_slower_disk);
     tcase_add_test(tcase, learners_do_not_inherit);
     tcase_add_test(tcase, refused_addition_moves_the_raft_leader);
     tcase_add_test(tcase, what_a_vote_is_to_the_quorum);
