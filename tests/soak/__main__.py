@@ -3,6 +3,7 @@ import argparse
 import dataclasses
 import itertools
 import random
+import re
 import shutil
 import signal
 import sys
@@ -16,10 +17,12 @@ from lab.cluster import IMAGE
 from .configuration import draw_configuration
 from .deployment import LATEST_RELEASE
 from .history import Finding
-from .schedule import draw_schedule, draw_upgrade, short_seed
+from .kinds import KINDS
+from .schedule import SHORT_SCHEDULE, SHORT_SEED, draw_schedule, draw_upgrade
 from .trial import Trial
 
-ROUNDS, SHORT_ROUNDS = 8, 2
+ROUNDS = 8
+KIND_OPTIONS = {re.sub(r"\W+", "-", name.lower()): name for name in sorted(KINDS) if KINDS[name].weight}
 
 
 def positive(text: str) -> int:
@@ -44,12 +47,14 @@ def parse_options() -> argparse.Namespace:
     parser.add_argument("--minutes", type=positive, help="start seeds for so long (default: 60 without --seed)")
     parser.add_argument("--rounds", type=positive, default=ROUNDS, help=f"rounds for each seed (default: {ROUNDS})")
     parser.add_argument("--short", action="store_true", help="one fixed, short seed, as in CI")
+    parser.add_argument("--kind", action="append", default=[], choices=KIND_OPTIONS, metavar="KIND",
+                        help="draw only this kind of step, such as node-lost; several take turns")
     parser.add_argument("--against", type=release, help="test this release instead of the working tree")
     parser.add_argument("--print", action="store_true", help="print each seed's schedule instead of running it")
     parser.add_argument("--keep", action="store_true", help="stop at the first failure and leave its cluster running")
     options = parser.parse_args()
     if options.short:
-        options.seed, options.rounds = options.seed or short_seed(), SHORT_ROUNDS
+        options.seed, options.rounds = options.seed or SHORT_SEED, len(SHORT_SCHEDULE)
     if not (options.seeds or options.minutes):
         options.seeds, options.minutes = (1, None) if options.seed else (None, 60)
     if options.print:
@@ -62,7 +67,9 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
     configuration = draw_configuration(seed)
     if options.against:
         configuration = dataclasses.replace(configuration, upgrade=False)
-    rounds = draw_schedule(seed, configuration, options.rounds)
+    fixed = options.short and seed == SHORT_SEED
+    only = [KIND_OPTIONS[name] for name in options.kind]
+    rounds = SHORT_SCHEDULE if fixed else draw_schedule(seed, configuration, options.rounds, only)
     if configuration.upgrade:
         machines = [f"n{n + 1}" for n in range(configuration.members)] + ["w"] + ["p1"] * configuration.pooler
         rounds = draw_upgrade(seed, machines) + rounds
@@ -81,8 +88,8 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
     image = released.node_image(IMAGE, version) if version else IMAGE
     began, failure, trial = time.monotonic(), "", Trial(seed, configuration, lane, image, logs)
     try:
-        summary = trial.run(rounds)
-        if options.short and seed == short_seed():
+        summary = trial.run(rounds, short=options.short)
+        if fixed:
             assert trial.workload.acks[-1].timeline > 1, "the primary was never replaced"
     except Finding as finding:
         failure = str(finding)
@@ -93,8 +100,10 @@ def run_seed(seed: int, options: argparse.Namespace, lane: lanes.Lane) -> bool:
     if not failure:
         print(f"ok   {name:30} {time.monotonic() - began:6.1f} s  {summary}", flush=True)
         return True
+    more = ["--short"] if options.short else [f"--rounds={options.rounds}"] * (options.rounds != ROUNDS)
+    more += [f"--kind={name}" for name in options.kind]
     again = f"make soak SEED={seed}" + (f" AGAINST={options.against.name}" if options.against else "") + (
-        f' CASE="--rounds {options.rounds}"' if options.rounds != ROUNDS else "")
+        f' CASE="{" ".join(more)}"' if more else "")
     (logs / "failure.txt").write_text(failure + "\n")
     print(f"FAIL {name:30} {time.monotonic() - began:6.1f} s  {failure}\n{schedule}\n"
           f"The logs are in {logs}. To run this seed again: {again}", flush=True)

@@ -63,9 +63,12 @@ def take_base_backup(site: Site, primary: Node) -> None:
                         stdin=f"{PASSWORD}\n", timeout=BOUND_S)
 
 
-def restore(site: Site) -> None:
+def restore(site: Site, plain: bool) -> None:
     spare = site.spare
-    if site.configuration.archive == "backups":
+    spare.exec("sh", "-ec", f"[ ! -d {RESTORED} ] || pg_ctl -D {RESTORED} -m immediate stop; rm -rf {RESTORED}")
+    if plain:
+        backup.pgbackrest(spare, f"--pg1-path={RESTORED}", "--archive-mode=off", "restore", timeout=BOUND_S)
+    elif site.configuration.archive == "backups":
         spare.exec("pgvigil-restore", "restore", f"--datadir={RESTORED}", "--latest", "--stanza=demo",
                    f"--config-path={backup.CONFIG_PATH}", timeout=3 * BOUND_S)
     else:
@@ -76,17 +79,20 @@ def restore(site: Site) -> None:
         f"listen_addresses = '*'\nmax_connections = 200\nmax_prepared_transactions = 10\nmax_wal_senders = 100\n"
         f"wal_level = logical\nhot_standby = off\nrestore_command = '{RESTORE_COMMAND}'\n"))
     spare.exec("tee", f"{RESTORED}/pg_hba.conf", stdin="host all all all scram-sha-256\n")
-    spare.exec("sh", "-ec", f": >{RESTORED}/postgresql.auto.conf; pg_ctl -D {RESTORED} -l /tmp/backup.log -W start")
+    spare.exec("sed", "-i", "/^restore_command/!d" if plain else "d", f"{RESTORED}/postgresql.auto.conf")
+    spare.exec("pg_ctl", "-D", RESTORED, "-l", "/tmp/backup.log", "-W", "start")
     wait_for("the end of recovery", lambda: query(spare, "select not pg_is_in_recovery()")[0][0], BOUND_S, 0.5)
 
 
-def check_restore(site: Site, primary: Node) -> None:
+def check_restore(site: Site, primary: Node, plain: bool = False) -> None:
+    """plain: by pgBackRest and PostgreSQL alone, without pgvigil-restore."""
+    site.log("restoring the latest backup" + (" with plain pgBackRest" if plain else ""))
     try:
         (last,), = query(primary, "select pg_walfile_name(pg_logical_emit_message(true, 'soak', 'end'))")
         query(primary, "select pg_switch_wal()")
         wait_for(f"{last} in the archive", lambda: site.spare.exec(
             "find", "/shared", "-name", last, "-o", "-name", f"{last}-*.zst"), BOUND_S, 1)
-        restore(site)
+        restore(site, plain)
     except (CommandFailed, Timeout, psycopg2.Error) as error:
         raise Finding(3, f"the latest backup cannot be restored: {error}. Alarms: {site.alarms() or 'none'}") from None
     with comparing():

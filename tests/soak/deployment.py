@@ -54,6 +54,7 @@ class Site:
 
         self.round = Round(self.began, {self.mode})
         self.held: set[str] = set()  # the resources of the steps that are under way
+        self.schema_frozen = False  # the workload runs no DDL until the end of the round
         self.thaws: list[tuple[str, float]] = []
         self.blocked: Node | None = None  # the standby on which a reader holds up replay
         self.overflowed = threading.Event()  # the latest checkpoints lie within a transaction with many subtransactions

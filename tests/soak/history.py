@@ -50,6 +50,7 @@ class Round:
     modes: set[str]  # the synchronous modes that may have been in effect
     events: list[Event] = dataclasses.field(default_factory=list)
     replaced: set[str] = dataclasses.field(default_factory=set)
+    undone: tuple[float, float] | None = None  # at the second time, all members returned to their state of the first
 
     def had(self, kinds: Iterable[str], node: str | None = None) -> bool:
         return any(event.kind in kinds and node in (None, event.node) for event in self.events)

@@ -1,4 +1,4 @@
-"""The registry of what a schedule can contain: faults (faults.py) and operator actions (actions.py)."""
+"""What a schedule can contain: faults (faults.py, data_faults.py) and operator actions (actions.py)."""
 import contextlib
 import dataclasses
 import random

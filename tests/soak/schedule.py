@@ -1,10 +1,10 @@
 """The rounds of faults and actions that a seed draws. They depend on nothing that happens during the run."""
-import itertools
 import random
+from collections.abc import Sequence
 from typing import NamedTuple
 
-from . import actions, faults  # noqa: F401 (they fill KINDS)
-from .configuration import Configuration, draw_configuration
+from . import actions, data_faults, faults  # noqa: F401 (they fill KINDS)
+from .configuration import Configuration
 from .kinds import KINDS, Kind
 
 
@@ -18,6 +18,12 @@ class Step(NamedTuple):
     def __str__(self) -> str:
         return f"at {self.start_s:4.1f} s  {self.kind}: {self.target}" + (
             f", for {self.duration_s:.1f} s" if self.duration_s else "")
+
+
+# CI's run: a small cluster with backups and a logical slot. Its rounds are fixed, so that new kinds add no time.
+SHORT_SEED = 67252
+SHORT_SCHEDULE = [[Step(0, "node lost", "primary", 6.6, 3872076246)],
+                  [Step(0, "reinit", "standby", 0, 80949793), Step(6.4, "partial partition", "primary", 35, 734406148)]]
 
 
 def long_s(ttl: int) -> int:
@@ -42,24 +48,17 @@ def draw_round(dice: random.Random, kinds: list[Kind], ttl: int) -> list[Step]:
     return steps
 
 
-def draw_schedule(seed: int, configuration: Configuration, rounds: int) -> list[list[Step]]:
-    """Each seed leaves out about half of the kinds, so that the others meet more often."""
+def draw_schedule(seed: int, configuration: Configuration, rounds: int, only: Sequence[str] = ()) -> list[list[Step]]:
+    """Each seed leaves out about half of the kinds, so that the others meet more often. `only`: these, in turn."""
     dice = random.Random(f"schedule {seed}")
     possible = [kind for _, kind in sorted(KINDS.items()) if kind.weight and kind.needs(configuration)]
+    if only:
+        chosen = [KINDS[name] for name in only if KINDS[name] in possible]
+        if not chosen:
+            raise SystemExit(f"the configuration of seed {seed} allows none of these kinds; choose another seed")
+        return [draw_round(dice, [chosen[n % len(chosen)]], configuration.ttl) for n in range(rounds)]
     kinds = dice.sample(possible, len(possible) // 2)
     return [draw_round(dice, kinds, configuration.ttl) for _ in range(rounds)]
-
-
-def short_seed() -> int:
-    """The first seed of a small cluster with backups and a logical slot that loses its primary in the first round."""
-    def fits(seed: int) -> bool:
-        drawn = draw_configuration(seed)
-        first = draw_schedule(seed, drawn, 1)[0][0]
-        return ((drawn.members, drawn.ttl, drawn.mode, drawn.archive) == (2, 5, "on", "backups")
-                and drawn.logical_slot and drawn.wal_mb_per_s <= 3 and not drawn.upgrade
-                and not (drawn.subtransactions or drawn.stuck_readers)  # these make a round take minutes
-                and (first.kind, first.target) == ("node lost", "primary") and first.duration_s > drawn.ttl)
-    return next(filter(fits, itertools.count(1)))
 
 
 def draw_upgrade(seed: int, machines: list[str]) -> list[list[Step]]:

@@ -40,13 +40,13 @@ class Trial:
         self.given_up: set[int] = set()  # rows that an asynchronous failover was allowed to lose
         self.remedies = self.steps_taken = self.steps_skipped = 0
 
-    def run(self, rounds: list[list[Step]]) -> str:
+    def run(self, rounds: list[list[Step]], short: bool) -> str:
         self._set_up()
         for number, steps in enumerate(rounds, 1):
             self.site.log(f"round {number} of {len(rounds)}")
             self._play(steps)
             self._follow_up_mistakes()
-        self._finish()
+        self._finish(short)
         scheduled = sum(map(len, rounds))
         assert 2 * self.steps_skipped < scheduled, f"{self.steps_skipped} of {scheduled} steps were skipped"
         assert self.doctor
@@ -107,6 +107,8 @@ class Trial:
         finally:
             pool.shutdown(wait=False)
         ended = time.monotonic()
+        if site.round.undone:
+            self.workload.forget(*site.round.undone)
         self._check_observations()
         healing = Healing(site, self.workload, self.consumer)
         try:
@@ -120,6 +122,7 @@ class Trial:
         self._check_replacements(primary)
         self._check_slot(primary)
         contents.check_copies(site, self.workload)
+        site.schema_frozen = False
         self.copied_until = marker.sent
 
     def _follow_up_mistakes(self) -> None:
@@ -224,6 +227,9 @@ class Trial:
         before = self.identities
         self.identities = {node: wait_for(f"the data of {node}", lambda n=node: self.site.data_identity(n), 120, 1)
                            for node in before}
+        if self.site.round.undone:  # every directory is a copy
+            self._note_short_wal([])
+            return
         replaced = [node for node in before if self.identities[node] != before[node]]
         self._note_short_wal(replaced)
         for node in replaced:
@@ -267,7 +273,7 @@ class Trial:
         earlier = {ack.row for ack in list(self.workload.acks) if ack.at < self.copied_until}
         self.consumer.rows |= ledger_of(primary) - earlier
 
-    def _finish(self) -> None:
+    def _finish(self, short: bool) -> None:
         site = self.site
         correct_mistakes(site)
         if site.delayed:
@@ -291,3 +297,5 @@ class Trial:
             contents.check_consumer(self.consumer, ledger_of(primary))
         if self.configuration.archive != "none":
             contents.check_restore(site, primary)
+        if self.configuration.archive == "backups" and not short:
+            contents.check_restore(site, primary, plain=True)

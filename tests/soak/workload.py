@@ -28,6 +28,8 @@ SCHEMA = f"""
     create unlogged table cache(id bigint primary key);
     create table steps(id bigint, step int);
     create table dumped as select generate_series(1, 5) id;
+    create table rewritten(n int primary key);
+    insert into rewritten select generate_series(1, 1000);
     create table probes(id bigint primary key);
     create table bulk(id int primary key, version int, filler text storage plain);
     create index on bulk(version);
@@ -86,6 +88,12 @@ class Workload:
         deadline = time.monotonic() + 70
         for thread in self.threads:
             thread.join(max(0, deadline - time.monotonic()))
+
+    def forget(self, since: float, until: float) -> None:
+        """The commits of this time were given up on purpose. The clients may be appending others."""
+        for acks in (self.acks, self.local_acks):
+            known = acks[:]
+            acks[:len(known)] = [ack for ack in known if not since < ack.at < until]
 
     def has_primary(self) -> bool:
         """The other clients wait for this. Their logins would otherwise starve a machine with few cores."""
@@ -151,7 +159,7 @@ class Workload:
 
     def _change_schema(self, session: Session, dice: random.Random) -> None:
         table = dice.randrange(4)
-        for statement in (DDL[0], dice.choice(DDL)):
+        for statement in () if self.site.schema_frozen else (DDL[0], dice.choice(DDL)):
             session.commit(statement.format(table, dice.randrange(8)))
         self.ending.wait(3)
 
