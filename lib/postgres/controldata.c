@@ -94,13 +94,6 @@ static enum control_state read_state(struct parser *parser)
     return CONTROL_STARTING_UP;
 }
 
-/* Returns true if the line exists and its value differs from `unwanted`. */
-static bool line_has_other_value(const char *output, const char *label, const char *unwanted)
-{
-    char value[VALUE_MAX];
-    return find_value(output, label, value) && strcmp(value, unwanted) != 0;
-}
-
 static void read_max_settings(struct parser *parser, struct controldata *control)
 {
     control->max_connections = (int64_t)read_number(parser, "max_connections setting");
@@ -123,7 +116,7 @@ enum err_code controldata_parse(const char *output, struct controldata *ret, str
     control.minimum_recovery_end = read_lsn(&parser, "Minimum recovery ending location");
     control.minimum_recovery_tli =
         (uint32_t)read_number(&parser, "Min recovery ending loc's timeline");
-    control.in_backup = line_has_other_value(output, "Backup start location", "0/0");
+    control.in_backup = read_lsn(&parser, "Backup start location") != LSN_NONE;
     control.segment_size = read_number(&parser, "Bytes per WAL segment");
     if (parser.code == ERR_OK && control.segment_size == 0)
         set_invalid_value(&parser, "Bytes per WAL segment", "0");

@@ -34,6 +34,13 @@ const struct command_line *parameter_find_command_line(const char *name)
     return NULL;
 }
 
+/* PostgreSQL 19 needs twice the setting for the same number of locks. */
+const char *parameter_default(const struct command_line *row, int version)
+{
+    return version >= 190000 && strcmp(row->name, "max_locks_per_transaction") == 0 ? "128"
+                                                                                    : row->fallback;
+}
+
 bool parameter_is_dcs_only(const char *name)
 {
     return parameter_find_command_line(name) != NULL || strcmp(name, "wal_keep_size") == 0 ||

@@ -29,3 +29,5 @@ const struct command_line *parameter_find_command_line(const char *name);
 bool parameter_is_dcs_only(const char *name);
 /* Returns why users may not set the parameter, or NULL if they may. */
 const char *parameter_refusal_reason(const char *name);
+/* `version` is as server_version_num. */
+const char *parameter_default(const struct command_line *row, int version);

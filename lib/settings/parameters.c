@@ -221,7 +221,7 @@ static const char *replace_invalid_value(struct builder *builder, const struct c
         row->kind == COMMAND_LINE_INT ? "not a number in the valid range" : "unsupported value",
         last != NULL ? "the last valid value" : "the default");
     warn_parameter(builder, row->name, text_str(&what));
-    return last != NULL ? last : row->fallback;
+    return last != NULL ? last : parameter_default(row, builder->version);
 }
 
 static void put_integer(struct builder *builder, const struct command_line *row, const char *text)
@@ -232,8 +232,9 @@ static void put_integer(struct builder *builder, const struct command_line *row,
     bool good =
         text != NULL && end != text && *end == '\0' && value >= row->min && value <= row->max;
     if (!good)
-        value =
-            strtoll(text == NULL ? row->fallback : replace_invalid_value(builder, row), NULL, 10);
+        value = strtoll(text == NULL ? parameter_default(row, builder->version)
+                                     : replace_invalid_value(builder, row),
+                        NULL, 10);
     value = raise_to_standby_minimum(builder, row->name, value);
     snprintf(number, sizeof(number), "%lld", value);
     put_parameter(builder, row->name, number);

@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
+#include "postgres/tested.h"
 #include "settings/config.h"
 #include "json/json.h"
 
@@ -92,6 +93,10 @@ int tools_version(const struct tools *tools)
 
 void tools_set_version(struct tools *tools, int version)
 {
+    if (version != tools->version && version / 10000 > POSTGRES_NEWEST_TESTED)
+        log_warn(
+            "PostgreSQL %d has not been tested with this pgvigil; check that failover, archiving and restores work",
+            version / 10000);
     tools->version = version;
 }
 

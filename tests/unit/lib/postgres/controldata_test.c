@@ -22,6 +22,7 @@ static const char sample[] =
     "Latest checkpoint's PrevTimeLineID:   2\n"
     "Minimum recovery ending location:     %s\n"
     "Min recovery ending loc's timeline:   %d\n"
+    "Backup start location:                0/00000000\n" /* as PostgreSQL 19 prints it */
     "wal_level setting:                    replica\n"
     "wal_log_hints setting:                on\n"
     "max_connections setting:              100\n"
@@ -51,6 +52,7 @@ START_TEST(test_clean_primary)
     ck_assert_int_eq(control.state, CONTROL_SHUT_DOWN);
     ck_assert(controldata_is_shut_down(&control));
     ck_assert(controldata_was_primary(&control));
+    ck_assert(!control.in_backup);
     ck_assert_uint_eq(controldata_wal_position(&control), 0x3000028);
     ck_assert_uint_eq(controldata_timeline(&control), 2);
     ck_assert_uint_eq(control.segment_size, 16 << 20);

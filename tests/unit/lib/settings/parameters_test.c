@@ -264,6 +264,12 @@ START_TEST(older_server)
     check(&parameters, "newer", "1");
     check(&parameters, "summarize_wal", "on");
     check(&parameters, "io_method", "sync");
+    check(&parameters, "max_locks_per_transaction", "64");
+    parameters_done(&parameters);
+    node.server_version = 190000;
+    parameters = with("{\"io_workers\":4}", &node);
+    check(&parameters, "io_workers", NULL);
+    check(&parameters, "max_locks_per_transaction", "128");
     parameters_done(&parameters);
 }
 END_TEST
