@@ -8,6 +8,15 @@ mount -o remount,bind,rw /sys
 awk '$2 ~ "^/sys/fs/cgroup" { print $2 }' /proc/mounts | while read -r point; do
 	mount -o remount,bind,rw "$point"
 done
+# Under cgroup v2, a group that has processes cannot pass its controllers on to the pods' groups.
+if [ -e /sys/fs/cgroup/cgroup.controllers ]; then
+	mkdir -p /sys/fs/cgroup/node
+	processes=$(cat /sys/fs/cgroup/cgroup.procs)
+	for process in $processes; do
+		echo "$process" 2>/dev/null >/sys/fs/cgroup/node/cgroup.procs || true # it may have ended
+	done
+	sed 's/[a-z_]\{1,\}/+&/g' /sys/fs/cgroup/cgroup.controllers >/sys/fs/cgroup/cgroup.subtree_control
+fi
 mount --make-rshared /
 [ -s /etc/machine-id ] || tr -d - </proc/sys/kernel/random/uuid >/etc/machine-id
 
