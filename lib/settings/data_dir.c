@@ -45,7 +45,8 @@ static int parent_write_errno(const char *path)
 
 bool path_has_writable_parent(const char *path)
 {
-    return parent_write_errno(path) == 0;
+    errno = parent_write_errno(path);
+    return errno == 0;
 }
 
 /* A parent counts as not writable only for EACCES. A read-only volume (EROFS) is a temporary fault
@@ -59,22 +60,35 @@ bool data_dir_is_unrenamable(const char *data_dir)
            parent_write_errno(data_dir) == EACCES;
 }
 
-const char *data_dir_problem(const char *data_dir)
+enum err_code data_dir_access_error(int errnum, const char *problem, struct err *err)
+{
+    (void)err_errno(err, errnum, "%s", problem);
+    const struct err cause = *err;
+    return err_set(err, ERR_SYSTEM, "%s; check %s", cause.text,
+                   errnum == EACCES || errnum == EPERM ? "its owner and permissions"
+                                                       : "the path, its volume and the kernel log");
+}
+
+enum err_code data_dir_check(const char *data_dir, struct err *err)
 {
     struct stat info;
     if (stat(data_dir, &info) == 0) {
         if (!S_ISDIR(info.st_mode))
-            return "is not a directory";
+            return err_set(err, ERR_INVALID, "is not a directory");
         if (data_dir_is_unrenamable(data_dir) && info.st_uid != geteuid())
-            return "belongs to another user; PostgreSQL must own it (chown)";
-        return NULL;
+            return err_set(err, ERR_INVALID,
+                           "belongs to another user; PostgreSQL must own it (chown)");
+        return ERR_OK;
     }
     if (errno != ENOENT)
-        return "is not accessible; check its owner and permissions";
+        return data_dir_access_error(errno, "is not accessible", err);
     if (lstat(data_dir, &info) == 0)
-        return "is a symbolic link to a directory that does not exist; mount or create it";
-    if (!path_has_writable_parent(data_dir))
-        return "cannot be created because its parent directory is not writable; create it "
-               "for the user that runs PostgreSQL";
-    return NULL;
+        return err_set(err, ERR_INVALID,
+                       "is a symbolic link to a directory that does not exist; mount or create it");
+    int errnum = parent_write_errno(data_dir);
+    if (errnum == EACCES)
+        return err_set(err, ERR_INVALID,
+                       "cannot be created because its parent directory is not writable; create it "
+                       "for the user that runs PostgreSQL");
+    return errnum != 0 ? data_dir_access_error(errnum, "cannot be created", err) : ERR_OK;
 }

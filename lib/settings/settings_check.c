@@ -43,9 +43,9 @@ static void warn_missing_password(struct text *report, const char *role,
 
 static void warn_unusable_data_dir(struct text *report, const char *data_dir)
 {
-    const char *obstacle = data_dir_problem(data_dir);
-    if (obstacle != NULL)
-        text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, obstacle);
+    struct err err;
+    if (data_dir_check(data_dir, &err) != ERR_OK)
+        text_addf(report, "postgresql.data_dir: %s %s\n", data_dir, err.text);
 }
 
 /* Reports parameters that PostgreSQL 17 would reject, as far as the built-in catalog shows. */

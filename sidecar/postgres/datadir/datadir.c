@@ -1,5 +1,6 @@
 #include "sidecar/postgres/datadir/datadir.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,8 +20,34 @@
 
 static enum data_dir report_broken(struct datadir *dir, const char *problem, const char *path)
 {
-    snprintf(dir->error, sizeof(dir->error), "%.200s %s", path, problem);
+    snprintf(dir->error, sizeof(dir->error), "%.200s %.300s", path, problem);
     return DATA_DIR_BROKEN;
+}
+
+static enum data_dir report_errno(struct datadir *dir, const char *problem, const char *path)
+{
+    struct err err;
+    (void)data_dir_access_error(errno, problem, &err);
+    return report_broken(dir, err.text, path);
+}
+
+static enum data_dir report_unreadable_marker(struct datadir *dir, const char *path)
+{
+    auto_text struct text content = text_new(LIMIT_FILE);
+    struct err err = { .text = "its marker file has no modification time" };
+    (void)file_read(path, &content, &err);
+    snprintf(dir->error, sizeof(dir->error),
+             "it is not known whether the data directory is complete: %.400s", err.text);
+    return DATA_DIR_BROKEN;
+}
+
+static enum data_dir report_missing_files(const struct pg_paths *paths, struct datadir *dir)
+{
+    if (errno != ENOENT && errno != ENOTDIR)
+        return report_errno(dir, "cannot be read", paths->data);
+    return report_broken(
+        dir, "is not empty and is not a PostgreSQL data directory; move its contents elsewhere",
+        paths->data);
 }
 
 static enum data_dir classify_without_data(const struct pg_paths *paths, struct datadir *dir)
@@ -50,31 +77,23 @@ static enum data_dir classify_data_dir(const struct pg_paths *paths, struct data
     bool empty = true;
     struct err err = { .code = ERR_OK };
 
-    const char *obstacle = data_dir_problem(paths->data);
-    if (obstacle != NULL)
-        return report_broken(dir, obstacle, paths->data);
+    if (data_dir_check(paths->data, &err) != ERR_OK)
+        return report_broken(dir, err.text, paths->data);
     if (!paths->fixed && data_dir_is_unrenamable(paths->data))
         return report_broken(dir,
                              "has become a mount point or symbolic link, or its parent is not "
                              "writable for this user; undo that or restart the sidecar",
                              paths->data);
     if (!paths->fixed && !path_has_writable_parent(paths->data))
-        return report_broken(
-            dir,
-            "cannot be replaced because its parent directory is not writable; check "
-            "the volume and its mount options",
-            paths->data);
+        return report_errno(dir, "cannot be replaced because its parent directory is not writable",
+                            paths->data);
     if (populate_check_empty(paths, &empty, &err) != ERR_OK) {
         snprintf(dir->error, sizeof(dir->error), "%s", err.text);
         return DATA_DIR_BROKEN;
     }
     enum marker marker = marker_read(paths);
     if (marker == MARKER_UNREADABLE)
-        return report_broken(
-            dir,
-            "cannot be read, so it is not known whether the data directory is complete; "
-            "check the owner, permissions and volume of its directory",
-            marker_path(path, paths));
+        return report_unreadable_marker(dir, marker_path(path, paths));
     if (marker == MARKER_OUTDATED)
         return report_possibly_incomplete(paths, dir, marker_path(path, paths));
     if (empty || marker != MARKER_NONE)
@@ -85,14 +104,9 @@ static enum data_dir classify_data_dir(const struct pg_paths *paths, struct data
         return report_broken(dir, "was restored by hand and is left untouched", paths->data);
     if (!file_exists_in(paths->data, "PG_VERSION") ||
         !file_exists_in(paths->data, "global/pg_control"))
-        return report_broken(
-            dir,
-            "is not empty and is not a PostgreSQL data directory; move its contents "
-            "elsewhere",
-            paths->data);
+        return report_missing_files(paths, dir);
     if (access(paths->data, R_OK | W_OK | X_OK) != 0)
-        return report_broken(dir, "is not writable; check its owner, permissions and mount options",
-                             paths->data);
+        return report_errno(dir, "is not writable", paths->data);
     return DATA_DIR_VALID;
 }
 

@@ -1,6 +1,7 @@
 #include "settings/data_dir.h"
 
 #include <check.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -41,14 +42,15 @@ static const struct {
     { "link", NULL, true, true },
     { "dangling", "is a symbolic link to a directory that does not exist", true, true },
     { "file", "is not a directory", false, true },
-    { "file/deep/data", "is not accessible", false, false },
+    { "file/deep/data", "is not accessible: Not a directory", false, false },
 };
 
 START_TEST(an_unusable_directory_is_explained)
 {
     auto_text struct text text = text_newf(LIMIT_PATH, "%s/%s", root, paths[_i].name);
     const char *path = text_str(&text);
-    const char *problem = data_dir_problem(path);
+    struct err err;
+    const char *problem = data_dir_check(path, &err) != ERR_OK ? err.text : NULL;
     if (paths[_i].problem == NULL)
         ck_assert_pstr_eq(problem, NULL);
     else
@@ -59,6 +61,17 @@ START_TEST(an_unusable_directory_is_explained)
 }
 END_TEST
 
+START_TEST(only_a_denial_is_blamed_on_permissions)
+{
+    struct err err;
+    data_dir_access_error(EIO, "is not accessible", &err);
+    ck_assert_ptr_nonnull(strstr(err.text, "Input/output error"));
+    ck_assert_ptr_null(strstr(err.text, "permissions"));
+    data_dir_access_error(EACCES, "is not accessible", &err);
+    ck_assert_ptr_nonnull(strstr(err.text, "permissions"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("data_dir");
@@ -66,6 +79,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_loop_test(tests, an_unusable_directory_is_explained, 0,
                         (int)(sizeof(paths) / sizeof(paths[0])));
+    tcase_add_test(tests, only_a_denial_is_blamed_on_permissions);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
