@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "base/clock.h"
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -17,6 +18,7 @@ enum {
     SCAN_IDLE_MS = 10000,  /* scan interval with archive_mode off, when only old files can remain */
     REPORT_WAIT_MS = 2000, /* wait after a promotion for the former primary's progress report */
     RETRY_MS = 2000,
+    SPOOL_FAILING_MS = 10000, /* a new pod's first attempts can precede its network */
     FAILING_S = 5, /* alarm when the oldest .ready file is this old and archiving has failed */
     SLOW_S = 60,   /* alarm at this age even if archiving has not failed */
     PROGRESS_TIMEOUT_MS =
@@ -41,7 +43,7 @@ struct archiver {
     const struct scan_result *found;
     struct archive_push *push;
     struct spool_scan scan;
-    struct mono retry_at, progress_at;
+    struct mono retry_at, progress_at, spool_failing_since;
     uint64_t segment_size;
 
     struct archive_keys keys;
@@ -128,6 +130,18 @@ static void update_gap_alarm(struct archiver *archiver)
         ledger->tli);
 }
 
+/* A file's age counts only while the server has been running. A former primary's files are not its
+ * archiver's to send, and a shutdown leaves that with a failed attempt. */
+static bool is_archiver_behind(const struct archiver *archiver)
+{
+    const struct pg_facts *facts = &last_probe(archiver)->facts;
+    int64_t uptime_s = (clock_wall().ms - facts->postmaster_start_us / 1000) / 1000;
+    int64_t limit_s = facts->archiver_failed ? FAILING_S : SLOW_S;
+    bool archives = facts->archive_mode == ARCHIVE_ALWAYS ||
+                    (facts->archive_mode == ARCHIVE_ON && !facts->in_recovery);
+    return archives && archiver->scan.oldest_ready_age_s >= limit_s && llabs(uptime_s) >= limit_s;
+}
+
 static void update_backlog_alarm(struct archiver *archiver)
 {
     const struct spool_scan *scan = &archiver->scan;
@@ -136,16 +150,16 @@ static void update_backlog_alarm(struct archiver *archiver)
     char spool[LIMIT_PATH];
     if (scan->spooled == 0)
         archiver->spool_fails = false;
+    mono_track_since(&archiver->spool_failing_since, archiver->spool_fails, archiver_now(archiver));
     if (archiver->disk_error.code != ERR_OK)
         alarm_raise(alarms, ALARM_ARCHIVE_FAILING, "%s", archiver->disk_error.text);
-    else if (facts->archive_mode != ARCHIVE_OFF &&
-             scan->oldest_ready_age_s >= (facts->archiver_failed ? FAILING_S : SLOW_S))
+    else if (is_archiver_behind(archiver))
         alarm_raise(
             alarms, ALARM_ARCHIVE_FAILING,
             "WAL archiving is %s: %u files are waiting, starting at %s. pg_wal grows until they "
             "are archived; check archive_command and the server log",
             facts->archiver_failed ? "failing" : "slow or stuck", scan->ready, scan->oldest_ready);
-    else if (archiver->spool_fails)
+    else if (mono_true_for(archiver->spool_failing_since, archiver_now(archiver), SPOOL_FAILING_MS))
         alarm_raise(
             alarms, ALARM_ARCHIVE_FAILING,
             "could not archive %u WAL files from this member's time as primary; they are kept in "
