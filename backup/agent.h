@@ -35,3 +35,6 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err);
  * previous result is kept. */
 void agent_read_verification(struct agent *agent);
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);
+/* Applies the retention after a backup, unless the user has turned expire-auto off. pgBackRest counts
+ * backups with damaged pages, so nothing expires while that could cost the last sound one. */
+enum err_code agent_expire_backups(struct agent *agent, struct err *err);

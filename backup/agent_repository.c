@@ -13,7 +13,7 @@
 #include "cluster/timeline.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26, WORDS_MAX = 4 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 
@@ -71,9 +71,9 @@ static void setenv_unless_null(const char *name, const char *value)
         (void)setenv(name, value, 1);
 }
 
-/* Runs a pgBackRest command that connects to the local server. `extra_option` may be NULL. */
-static enum err_code run_with_connection(struct agent *agent, const char *command,
-                                         const char *option, const char *extra_option,
+/* Runs a pgBackRest command that connects to the local server. `words` are the command and its
+ * options, followed by NULLs. */
+static enum err_code run_with_connection(struct agent *agent, const char *const words[WORDS_MAX],
                                          int64_t timeout_ms, struct err *err)
 {
     const struct config_login *login = &agent->config->postgresql.superuser;
@@ -88,7 +88,7 @@ static enum err_code run_with_connection(struct agent *agent, const char *comman
     setenv_unless_null("PGPASSFILE", json_text_at_path(agent->instructions, "pgpass"));
     setenv_unless_null("PGSSLCERT", login->sslcert);
     setenv_unless_null("PGSSLKEY", login->sslkey);
-    const char *const args[] = { command, option, path, port, user, extra_option, NULL };
+    const char *const args[] = { words[0], path, port, user, words[1], words[2], words[3], NULL };
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = args,
@@ -109,8 +109,9 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
     if (verification != NULL)
         json_write(&annotation, verification);
-    enum err_code code = run_with_connection(
-        agent, "backup", option, verification != NULL ? text_str(&annotation) : NULL, 0, err);
+    const char *const words[WORDS_MAX] = { "backup", option, "--no-expire-auto",
+                                           verification != NULL ? text_str(&annotation) : NULL };
+    enum err_code code = run_with_connection(agent, words, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
     /* pgBackRest can notice a lost server before the sidecar has reported it. Wait briefly for a
@@ -131,6 +132,33 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
         info, strtoull(json_text_at_path(agent->instructions, "role.system_id"), NULL, 10),
         (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
         json_at_path(agent->instructions, "history"), ret_catalog, err);
+}
+
+enum err_code agent_expire_backups(struct agent *agent, struct err *err)
+{
+    static const char *const help[] = { "help", "backup", "expire-auto", NULL };
+    static const char *const expire[] = { "expire", NULL };
+    auto_text struct text setting = text_new(LIMIT_FILE);
+    auto_json json_t *catalog = NULL;
+    enum err_code code = pgbackrest_query_text(agent, help, &setting, err);
+    if (code != ERR_OK || output_option_is_off(text_str(&setting)))
+        return code;
+    code = read_catalog(agent, &catalog, err);
+    if (code != ERR_OK)
+        return code;
+    const char *damaged = json_string_at(catalog, "damaged");
+    const char *sound = json_string_at(catalog, "last_sound");
+    if (damaged != NULL && sound != NULL) {
+        log_warn("backup: %s has damaged pages; expiring nothing, to keep %s", damaged, sound);
+        return ERR_OK;
+    }
+    return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
+                                                     .config = &agent->config->backup,
+                                                     .args = expire,
+                                                     .line = on_log_line,
+                                                     .proceed = may_continue,
+                                                     .arg = agent },
+                          err);
 }
 
 /* Sets "interrupted" in the status to the type of a backup that was begun but not finished. Such a
@@ -241,7 +269,8 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
         json_object_del(agent->status, "catalog");
     if (code == ERR_NOT_FOUND && primary) {
-        code = run_with_connection(agent, "stanza-create", IO_TIMEOUT, NULL, READ_MS, err);
+        static const char *const words[WORDS_MAX] = { "stanza-create", IO_TIMEOUT };
+        code = run_with_connection(agent, words, READ_MS, err);
         if (code == ERR_OK)
             code = read_catalog(agent, &catalog, err);
     }

@@ -27,6 +27,11 @@ int output_parse_percent(const char *line)
     return begin < end && percent <= 100 ? (int)percent : -1;
 }
 
+bool output_option_is_off(const char *help)
+{
+    return strstr(help, "\ncurrent: false") != NULL || strstr(help, "\ncurrent: n") != NULL;
+}
+
 static bool is_end_of_message(const char *line)
 {
     return line[0] == '\0' || text_starts_with(line, "***") || text_starts_with(line, "HINT:") ||
@@ -76,14 +81,15 @@ static json_t *truncated_string(const char *value, size_t max)
 static json_t *catalog_entry(const json_t *backup)
 {
     const json_t *info = json_object_get(backup, "info");
-    return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o}", "label",
+    return json_pack("{s:o,s:s,s:I,s:I,s:I,s:I,s:o,s:o*}", "label",
                      truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "type",
                      backup_type_name(backup_type_parse(json_string_or_empty(backup, "type"))),
                      "start", json_integer_value(json_at_path(backup, "timestamp.start")), "stop",
                      json_integer_value(json_at_path(backup, "timestamp.stop")), "size",
                      json_integer_value(json_object_get(info, "size")), "repository_size",
                      json_integer_value(json_at_path(info, "repository.delta")), "lsn",
-                     truncated_string(json_text_at_path(backup, "lsn.stop"), LSN_TEXT_MAX));
+                     truncated_string(json_text_at_path(backup, "lsn.stop"), LSN_TEXT_MAX),
+                     "damaged", json_true_at(backup, "error") ? json_true() : NULL);
 }
 
 /* True if the backup ends past the LSN at which the cluster left the backup's timeline, as can
@@ -136,6 +142,15 @@ static json_t *latest_backup_facts(const json_t *backup)
         "promotions", json_loads(promotions, 0, NULL));
 }
 
+/* Sets "damaged" to the newest backup's label if it has page checksum errors, and "last_sound" to
+ * that of the newest one without any. */
+static void note_damage(json_t *catalog, const json_t *entry)
+{
+    json_object_del(catalog, "damaged");
+    json_object_set(catalog, json_true_at(entry, "damaged") ? "damaged" : "last_sound",
+                    json_object_get(entry, "label"));
+}
+
 static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t archived_since,
                              json_t *history)
 {
@@ -153,6 +168,7 @@ static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t
         keep_newest_verification(catalog, item);
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
         json_t *entry = catalog_entry(item);
+        note_damage(catalog, entry);
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
             starts_recovery_window(item, archive, archived_since, history))

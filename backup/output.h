@@ -9,6 +9,8 @@
 
 /* Returns the progress percentage in a line of pgBackRest's log, or -1. */
 int output_parse_percent(const char *line);
+/* True if `pgbackrest help COMMAND OPTION` shows that a boolean option is configured as off. */
+bool output_option_is_off(const char *help);
 /* Sets `err` to the cause given in a log or an error message. HTTP headers and bodies are omitted,
  * because they can contain credentials and the text appears in unauthenticated REST replies. */
 enum err_code output_parse_error(const char *output, struct err *err);

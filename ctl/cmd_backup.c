@@ -79,11 +79,27 @@ static void print_summary(json_t *report)
                (long long)json_int_at_path(verification, "duration_seconds"));
 }
 
+/* Adds the last column, if any backup is damaged. */
+static void mark_damaged_backups(struct ctl_table *table, const json_t *backups)
+{
+    bool any = false;
+    size_t i;
+    json_t *backup;
+    json_array_foreach (backups, i, backup)
+        any |= json_true_at(backup, "damaged");
+    if (!any)
+        return;
+    table->n_columns++;
+    json_array_foreach (backups, i, backup)
+        json_array_append_new(json_array_get(table->rows, i),
+                              json_string(json_true_at(backup, "damaged") ? "DAMAGED" : "sound"));
+}
+
 static void print_backup_list(json_t *report, enum ctl_format format)
 {
     struct ctl_table table = { .n_columns = 7,
                                .columns = { "Backup", "Type", "Finished", "Seconds", "LSN",
-                                            "Database", "Stored" },
+                                            "Database", "Stored", "Pages" },
                                .right = { false, false, false, true, true, true, true },
                                .rows = json_array() };
     char stop[CTL_UTC_MAX];
@@ -99,6 +115,7 @@ static void print_backup_list(json_t *report, enum ctl_format format)
                                   json_string_or_empty(backup, "lsn"),
                                   size_cell(json_int_at_path(backup, "size"), format),
                                   size_cell(json_int_at_path(backup, "repository_size"), format)));
+    mark_damaged_backups(&table, json_object_get(report, "backups"));
     ctl_table_print(&table, format, false);
     json_decref(table.rows);
     if (format == CTL_PRETTY)
@@ -216,6 +233,10 @@ static int poll_backup_request(struct backup_progress *progress)
     if (strcmp(json_string_or_empty(request, "id"), progress->id) == 0) {
         if (json_object_get(request, "label") == NULL)
             return ctl_fail("%s", json_string_or_empty(request, "error"));
+        if (json_true_at_path(report, "last.damaged"))
+            return ctl_fail(
+                "backup %s is stored, but has pages with invalid checksums; see docs/runbook.md#backup-damaged",
+                json_text_at_path(report, "last.label"));
         printf("Success: backup %s\n", json_string_or_empty(request, "label"));
         return CTL_OK;
     }

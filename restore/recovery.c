@@ -247,6 +247,22 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
     return code == ERR_OK ? make_work_dir(recovery, err) : code;
 }
 
+static void warn_if_damaged(const struct recovery *recovery)
+{
+    const struct backup *backups = recovery->catalog.backups;
+    size_t sound = recovery->chosen;
+    if (!backups[sound].damaged)
+        return;
+    while (sound > 0 && backups[sound].damaged)
+        sound--;
+    bool found = !backups[sound].damaged;
+    progress_print(
+        "warning: backup %s has damaged pages, which may be unreadable after the restore; %s%s",
+        backups[recovery->chosen].label,
+        found ? "to avoid them, restore from backup " : "no earlier backup is sound",
+        found ? backups[sound].label : "");
+}
+
 enum err_code recovery_run(struct recovery *recovery, struct err *err)
 {
     const struct backup *backup = &recovery->catalog.backups[recovery->chosen];
@@ -256,6 +272,7 @@ enum err_code recovery_run(struct recovery *recovery, struct err *err)
         options->target.kind == TARGET_CONSISTENT || backup->tli == recovery->timeline;
     recovery->server.timeline = same_timeline ? 0 : recovery->timeline;
     progress_print("restoring backup %s", backup->label);
+    warn_if_damaged(recovery);
     enum err_code code =
         repository_restore(&options->source, backup->label, &recovery->destination, err);
     recovery->destination.is_retry = true;

@@ -46,7 +46,9 @@ static void check_data_member(struct check *check, const json_t *member)
             "PostgreSQL on %s is not ready (state: %s): %s", name,
             json_text_at_path(member, "status.state"),
             json_text_at_path(member, "status.pgvigil.reason"));
-    if (collations[0] != '\0')
+    /* Before 0.5.0, members raised no alarm for this. */
+    if (collations[0] != '\0' &&
+        ctl_alarm_message(json_at_path(member, "status"), "collation-version") == NULL)
         check_add_finding(
             check,
             (struct finding){ LEVEL_WARNING, "collation-version", name,

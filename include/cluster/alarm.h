@@ -28,10 +28,16 @@
     X(NO_PRIMARY, "no-primary")                                                                    \
     X(SYNC_STALLED, "sync-stalled")                                                                \
     X(DISK_LOW, "disk-low")                                                                        \
+    X(RESOURCE_LOW, "resource-low")                                                                \
+    X(CHECKSUM_FAILED, "checksum-failed")                                                          \
+    X(WRAPAROUND, "wraparound")                                                                    \
+    X(COLLATION_VERSION, "collation-version")                                                      \
+    X(ETCD_SPACE_LOW, "etcd-space-low")                                                            \
     X(SLOT_RETENTION, "slot-retention")                                                            \
     X(SLOT_FAILING, "slot-failing")                                                                \
     X(ARCHIVE_GAP, "archive-gap")                                                                  \
     X(BACKUP_FAILING, "backup-failing")                                                            \
+    X(BACKUP_DAMAGED, "backup-damaged")                                                            \
     X(BACKUP_VERIFY_FAILED, "backup-verify-failed")                                                \
     X(FOREIGN_TIMELINE, "foreign-timeline")                                                        \
     X(MANUAL_RESTORE, "manual-restore")                                                            \

@@ -109,6 +109,7 @@ static void make_report(struct backups *backups)
     copy_field(report, "count", status, "catalog.count");
     copy_field(report, "last_full", status, "catalog.newest.full");
     copy_field(report, "recoverable_from", status, "catalog.recoverable_from");
+    copy_field(report, "last_sound", status, "catalog.last_sound");
     copy_field(report, "verification", status, "verification");
     copy_field(report, "request", status, "request");
     copy_field(report, "next", current, "next");
@@ -161,12 +162,27 @@ static void add_timeline_alarm(const struct backups *backups, struct alarms *ala
                     foreign, own);
 }
 
+static void add_damage_alarm(const struct backups *backups, struct alarms *alarms)
+{
+    if (!is_primary(backups) || !json_true_at_path(backups->report, "last.damaged"))
+        return;
+    const char *sound = text_at(backups->report, "last_sound");
+    alarm_raise(
+        alarms, ALARM_BACKUP_DAMAGED,
+        "backup %s has pages with invalid checksums, copied from a damaged primary. %s%s. A standby may have those pages intact, so do not reinitialize any before you have checked",
+        json_text_at_path(backups->report, "last.label"),
+        sound != NULL ? "No backup expires, to keep the last sound one, "
+                      : "There is no sound backup",
+        sound != NULL ? sound : "");
+}
+
 void backups_add_alarms(const struct backups *backups, struct alarms *alarms)
 {
     json_t *verification = json_object_get(backups->report, "verification");
     const char *failure = text_at(backups->report, "failure.message");
     const char *label = text_at(verification, "backup"), *why = text_at(verification, "message");
     add_timeline_alarm(backups, alarms);
+    add_damage_alarm(backups, alarms);
     if (failure != NULL)
         alarm_raise(alarms, ALARM_BACKUP_FAILING, "%s", failure);
     add_isolated_copy_alarm(backups, alarms);
@@ -189,6 +205,8 @@ static void publish_completion(struct backups *backups)
     auto_text struct text text =
         text_newf(LIMIT_LOG_LINE, "backup %s completed in %" PRId64 " s", backups->announced,
                   json_int_at_path(last, "stop") - json_int_at_path(last, "start"));
+    if (json_true_at(last, "damaged"))
+        text_add(&text, ", but has damaged pages");
     log_with(LOG_LEVEL_INFO, (struct log_fields){ .event = "backup-completed" }, "%s",
              text_str(&text));
     publish_event(backups->publish, "backup-completed", text_str(&text));

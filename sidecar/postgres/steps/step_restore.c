@@ -52,7 +52,10 @@ static void on_output_line(struct pg_op *op, const char *line)
 {
     if (text_starts_with(line, error_prefix))
         return;
-    log_info("restore: %s", line);
+    if (text_starts_with(line, "warning: "))
+        log_warn("restore: %s", line + strlen("warning: "));
+    else
+        log_info("restore: %s", line);
     if (!text_starts_with(line, "restoring ") && !text_starts_with(line, "replaying "))
         return;
     op_set_progress(op, line, -1);
