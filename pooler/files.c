@@ -23,7 +23,7 @@ static const struct {
     int since, before; /* range of PgBouncer versions; 0: no limit */
 } defaults[] = {
     { "auth_query", "SELECT username, verifier FROM " POOLER_LOOKUP "($1)" },
-    { "max_client_conn", "1000" },
+    { "max_client_conn", FILES_MAX_CLIENT_CONN },
     { "max_prepared_statements", "200", .since = 121 },
     { "ignore_startup_parameters", "extra_float_digits" },
     { "listen_backlog", "1024" },

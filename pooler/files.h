@@ -5,6 +5,7 @@
 #include "pooler/core/adapt.h"
 #include "pooler/core/follow.h"
 
+#define FILES_MAX_CLIENT_CONN "1000"
 #define FILES_INI "pgbouncer.ini"
 
 /* PgBouncer versions are encoded as major * 100 + minor. This is the oldest version with every

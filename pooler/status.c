@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/clean.h"
+#include "pooler/files.h"
 #include "status/prometheus.h"
 
 /* Returns NULL if the pooler is ready. It stays ready while it holds transactions or has lost the
@@ -23,6 +24,12 @@ static void add_labels(const struct pooler_config *config, struct text *to)
     text_add(to, "scope=\"");
     prometheus_add_escaped(to, config->scope);
     text_addf(to, "\",name=\"%s\"", config->name);
+}
+
+static double max_clients(const struct pooler_config *config)
+{
+    const char *configured = pooler_config_setting(config, "max_client_conn");
+    return strtod(configured != NULL ? configured : FILES_MAX_CLIENT_CONN, NULL);
 }
 
 static void add_metrics(const struct pooler_status *status, struct text *to)
@@ -47,6 +54,8 @@ static void add_metrics(const struct pooler_status *status, struct text *to)
           (double)pools->clients_active },
         { "pgvigil_pooler_clients_waiting", "Clients that wait for a server connection.",
           (double)pools->clients_waiting },
+        { "pgvigil_pooler_clients_max", "The limit on client connections, max_client_conn.",
+          max_clients(status->config) },
         { "pgvigil_pooler_servers_active", "Server connections in use.",
           (double)pools->servers_active },
         { "pgvigil_pooler_servers_idle", "Server connections not in use.",

@@ -317,9 +317,8 @@ static void build_etcd_member(struct sidecar *sidecar)
 
 static void build_etcd_health(struct sidecar *sidecar)
 {
-    if (sidecar->etcd_member != NULL || !sidecar->config->etcd.external)
-        return;
     sidecar->etcd_health = etcd_health_new(&(struct etcd_health_spec){
+        .managed = sidecar->etcd_member != NULL || !sidecar->config->etcd.external,
         .loop = sidecar->loop,
         .etcd = sidecar->etcd,
         .changed = sidecar_schedule_cycle,

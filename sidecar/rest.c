@@ -32,6 +32,13 @@ static void on_reload_request(void *arg)
     sidecar_reload(arg);
 }
 
+static const char *check_restart(void *arg, struct mono since)
+{
+    const struct sidecar *sidecar = arg;
+    struct ssl_check *check = postgres_ssl_check(sidecar->postgres);
+    return ssl_check_refresh(check, since) ? ssl_check_error(check) : NULL;
+}
+
 static void answer_failsafe(void *arg, const struct api_control_request *request,
                             struct api_pending *pending)
 {
@@ -94,6 +101,7 @@ static void create_control_handlers(struct sidecar *sidecar)
         .state = get_refreshed_api_state,
         .changed = sidecar_schedule_urgent_cycle,
         .reload = on_reload_request,
+        .check_restart = check_restart,
         .arg = sidecar,
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);

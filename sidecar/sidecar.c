@@ -145,6 +145,13 @@ static void collect_alarms(struct sidecar *sidecar)
     *alarms = *postgres_alarms(sidecar->postgres);
     alarm_raise(alarms, ALARM_OPERATION_FAILED, "%s",
                 postgres_facts(sidecar->postgres)->last_error);
+    const char *ssl_error = ssl_check_error(postgres_ssl_check(sidecar->postgres));
+    if (ssl_error[0] != '\0')
+        alarm_raise(
+            alarms, ALARM_CONFIG_REJECTED,
+            "PostgreSQL cannot load its SSL configuration: %s. It keeps running with the previous one, but may not start again; correct the ssl parameters or the file",
+            ssl_error);
+    etcd_health_add_alarm(sidecar->etcd_health, alarms);
     backups_add_alarms(sidecar->backups, alarms);
     alarm_raise(alarms, ALARM_CONFIG_INVALID, "%s", live_settings_alarm(sidecar->settings));
     scripts_add_alarm(&sidecar->scripts, alarms);

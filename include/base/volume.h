@@ -5,6 +5,8 @@
 struct volume {
     uint64_t size; /* 0: not measured */
     uint64_t free;
+    uint64_t inodes; /* 0: the file system has no fixed number */
+    uint64_t free_inodes;
 };
 
 /* Measures the file system of `path`, and may block on the disk. Blocks reserved for root count

@@ -253,6 +253,7 @@ struct switchover_request {
     const char *leader;
     const char *candidate;
     bool scheduled;
+    bool forced;
 };
 
 static bool member_exists(const struct api_state *state, const char *name)
@@ -293,6 +294,12 @@ static struct reply check_switchover_possible(const struct api_state *state,
     bool unlocked = api_cluster_unlocked(state);
     if (switchover->leader[0] != '\0' && (unlocked || strcmp(leader, switchover->leader) != 0))
         return reply_text(412, "leader name does not match");
+    if (!switchover->failover && !switchover->forced && state->postgres.ssl_error != NULL &&
+        text_equal(leader, state->name))
+        return reply_textf(
+            412,
+            "the leader could not start again as a standby: %s. Correct that, or use failover with a candidate",
+            state->postgres.ssl_error);
     bool sync = candidate_must_be_sync(state, switchover);
     if (switchover->candidate[0] != '\0') {
         bool exists = member_exists(state, switchover->candidate);
@@ -337,6 +344,7 @@ static struct reply validate_switchover(const struct api_state *state,
         .leader = json_string_or_empty(body, "leader"),
         .candidate =
             json_string_or_empty(body, field_is_truthy(body, "candidate") ? "candidate" : "member"),
+        .forced = field_is_truthy(body, "force"),
         .scheduled = field_is_truthy(body, "scheduled_at")
     };
     static const char *const known[] = { "leader",       "candidate", "member",

@@ -15,6 +15,7 @@
 
 enum {
     LOCAL_POLL_MS = 50,
+    CHECK_MS = 5000,             /* longest wait for spec.check_restart */
     RESTART_TIMEOUT_MS = 300000, /* used if primary_start_timeout is not positive */
     SCHEDULE_CHECK_MS = 1000,    /* how often to check the schedule and the wall clock */
     SCHEDULE_LATE_MS = 15000     /* skip a restart later than this (1.5 × Patroni's loop_wait) */
@@ -28,6 +29,10 @@ struct control_local {
     int64_t restart_timeout_ms;
     struct mono until;
     struct source *poll;
+    /* The check that precedes it. */
+    struct source *check;
+    struct mono requested_at;
+    int64_t requested_timeout_ms;
     /* The scheduled restart. */
     json_t *schedule; /* NULL: none */
     char *schedule_text;
@@ -110,6 +115,40 @@ static void start_restart(struct control_local *local, int64_t timeout_ms)
                      &(struct machine_event){ MACHINE_RESTART, .restart = { timeout_ms } });
 }
 
+static void restart_when_checked(void *arg)
+{
+    struct control_local *local = arg;
+    const char *error = local->spec.check_restart != NULL
+                            ? local->spec.check_restart(local->spec.arg, local->requested_at)
+                            : "";
+    if (error == NULL && mono_diff(loop_now(local->spec.loop), local->requested_at) < CHECK_MS) {
+        source_arm_in(local->check, LOCAL_POLL_MS);
+        return;
+    }
+    source_disarm(local->check);
+    if (error == NULL)
+        error = get_api_state(local)->postgres.ssl_error;
+    if (error == NULL || error[0] == '\0') {
+        start_restart(local, local->requested_timeout_ms);
+        return;
+    }
+    auto_text struct text refusal = text_newf(
+        LIMIT_LOG_LINE,
+        "restart refused, because PostgreSQL could not start again: %s. Correct the ssl parameters or the file",
+        error);
+    log_warn("rest: %s", text_str(&refusal));
+    end_restart(local, 503, text_str(&refusal));
+    request_cycle(local);
+}
+
+static void check_and_restart(struct control_local *local, int64_t timeout_ms)
+{
+    source_disarm(local->poll);
+    local->requested_at = loop_now(local->spec.loop);
+    local->requested_timeout_ms = timeout_ms;
+    restart_when_checked(local);
+}
+
 static void run_restart(void *arg, const struct api_control_request *request,
                         struct api_pending *pending)
 {
@@ -119,7 +158,7 @@ static void run_restart(void *arg, const struct api_control_request *request,
         return;
     }
     local->pending = pending;
-    start_restart(local, request->timeout_ms);
+    check_and_restart(local, request->timeout_ms);
 }
 
 /* ---- scheduled restart ----------------------------------------------------------------------- */
@@ -170,7 +209,7 @@ static void on_schedule_timer(void *arg)
         return;
     }
     log_info("rest: scheduled restart is due; restarting PostgreSQL");
-    start_restart(local, local->schedule_timeout_ms);
+    check_and_restart(local, local->schedule_timeout_ms);
 }
 
 static void run_schedule_restart(void *arg, const struct api_control_request *request,
@@ -265,6 +304,7 @@ struct control_local *control_local_new(const struct control_local_spec *spec,
     struct control_local *local = mem_struct(struct control_local);
     local->spec = *spec;
     local->poll = loop_timer(spec->loop, poll_restart_outcome, local);
+    local->check = loop_timer(spec->loop, restart_when_checked, local);
     local->schedule_timer = loop_timer(spec->loop, on_schedule_timer, local);
     control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
     control->ops[API_RESTART_SCHEDULE] =
@@ -283,6 +323,7 @@ struct control_local *control_local_free(struct control_local *local)
         return NULL;
     clear_schedule(local);
     source_free(local->poll);
+    source_free(local->check);
     source_free(local->schedule_timer);
     free(local);
     return NULL;

@@ -16,7 +16,10 @@ struct control_local_spec {
     api_state_fn *state;
     loop_fn *changed; /* requests a cycle after the scheduled restart has changed */
     loop_fn *reload;  /* rereads the configuration for POST /reload, as SIGHUP does; may be NULL */
-    void *arg;        /* passed to the callbacks */
+    /* Returns why PostgreSQL could not start again, or "", from a check that is not older than
+     * `since`; NULL while that runs. May be NULL. */
+    const char *(*check_restart)(void *arg, struct mono since);
+    void *arg; /* passed to the callbacks */
 };
 
 struct control_local *control_local_new(const struct control_local_spec *spec,

@@ -111,7 +111,7 @@ static void add_storage_details(json_t *details, const struct details_input *inp
     json_t *volumes = json_object(), *slots = json_array();
     add_volume(volumes, "data", usage->data);
     add_volume(volumes, "wal", usage->wal);
-    add_volume(volumes, "etcd", input->etcd_volume);
+    add_volume(volumes, "etcd", usage->etcd);
     for (size_t i = 0; i < usage->n_slots; i++)
         json_array_append_new(slots, json_pack("{s:s,s:I}", "name", usage->slots[i].name,
                                                "retained", (json_int_t)usage->slots[i].retained));

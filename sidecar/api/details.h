@@ -7,7 +7,6 @@
 struct details_input {
     const struct api_state *state;
     const struct config *config;
-    struct volume etcd_volume;
     bool archiving; /* the leader's archive_mode is on */
     struct mono now;
 };

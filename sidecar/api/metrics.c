@@ -196,22 +196,44 @@ static void add_certificate_metrics(struct metrics *to, json_t *certificates)
         add_labelled_sample(to, name, "file", path, (uint64_t)json_integer_value(expiry));
 }
 
-static void add_storage_metrics(struct metrics *to, const struct storage_usage *usage)
+static void add_volume_metrics(struct metrics *to, const struct storage_usage *usage)
 {
+    enum { VOLUMES = 3 };
+    static const char *const labels[VOLUMES] = { "data", "wal", "etcd" };
+    const struct volume data = usage->data, wal = usage->wal, etcd = usage->etcd;
+    const bool measured[VOLUMES] = { data.size != 0, wal.size != 0, etcd.size != 0 };
     const struct {
         const char *name, *help;
-        uint64_t data, wal;
+        uint64_t values[VOLUMES];
     } rows[] = {
-        { "pgvigil_disk_free_bytes", "Free space on the volume.", usage->data.free,
-          usage->wal.free },
-        { "pgvigil_disk_size_bytes", "Size of the volume.", usage->data.size, usage->wal.size },
+        { "pgvigil_disk_free_bytes",
+          "Free space on the volume.",
+          { data.free, wal.free, etcd.free } },
+        { "pgvigil_disk_size_bytes", "Size of the volume.", { data.size, wal.size, etcd.size } },
+        { "pgvigil_disk_free_inodes",
+          "Free inodes on the volume.",
+          { data.free_inodes, wal.free_inodes, etcd.free_inodes } },
+        { "pgvigil_disk_inodes",
+          "Inodes of the volume, 0 if they are not limited.",
+          { data.inodes, wal.inodes, etcd.inodes } },
     };
-    for (size_t i = 0; i < 2 && usage->data.size != 0; i++) {
+    if (data.size == 0 && etcd.size == 0)
+        return;
+    for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         prometheus_add_header(&to->text, rows[i].name, "gauge", rows[i].help);
-        add_labelled_sample(to, rows[i].name, "volume", "data", rows[i].data);
-        if (usage->wal.size != 0)
-            add_labelled_sample(to, rows[i].name, "volume", "wal", rows[i].wal);
+        for (size_t at = 0; at < VOLUMES; at++)
+            if (measured[at])
+                add_labelled_sample(to, rows[i].name, "volume", labels[at], rows[i].values[at]);
     }
+}
+
+static void add_storage_metrics(struct metrics *to, const struct storage_usage *usage)
+{
+    uint64_t lost = 0;
+    for (size_t i = 0; i < usage->n_slots; i++)
+        lost += usage->slots[i].lost;
+    add_gauge(to, "pgvigil_slots_lost",
+              "Replication slots of users that PostgreSQL has invalidated.", lost);
     if (usage->n_slots > 0)
         prometheus_add_header(&to->text, "pgvigil_slot_retained_bytes", "gauge",
                               "WAL retained by the replication slot.");
@@ -283,6 +305,16 @@ static void add_duration(struct metrics *to, const char *name, const char *help,
               ms % 1000);
 }
 
+static void add_data_member_metrics(struct metrics *to, const struct api_state *state)
+{
+    add_storage_metrics(to, &state->storage);
+    add_sample(to, "pgvigil_postgres_crashes_total", "counter",
+               "Times that a PostgreSQL process crashed or was killed.", state->postgres.crashes);
+    add_duration(to, "pgvigil_sync_wait_seconds",
+                 "For how long the oldest commit has waited for a synchronous standby.",
+                 current_postgres_facts(state)->sync_wait_ms);
+}
+
 static void add_pgvigil_metrics(struct metrics *to, const struct api_state *state, struct mono now)
 {
     const struct view *view = state->view;
@@ -317,12 +349,9 @@ static void add_pgvigil_metrics(struct metrics *to, const struct api_state *stat
               "Value is 1 if etcd requires manual intervention (see GET /patroni), 0 otherwise.",
               state->etcd.warning != NULL);
     add_alarm_metrics(to, &state->alarms);
-    if (!state->witness) {
-        add_storage_metrics(to, &state->storage);
-        add_sample(to, "pgvigil_postgres_crashes_total", "counter",
-                   "Times that a PostgreSQL process crashed or was killed.",
-                   state->postgres.crashes);
-    }
+    add_volume_metrics(to, &state->storage);
+    if (!state->witness)
+        add_data_member_metrics(to, state);
     add_backup_metrics(to, state->backup);
     add_certificate_metrics(to, state->certificates);
     add_sample(to, "pgvigil_log_lines_dropped_total", "counter",

@@ -7,7 +7,6 @@
 #include "cluster/archive_json.h"
 #include "cluster/roster_json.h"
 #include "sidecar/api/details.h"
-#include "sidecar/api/volume_meter.h"
 #include "json/json.h"
 
 /* The overview needs no authentication, so clients share one set of requests to the members and its
@@ -22,7 +21,6 @@ struct fetch {
 
 struct overview {
     const struct control_dcs_spec *spec;
-    struct volume_meter *etcd_volume;
     json_t *roster; /* the members and their statuses so far; NULL unless a fetch is running */
     struct fetch fetches[LIMIT_MEMBERS];
     size_t n_open;
@@ -39,7 +37,6 @@ static json_t *own_status(const struct overview *overview, const struct api_stat
     return details_status(&(struct details_input){
         .state = state,
         .config = spec->config,
-        .etcd_volume = volume_meter_read(overview->etcd_volume),
         .archiving = ledger_from_json(ledger).tli != 0,
         .now = clock_mono(),
     });
@@ -162,11 +159,8 @@ static void answer_overview(void *arg, const struct api_control_request *request
 struct overview *overview_new(const struct control_dcs_spec *spec)
 {
     struct overview *overview = mem_struct(struct overview);
-    const struct config *config = spec->config;
     overview->spec = spec;
     overview->result = text_new(LIMIT_HTTP_BODY);
-    if (config != NULL && config->managed.name != NULL && config->managed.data_dir != NULL)
-        overview->etcd_volume = volume_meter_new(spec->loop, config->managed.data_dir);
     return overview;
 }
 
@@ -176,7 +170,6 @@ struct overview *overview_free(struct overview *overview)
         return NULL;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)
         http_call_free(overview->fetches[i].call);
-    volume_meter_free(overview->etcd_volume);
     json_decref(overview->roster);
     text_done(&overview->result);
     free(overview);

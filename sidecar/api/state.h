@@ -55,6 +55,9 @@ struct api_postgres {
     bool archive_recovery;  /* standby, not streaming, restore_command is set */
     const char *progress;   /* a message about the clone or rewind in progress */
     const char *collations; /* databases with a collation version mismatch */
+    const char
+        *ssl_error; /* why the running server could not start again; NULL: no reason is known */
+    int64_t sync_wait_ms;
     int subscriptions;
     unsigned crashes;
     struct mono crashed_at;

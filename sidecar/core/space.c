@@ -7,6 +7,11 @@ bool space_is_low(struct volume volume, bool was_low)
     return volume.free < volume.size / 100 * (was_low ? RECOVERED_PERCENT : LOW_PERCENT);
 }
 
+bool space_lacks_inodes(struct volume volume, bool was_low)
+{
+    return volume.free_inodes < volume.inodes / 100 * (was_low ? RECOVERED_PERCENT : LOW_PERCENT);
+}
+
 enum slot_pressure space_slot_pressure(struct volume wal, uint64_t retained, uint64_t kept_anyway)
 {
     if (wal.size == 0 || retained <= kept_anyway || retained <= wal.free / 2)

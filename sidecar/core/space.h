@@ -10,10 +10,11 @@
 struct slot_usage {
     char name[LIMIT_NAME];
     uint64_t retained;
+    bool lost; /* invalidated, and not one that pgvigil recreates */
 };
 
 struct storage_usage {
-    struct volume data, wal;
+    struct volume data, wal, etcd;
     unsigned set_aside;       /* old data directories */
     uint64_t archive_pending; /* number of files */
     uint64_t archive_lag_s;   /* age of the oldest file in pg_wal that awaits archiving */
@@ -23,6 +24,7 @@ struct storage_usage {
 
 /* Less than 10 % is free. `was_low` raises the threshold, so that the alarm does not flap. */
 bool space_is_low(struct volume volume, bool was_low);
+bool space_lacks_inodes(struct volume volume, bool was_low);
 
 enum slot_pressure {
     SLOT_FINE,

@@ -7,6 +7,7 @@
 #include "sidecar/postgres/declared/declared.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/postmaster.h"
+#include "sidecar/postgres/probe/checkup.h"
 #include "sidecar/postgres/remote/remote_watch.h"
 #include "sidecar/postgres/replay_watch.h"
 #include "sidecar/postgres/restore_watch.h"
@@ -59,6 +60,8 @@ struct postgres {
     struct login_check *login;
     struct peer_logins *peer_logins;
     struct upkeep grants;
+    struct ssl_check *ssl;
+    struct checkup *checkup;
     struct replay_watch *replay;
     struct declared *declared;
 

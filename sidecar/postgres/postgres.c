@@ -45,6 +45,8 @@ static void init_server(struct postgres *postgres, const struct postgres_parts *
     server->guard = parts->guard;
     server->config = parts->config;
     server->settings = parts->settings;
+    server->password_set = parts->password_set;
+    server->password_arg = parts->arg;
     server->alarms = &postgres->alarms;
     server->paths_valid = pg_paths_init(parts->config, &server->paths, &err) == ERR_OK;
     if (!server->paths_valid)
@@ -78,6 +80,8 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->stall = stall_watch_new(server, conf_role(conf), postgres->login);
     postgres->replay = replay_watch_new(server, conf_role(conf));
     postgres->peer_logins = peer_logins_new(server);
+    postgres->ssl = ssl_check_new(server, conf);
+    postgres->checkup = checkup_new(server);
     grants_init(&postgres->grants, server);
     postgres->passwords = passwords_new(server, conf);
     postgres->slots = slots_new(parts->loop, server->paths.slots);
@@ -85,8 +89,6 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->archiver = archiver_new(server, found);
     postgres->restore = restore_watch_new(server, conf, upstream, postgres->archiver, found);
     postgres->retention = retention_new(server, conf, postgres->slots, postgres->archiver);
-    postgres->server.password_set = parts->password_set;
-    postgres->server.password_arg = parts->arg;
     postgres->declared = declared_new(server);
     datadir_rescan(postgres->scan);
     postgres_guard_changed(postgres);
@@ -105,6 +107,8 @@ struct postgres *postgres_free(struct postgres *postgres)
     slots_free(postgres->slots);
     passwords_free(postgres->passwords);
     upkeep_done(&postgres->grants);
+    checkup_free(postgres->checkup);
+    ssl_check_free(postgres->ssl);
     peer_logins_free(postgres->peer_logins);
     replay_watch_free(postgres->replay);
     stall_watch_free(postgres->stall);
@@ -351,6 +355,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     const struct probe_state *probe = probe_state(postgres->server.probe);
     followers_fill_view(postgres->followers, &probe->view, probe->viewed_at, view);
     passwords_check_if_due(postgres->passwords, view);
+    ssl_check_update(postgres->ssl);
+    checkup_update(postgres->checkup);
     grants_update(&postgres->grants, view);
     peer_logins_update(postgres->peer_logins, view);
 }
@@ -380,6 +386,11 @@ uint64_t postgres_segment_size(const struct postgres *postgres)
 struct passwords *postgres_passwords(const struct postgres *postgres)
 {
     return postgres->passwords;
+}
+
+struct ssl_check *postgres_ssl_check(const struct postgres *postgres)
+{
+    return postgres->ssl;
 }
 
 struct archiver *postgres_archiver(const struct postgres *postgres)

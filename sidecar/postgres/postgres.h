@@ -15,6 +15,7 @@
 #include "sidecar/core/space.h"
 #include "sidecar/core/view.h"
 #include "sidecar/guard_client/guard_client.h"
+#include "sidecar/postgres/conf/ssl_check.h"
 #include "sidecar/postgres/passwords/passwords.h"
 #include "sidecar/postgres/probe/facts.h"
 #include "sidecar/postgres/slots/slot_upkeep.h"
@@ -64,6 +65,7 @@ const struct pg_server *postgres_server(const struct postgres *postgres);
 /* The size of a WAL segment according to the last scan; 0: not known. */
 uint64_t postgres_segment_size(const struct postgres *postgres);
 struct passwords *postgres_passwords(const struct postgres *postgres);
+struct ssl_check *postgres_ssl_check(const struct postgres *postgres);
 struct archiver *postgres_archiver(const struct postgres *postgres);
 struct slot_upkeep *postgres_slot_upkeep(const struct postgres *postgres);
 void postgres_get_storage_usage(const struct postgres *postgres, struct storage_usage *ret_usage);

@@ -20,7 +20,6 @@ struct announcer {
     bool primary_logged, no_sync_standby_logged, refusal_logged; /* the states last logged */
     /* the last other member seen as leader; "": none since this member led */
     char former_leader[LIMIT_NAME];
-    char collations_logged[LIMIT_REASON];
     unsigned crashes_logged;
     struct alarm_history alarm_history;
 };
@@ -130,28 +129,6 @@ static void announce_refused_promotion(struct announcer *announcer)
     publish_event(announcer->publish, "promotion-refused", decision->reason);
 }
 
-/* Reports each mismatch once. A text index built with another collation version may miss rows. */
-static void announce_collation_mismatch(struct announcer *announcer)
-{
-    const struct pg_facts *facts = postgres_facts(announcer->postgres);
-    if (!facts->queryable || strcmp(announcer->collations_logged, facts->collations) == 0)
-        return;
-    memcpy(announcer->collations_logged, facts->collations, sizeof(facts->collations));
-    if (facts->collations[0] == '\0')
-        return;
-    auto_text struct text text = text_new(LIMIT_LOG_LINE);
-    text_addf(&text,
-              "collation version mismatch: this member's C library or ICU differs from the "
-              "one that the databases were created with (%s); indexes on text may miss rows "
-              "here",
-              facts->collations);
-    log_with(LOG_LEVEL_WARN, (struct log_fields){ .event = "collation-version" },
-             "collations: %s. Use the same image for all members, or run REINDEX and ALTER "
-             "DATABASE ... REFRESH COLLATION VERSION",
-             text_str(&text));
-    publish_event(announcer->publish, "collation-version", text_str(&text));
-}
-
 static void announce_crash(struct announcer *announcer)
 {
     static const char text[] =
@@ -178,9 +155,12 @@ static void announce_alarms(struct announcer *announcer, const struct alarms *al
             continue;
         auto_text struct text text = text_new(LIMIT_LOG_LINE);
         text_addf(&text, "%s: %s", alarm_name(code), alarms->message[code]);
-        log_with(LOG_LEVEL_WARN,
-                 (struct log_fields){ .alarm = alarm_name(code), .outcome = "raised" }, "alarm %s",
-                 text_str(&text));
+        /* The log format documents this alarm as an event too. */
+        const char *event = code == ALARM_COLLATION_VERSION ? alarm_name(code) : NULL;
+        log_with(
+            LOG_LEVEL_WARN,
+            (struct log_fields){ .alarm = alarm_name(code), .outcome = "raised", .event = event },
+            "alarm %s", text_str(&text));
         publish_event(announcer->publish, "alarm", text_str(&text));
     }
 }
@@ -196,7 +176,6 @@ void announcer_update(struct announcer *announcer, const struct alarms *alarms)
     announce_standby_leader(announcer);
     announce_no_sync_standby(announcer, leads);
     announce_refused_promotion(announcer);
-    announce_collation_mismatch(announcer);
     announce_alarms(announcer, alarms);
 }
 

@@ -11,6 +11,7 @@
 #include "cluster/keys.h"
 #include "sidecar/report/certificate_meter.h"
 #include "sidecar/report/member_key.h"
+#include "sidecar/report/volume_meter.h"
 #include "json/json.h"
 
 struct snapshot {
@@ -24,7 +25,8 @@ struct snapshot {
     struct api_key witnesses[LIMIT_MEMBERS];
     struct text pending;
     struct certificate_meter *certificates;
-    lsn_t noted_optime; /* becomes delayed_optime OPTIME_DELAY_MS after noted_at */
+    struct volume_meter *etcd_volume; /* NULL: this member manages no etcd */
+    lsn_t noted_optime;               /* becomes delayed_optime OPTIME_DELAY_MS after noted_at */
     struct mono noted_at;
 };
 
@@ -40,6 +42,8 @@ struct snapshot *snapshot_new(const struct snapshot_spec *spec)
     struct snapshot *shot = mem_struct(struct snapshot);
     shot->spec = *spec;
     shot->certificates = certificate_meter_new(spec->loop, spec->config, spec->postgres);
+    if (spec->etcd_member != NULL)
+        shot->etcd_volume = volume_meter_new(spec->loop, (*spec->config)->managed.data_dir);
     shot->pending = text_new(LIMIT_FILE);
     struct api_state *state = &shot->state;
     state->scope = spec->scope;
@@ -59,6 +63,7 @@ struct snapshot *snapshot_free(struct snapshot *shot)
     if (shot == NULL)
         return NULL;
     certificate_meter_free(shot->certificates);
+    volume_meter_free(shot->etcd_volume);
     free(shot->walsenders);
     free(shot->sender_facts);
     free(shot->slots);
@@ -180,6 +185,8 @@ static void fill_postgres(struct snapshot *shot)
         .archive_recovery = facts->archive_recovery,
         .progress = null_if_empty(facts->progress),
         .collations = null_if_empty(facts->collations),
+        .ssl_error = null_if_empty(ssl_check_error(postgres_ssl_check(shot->spec.postgres))),
+        .sync_wait_ms = facts->sync_wait_ms,
         .subscriptions = facts->subscriptions,
         .crashes = facts->crashes,
         .crashed_at = facts->crashed_at,
@@ -218,6 +225,7 @@ static void refresh_borrowed_strings(struct snapshot *shot)
         state->backup = backups_report(shot->spec.backups);
     fill_dcs(shot);
     state->certificates = certificate_meter_read(shot->certificates);
+    state->storage.etcd = volume_meter_read(shot->etcd_volume);
     state->log_lines_lost = log_dropped();
     if (shot->spec.control_local != NULL)
         state->scheduled_restart = control_local_scheduled_restart(shot->spec.control_local);
@@ -229,7 +237,9 @@ static void refresh_borrowed_strings(struct snapshot *shot)
     state->etcd = (struct api_etcd){ .managed = true,
                                      .voter = member->voter,
                                      .peer_status = member->peer_status,
-                                     .warning = member->warning };
+                                     .warning = member->warning != NULL
+                                                    ? member->warning
+                                                    : etcd_health_warning(shot->spec.etcd_health) };
 }
 
 /* True if this member leads on failsafe acknowledgements, or is bound by one that it gave (L6). */

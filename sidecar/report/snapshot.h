@@ -31,7 +31,7 @@ struct snapshot_spec {
     const struct backups *backups;             /* NULL on a witness */
     const struct control_local *control_local; /* NULL on a witness */
     struct etcd_member *etcd_member;           /* NULL: this member manages no etcd */
-    const struct etcd_health *etcd_health;     /* NULL unless etcd is external */
+    const struct etcd_health *etcd_health;     /* may be NULL */
 };
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec);

@@ -4,7 +4,7 @@
 
 #include "sidecar/postgres/conf/conf_internal.h"
 
-enum { CHECK_MS = 3000, RETRY_MS = 2000 };
+enum { CHECK_MS = 3000, RETRY_MS = 2000, RECHECK_MS = 30000 };
 
 /* Finds the first error in pg_hba.conf or pg_ident.conf. A rule with both a type and an error is
  * only a warning (hostssl while SSL is off). The message is cut before the offending token, which
@@ -94,6 +94,8 @@ static void record_valid_files(struct pg_conf *conf)
     conf_files_done(&files);
     json_object_del(saved, "hba_unverified");
     conf->hba.verified = true;
+    /* A file may be edited by hand, and PostgreSQL only logs that it did not reload it. */
+    conf->hba.not_before = mono_add(loop_now(conf->server->loop), RECHECK_MS);
     alarm_clear(conf->server->alarms, ALARM_HBA_REJECTED);
     probe_run_now(conf->server->probe); /* the next probe round saves the valid files */
 }
@@ -106,6 +108,8 @@ static void on_hba_validated(void *arg, const struct session_answer *answer)
         record_valid_files(conf);
     else if (answer->code == ERR_OK)
         reject_hba_files(conf, PQgetvalue(answer->result, 0, 0));
+    else if (conf->hba.verified)
+        conf->hba.not_before = mono_add(loop_now(conf->server->loop), RECHECK_MS);
     else if (strcmp(answer->sqlstate, "28000") == 0)
         alarm_raise(conf->server->alarms, ALARM_HBA_REJECTED,
                     "PostgreSQL refuses new connections from pgvigil: %s. Allow its roles in "
@@ -130,8 +134,8 @@ void hba_on_probe_result(struct pg_conf *conf)
         hba_retry_configured_files(conf);
         conf_compare_with_disk(conf);
     }
-    if (hba->verified || hba->rejected || !(probe->queryable || probe->stale) ||
-        !files_are_loaded(conf) || session_busy(hba->session) || mono_before(now, hba->not_before))
+    if (hba->rejected || !(probe->queryable || probe->stale) || !files_are_loaded(conf) ||
+        session_busy(hba->session) || mono_before(now, hba->not_before))
         return;
     session_run(hba->session, check_sql, CHECK_MS, on_hba_validated, conf);
 }

@@ -1,7 +1,7 @@
-/* A round reads, in order: the server's identity and collations (on a new connection), the main
+/* A round reads, in order: the server's identity (on a new connection), the main
  * query, the parameters (on request), IDENTIFY_SYSTEM (on a standby) and the history file (on a new
- * timeline). It then publishes the results. A failure ends the round, except that the collations
- * and IDENTIFY_SYSTEM are optional. */
+ * timeline). It then publishes the results. A failure ends the round, except that
+ * IDENTIFY_SYSTEM is optional. */
 #include "sidecar/postgres/probe/probe.h"
 
 #include <stdio.h>
@@ -283,6 +283,7 @@ static void publish_round(struct probe *probe)
     next->last_error[0] = '\0';
     next->view.position = probe->round.position;
     next->view.primary.stalled_ms = stalled_ms(&probe->state, next);
+    next->facts.sync_wait_ms = sync_wait_update(&next->sync_wait, &next->view, next->viewed_at);
     next->facts.queryable = true;
     next->facts.answered_at = next->answered_at;
     next->facts.timeline = probe->round.timeline;
@@ -434,18 +435,6 @@ static void send_main_query(struct probe *probe)
     send_query(probe, probe->session, probe_main_sql, PROBE_MAIN_COLUMNS, on_main_result);
 }
 
-/* Collation mismatches are only reported to users, so a failure does not end the round. */
-static void on_collations(void *arg, const struct session_answer *answer)
-{
-    struct probe *probe = arg;
-    struct pg_facts *facts = &probe->round.next.facts;
-    if (answer->code == ERR_OK)
-        text_copy(facts->collations, sizeof(facts->collations), PQgetvalue(answer->result, 0, 0));
-    else
-        log_debug("probe: collations: %s", answer->err->text);
-    send_main_query(probe);
-}
-
 static void on_server_info(void *arg, const struct session_answer *answer)
 {
     struct probe *probe = arg;
@@ -455,7 +444,7 @@ static void on_server_info(void *arg, const struct session_answer *answer)
     }
     probe->identified_connection = session_connections(probe->session);
     probe_read_server_info(answer->result, &probe->round.next);
-    send_query(probe, probe->session, probe_collations_sql, 1, on_collations);
+    send_main_query(probe);
 }
 
 static void begin_round(void *arg)

@@ -7,6 +7,7 @@
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/core/stall_tracker.h"
+#include "sidecar/core/sync_wait.h"
 #include "sidecar/core/view.h"
 #include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/postgres/probe/facts.h"
@@ -35,6 +36,7 @@ struct probe_state {
     uint64_t system_id;
     int64_t oldest_waiter; /* identifies the oldest commit that waits for a standby; 0: none */
     lsn_t oldest_waiter_lsn;
+    struct sync_wait sync_wait;
     struct stall_sample stall;
     /* Only the fields that the server reports are set: role, timeline, positions, replication state
      * and waiting commits. */

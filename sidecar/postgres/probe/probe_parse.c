@@ -65,15 +65,6 @@ const char *const probe_server_info_sql =
     " current_setting('archive_mode'),"
     " (SELECT max(pid) FROM pg_stat_get_activity(NULL) WHERE backend_type = 'checkpointer')";
 
-/* Lists the databases whose recorded collation version differs from that of this server's C library
- * or ICU. */
-const char *const probe_collations_sql =
-    "SELECT CASE WHEN sum(octet_length(datname::text) + 2) < 300"
-    " THEN string_agg(datname, ', ' ORDER BY datname) ELSE"
-    " array_to_string((array_agg(datname ORDER BY datname))[:4], ', ') || ' and ' || count(*) - 4"
-    " || ' more' END FROM pg_database"
-    " WHERE datcollversion <> coalesce(pg_database_collation_actual_version(oid), '')";
-
 /* Reads the parameters that are pending a restart. PostgreSQL never sets pending_restart for those
  * on the command line, so they are always returned, and the caller compares them. */
 const char *const probe_pending_sql =

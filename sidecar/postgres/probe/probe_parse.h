@@ -6,7 +6,6 @@
 #include "sidecar/postgres/probe/probe.h"
 
 extern const char *const probe_server_info_sql;
-extern const char *const probe_collations_sql;
 extern const char *const probe_main_sql;
 extern const char *const probe_pending_sql;
 enum { PROBE_SERVER_INFO_COLUMNS = 5, PROBE_MAIN_COLUMNS = 23 };

@@ -1,5 +1,6 @@
 #include "sidecar/postgres/storage/retention.h"
 
+#include <dirent.h>
 #include <inttypes.h>
 #include <string.h>
 
@@ -31,7 +32,9 @@ struct retention {
 struct measure_job {
     struct retention *retention;
     struct pg_paths paths;
-    struct volume data, wal;
+    bool was_low;
+    struct volume data, wal, tablespace;
+    char tablespace_link[LIMIT_PATH];
     unsigned set_aside;
 };
 
@@ -147,6 +150,7 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
         bool reserves = slot->restart_lsn != LSN_NONE;
         memcpy(usage->name, slot->name, sizeof(usage->name));
         usage->retained = reserves && slot->restart_lsn < end ? end - slot->restart_lsn : 0;
+        usage->lost = slot->lost && !ours;
         retains |= (member && reserves && !slot->active && !facts->in_recovery) ||
                    (ours && usage->retained > retention->usage.wal.free / 8);
         check_slot_retention(retention, usage, ours, &keep_size);
@@ -154,24 +158,51 @@ static bool check_slots(struct retention *retention, const struct pg_facts *fact
     return retains;
 }
 
-static void check_space(struct retention *retention)
+/* Raises disk-low and returns true if the volume of PGDATA's entry `below` is nearly full. */
+static bool report_if_low(const struct retention *retention, struct volume volume,
+                          const char *below)
 {
-    const struct storage_usage *usage = &retention->usage;
-    struct alarms *alarms = retention->upkeep.server->alarms;
-    bool was_low = alarm_active(alarms, ALARM_DISK_LOW);
-    bool data_low = space_is_low(usage->data, was_low);
-    struct volume volume = data_low ? usage->data : usage->wal;
-    if (space_is_low(volume, was_low))
-        alarm_raise(alarms, ALARM_DISK_LOW,
-                    "the volume of %s%s has %" PRIu64 " of %" PRIu64
-                    " MB free, and PostgreSQL stops when it is full. "
-                    "Enlarge it or free space%s; never delete files in pg_wal",
-                    retention->upkeep.server->paths.data, data_low ? "" : "/pg_wal",
-                    volume.free >> 20, volume.size >> 20,
-                    usage->set_aside > 0 ? " (old data directories are kept as *" ASIDE_INFIX "*)"
-                                         : "");
-    else
-        alarm_clear(alarms, ALARM_DISK_LOW);
+    const struct pg_server *server = retention->upkeep.server;
+    bool was_low = alarm_active(server->alarms, ALARM_DISK_LOW);
+    bool bytes = space_is_low(volume, was_low);
+    if (!bytes && !space_lacks_inodes(volume, was_low))
+        return false;
+    alarm_raise(server->alarms, ALARM_DISK_LOW,
+                "the volume of %s%s has %" PRIu64 " of %" PRIu64
+                " %s free, and PostgreSQL stops when it is full. "
+                "Enlarge it or free space%s; never delete files in pg_wal",
+                server->paths.data, below, bytes ? volume.free >> 20 : volume.free_inodes,
+                bytes ? volume.size >> 20 : volume.inodes, bytes ? "MB" : "inodes",
+                retention->usage.set_aside > 0 ? " (old data directories are kept as *" ASIDE_INFIX
+                                                 "*)"
+                                               : "");
+    return true;
+}
+
+static void check_space(const struct retention *retention, const struct measure_job *job)
+{
+    if (!report_if_low(retention, job->data, "") &&
+        !report_if_low(retention, job->wal, "/pg_wal") &&
+        !report_if_low(retention, job->tablespace, job->tablespace_link))
+        alarm_clear(retention->upkeep.server->alarms, ALARM_DISK_LOW);
+}
+
+static void find_full_tablespace(struct measure_job *job)
+{
+    char path[LIMIT_PATH], link[LIMIT_PATH];
+    DIR *dir = opendir(path_join(path, job->paths.data, "pg_tblspc"));
+    if (dir == NULL)
+        return;
+    for (const struct dirent *entry; (entry = readdir(dir)) != NULL;) {
+        if (entry->d_name[0] == '.')
+            continue;
+        struct volume volume = volume_measure(path_join(link, path, entry->d_name));
+        if (space_is_low(volume, job->was_low) || space_lacks_inodes(volume, job->was_low)) {
+            job->tablespace = volume;
+            (void)path_join(job->tablespace_link, "/pg_tblspc", entry->d_name);
+        }
+    }
+    (void)closedir(dir);
 }
 
 static void measure_volumes(void *arg)
@@ -180,6 +211,7 @@ static void measure_volumes(void *arg)
     char path[LIMIT_PATH];
     job->data = volume_measure(pg_paths_data_volume(&job->paths));
     job->wal = volume_measure(path_join(path, job->paths.data, "pg_wal"));
+    find_full_tablespace(job);
     job->set_aside = count_old_data_dirs(&job->paths);
 }
 
@@ -193,7 +225,7 @@ static void on_volumes_measured(void *arg)
     retention->upkeep.work = source_free(retention->upkeep.work);
     retention->usage =
         (struct storage_usage){ .data = job->data, .wal = job->wal, .set_aside = job->set_aside };
-    check_space(retention);
+    check_space(retention, job);
     alarm_clear(server->alarms, ALARM_SLOT_RETENTION);
     if (up && check_slots(retention, facts) && job->wal.free < low_space_bytes) {
         probe_run_now(server->probe);
@@ -213,6 +245,7 @@ static void on_timer(void *arg)
     struct retention *retention = arg;
     struct measure_job *job = mem_struct(struct measure_job);
     job->retention = retention;
+    job->was_low = alarm_active(retention->upkeep.server->alarms, ALARM_DISK_LOW);
     job->paths = retention->upkeep.server->paths;
     retention->upkeep.work =
         loop_work(retention->upkeep.server->loop, measure_volumes, on_volumes_measured, free, job);

@@ -63,6 +63,18 @@ START_TEST(nospace_in_the_status_is_reported)
 }
 END_TEST
 
+START_TEST(corruption_is_reported_for_managed_etcd_too)
+{
+    stub.body = "{\"header\":{\"cluster_id\":\"1\",\"member_id\":\"2\",\"revision\":\"3\","
+                "\"raft_term\":\"1\"},\"errors\":[\"memberID:2 alarm:CORRUPT \"]}";
+    etcd_health_free(health);
+    health = etcd_health_new(&(struct etcd_health_spec){
+        .loop = loop, .etcd = etcd, .managed = true, .changed = on_change });
+    ck_assert(until(loop, has_changed, NULL, 20000));
+    ck_assert_ptr_nonnull(strstr(etcd_health_warning(health), "CORRUPT"));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("observe/etcd_health");
@@ -70,6 +82,7 @@ int main(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_set_timeout(tests, 30);
     tcase_add_test(tests, nospace_in_the_status_is_reported);
+    tcase_add_test(tests, corruption_is_reported_for_managed_etcd_too);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }

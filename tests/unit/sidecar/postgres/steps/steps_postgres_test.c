@@ -187,6 +187,12 @@ static void ask_again(void)
     session_free(session);
 }
 
+static bool reports_collations(struct pg_node *node, void *arg)
+{
+    return pg_node_is_up(node, arg) &&
+           strcmp(postgres_facts(node->postgres)->collations, "template1") == 0;
+}
+
 static void clone(void)
 {
     await(&b, pg_node_is_down, NULL, "looked at");
@@ -194,7 +200,7 @@ static void clone(void)
     do_named(&b, STEP_START_STANDBY, "a");
     await(&b, pg_node_is_streaming, NULL, "streaming");
     ck_assert_str_eq(b.view.pg.standby.upstream, "a");
-    ck_assert_str_eq(postgres_facts(b.postgres)->collations, "template1");
+    await(&b, reports_collations, NULL, "the collation mismatch");
     await(&a, sees_walsender, (void *)(uintptr_t)"b", "the standby's walsender, with its slot");
 }
 

@@ -1,4 +1,4 @@
-#include "sidecar/api/volume_meter.h"
+#include "sidecar/report/volume_meter.h"
 
 #include <stdlib.h>
 
