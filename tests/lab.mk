@@ -70,7 +70,7 @@ check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-che
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
 check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% production,$(CASE)),integration kube-check),integration kube-check): s3-server
-check-all $(if $(CASE),$(if $(filter drivers-% production,$(CASE)),integration kube-check),integration kube-check): drivers-image
+check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production,$(CASE)),integration kube-check),integration kube-check): drivers-image
 endif
 check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
 release-tools:

@@ -1,11 +1,14 @@
 # Alerts for a pgvigil cluster. Every member, including the witness, serves GET /metrics on its REST port.
 # The name of the scrape job must contain "pgvigil" or "patroni".
+# A cluster is identified by its scope, and by the labels namespace and cluster if its targets have them.
 # Each runbook_url is relative to the source tree; replace the part before the # with the URL of your copy.
 groups:
   - name: pgvigil
     rules:
       - alert: PgvigilNoLeader
-        expr: max by (scope) (patroni_primary) == 0 unless on (scope) patroni_standby_leader == 1
+        expr: >-
+          max by (cluster, namespace, scope) (patroni_primary or 0 * pgvigil_etcd_voter) == 0
+          unless on (cluster, namespace, scope) patroni_standby_leader == 1
         for: 15s
         labels:
           severity: critical
@@ -14,7 +17,7 @@ groups:
           description: "Writes fail. pgvigil.reason in GET /patroni of each data node shows why it does not take over."
           runbook_url: "docs/runbook.md#pgvigilnoleader"
       - alert: PgvigilTwoLeaders
-        expr: sum by (scope) (patroni_primary) > 1
+        expr: sum by (cluster, namespace, scope) (max by (cluster, namespace, scope, name) (patroni_primary)) > 1
         for: 30s
         labels:
           severity: critical
@@ -23,7 +26,7 @@ groups:
           description: "Two clusters may share a scope, or the data may be diverging. Run pgvigilctl list immediately."
           runbook_url: "docs/runbook.md#pgvigiltwoleaders"
       - alert: PgvigilRoutingMissing
-        expr: max by (namespace, scope) (pgvigil_controller_primaries) == 0
+        expr: max by (cluster, namespace, scope) (pgvigil_controller_primaries) == 0
         for: 1m
         labels:
           severity: critical
@@ -32,7 +35,7 @@ groups:
           description: "Connections to its Service fail. Run pgvigilctl list, and read the controller's log."
           runbook_url: "docs/runbook.md#pgvigilroutingmissing"
       - alert: PgvigilRoutingWrong
-        expr: max by (namespace, scope) (pgvigil_controller_misrouted) == 1
+        expr: max by (cluster, namespace, scope) (pgvigil_controller_misrouted) == 1
         for: 1m
         labels:
           severity: critical
@@ -42,9 +45,9 @@ groups:
           runbook_url: "docs/runbook.md#pgvigilroutingwrong"
       - alert: PgvigilControllerDown
         expr: >-
-          max by (namespace, scope) (last_over_time(pgvigil_controller_active[1d]))
-          and on (namespace, scope) patroni_primary
-          unless on (namespace, scope) (pgvigil_controller_active == 1 and pgvigil_controller_store_current == 1)
+          max by (cluster, namespace, scope) (last_over_time(pgvigil_controller_active[1d]))
+          and on (cluster, namespace, scope) patroni_primary
+          unless on (cluster, namespace, scope) (pgvigil_controller_active == 1 and pgvigil_controller_store_current == 1)
         for: 2m
         labels:
           severity: critical
@@ -53,7 +56,7 @@ groups:
           description: "Its Service will not follow a failover. Check the controller's pods and their logs."
           runbook_url: "docs/runbook.md#pgvigilcontrollerdown"
       - alert: PgvigilVolumeCannotGrow
-        expr: max by (namespace, scope) (pgvigil_controller_volumes_blocked) > 0
+        expr: max by (cluster, namespace, scope) (pgvigil_controller_volumes_blocked) > 0
         for: 1m
         labels:
           severity: warning
@@ -62,7 +65,7 @@ groups:
           description: "PostgreSQL stops when it is full. The Event VolumeCannotGrow gives the cause."
           runbook_url: "docs/runbook.md#pgvigilvolumecannotgrow"
       - alert: PgvigilOneCopy
-        expr: max by (scope, name) (pgvigil_one_copy) == 1
+        expr: max by (cluster, namespace, scope, name) (pgvigil_one_copy) == 1
         for: 1m
         labels:
           severity: warning
@@ -71,13 +74,13 @@ groups:
           description: "New commits are lost if {{ $labels.name }} is lost. Run pgvigilctl list and restore a standby."
           runbook_url: "docs/runbook.md#pgvigilonecopy"
       - alert: PgvigilWritesWait
-        expr: max by (scope, name) (pgvigil_sync_waiters) > 0 and on (scope) max by (scope) (pgvigil_one_copy) == 0
+        expr: max by (cluster, namespace, scope, name) (pgvigil_sync_wait_seconds) > 5
         for: 1m
         labels:
           severity: critical
         annotations:
           summary: "Commits in cluster {{ $labels.scope }} are waiting for a synchronous standby"
-          description: "{{ $value }} backends are waiting on {{ $labels.name }}. Run pgvigilctl list and check the standby."
+          description: "A commit has waited for {{ $value | humanizeDuration }} on {{ $labels.name }}. Run pgvigilctl list and check the standby."
           runbook_url: "docs/runbook.md#pgvigilwriteswait"
       - alert: PgvigilMemberDown
         expr: up{job=~".*pgvigil.*|.*patroni.*"} == 0
@@ -88,6 +91,24 @@ groups:
           summary: "Member {{ $labels.instance }} is unreachable"
           description: "Prometheus cannot scrape its REST API. Check the node, the container and the sidecar."
           runbook_url: "docs/runbook.md#pgvigilmemberdown"
+      - alert: PgvigilMemberMissing
+        expr: count by (cluster, namespace, scope) (max by (cluster, namespace, scope, name) (pgvigil_etcd_voter)) < 3
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Only {{ $value }} of the 3 etcd members of cluster {{ $labels.scope }} report"
+          description: "A pod may be pending or missing. The loss of a second member stops writes."
+          runbook_url: "docs/runbook.md#pgvigilmembermissing"
+      - alert: PgvigilPostgresCrashed
+        expr: increase(pgvigil_postgres_crashes_total[15m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A PostgreSQL process crashed or was killed on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "All sessions ended. See the server log; signal 9 usually means a lack of memory."
+          runbook_url: "docs/runbook.md#pgvigilpostgrescrashed"
       - alert: PgvigilPostgresDown
         expr: patroni_postgres_running == 0
         for: 2m
@@ -99,8 +120,8 @@ groups:
           runbook_url: "docs/runbook.md#pgvigilpostgresdown"
       - alert: PgvigilReplicationLag
         expr: >-
-          (max by (scope) (patroni_xlog_location) - on (scope) group_right ()
-          (patroni_xlog_replayed_location and on (scope, name) patroni_replica == 1)) > 67108864
+          (max by (cluster, namespace, scope) (patroni_xlog_location) - on (cluster, namespace, scope) group_right ()
+          (patroni_xlog_replayed_location and on (cluster, namespace, scope, name) patroni_replica == 1)) > 67108864
         for: 2m
         labels:
           severity: warning
@@ -110,8 +131,8 @@ groups:
           runbook_url: "docs/runbook.md#pgvigilreplicationlag"
       - alert: PgvigilNotStreaming
         expr: >-
-          (patroni_replica == 1 or (patroni_standby_leader == 1 unless on (scope, name)
-          patroni_postgres_in_archive_recovery == 1)) and on (scope, name) patroni_postgres_streaming == 0
+          (patroni_replica == 1 or (patroni_standby_leader == 1 unless on (cluster, namespace, scope, name)
+          patroni_postgres_in_archive_recovery == 1)) and on (cluster, namespace, scope, name) patroni_postgres_streaming == 0
         for: 1m
         labels:
           severity: warning
@@ -254,6 +275,35 @@ groups:
           summary: "A volume is almost full on {{ $labels.name }} ({{ $labels.scope }})"
           description: "PostgreSQL stops when it cannot write WAL. Enlarge the volume, and check slots and archiving."
           runbook_url: "docs/runbook.md#disk-low"
+      - alert: PgvigilEtcdDiskLow
+        expr: >-
+          pgvigil_disk_free_bytes{volume="etcd"} < 0.1 * pgvigil_disk_size_bytes
+          or pgvigil_disk_free_inodes{volume="etcd"} < 0.1 * pgvigil_disk_inodes
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "etcd's volume is almost full on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "The etcd member stops when it is full. Enlarge the volume or free space."
+          runbook_url: "docs/runbook.md#pgvigiletcddisklow"
+      - alert: PgvigilPagesDamaged
+        expr: pgvigil_alarm_active{code=~"checksum-failed|backup-damaged"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "Pages with invalid checksums were found on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Another member or an earlier backup may have them intact. Do not reinitialize any member yet."
+          runbook_url: "docs/runbook.md#{{ $labels.code }}"
+      - alert: PgvigilSlotLost
+        expr: pgvigil_slots_lost > 0 and patroni_primary == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A replication slot was invalidated on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Its consumer receives no more changes. Drop the slot and resynchronize the consumer."
+          runbook_url: "docs/runbook.md#pgvigilslotlost"
       - alert: PgvigilSlotRetention
         expr: pgvigil_alarm_active{code="slot-retention"} == 1
         for: 5m
@@ -291,7 +341,7 @@ groups:
           description: "Recent commits cannot be restored from the archive."
           runbook_url: "docs/runbook.md#pgvigilarchivelag"
       - alert: PgvigilBackupFailing
-        expr: max by (scope) (pgvigil_alarm_active{code="backup-failing"}) == 1
+        expr: max by (cluster, namespace, scope) (pgvigil_alarm_active{code="backup-failing"}) == 1
         for: 10m
         labels:
           severity: warning
@@ -300,7 +350,7 @@ groups:
           description: "pgvigilctl list shows the cause."
           runbook_url: "docs/runbook.md#backup-failing"
       - alert: PgvigilBackupOverdue
-        expr: max by (scope) (pgvigil_backup_overdue_seconds) > 6 * 3600
+        expr: max by (cluster, namespace, scope) (pgvigil_backup_overdue_seconds) > 6 * 3600
         for: 5m
         labels:
           severity: warning
@@ -309,7 +359,7 @@ groups:
           description: "Run pgvigilctl backup list."
           runbook_url: "docs/runbook.md#pgvigilbackupoverdue"
       - alert: PgvigilNoBackup
-        expr: max by (scope) (pgvigil_backup_recoverable_from_timestamp_seconds) == 0
+        expr: max by (cluster, namespace, scope) (pgvigil_backup_recoverable_from_timestamp_seconds) == 0
         for: 6h
         labels:
           severity: critical
@@ -318,7 +368,7 @@ groups:
           description: "Run pgvigilctl backup."
           runbook_url: "docs/runbook.md#pgvigilnobackup"
       - alert: PgvigilBackupVerifyFailed
-        expr: max by (scope) (pgvigil_alarm_active{code="backup-verify-failed"}) == 1
+        expr: max by (cluster, namespace, scope) (pgvigil_alarm_active{code="backup-verify-failed"}) == 1
         for: 1m
         labels:
           severity: critical
@@ -327,7 +377,7 @@ groups:
           description: "Take a full backup and verify it."
           runbook_url: "docs/runbook.md#backup-verify-failed"
       - alert: PgvigilBackupVerifyStale
-        expr: time() - max by (scope) (pgvigil_backup_verify_timestamp_seconds) > 32 * 86400
+        expr: time() - max by (cluster, namespace, scope) (pgvigil_backup_verify_timestamp_seconds) > 32 * 86400
         for: 5m
         labels:
           severity: warning
@@ -354,7 +404,7 @@ groups:
           description: "A changed parameter is not in effect yet. Run pgvigilctl restart, standbys first."
           runbook_url: "docs/runbook.md#pgvigilpendingrestart"
       - alert: PgvigilPaused
-        expr: max by (scope) (patroni_is_paused) == 1
+        expr: max by (cluster, namespace, scope) (patroni_is_paused) == 1
         for: 1h
         labels:
           severity: info
@@ -380,6 +430,33 @@ groups:
           summary: "The pooler {{ $labels.name }} ({{ $labels.scope }}) needs attention"
           description: "It is not ready, is not registered with the primary, or has rejected its configuration."
           runbook_url: "docs/runbook.md#pgvigilpoolernotready"
+      - alert: PgvigilPoolerDown
+        expr: up{job="pooler", scope!=""} == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The pooler {{ $labels.instance }} ({{ $labels.scope }}) is unreachable"
+          description: "Prometheus cannot scrape it. Check its node and its log."
+          runbook_url: "docs/runbook.md#pgvigilpoolerdown"
+      - alert: PgvigilPoolerCrashed
+        expr: pgvigil_pooler_pgbouncer_starts_total > 1 and increase(pgvigil_pooler_pgbouncer_starts_total[15m]) > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "PgBouncer crashed or hung on {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Its clients were disconnected. The pooler's log has the cause."
+          runbook_url: "docs/runbook.md#pgvigilpoolercrashed"
+      - alert: PgvigilPoolerClientsHigh
+        expr: pgvigil_pooler_clients_active + pgvigil_pooler_clients_waiting > 0.9 * pgvigil_pooler_clients_max
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Client connections are running out on the pooler {{ $labels.name }} ({{ $labels.scope }})"
+          description: "Over 90% of max_client_conn are in use. Raise it, or add poolers."
+          runbook_url: "docs/runbook.md#pgvigilpoolerclientshigh"
       - alert: PgvigilPoolerClientsWaiting
         expr: pgvigil_pooler_longest_wait_seconds > 5
         for: 2m
@@ -404,8 +481,8 @@ groups:
           runbook_url: "docs/runbook.md#pgvigilexporterfailing"
       - alert: PgvigilConnectionsHigh
         expr: >-
-          sum by (namespace, scope, name) (pg_stat_activity_count{scope!="", backend_type="client backend"})
-          / max by (namespace, scope, name) (pg_settings_max_connections) > 0.9
+          sum by (cluster, namespace, scope, name) (pg_stat_activity_count{scope!="", backend_type="client backend"})
+          / max by (cluster, namespace, scope, name) (pg_settings_max_connections) > 0.9
         for: 5m
         labels:
           severity: warning
@@ -415,8 +492,8 @@ groups:
           runbook_url: "docs/runbook.md#pgvigilconnectionshigh"
       - alert: PgvigilRollbacksHigh
         expr: >-
-          sum by (namespace, scope, name) (rate(pg_stat_database_xact_rollback{scope!=""}[5m]))
-          > 1 + sum by (namespace, scope, name) (rate(pg_stat_database_xact_commit[5m]))
+          sum by (cluster, namespace, scope, name) (rate(pg_stat_database_xact_rollback{scope!=""}[5m]))
+          > 1 + sum by (cluster, namespace, scope, name) (rate(pg_stat_database_xact_commit[5m]))
         for: 15m
         labels:
           severity: warning
@@ -426,7 +503,7 @@ groups:
           runbook_url: "docs/runbook.md#pgvigilrollbackshigh"
       - alert: PgvigilLockWaits
         expr: >-
-          max by (namespace, scope, name) (pg_stat_activity_max_tx_duration{scope!="", wait_event_type="Lock"}) > 60
+          max by (cluster, namespace, scope, name) (pg_stat_activity_max_tx_duration{scope!="", wait_event_type="Lock"}) > 60
         for: 5m
         labels:
           severity: warning
@@ -436,7 +513,7 @@ groups:
           runbook_url: "docs/runbook.md#pgvigillockwaits"
       - alert: PgvigilLongTransaction
         expr: >-
-          max by (namespace, scope, name) (pg_stat_activity_max_tx_duration{scope!="", backend_type="client backend"}) > 3600
+          max by (cluster, namespace, scope, name) (pg_stat_activity_max_tx_duration{scope!="", backend_type="client backend"}) > 3600
         for: 5m
         labels:
           severity: warning
@@ -446,8 +523,8 @@ groups:
           runbook_url: "docs/runbook.md#pgvigillongtransaction"
       - alert: PgvigilDatabaseGrowing
         expr: >-
-          24 * sum by (namespace, scope, name) (delta(pg_database_size_bytes{scope!=""}[1h]))
-          > max by (namespace, scope, name) (pgvigil_disk_free_bytes{volume="data"})
+          24 * sum by (cluster, namespace, scope, name) (delta(pg_database_size_bytes{scope!=""}[1h]))
+          > max by (cluster, namespace, scope, name) (pgvigil_disk_free_bytes{volume="data"})
         for: 2h
         labels:
           severity: warning
@@ -459,13 +536,14 @@ groups:
         expr: >-
           pg_database_wraparound_age_datfrozenxid_seconds{scope!=""} > 1e9
           or pg_database_wraparound_age_datminmxid_seconds{scope!=""} > 1e9
+          or pgvigil_alarm_active{code="wraparound"} == 1
         for: 15m
         labels:
           severity: critical
         annotations:
           summary: "Wraparound is approaching on {{ $labels.name }} ({{ $labels.scope }})"
           description: "Half of the transaction or multixact IDs are used; writes stop when all are."
-          runbook_url: "docs/runbook.md#pgvigilwraparound"
+          runbook_url: "docs/runbook.md#wraparound"
       - alert: PgvigilCheckpointsFrequent
         expr: >-
           (increase(pg_stat_checkpointer_num_requested_total{scope!=""}[15m])

@@ -5,7 +5,7 @@ RUN mkdir -p /usr/share/man/man1 \
     && apt-get update \
     && apt-get install -y --no-install-recommends \
         default-jdk-headless libpostgresql-jdbc-java libslf4j-java python3-psycopg-pool \
-        php-cli php-pgsql ruby ruby-activerecord ruby-pg \
+        php-cli php-pgsql ruby ruby-activerecord ruby-pg nodejs node-pg python3-asyncpg python3-sqlalchemy \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 # Unpacked, because its dependencies are for the web interface.
 RUN apt-get update && cd /tmp && apt-get download prometheus && dpkg-deb -x prometheus_*.deb /prometheus \

@@ -38,7 +38,9 @@ tests:
       - series: 'pgvigil_one_copy{scope="demo", name="n2"}'
         values: '0x60 1 1 0x58'
       - series: 'pgvigil_sync_waiters{scope="demo", name="n1"}'
-        values: '0 3 0 2 0x116'
+        values: '16x120'
+      - series: 'pgvigil_sync_wait_seconds{scope="demo", name="n1"}'
+        values: '0.3x120'
       - series: 'pgvigil_store_reachable{scope="demo", name="n1"}'
         values: '1x120'
       - series: 'pgvigil_etcd_trouble{scope="demo", name="n1"}'
@@ -97,12 +99,12 @@ tests:
     input_series:
       - series: 'pgvigil_one_copy{scope="demo", name="n1"}'
         values: '0x6 1x60'
-      - series: 'pgvigil_sync_waiters{scope="demo", name="n1"}'
-        values: '0 4 4 0x60'
+      - series: 'pgvigil_sync_wait_seconds{scope="demo", name="n1"}'
+        values: '0 4 9 0x60'
       - series: 'pgvigil_one_copy{scope="strict", name="s1"}'
         values: '0x60'
-      - series: 'pgvigil_sync_waiters{scope="strict", name="s1"}'
-        values: '0x6 4x60'
+      - series: 'pgvigil_sync_wait_seconds{scope="strict", name="s1"}'
+        values: '0x6 4+5x60'
     promql_expr_test:
       - expr: count by (alertname, scope) (ALERTS{alertstate="firing"})
         eval_time: 1m
@@ -173,6 +175,8 @@ tests:
       - series: 'pgvigil_store_reachable{scope="demo", name="n1"}'
         values: '0x90'
       - series: 'pgvigil_etcd_trouble{scope="demo", name="n1"}'
+        values: '1x90'
+      - series: 'patroni_primary{scope="demo", name="n2"}'
         values: '1x90'
       - series: 'pgvigil_etcd_voter{scope="demo", name="n1"}'
         values: '0x90'
