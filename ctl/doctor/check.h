@@ -49,6 +49,7 @@ const char *size_text(int64_t bytes, char buffer[SIZE_TEXT_MAX]);
 
 typedef void check_fn(struct check *check);
 check_fn check_members, check_leader, check_pause, check_pending_restart; /* check_members.c */
+check_fn check_controller;                                                /* check_controller.c */
 check_fn check_quorum;                                                    /* check_quorum.c */
 check_fn check_sync_standby, check_lag;                                   /* check_replication.c */
 check_fn check_disk, check_archive, check_slots;                          /* check_storage.c */

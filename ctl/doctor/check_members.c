@@ -5,6 +5,7 @@
 #include "cluster/roster_json.h"
 #include "ctl/alarms.h"
 #include "ctl/doctor/check.h"
+#include "postgres/tested.h"
 
 static void check_recent_crash(struct check *check, const json_t *member)
 {
@@ -55,6 +56,13 @@ static void check_data_member(struct check *check, const json_t *member)
                               "Use the same image for all members, or run REINDEX and ALTER "
                               "DATABASE ... REFRESH COLLATION VERSION." },
             "collation versions on %s differ from those of the databases (%s)", name, collations);
+    int major = (int)(json_int_at_path(member, "status.server_version") / 10000);
+    if (major > POSTGRES_NEWEST_TESTED)
+        check_add_finding(
+            check,
+            (struct finding){ LEVEL_WARNING, "untested-version", name,
+                              "Upgrade pgvigil, or test a failover and a restore yourself." },
+            "%s runs PostgreSQL %d, with which this pgvigil has not been tested", name, major);
     check_recent_crash(check, member);
 }
 
@@ -70,6 +78,7 @@ void check_members(struct check *check)
 {
     size_t i, answered = count_responding_members(check->members);
     json_t *member;
+    check_controller(check); /* first, because it knows why a member is missing */
     if (json_array_size(check->members) == 0)
         check_add_finding(
             check,

@@ -8,6 +8,7 @@
 #include "base/platform.h"
 #include "cluster/cluster_json.h"
 #include "cluster/keys.h"
+#include "cluster/problems.h"
 #include "cluster/rest.h"
 #include "cluster/roster_json.h"
 #include "ctl/doctor/doctor.h"
@@ -189,6 +190,8 @@ static void read_key(const struct request *request, const char *key, const struc
         merge_member_and_decref(members, json_pack("{s:s}", "name", has_data));
     else if (strcmp(key, KEY_LEADER) == 0)
         json_object_set_new(request->target, "leader", json_string(kv->value));
+    else if (strcmp(key, KEY_PROBLEMS) == 0)
+        json_object_set(request->target, "controller", value);
     else if (strcmp(key, KEY_CONFIG) == 0)
         json_object_set_new(request->target, "pause",
                             json_boolean(settings_read_pause(value) == SETTINGS_PAUSE_ON));

@@ -20,6 +20,8 @@ struct announcer {
     bool primary_logged, no_sync_standby_logged, refusal_logged; /* the states last logged */
     /* the last other member seen as leader; "": none since this member led */
     char former_leader[LIMIT_NAME];
+    bool handed_over; /* it released the leader key after a clean shutdown */
+    bool lost_key;    /* the key disappeared before it was released */
     unsigned crashes_logged;
     struct alarm_history alarm_history;
 };
@@ -41,7 +43,7 @@ struct announcer *announcer_free(struct announcer *announcer)
 }
 
 /* Publishes a "switchover" or "failover" event. The switchover request is cleared only after the
- * promotion, so it still tells the two apart. */
+ * promotion, so it is still there. A member that is told to stop hands over without one. */
 static void announce_takeover(struct announcer *announcer)
 {
     if (announcer->former_leader[0] == '\0')
@@ -50,17 +52,30 @@ static void announce_takeover(struct announcer *announcer)
     text_addf(&text, "%s is now the primary, replacing %s", announcer->machine->view->self,
               announcer->former_leader);
     publish_event(announcer->publish,
-                  view_failover_due(announcer->machine->view) ? "switchover" : "failover",
+                  view_failover_due(announcer->machine->view) || announcer->handed_over
+                      ? "switchover"
+                      : "failover",
                   text_str(&text));
     announcer->former_leader[0] = '\0';
+}
+
+static void note_former_leader(struct announcer *announcer, const struct view *view)
+{
+    const struct lease_holder *holder = &view->dcs.holder;
+    if (view_other_leads(view)) {
+        (void)text_copy(announcer->former_leader, LIMIT_NAME, view->dcs.leader);
+        announcer->handed_over = announcer->lost_key = false;
+    } else if (!view->dcs.leader_exists && text_equal(holder->name, announcer->former_leader)) {
+        announcer->lost_key |= !holder->released;
+        announcer->handed_over = !announcer->lost_key && !holder->crashed;
+    }
 }
 
 /* Logs when this member becomes, or ceases to be, the primary. */
 static void announce_role(struct announcer *announcer, bool leads)
 {
     const struct view *view = announcer->machine->view;
-    if (view_other_leads(view))
-        (void)text_copy(announcer->former_leader, LIMIT_NAME, view->dcs.leader);
+    note_former_leader(announcer, view);
     if (leads == announcer->primary_logged)
         return;
     announcer->primary_logged = leads;

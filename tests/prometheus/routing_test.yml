@@ -47,3 +47,18 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing", alertname="PgvigilVolumeCannotGrow"})
         eval_time: 3m
         exp_samples: [{labels: '{alertname="PgvigilVolumeCannotGrow"}', value: 1}]
+  - name: a claim is deleted, and later the watch on the pods fails
+    interval: 1m
+    input_series:
+      - {series: 'patroni_primary{scope="db", name="db-0"}', values: '1x10'}
+      - {series: 'pgvigil_controller_active{scope="db"}', values: '1x10'}
+      - {series: 'pgvigil_controller_store_current{scope="db"}', values: '1x10'}
+      - {series: 'pgvigil_controller_pods_current{scope="db"}', values: '1x4 0x5'}
+      - {series: 'pgvigil_controller_claims_deleted{scope="db"}', values: '0 2 0x8'}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 1m
+        exp_samples: [{labels: '{alertname="PgvigilClaimDeleted"}', value: 1}]
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: [{labels: '{alertname="PgvigilControllerDown"}', value: 1}]

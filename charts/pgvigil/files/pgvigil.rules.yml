@@ -47,12 +47,13 @@ groups:
         expr: >-
           max by (cluster, namespace, scope) (last_over_time(pgvigil_controller_active[1d]))
           and on (cluster, namespace, scope) patroni_primary
-          unless on (cluster, namespace, scope) (pgvigil_controller_active == 1 and pgvigil_controller_store_current == 1)
+          unless on (cluster, namespace, scope) (pgvigil_controller_active == 1 and pgvigil_controller_store_current == 1
+          unless pgvigil_controller_pods_current == 0)
         for: 2m
         labels:
           severity: critical
         annotations:
-          summary: "Cluster {{ $labels.scope }} has no active controller that can read etcd"
+          summary: "Cluster {{ $labels.scope }} has no active controller that can read etcd and its pods"
           description: "Its Service will not follow a failover. Check the controller's pods and their logs."
           runbook_url: "docs/runbook.md#pgvigilcontrollerdown"
       - alert: PgvigilVolumeCannotGrow
@@ -64,6 +65,14 @@ groups:
           summary: "A volume of cluster {{ $labels.scope }} should grow and cannot"
           description: "PostgreSQL stops when it is full. The Event VolumeCannotGrow gives the cause."
           runbook_url: "docs/runbook.md#pgvigilvolumecannotgrow"
+      - alert: PgvigilClaimDeleted
+        expr: max by (cluster, namespace, scope) (pgvigil_controller_claims_deleted) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "A claim of cluster {{ $labels.scope }} was deleted while in use"
+          description: "Its data is lost when the pod ends. Do not stop the release; run pgvigilctl doctor and follow its rolling restart."
+          runbook_url: "docs/runbook.md#pgvigilclaimdeleted"
       - alert: PgvigilOneCopy
         expr: max by (cluster, namespace, scope, name) (pgvigil_one_copy) == 1
         for: 1m
