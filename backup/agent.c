@@ -129,8 +129,6 @@ static enum err_code run_backup(struct agent *agent, enum backup_type type, cons
         agent->status, "running",
         json_pack("{s:s,s:I,s:i}", "type", name, "start", (json_int_t)agent_now_s(), "percent", 0));
     enum err_code code = agent_take_backup(agent, name, err);
-    if (code == ERR_OK)
-        code = agent_expire_backups(agent, err);
     json_object_del(agent->status, "read");
     if (code == ERR_OK) {
         json_object_del(agent->status, "failure");

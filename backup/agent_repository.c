@@ -99,7 +99,8 @@ static enum err_code run_with_connection(struct agent *agent, const char *const 
                           err);
 }
 
-enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
+static enum err_code store_backup(struct agent *agent, const char *type, bool may_expire,
+                                  struct err *err)
 {
     char option[LIMIT_NAME];
     (void)snprintf(option, sizeof(option), "--type=%s", type);
@@ -109,8 +110,11 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     text_add(&annotation, "--annotation=" BACKUP_VERIFY_ANNOTATION "=");
     if (verification != NULL)
         json_write(&annotation, verification);
-    const char *const words[WORDS_MAX] = { "backup", option, "--no-expire-auto",
-                                           verification != NULL ? text_str(&annotation) : NULL };
+    const char *words[WORDS_MAX] = { "backup", option };
+    size_t n = 2;
+    if (!may_expire)
+        words[n++] = "--no-expire-auto";
+    words[n] = verification != NULL ? text_str(&annotation) : NULL;
     enum err_code code = run_with_connection(agent, words, 0, err);
     if (code == ERR_OK || code == ERR_CANCELLED)
         return code;
@@ -134,24 +138,36 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
         json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
-enum err_code agent_expire_backups(struct agent *agent, struct err *err)
+/* pgBackRest counts backups with damaged pages toward the retention. */
+static bool must_keep_sound_backup(const json_t *catalog)
 {
-    static const char *const help[] = { "help", "backup", "expire-auto", NULL };
+    return json_object_get(catalog, "damaged") != NULL &&
+           json_object_get(catalog, "last_sound") != NULL;
+}
+
+static bool can_expire_separately(struct agent *agent)
+{
+    static const char *const backup[] = { "help", "backup", NULL };
+    static const char *const expire[] = { "help", "expire", NULL };
+    auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
+    struct err err;
+    return pgbackrest_query_text(agent, backup, &of_backup, &err) == ERR_OK &&
+           pgbackrest_query_text(agent, expire, &of_expire, &err) == ERR_OK &&
+           output_expire_is_equivalent(text_str(&of_backup), text_str(&of_expire));
+}
+
+enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err)
+{
     static const char *const expire[] = { "expire", NULL };
-    auto_text struct text setting = text_new(LIMIT_FILE);
+    if (!can_expire_separately(agent))
+        return store_backup(agent, type,
+                            !must_keep_sound_backup(json_at_path(agent->status, "catalog")), err);
     auto_json json_t *catalog = NULL;
-    enum err_code code = pgbackrest_query_text(agent, help, &setting, err);
-    if (code != ERR_OK || output_option_is_off(text_str(&setting)))
+    enum err_code code = store_backup(agent, type, false, err);
+    if (code == ERR_OK)
+        code = read_catalog(agent, &catalog, err);
+    if (code != ERR_OK || must_keep_sound_backup(catalog))
         return code;
-    code = read_catalog(agent, &catalog, err);
-    if (code != ERR_OK)
-        return code;
-    const char *damaged = json_string_at(catalog, "damaged");
-    const char *sound = json_string_at(catalog, "last_sound");
-    if (damaged != NULL && sound != NULL) {
-        log_warn("backup: %s has damaged pages; expiring nothing, to keep %s", damaged, sound);
-        return ERR_OK;
-    }
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
                                                      .args = expire,

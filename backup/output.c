@@ -27,9 +27,29 @@ int output_parse_percent(const char *line)
     return begin < end && percent <= 100 ? (int)percent : -1;
 }
 
-bool output_option_is_off(const char *help)
+/* Appends the help of the options that begin with `prefix`, without its layout. */
+static void add_options(struct text *to, const char *help, const char *prefix)
 {
-    return strstr(help, "\ncurrent: false") != NULL || strstr(help, "\ncurrent: n") != NULL;
+    bool wanted = false;
+    for (const char *at = help; *at != '\0'; at++) {
+        if (text_starts_with(at, "\n  --") || text_starts_with(at, "\n\n"))
+            wanted = text_starts_with(at + strspn(at, "\n "), prefix);
+        if (wanted && *at != ' ' && *at != '\n')
+            text_add_bytes(to, at, 1);
+    }
+}
+
+bool output_expire_is_equivalent(const char *backup_help, const char *expire_help)
+{
+    auto_text struct text automatic = text_new(LIMIT_FILE);
+    auto_text struct text of_backup = text_new(LIMIT_FILE), of_expire = text_new(LIMIT_FILE);
+    add_options(&automatic, backup_help, "--expire-auto");
+    add_options(&of_backup, backup_help, "--repo-retention-");
+    add_options(&of_expire, expire_help, "--repo-retention-");
+    return strstr(text_str(&automatic), "current=false") == NULL &&
+           strstr(text_str(&automatic), "current=n") == NULL && of_backup.len > 0 &&
+           strstr(text_str(&of_backup), "<multi>") == NULL &&
+           text_equal(text_str(&of_backup), text_str(&of_expire));
 }
 
 static bool is_end_of_message(const char *line)
@@ -142,13 +162,17 @@ static json_t *latest_backup_facts(const json_t *backup)
         "promotions", json_loads(promotions, 0, NULL));
 }
 
-/* Sets "damaged" to the newest backup's label if it has page checksum errors, and "last_sound" to
- * that of the newest one without any. */
+/* Sets "damaged" to the label of the newest backup with page checksum errors, unless a sound full
+ * backup follows it, and "last_sound" to that of the last one before the damage. */
 static void note_damage(json_t *catalog, const json_t *entry)
 {
-    json_object_del(catalog, "damaged");
-    json_object_set(catalog, json_true_at(entry, "damaged") ? "damaged" : "last_sound",
-                    json_object_get(entry, "label"));
+    json_t *label = json_object_get(entry, "label");
+    if (json_true_at(entry, "damaged"))
+        json_object_set(catalog, "damaged", label);
+    else if (backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL)
+        json_object_del(catalog, "damaged");
+    if (json_object_get(catalog, "damaged") == NULL)
+        json_object_set(catalog, "last_sound", label);
 }
 
 static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t archived_since,

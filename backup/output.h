@@ -9,8 +9,9 @@
 
 /* Returns the progress percentage in a line of pgBackRest's log, or -1. */
 int output_parse_percent(const char *line);
-/* True if `pgbackrest help COMMAND OPTION` shows that a boolean option is configured as off. */
-bool output_option_is_off(const char *help);
+/* True if `pgbackrest help` of both commands shows that expire removes what backup would. A
+ * configuration can turn expire-auto off, or set the retention for one command only. */
+bool output_expire_is_equivalent(const char *backup_help, const char *expire_help);
 /* Sets `err` to the cause given in a log or an error message. HTTP headers and bodies are omitted,
  * because they can contain credentials and the text appears in unauthenticated REST replies. */
 enum err_code output_parse_error(const char *output, struct err *err);

@@ -264,6 +264,17 @@ static bool member_exists(const struct api_state *state, const char *name)
     return false;
 }
 
+static bool rejects_ssl_settings(const struct api_state *state, const char *name)
+{
+    for (size_t i = 0; i < state->dcs.n_members; i++) {
+        if (strcmp(state->dcs.members[i].name, name) != 0)
+            continue;
+        auto_json json_t *member = json_loads(state->dcs.members[i].json, 0, NULL);
+        return json_true_at(member, "pgvigil_ssl_rejected");
+    }
+    return false;
+}
+
 static bool candidate_must_be_sync(const struct api_state *state,
                                    const struct switchover_request *switchover)
 {
@@ -294,12 +305,9 @@ static struct reply check_switchover_possible(const struct api_state *state,
     bool unlocked = api_cluster_unlocked(state);
     if (switchover->leader[0] != '\0' && (unlocked || strcmp(leader, switchover->leader) != 0))
         return reply_text(412, "leader name does not match");
-    if (!switchover->failover && !switchover->forced && state->postgres.ssl_error != NULL &&
-        text_equal(leader, state->name))
-        return reply_textf(
-            412,
-            "the leader could not start again as a standby: %s. Correct that, or use failover with a candidate",
-            state->postgres.ssl_error);
+    if (!switchover->failover && !switchover->forced && rejects_ssl_settings(state, leader))
+        return reply_text(412, "the leader could not start again with its SSL settings; correct "
+                               "what its alarm names, or use failover with a candidate");
     bool sync = candidate_must_be_sync(state, switchover);
     if (switchover->candidate[0] != '\0') {
         bool exists = member_exists(state, switchover->candidate);

@@ -109,6 +109,7 @@ static void make_report(struct backups *backups)
     copy_field(report, "count", status, "catalog.count");
     copy_field(report, "last_full", status, "catalog.newest.full");
     copy_field(report, "recoverable_from", status, "catalog.recoverable_from");
+    copy_field(report, "damaged", status, "catalog.damaged");
     copy_field(report, "last_sound", status, "catalog.last_sound");
     copy_field(report, "verification", status, "verification");
     copy_field(report, "request", status, "request");
@@ -164,13 +165,14 @@ static void add_timeline_alarm(const struct backups *backups, struct alarms *ala
 
 static void add_damage_alarm(const struct backups *backups, struct alarms *alarms)
 {
-    if (!is_primary(backups) || !json_true_at_path(backups->report, "last.damaged"))
+    if (!is_primary(backups) || text_at(backups->report, "damaged") == NULL)
         return;
     const char *sound = text_at(backups->report, "last_sound");
     alarm_raise(
         alarms, ALARM_BACKUP_DAMAGED,
-        "backup %s has pages with invalid checksums, copied from a damaged primary. %s%s. A standby may have those pages intact, so do not reinitialize any before you have checked",
-        json_text_at_path(backups->report, "last.label"),
+        "backup %s has pages with invalid checksums, copied from a damaged primary. %s%s. A standby may have those pages intact, so do not reinitialize any before you have checked. "
+        "After the repair, take a full backup",
+        json_text_at_path(backups->report, "damaged"),
         sound != NULL ? "No backup expires, to keep the last sound one, "
                       : "There is no sound backup",
         sound != NULL ? sound : "");

@@ -82,6 +82,8 @@ json_t *member_key_extras(const struct config *config, const struct pg_facts *fa
     if (scheduled != NULL &&
         json_parse(scheduled, strlen(scheduled), "scheduled restart", &restart, NULL) == ERR_OK)
         json_object_set_new(extras, "scheduled_restart", restart);
+    if (facts->ssl_rejected)
+        json_object_set_new(extras, "pgvigil_ssl_rejected", json_true());
     tls_report_to_json(&config->tls.use.report, extras);
     return extras;
 }

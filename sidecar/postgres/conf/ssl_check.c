@@ -17,7 +17,8 @@ struct ssl_check {
     const struct pg_conf *conf;
     struct source *work;
     struct tool_call *tool;
-    char *settings; /* of the last check; NULL: none since the server started */
+    char *settings; /* of the last check; NULL: none yet */
+    bool changed;   /* since the last result */
     struct mono began_at, result_of;
     char error[ERR_TEXT_MAX];
 };
@@ -36,13 +37,18 @@ static bool is_on(const struct ssl_check *check, const char *name)
     return value != NULL && option_parse_bool(value, &on) && on;
 }
 
-/* A passphrase command may be interactive, and a preloaded library may supply the passphrase. */
 static bool can_check(const struct ssl_check *check)
 {
+    return check->server->state == PG_UP && is_on(check, "ssl");
+}
+
+/* The check gets no passphrase: its command may be interactive, or a library may supply it. */
+static bool lacks_passphrase(const struct ssl_check *check, const char *error)
+{
     const char *command = conf_configured_value(check->conf, "ssl_passphrase_command");
-    return check->server->state == PG_UP && is_on(check, "ssl") &&
-           (command == NULL || command[0] == '\0') &&
-           conf_configured_value(check->conf, "ssl_passphrase.passphrase") == NULL;
+    bool supplied = (command != NULL && command[0] != '\0') ||
+                    conf_configured_value(check->conf, "ssl_passphrase.passphrase") != NULL;
+    return supplied && strstr(error, "could not load private key file") != NULL;
 }
 
 static void add_setting(struct text *to, const char *name, const char *value)
@@ -89,10 +95,13 @@ static void render_settings(const struct ssl_check *check, struct text *to)
     }
 }
 
+/* `error` is NULL if the check did not work, which keeps the result for the same settings. */
 static void finish_check(struct ssl_check *check, const char *error)
 {
-    (void)text_copy(check->error, sizeof(check->error), error);
+    if (error != NULL || check->changed)
+        (void)text_copy(check->error, sizeof(check->error), error != NULL ? error : "");
     check->error[strcspn(check->error, "\n")] = '\0';
+    check->changed = false;
     check->result_of = check->began_at;
     pg_server_changed(check->server);
 }
@@ -104,7 +113,10 @@ static void on_checked(void *arg, const struct tool_result *result)
     struct ssl_check *check = arg;
     const char *fatal = result->code == ERR_OK ? strstr(result->output, "FATAL:  ") : NULL;
     bool rejected = fatal != NULL && strstr(fatal, ", be-secure") != NULL;
-    finish_check(check, rejected ? fatal + strlen(prefix) : "");
+    if (rejected && !lacks_passphrase(check, fatal))
+        finish_check(check, fatal + strlen(prefix));
+    else
+        finish_check(check, rejected || result->exit_code == 0 ? "" : NULL);
     check->tool = tool_call_free(check->tool);
 }
 
@@ -149,7 +161,7 @@ static void on_stub_made(void *arg)
         check->tool =
             pg_server_run_program(check->server, "postgres", args, RUN_MS, on_checked, check);
     else
-        finish_check(check, "");
+        finish_check(check, NULL);
     free_job(job);
 }
 
@@ -164,6 +176,7 @@ static void start_check(struct ssl_check *check)
     render_settings(check, &job->settings);
     (void)text_copy(job->data, sizeof(job->data), server->paths.data);
     (void)path_join(job->stub, server->paths.state_dir, STUB_NAME);
+    check->changed |= !text_equal(check->settings, text_str(&job->settings));
     free(check->settings);
     check->settings = mem_strdup(text_str(&job->settings));
     check->began_at = loop_now(server->loop);
@@ -175,7 +188,7 @@ void ssl_check_update(struct ssl_check *check)
     struct mono now = loop_now(check->server->loop);
     if (!can_check(check) || tool_call_delays_others(check->tool)) {
         check->tool = tool_call_free(check->tool);
-        free(take(check->settings));
+        check->began_at = mono_add(now, -PERIOD_MS);
     }
     if (!can_check(check)) {
         check->error[0] = '\0';

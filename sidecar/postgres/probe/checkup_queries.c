@@ -70,11 +70,12 @@ const struct checkup_query checkup_queries[CHECKUP_QUERIES] = {
                              "), so indexes on text may miss rows here. Use the same image for all members; if all differ, "
                              "run REINDEX DATABASE and ALTER DATABASE ... REFRESH COLLATION VERSION",
                              AT_ONCE },
+    /* No function resets the counter of the shared catalogs. */
     { ALARM_CHECKSUM_FAILED,
-      SELECT_DATABASES
-      " FROM (SELECT oid, datname FROM pg_database"
-      " UNION ALL SELECT 0, 'shared catalogs') AS databases"
-      " WHERE pg_stat_get_db_checksum_last_failure(oid) > now() - interval '1 day'",
+      SELECT_DATABASES " FROM (SELECT oid, datname FROM pg_database"
+                       " UNION ALL SELECT 0, 'shared catalogs') AS databases"
+                       " WHERE pg_stat_get_db_checksum_last_failure(oid) >"
+                       " CASE oid WHEN 0 THEN now() - interval '1 day' ELSE '-infinity' END",
       "PostgreSQL has read a page with an invalid checksum (in ",
       "); its log names the file. Another member may have the page intact, so do not "
       "reinitialize any before you have checked",

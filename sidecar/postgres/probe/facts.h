@@ -97,6 +97,7 @@ struct pg_facts {
     char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */
     int64_t sync_wait_ms;              /* see core/sync_wait.h */
     enum archive_mode archive_mode;
+    bool ssl_rejected;    /* it could not start again with its SSL settings */
     bool archiver_failed; /* the archiver's last attempt failed */
     bool unmonitored;     /* the probe cannot query the server, but clients may still be served */
 

@@ -226,6 +226,7 @@ void postgres_fill_facts(struct postgres *postgres)
     facts->crashes = postmaster_start_history(postgres->postmaster)->crashes;
     facts->crashed_at = postmaster_start_history(postgres->postmaster)->crashed_at;
     text_copy(facts->collations, sizeof(facts->collations), checkup_collations(postgres->checkup));
+    facts->ssl_rejected = ssl_check_error(postgres->ssl)[0] != '\0';
     declared_fill_facts(postgres->declared, facts);
     fill_pending_restart(postgres, probe);
     text_copy(facts->last_error, sizeof(facts->last_error), current_error(postgres));

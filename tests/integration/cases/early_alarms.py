@@ -39,7 +39,7 @@ def cleared(node, *codes):
 def damaged_page(context):
     """Backups of a damaged page expire no sound one, and the runbook's switchover repairs the cluster."""
     cluster = context.make(shared=True)
-    options = {**VOLUME, "repo1-retention-full": "2"}
+    options = {**VOLUME, "repo1-retention-full": "1"}
     primary, standby = begin(context, options)
     sound = backup.wait_backups(primary, ["full"])["last"]["label"]
     # A new index is written without passing through shared buffers.
@@ -62,13 +62,18 @@ def damaged_page(context):
         primary.sql(read)
     raised(primary, "checksum-failed")
     assert standby.sql(read) == [(1,)]
-    backup.configure(standby, {**options, "expire-auto": "n"})
     switch_over(context, primary, standby)
+    backup.take(cluster, "incr")
+    raised(standby, "backup-damaged", sound)
+    backup.configure(standby, {**options, "expire-auto": "n"})
     backup.take(cluster, "full")
-    backup.wait_backups(standby, ["full"] * 4)
+    backup.wait_backups(standby, ["full", "full", "full", "incr", "full"])
     cleared(standby, "backup-damaged")
     primary.ctl("reinit", primary.name, "--force", "--wait")
     backup.configure(standby, options)
+    backup.take(cluster, "full")
+    backup.wait_backups(standby, ["full"])
+    backup.configure(standby, {**options, "[global:backup]\nrepo1-retention-full": "3"})
     backup.take(cluster, "full")
     backup.wait_backups(standby, ["full"] * 2)
     cleared(primary, "checksum-failed")
@@ -92,6 +97,9 @@ def ssl(context):
             raised(node, "config-rejected", word)
         primary.ctl("restart", "--force", ok=False)
         primary.ctl("switchover", "--force", ok=False)
+    assert standby.rest("/switchover", "POST", {"leader": primary.name}, timeout=30)[0] == 412
+    patch(primary, parameters={**good, "ssl_passphrase_command": "echo x", "ssl_cert_file": "absent"})
+    raised(primary, "config-rejected", "absent")
     patch(primary, parameters=good)
     wait_quiet(*cluster.data)
     standby.exec("chmod", "644", FILES["key"])
