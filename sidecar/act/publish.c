@@ -17,10 +17,10 @@
 #include "json/json.h"
 
 enum {
-    WRITE_MS = 2000,   /* timeout of one write, including retries */
-    RETRY_MS = 500,    /* delay after a failed write */
-    POSITION_MS = 900, /* minimum interval between a primary's positions; below an idle cycle */
-    STATUS_MS = 1000,  /* minimum interval between writes of /status */
+    WRITE_MS = 2000,          /* timeout of one write, including retries */
+    RETRY_MS = 500,           /* delay after a failed write */
+    POSITION_MS = 900,        /* minimum interval between paced positions; below an idle cycle */
+    STATUS_MS = 1000,         /* minimum interval between writes of /status */
     STATUS_BYTES_PER_MS = 32, /* a long /status is written less often: etcd keeps every revision */
 };
 _Static_assert(LIMIT_PERMANENT_SLOTS *(LIMIT_NAME + 24) < LIMIT_FILE / 2, "/status is never cut");
@@ -221,27 +221,32 @@ static void update_member_value(struct publish *publish)
     set_desired_value(pub_key, text_str(&value));
 }
 
-/* Waiting commits trigger several cycles a second, and etcd keeps every revision. A running primary's
- * position is outdated at once anyway. */
-static bool may_skip_position(const struct publish *publish, const char *json)
-{
-    if (mono_diff(clock_mono(), publish->member_changed_at) >= POSITION_MS)
-        return false;
-    auto_json json_t *last = json_loads(publish->member, 0, NULL),
-                     *next = json_loads(json, 0, NULL);
-    return text_equal(json_string_at(next, "role"), member_role_name(MEMBER_ROLE_PRIMARY)) &&
-           json_object_del(last, "xlog_location") == 0 &&
-           json_object_del(next, "xlog_location") == 0 && json_equal(last, next);
-}
-
 void publish_member(struct publish *publish, const char *json)
 {
-    if (!text_equal(json, publish->member) && !may_skip_position(publish, json)) {
+    if (!text_equal(json, publish->member)) {
         publish->member_changed_at = clock_mono();
         free(publish->member);
         publish->member = mem_strdup(json);
     }
     update_member_value(publish);
+}
+
+static bool differs_only_in_positions(const char *one, const char *other)
+{
+    static const char *const keys[] = { "xlog_location", "receive_lsn", "replay_lsn" };
+    auto_json json_t *a = json_loads(one, 0, NULL), *b = json_loads(other, 0, NULL);
+    for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+        if (json_object_del(a, keys[i]) != json_object_del(b, keys[i]))
+            return false;
+    return json_equal(a, b);
+}
+
+void publish_member_paced(struct publish *publish, const char *json)
+{
+    bool recent = mono_diff(clock_mono(), publish->member_changed_at) < POSITION_MS;
+    publish_member(publish, recent && differs_only_in_positions(publish->member, json)
+                                ? publish->member
+                                : json);
 }
 
 void publish_set_nosync(struct publish *publish, bool nosync)

@@ -101,6 +101,14 @@ static void add_timeline_fork_point(const struct view *view, json_t *extras)
                             json_pack("[I,I]", (json_int_t)last->tli, (json_int_t)last->switch_at));
 }
 
+/* An asynchronous standby's published lag decides whether the primary hands over to it. */
+static bool may_pace_positions(const struct view *view)
+{
+    return view_is_primary(view) ||
+           (view->pg.standby.streaming && view_other_leads(view) && !view_failover_due(view) &&
+            names_has(&view->dcs.sync.standbys, view->self));
+}
+
 void member_key_publish(struct publish *publish, const struct config *config,
                         const struct machine *machine, const struct pg_facts *facts,
                         const char *scheduled)
@@ -116,7 +124,10 @@ void member_key_publish(struct publish *publish, const struct config *config,
     auto_json json_t *json = member_to_json(&member, extras);
     auto_text struct text text = text_new(LIMIT_HTTP_BODY);
     json_write(&text, json);
-    publish_member(publish, text_str(&text));
+    if (may_pace_positions(machine->view))
+        publish_member_paced(publish, text_str(&text));
+    else
+        publish_member(publish, text_str(&text));
 }
 
 void member_key_publish_witness(struct publish *publish, const struct config *config)

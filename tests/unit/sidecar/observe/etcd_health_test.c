@@ -20,6 +20,7 @@ static int changes;
 static void on_change(void *arg)
 {
     (void)arg;
+    ck_assert_ptr_nonnull(strstr(stub.request, "/v3/maintenance/status"));
     changes++;
 }
 
@@ -56,7 +57,6 @@ START_TEST(nospace_in_the_status_is_reported)
     ck_assert_ptr_null(etcd_health_warning(health));
     etcd_notify_health_listeners(etcd);
     ck_assert(until(loop, has_changed, NULL, 20000));
-    ck_assert_ptr_nonnull(strstr(stub.request, "/v3/maintenance/status"));
     ck_assert_ptr_nonnull(etcd_health_warning(health));
     health = etcd_health_free(health);
     ck_assert_ptr_null(etcd_health_warning(health));
