@@ -79,12 +79,14 @@ COPY deploy/pgbackrest /src/deploy/pgbackrest
 RUN /src/deploy/pgbackrest/bundle.sh /opt/pgbackrest
 RUN mkdir /records && for package in $(ls /opt/pgbackrest/licenses) pgbackrest; do dpkg --status "$package" >"/records/$package"; done
 
-# Not installed, because this package depends on Perl too.
+# Debian's build can crash at a reload. Its package supplies only the license and the record for scanners.
 FROM base AS pgbouncer
 RUN apt-get update \
     && cd /tmp && apt-get download pgbouncer && dpkg-deb -x pgbouncer_*.deb /unpacked \
     && rm -rf /var/lib/apt/lists/*
 RUN dpkg-deb --field /tmp/pgbouncer_*.deb >/unpacked/status
+COPY deploy/pgbouncer /src/deploy/pgbouncer
+RUN /src/deploy/pgbouncer/build.sh /unpacked/usr/sbin/pgbouncer && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 
 # Not installed, because the package adds a user and a service.
 FROM base AS exporter
@@ -155,7 +157,11 @@ EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]
 CMD ["/etc/pgvigil/pgvigil.yml"]
 
-FROM node-base AS node
+# The tests' nodes skip this stage, and keep Debian's PgBouncer like a plain machine.
+FROM node-base AS node-patched
+COPY --from=pgbouncer /unpacked/usr/sbin/pgbouncer /usr/sbin/
+
+FROM node-patched AS node
 COPY --from=build /install/usr/local/bin/ /usr/local/bin/
 
 FROM runtime AS controller

@@ -6,11 +6,13 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/mem.h"
 #include "pooler/child.h"
 #include "pooler/console.h"
 #include "pooler/core/drive.h"
 #include "pooler/files.h"
+#include "pooler/trial.h"
 
 enum {
     RECONNECT_MS = 10,
@@ -26,6 +28,7 @@ enum task {
     TASK_CLIENTS,
     TASK_KILL,
     TASK_RELOAD,
+    TASK_SET,
     TASK_RECONNECT,
     TASK_RESUME,
     TASK_REMAINING,
@@ -50,6 +53,8 @@ struct bouncer {
     size_t n_evictions;
     int64_t evictions[EVICT_MAX];
     struct bouncer_status status;
+    struct trial trial;
+    bool trial_due; /* with the next RELOAD */
     bool releasing, stopping;
     struct mono start_at, connect_at, totals_at, resize_at, remaining_at, close_idle_at;
     struct source *timer;      /* runs reconcile_pgbouncer() */
@@ -151,15 +156,17 @@ static void resize_pools(struct bouncer *bouncer)
     bouncer->resize_at = mono_add(now_of(bouncer), DRIVE_IDLE_POLL_MS / 2);
     bool fixed = pooler_config_setting(config_of(bouncer), "default_pool_size") != NULL ||
                  pooler_config_setting(config_of(bouncer), "reserve_pool_size") != NULL;
-    bouncer->drive.reload |= adapt_pool_size(&bouncer->adapted, &bouncer->demand,
-                                             fixed ? 0 : bouncer->spec.follow->share);
+    if (adapt_pool_size(&bouncer->adapted, &bouncer->demand,
+                        fixed ? 0 : bouncer->spec.follow->share))
+        bouncer->drive.unsent = FILES_ADAPTED;
 }
 
 static void review_remaining_clients(struct bouncer *bouncer)
 {
     bool close_idle = adapt_may_close_idle(&bouncer->close_idle_at,
                                            bouncer->remaining.oldest_statement_s, now_of(bouncer));
-    bouncer->drive.reload |= close_idle != bouncer->adapted.close_idle;
+    if (close_idle != bouncer->adapted.close_idle)
+        bouncer->drive.unsent = FILES_ADAPTED;
     bouncer->adapted.close_idle = close_idle;
     bouncer->status.deserted = bouncer->remaining.clients == 0;
     source_trigger(bouncer->changed);
@@ -264,6 +271,9 @@ static void send_reload(struct bouncer *bouncer)
 {
     if (write_pgbouncer_files(bouncer)) {
         send_command(bouncer, TASK_RELOAD, "RELOAD");
+        if (bouncer->trial_due)
+            trial_start(&bouncer->trial, bouncer->spec.loop, config_of(bouncer));
+        bouncer->trial_due = false;
         return;
     }
     /* Resume (SIGUSR2) even though the files cannot be written: every pause must end (P2). */
@@ -272,6 +282,15 @@ static void send_reload(struct bouncer *bouncer)
     close_consoles(bouncer);
     bouncer->connect_at = mono_add(now_of(bouncer), RESTART_MS);
     source_arm_at(bouncer->timer, bouncer->connect_at);
+}
+
+/* Not by RELOAD, which can crash an unpatched PgBouncer (deploy/pgbouncer). */
+static void send_setting(struct bouncer *bouncer)
+{
+    auto_text struct text command = text_newf(LIMIT_FILE, "SET ");
+    files_add_adapted_setting(config_of(bouncer), &bouncer->adapted, bouncer->drive.unsent, "'",
+                              &command);
+    send_command(bouncer, TASK_SET, text_str(&command));
 }
 
 static void send_resume(struct bouncer *bouncer)
@@ -325,6 +344,9 @@ static bool send_next_command(struct bouncer *bouncer)
         break;
     case COMMAND_RELOAD:
         send_reload(bouncer);
+        break;
+    case COMMAND_SET:
+        send_setting(bouncer);
         break;
     case COMMAND_RECONNECT:
         bouncer->reconnecting = bouncer->spec.follow->reconnect;
@@ -384,6 +406,7 @@ static bool adopt_pgbouncer(struct bouncer *bouncer)
     bouncer->child = pooler_child_adopt(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer);
     if (bouncer->child == NULL)
         return false;
+    bouncer->trial_due = true;
     log_info("pgbouncer: adopted the running process %d", pooler_child_pid(bouncer->child));
     drive_on_connection_lost(&bouncer->drive);
     return true;
@@ -399,6 +422,7 @@ static void start_pgbouncer(struct bouncer *bouncer)
         if (!adopt_pgbouncer(bouncer) && write_pgbouncer_files(bouncer)) {
             bouncer->drive = (struct drive){ .pause = PAUSE_OFF };
             bouncer->status.starts++;
+            bouncer->trial.rejected = bouncer->trial_due = false;
             if (pooler_child_start(bouncer->spec.loop, config_of(bouncer), on_exited, bouncer,
                                    &bouncer->child, &err) != ERR_OK)
                 log_error("pgbouncer: %s; retrying", err.text);
@@ -455,6 +479,7 @@ void bouncer_free(struct bouncer *bouncer)
         return;
     close_consoles(bouncer);
     pooler_child_free(bouncer->child);
+    trial_done(&bouncer->trial);
     source_free(bouncer->timer);
     source_free(bouncer->kill_timer);
     source_free(bouncer->changed);
@@ -464,6 +489,7 @@ void bouncer_free(struct bouncer *bouncer)
 void bouncer_update(struct bouncer *bouncer, enum target_change change)
 {
     bouncer->drive.reload |= change != TARGET_SAME;
+    bouncer->trial_due |= change == TARGET_READDRESSED;
     bouncer->drive.evict |= change == TARGET_REPLACED;
     reconcile_pgbouncer(bouncer);
 }
@@ -489,6 +515,7 @@ void bouncer_stop(struct bouncer *bouncer)
 struct bouncer_status bouncer_status(const struct bouncer *bouncer)
 {
     struct bouncer_status status = bouncer->status;
+    status.rejected = bouncer->trial.rejected;
     status.running = bouncer->child != NULL;
     status.drained |= !status.running;
     return status;

@@ -17,6 +17,7 @@ struct pool_counts {
 struct bouncer_status {
     bool running;
     bool responding;     /* its admin console responds */
+    bool rejected;       /* it did not accept its configuration at the last reload */
     bool drained;        /* no transaction is running, and none can begin */
     bool deserted;       /* it is releasing its clients, and none is left */
     int64_t reconnected; /* the last request to reconnect that it carried out */

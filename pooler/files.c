@@ -15,7 +15,7 @@
 #define FILES_HBA "pg_hba.conf"
 #define TARGET_FORMAT "{s:s,s:I,s:s,s:i,s:s,s:b}"
 
-enum { LOOKUP_POOL_SIZE = 4 };
+enum { LOOKUP_POOL_SIZE = 4, SERVER_LIFETIME_S = 3600 /* PgBouncer's default */ };
 
 /* Default PgBouncer settings, which pgbouncer.settings overrides. */
 static const struct {
@@ -75,24 +75,35 @@ static void add_managed_settings(const struct pooler_config *config, const struc
         text_add(to, "auth_type = scram-sha-256\n");
 }
 
-/* Of two lines for one setting PgBouncer takes the later, so these override the user's. */
-static void add_temporary_settings(const struct adapted *adapted, struct text *to)
+void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
+                               size_t index, const char *quote, struct text *to)
 {
-    if (adapted->recycle)
-        text_add(to, "server_lifetime = 1\n");
-    if (adapted->close_idle)
-        text_addf(to, "client_idle_timeout = %d\n", ADAPT_IDLE_S);
+    const struct {
+        const char *name;
+        int64_t value;
+        bool overrides; /* the user's value */
+    } rows[FILES_ADAPTED] = {
+        { "default_pool_size", adapted->pool_size > 0 ? adapted->pool_size : ADAPT_POOL_SIZE_MAX },
+        /* Holds back a burst until the pool size follows. Alone, it would let busy pools starve
+         * others. */
+        { "max_db_connections", adapted->share > 0 ? adapted->share + LOOKUP_POOL_SIZE : 0 },
+        { "server_lifetime", adapted->recycle ? 1 : SERVER_LIFETIME_S, adapted->recycle },
+        { "client_idle_timeout", adapted->close_idle ? ADAPT_IDLE_S : 0, adapted->close_idle },
+    };
+    const char *configured = pooler_config_setting(config, rows[index].name);
+    if (configured != NULL && !rows[index].overrides)
+        text_addf(to, "%s = %s%s%s", rows[index].name, quote, configured, quote);
+    else
+        text_addf(to, "%s = %lld", rows[index].name, (long long)rows[index].value);
 }
 
-static void add_pool_limits(const struct pooler_config *config, const struct adapted *adapted,
-                            struct text *to)
+static void add_adapted_settings(const struct pooler_config *config, const struct adapted *adapted,
+                                 struct text *to)
 {
-    if (pooler_config_setting(config, "default_pool_size") == NULL)
-        text_addf(to, "default_pool_size = %d\n",
-                  adapted->pool_size > 0 ? adapted->pool_size : ADAPT_POOL_SIZE_MAX);
-    /* Holds back a burst until the pool size follows. Alone, it would let busy pools starve others. */
-    if (adapted->share > 0 && pooler_config_setting(config, "max_db_connections") == NULL)
-        text_addf(to, "max_db_connections = %lld\n", (long long)adapted->share + LOOKUP_POOL_SIZE);
+    for (size_t i = 0; i < FILES_ADAPTED; i++) {
+        files_add_adapted_setting(config, adapted, i, "", to);
+        text_add(to, "\n");
+    }
 }
 
 /* Appends the text of pgbouncer.ini. The user's settings come last: PgBouncer stops reading at an
@@ -113,7 +124,7 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
               version >= PGBOUNCER_SUPPORTED ? "pool_size" : "max_user_connections",
               LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
     add_managed_settings(config, target, version, to);
-    add_pool_limits(config, adapted, to);
+    add_adapted_settings(config, adapted, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
         if (version >= defaults[i].since &&
             (defaults[i].before == 0 || version < defaults[i].before) &&
@@ -123,7 +134,8 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
     json_t *value;
     json_object_foreach (config->settings, name, value)
         text_addf(to, "%s = %s\n", name, json_string_value(value));
-    add_temporary_settings(adapted, to);
+    /* Again, because of two lines for one setting PgBouncer takes the later. */
+    add_adapted_settings(config, adapted, to);
 }
 
 /* Replaces PgBouncer's files atomically, because it rereads the password file by itself. */

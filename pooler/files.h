@@ -15,6 +15,12 @@ enum { PGBOUNCER_SUPPORTED = 124 };
 /* Creates run_dir if needed and locks it. The lock lasts until the descriptor is closed. */
 enum err_code files_lock_run_dir(const struct pooler_config *config, int *ret_fd, struct err *err);
 
+/* Appends "name = value" of one of the settings that follow the load. `quote` surrounds a value of
+ * the user's. */
+enum { FILES_ADAPTED = 4 };
+void files_add_adapted_setting(const struct pooler_config *config, const struct adapted *adapted,
+                               size_t index, const char *quote, struct text *to);
+
 void files_render_ini(const struct pooler_config *config, const struct target *target,
                       const struct adapted *adapted, int version, struct text *to);
 enum err_code files_write(const struct pooler_config *config, const struct target *target,

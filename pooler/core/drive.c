@@ -42,6 +42,7 @@ static enum command begin_reload_or_reconnect(struct drive *drive, struct mono n
         return COMMAND_RECONNECT;
     }
     drive->reload = false;
+    drive->unsent = 0;
     return COMMAND_RELOAD;
 }
 
@@ -62,6 +63,10 @@ enum command drive_next_command(struct drive *drive, struct mono now, struct mon
     if (drive->reload || drive->reconnect)
         return begin_reload_or_reconnect(drive, now, ret_next_call_at);
     drive->login_wait_since = (struct mono){ 0 };
+    if (drive->unsent > 0) {
+        drive->unsent--;
+        return COMMAND_SET;
+    }
     if (drive->intent == INTENT_SERVE && drive->pause != PAUSE_OFF) {
         drive->pause = PAUSE_OFF;
         return COMMAND_RESUME;

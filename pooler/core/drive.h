@@ -21,6 +21,7 @@ enum command {
     COMMAND_PAUSE,
     COMMAND_EVICT, /* disconnects the clients that have a server connection */
     COMMAND_RELOAD,
+    COMMAND_SET, /* of the adapted setting number `unsent` */
     COMMAND_RECONNECT,
     COMMAND_RESUME,
 };
@@ -38,6 +39,7 @@ struct drive {
     enum intent intent;
     bool planned;         /* planned stop: the primary still runs, and waits for us to pause */
     bool reload;          /* the configuration has changed */
+    size_t unsent;        /* adapted settings that PgBouncer has yet to get */
     bool reconnect;       /* renew the server connections */
     bool evict;           /* disconnect clients whose transactions run on a former primary */
     bool pause_in_flight; /* a PAUSE has not returned */

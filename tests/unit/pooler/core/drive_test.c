@@ -40,6 +40,20 @@ static void serve(bool replaced)
     drive.reload = drive.evict = replaced;
 }
 
+START_TEST(pool_sizes_need_no_reload_and_delay_no_pause)
+{
+    drive.unsent = 2;
+    NEXT(SET);
+    hold(false);
+    NEXT(PAUSE);
+    count(0, 0);
+    serve(false);
+    NEXT(SET);
+    NEXT(RESUME);
+    NEXT(NONE);
+}
+END_TEST
+
 START_TEST(switchover)
 {
     hold(true);
@@ -176,6 +190,7 @@ int main(void)
     tcase_add_test(tests, adoption_after_a_pause);
     tcase_add_test(tests, an_unplanned_hold_does_not_poll);
     tcase_add_test(tests, a_reconnect_waits_for_logins);
+    tcase_add_test(tests, pool_sizes_need_no_reload_and_delay_no_pause);
     suite_add_tcase(suite, tests);
     return suite_run(suite);
 }
