@@ -10,8 +10,12 @@ public class Hikari {
         pool.setUsername(env.get("PGUSER"));
         pool.setPassword(env.get("PGPASSWORD"));
         pool.setAutoCommit(false);
-        if (env.containsKey("RECYCLE"))
+        if (env.containsKey("RECYCLE")) {
             pool.setMaxLifetime(30000);
+            pool.setValidationTimeout(500);
+            pool.addDataSourceProperty("connectTimeout", "2");
+            pool.addDataSourceProperty("socketTimeout", "7");
+        }
         for (String pause : args)
             new Thread(() -> write(pool, Long.parseLong(pause))).start();
     }

@@ -22,7 +22,8 @@ def write(pool: ConnectionPool, pause_ms: int) -> None:
         time.sleep(pause_ms / 1000)
 
 
-settings = {"max_lifetime": 30} if "RECYCLE" in os.environ else {}
+TIMEOUTS = "connect_timeout=7 tcp_user_timeout=5000 keepalives_idle=2 keepalives_interval=1"
+settings = {"max_lifetime": 30, "conninfo": TIMEOUTS} if "RECYCLE" in os.environ else {}
 with ConnectionPool(check=ConnectionPool.check_connection, **settings) as shared:
     for pause in sys.argv[1:]:
         threading.Thread(target=write, args=(shared, int(pause))).start()

@@ -2,9 +2,11 @@
 
 Each takes libpq's environment variables, inserts into the table `driven`, and prints "A ID" for a commit and
 "E MESSAGE" for a failure. None retries. Those with a pool run a thread for each argument, which is its pause in
-milliseconds; with RECYCLE set, they limit the lifetime of connections as the manual says."""
+milliseconds; with RECYCLE set, they use the lifetimes and timeouts that the manual advises."""
 
 from collections.abc import Iterable
+from datetime import datetime
+from itertools import pairwise
 from typing import Self
 
 from .cluster import wait_for
@@ -16,6 +18,8 @@ POOLS = {
     "HikariCP": ("java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "Hikari"),
     "pgx": ("./pgx",),
     "psycopg": ("python3", "pooled.py"),
+    "SQLAlchemy": ("python3", "alchemy.py"),
+    "node-postgres": ("node", "pool.js"),
 }
 BUSY = ("100", "170", "6000")
 
@@ -57,6 +61,14 @@ class Pools:
         before = self.lines("A")
         wait_for("a commit of every application",
                  lambda: all(len(rows) > len(before[name]) for name, rows in self.lines("A").items()), 90, 1)
+
+    def gaps(self) -> dict[str, float]:
+        """Each application's longest time between two commits, in seconds."""
+        def longest(container: str) -> float:
+            lines = (line.partition(" ") for line in docker("logs", "--timestamps", container).splitlines())
+            times = [datetime.fromisoformat(stamp) for stamp, _, text in lines if text.startswith("A ")]
+            return round(max(later - earlier for earlier, later in pairwise(times)).total_seconds(), 1)
+        return {name: longest(container) for name, container in self.containers.items()}
 
     def assert_no_failure(self, step: str) -> None:
         self.wait_writes()

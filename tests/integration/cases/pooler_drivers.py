@@ -8,12 +8,12 @@ import tempfile
 import time
 
 from lab.cluster import BIN, wait_for
-from lab.docker import in_network_of
+from lab.docker import docker, in_network_of, is_running
 from lab.drivers import TABLE, Pools, lines_of, run_application
 from lab.pooler import AGENT, APP, APP_PASSWORD, Pgbench, accept_poolers
 
-from . import case
-from .pooler import set_up, switch_over, works
+from . import case, within
+from .pooler import open_transaction, set_up, switch_over, works
 from .roles import FILE, logs_in, use_file, write
 
 
@@ -31,6 +31,34 @@ def stored(node):
     return {row for (row,) in node.sql(f"select id from {APP}.driven")}
 
 
+def redirect(beside, old, new):
+    """As a Service does it: only new connections go to the other pooler."""
+    in_network_of(beside, "nft", "table ip service { chain out { type nat hook output priority -100; "
+                  f"ip daddr {old.ip} tcp flags syn dnat to {new.ip}; }}; }}")
+
+
+@case("drivers-pooler-lost")
+def pooler_lost(context):
+    """The advised timeouts fail nothing in a switchover, and get over the loss of the primary and their pooler."""
+    cluster, old, new = set_up(context, poolers=2)
+    execute(old, TABLE)
+    beside = cluster.witness.container
+    with Pools(beside, {**login(old), "RECYCLE": "1"}) as pools:
+        with contextlib.closing(open_transaction(old)):  # makes the hold last for all of the pause timeout
+            primary = switch_over(cluster)
+        pools.assert_no_failure("the switchover")
+        old.cut()
+        primary.cut()
+        time.sleep(cluster.ttl / 2 + 1)  # until the controller has taken a pooler out of the Service
+        redirect(beside, old, new)
+        pools.wait_writes()
+        gaps = pools.gaps()
+    primary.heal()
+    assert pools.acknowledged <= stored(context.settle())
+    within("write gap", max(gaps.values()), cluster.ttl + 5)
+    return f"write gaps: {gaps}"
+
+
 @case("drivers-pooler-departs")
 def pooler_departs(context):
     """A departing pooler follows a switchover, and exits when busy and quiet pools have left it without a failure."""
@@ -38,9 +66,9 @@ def pooler_departs(context):
     execute(old, TABLE)
     beside = cluster.witness.container
     with Pools(beside, {**login(old), "RECYCLE": "1"}) as busy, Pools(beside, login(old), ["7000"]) as quiet:
-        # As a Service does it: only new connections go to the other pooler.
-        in_network_of(beside, "nft", "table ip service { chain out { type nat hook output priority -100; "
-                      f"ip daddr {old.ip} tcp flags syn dnat to {new.ip}; }}; }}")
+        unhandled = run_application(beside, {**login(old), "UNHANDLED": "1"}, "node", "pool.js", "7000", mode="-d")
+        wait_for("its first commit", lambda: lines_of("A", docker("logs", unhandled)), 60, 0.5)
+        redirect(beside, old, new)
         with contextlib.closing(old.connect()) as slow:
             old.signal(AGENT, signal.SIGTERM)
             slow.cursor().execute("select pg_sleep(7)")
@@ -48,6 +76,7 @@ def pooler_departs(context):
             assert works(slow)
         switch_over(cluster)
         wait_for("the pooler to exit", lambda: not old.running, 120, 1)
+        assert not is_running(unhandled), "this version of node-postgres no longer needs pool.on('error')"
         busy.assert_no_failure("busy pools")
         quiet.assert_no_failure("quiet pools")
     assert busy.acknowledged | quiet.acknowledged <= stored(context.settle())

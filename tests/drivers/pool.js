@@ -1,0 +1,23 @@
+// Writes through node-postgres. tests/harness/lab/drivers.py describes the input and output.
+const { randomUUID } = require("node:crypto");
+const { setTimeout } = require("node:timers/promises");
+const { Pool } = require("pg");
+
+const advised = { maxLifetimeSeconds: 30, idleTimeoutMillis: 3000, connectionTimeoutMillis: 7000, query_timeout: 7000 };
+const pool = new Pool(process.env.RECYCLE ? advised : {});
+if (!process.env.UNHANDLED) pool.on("error", (error) => console.log(`idle connection: ${error.message}`));
+
+async function write(pause) {
+  for (;;) {
+    const id = randomUUID();
+    try {
+      await pool.query("insert into driven values ($1)", [id]);
+      console.log(`A ${id}`);
+    } catch (error) {
+      console.log(`E ${error.message}`);
+    }
+    await setTimeout(pause);
+  }
+}
+
+process.argv.slice(2).map(Number).forEach(write);
