@@ -220,6 +220,7 @@ ctl_cmd_fn ctl_cmd_edit_config;
 ctl_cmd_fn ctl_cmd_recover_quorum;
 ctl_cmd_fn ctl_cmd_accept;
 ctl_cmd_fn ctl_cmd_relocate;
+ctl_cmd_fn ctl_cmd_get;
 ctl_cmd_fn ctl_cmd_reconnect;
 ctl_cmd_fn ctl_cmd_rollout;
 ctl_cmd_fn ctl_cmd_version;

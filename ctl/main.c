@@ -25,6 +25,8 @@ static const struct {
       "Run SQL on a member; give the connection options before \"query\"" },
     { "doctor", ctl_cmd_doctor, "[-f FORMAT] [--timeout S]",
       "Check the cluster and print each problem with its remedy" },
+    { "get", ctl_cmd_get, "PATH [KEY]", "Print a reply of the local REST API, or one key of it",
+      true },
     { "history", ctl_cmd_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
     { "switchover", ctl_cmd_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
       "Switch the primary role to a standby" },

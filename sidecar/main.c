@@ -64,7 +64,8 @@ static int replay_file(const char *path)
     }
     auto_free struct view *view = mem_struct(struct view);
     struct err err;
-    if (view_from_json(json, view, &err) != ERR_OK) {
+    json_t *newest = json_array_get(json, json_array_size(json) - 1); /* of GET /pgvigil/views */
+    if (view_from_json(newest != NULL ? newest : json, view, &err) != ERR_OK) {
         fprintf(stderr, "pgvigil-sidecar: %s: %s\n", path, err.text);
         return EXIT_FAILURE;
     }
