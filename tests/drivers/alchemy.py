@@ -30,7 +30,7 @@ async def write(pause_ms: int) -> None:
             async with engine.begin() as connection:
                 await connection.execute(text("insert into driven values (:id)"), {"id": row})
             print("A", row, flush=True)
-        except Exception as error:
+        except Exception as error:  # noqa: BLE001 - asyncpg also raises its own errors
             print("E", repr(error), flush=True)
         await asyncio.sleep(pause_ms / 1000)
 
