@@ -1,6 +1,7 @@
 #include "controller/kube/kube.h"
 
 #include <ctype.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -33,6 +34,9 @@ struct kube {
     struct source *timer;
     struct source *work;
     bool warned;
+    const char *failing_watch;
+    char watch_failure[ERR_TEXT_MAX + LIMIT_NAME];
+    struct mono watch_failure_until;
 };
 
 /* ---- credentials ----------------------------------------------------------------------------- */
@@ -227,6 +231,22 @@ int64_t kube_status_retry_ms(const json_t *status)
     if (seconds > KUBE_RETRY_AFTER_MAX_MS / 1000)
         return KUBE_RETRY_AFTER_MAX_MS;
     return seconds > 0 ? seconds * 1000 : 0;
+}
+
+void kube_note_watch_failure(struct kube *kube, const char *what, const char *why, int64_t valid_ms)
+{
+    if (kube_watch_failure(kube) == NULL) { /* a changing text would cause an Event each time */
+        kube->failing_watch = what;
+        (void)snprintf(kube->watch_failure, sizeof(kube->watch_failure), "%s: %s", what, why);
+    }
+    if (kube->failing_watch == what)
+        kube->watch_failure_until = mono_add(loop_now(kube->loop), valid_ms);
+}
+
+const char *kube_watch_failure(const struct kube *kube)
+{
+    return mono_before(loop_now(kube->loop), kube->watch_failure_until) ? kube->watch_failure
+                                                                        : NULL;
 }
 
 void kube_append_url_encoded(struct text *to, const char *text)

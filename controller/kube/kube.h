@@ -52,5 +52,11 @@ int64_t kube_retry_ms(const struct http_result *result, int64_t usual_ms);
 /* Returns the capped details.retryAfterSeconds of a Status object in milliseconds, or 0. */
 int64_t kube_status_retry_ms(const json_t *status);
 
+/* Remembers for `valid_ms` that the watch of `what`, a static string, keeps failing. */
+void kube_note_watch_failure(struct kube *kube, const char *what, const char *why,
+                             int64_t valid_ms);
+/* Returns one such failure, or NULL. */
+const char *kube_watch_failure(const struct kube *kube);
+
 /* Appends `text`, percent-encoded for a URL query. */
 void kube_append_url_encoded(struct text *to, const char *text);

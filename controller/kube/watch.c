@@ -17,7 +17,9 @@ enum {
     WATCH_SPREAD_S = 60,     /* maximum random addition to WATCH_MIN_S */
     SILENCE_MS = 90000,      /* default silence timeout; bookmarks arrive every minute */
     BACKOFF_MIN_MS = 100,    /* first retry delay; doubles up to the maximum */
-    BACKOFF_MAX_MS = 5000,
+    BACKOFF_MAX_MS = 2000,
+    STALE_MS = 5000,          /* the objects are not current during a longer wait for a retry */
+    REPORT_MS = 10000,        /* failures that last this long are reported */
     BACKOFF_RESET_MS = 10000, /* a request that lasted this long resets the backoff */
     REOPEN_AT_ONCE_MS =
         1000, /* a watch that lasted this long and had events is reopened without delay */
@@ -32,10 +34,10 @@ struct kube_watch {
     char version[KUBE_VERSION_MAX]; /* resource version to watch from; "" if a list is needed */
     char *cursor; /* continue token for the list's next page; NULL for the first */
     int64_t backoff_ms;
-    struct mono begun; /* when the current or last request was sent */
-    bool got_event;    /* this watch has delivered an event */
-    bool failing;      /* a failure has been logged */
-    bool open;         /* a list was completed and its watch has not been refused */
+    struct mono begun;         /* when the current or last request was sent */
+    bool got_event;            /* this watch has delivered an event */
+    struct mono failing_since; /* 0 once a watch has worked again */
+    bool open;                 /* a list was completed, and no later one has failed */
 };
 
 static void start_request(struct kube_watch *watch);
@@ -63,21 +65,28 @@ static void schedule_retry(struct kube_watch *watch, int64_t retry_after_ms)
                                     random_below((uint32_t)watch->backoff_ms));
 }
 
+/* Only the first failure resumes the watch. A list follows each further one, so the objects are
+ * polled for as long as only watches fail. */
 static void request_failed(struct kube_watch *watch, const char *why, int64_t retry_after_ms)
 {
-    if (!watch->failing)
-        log_warn("kubernetes: %s: %s; retrying, and making no changes until the API responds",
-                 watch->spec.what, why);
-    watch->failing = true;
-    watch->open = watch->open && watch->version[0] != '\0';
+    struct mono now = loop_now(watch->spec.loop);
+    watch->open = watch->open && watch->version[0] != '\0' && retry_after_ms <= STALE_MS;
+    if (watch->failing_since.ms == 0)
+        log_warn("kubernetes: %s: %s; retrying", watch->spec.what, why);
+    if (watch->failing_since.ms != 0 || !watch->open)
+        watch->version[0] = '\0';
+    mono_track_since(&watch->failing_since, true, now);
+    if (mono_true_for(watch->failing_since, now, REPORT_MS))
+        kube_note_watch_failure(watch->spec.kube, watch->spec.what, why,
+                                REPORT_MS + retry_after_ms);
     schedule_retry(watch, retry_after_ms);
 }
 
 static void clear_failure(struct kube_watch *watch)
 {
-    if (watch->failing)
+    if (watch->failing_since.ms != 0)
         log_info("kubernetes: %s: the API is responding again", watch->spec.what);
-    watch->failing = false;
+    watch->failing_since = (struct mono){ 0 };
 }
 
 /* The resource version has been compacted, so start again with a list. */
@@ -138,10 +147,12 @@ static void on_watch_end(void *arg, const struct http_result *result)
         return;
     }
     bool good = kube_response_to_err_code(watch->spec.kube, result, &err) == ERR_OK;
-    if (!good && !(result->status == 200 && watch->got_event)) {
-        request_failed(watch, err.text, kube_retry_ms(result, 0));
+    if (result->status != 200 || !(watch->got_event || request_age_ms(watch) > BACKOFF_RESET_MS)) {
+        request_failed(watch, good ? "the watch ended at once" : err.text,
+                       kube_retry_ms(result, 0));
         return;
     }
+    clear_failure(watch);
     /* The watch timed out, or a working connection broke. Resume from the same version. */
     if (watch->got_event && request_age_ms(watch) > REOPEN_AT_ONCE_MS) {
         watch->call = http_call_free(watch->call);
@@ -215,7 +226,6 @@ static void on_page(void *arg, const struct http_result *result)
         return;
     }
     if (last) {
-        clear_failure(watch);
         watch->open = true;
         watch->spec.fn(watch->spec.arg, KUBE_CHANGE_LIST_END, NULL);
     }

@@ -1,12 +1,12 @@
 #pragma once
 /* Keeps track of all objects of one kind: a paginated list, then a watch with bookmarks from the
  * list's resource version. An interrupted watch resumes from its last version. The objects are
- * listed again if that version was compacted (410, as a status or an event), and after a long
- * silence, because an API server whose etcd was restored from a snapshot sends nothing for a
- * version that it has not reached yet. Retries use backoff with jitter.
+ * listed again if that version was compacted (410, as a status or an event), after repeated
+ * failures, and after a long silence, because an API server whose etcd was restored from a
+ * snapshot sends nothing for a version that it has not reached yet. Retries use backoff with jitter.
  *
  *     LISTING --last page--> WATCHING --end, loss--> WATCHING again
- *        ^-------------------- 410, silence ---------------'
+ *        ^--------------- 410, failures, silence ----------'
  */
 #include "controller/kube/kube.h"
 
@@ -38,8 +38,8 @@ struct kube_watch *kube_watch_new(const struct kube_watch_spec *spec);
 /* Cancels any pending callback. Accepts NULL and returns NULL. */
 struct kube_watch *kube_watch_free(struct kube_watch *watch);
 
-/* Returns true if the list is complete and a watch is open or being reopened. The reported objects
- * are then current, unless the connection was lost unnoticed. */
+/* Returns true if the last list succeeded, and a watch is open or a retry is near. The reported
+ * objects are then current, unless the connection was lost unnoticed. */
 bool kube_watch_is_current(const struct kube_watch *watch);
 
 /* Watches one object. `fn` receives each new state of it, or NULL if it was

@@ -277,6 +277,30 @@ START_TEST(an_api_that_is_away)
 }
 END_TEST
 
+static const char *watch_response;
+
+static bool end_each_watch(const char *head, int fd)
+{
+    if (strstr(head, "?watch=1") == NULL)
+        return false;
+    (void)dprintf(fd, "HTTP/1.1 %s X\r\nContent-Length: 0\r\n\r\n", watch_response);
+    return true;
+}
+
+START_TEST(objects_are_polled_while_watches_fail_and_stale_once_lists_do)
+{
+    watch_response = _i == 0 ? "403" : "200";
+    kube_api_intercept(api, end_each_watch);
+    begin();
+    expect(2);
+    put("c");
+    expect(3);
+    ck_assert(kube_watch_is_current(watch));
+    kube_api_fail(api, "", 403, -1);
+    WAIT_UNTIL(loop, !kube_watch_is_current(watch));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("watch");
@@ -291,6 +315,7 @@ int main(void)
     tcase_add_test(tcase, compacted_as_an_event);
     tcase_add_test(tcase, a_silent_watch_lists_again);
     tcase_add_test(tcase, an_api_that_is_away);
+    tcase_add_loop_test(tcase, objects_are_polled_while_watches_fail_and_stale_once_lists_do, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
