@@ -18,11 +18,25 @@ struct cordons {
     bool complete;
 };
 
+/* Autoscalers taint a node that they are about to drain, instead of cordoning it. */
+static bool is_cordoned(const json_t *node)
+{
+    static const char *const taints[] = { "karpenter.sh/disrupted", "karpenter.sh/disruption",
+                                          "ToBeDeletedByClusterAutoscaler" };
+    size_t at;
+    const json_t *taint;
+    json_array_foreach (json_at_path(node, "spec.taints"), at, taint)
+        for (size_t i = 0; i < sizeof(taints) / sizeof(taints[0]); i++)
+            if (strcmp(json_string_or_empty(taint, "key"), taints[i]) == 0)
+                return true;
+    return json_true_at_path(node, "spec.unschedulable");
+}
+
 static void store_node_cordon(struct pods *pods, const json_t *node)
 {
     for (size_t i = 0; i < pods->n; i++)
         if (strcmp(pods->pod[i].node, json_text_at_path(node, "metadata.name")) == 0)
-            pods->pod[i].cordoned = json_true_at_path(node, "spec.unschedulable");
+            pods->pod[i].cordoned = is_cordoned(node);
 }
 
 static void read_next_node(struct cordons *cordons);

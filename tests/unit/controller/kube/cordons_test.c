@@ -74,6 +74,16 @@ START_TEST(a_node_that_cannot_be_read_keeps_its_state_and_hides_no_other)
 }
 END_TEST
 
+START_TEST(an_autoscalers_taint_counts_as_a_cordon)
+{
+    kube_world_merge(&world, "/api/v1/nodes/n1",
+                     json_pack("{s:{s:[{s:s}]}}", "spec", "taints", "key",
+                               _i == 0 ? "karpenter.sh/disrupted" : "dedicated"));
+    poll_a_minute_later();
+    ck_assert_int_eq(pods.pod[1].cordoned, _i == 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("cordons");
@@ -83,6 +93,7 @@ int main(void)
     tcase_add_test(tcase, each_round_reads_the_nodes_of_the_data_pods_once);
     tcase_add_test(tcase, the_next_round_does_not_start_at_once);
     tcase_add_test(tcase, a_node_that_cannot_be_read_keeps_its_state_and_hides_no_other);
+    tcase_add_loop_test(tcase, an_autoscalers_taint_counts_as_a_cordon, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
