@@ -10,6 +10,7 @@
 #include "controller/controller_internal.h"
 #include "controller/core/hosts.h"
 #include "controller/pooler_probes.h"
+#include "controller/reporter.h"
 #include "controller/rollout_runner.h"
 #include "controller/values.h"
 
@@ -99,6 +100,19 @@ static void step_settings_and_rollout(struct controller *controller,
         rollout_runner_step(controller->rollout_runner, cluster, tls);
 }
 
+static void report_problems(struct controller *controller, const struct pod *primary)
+{
+    const struct options *options = controller->options;
+    const struct diagnosis_input input = {
+        .view = rollout_runner_view(controller->rollout_runner),
+        .pods_known = kube_watch_is_current(controller->pods_watch),
+        .routed = primary != NULL && !controller_is_misrouted(controller) &&
+                  (options->slice || text_equal(primary->label, options->labels.primary)),
+        .watch_failure = kube_watch_failure(controller->kube),
+    };
+    reporter_step(controller->reporter, &input, controller->holds_lease);
+}
+
 static void on_reconcile(void *arg)
 {
     struct controller *controller = arg;
@@ -128,7 +142,7 @@ static void on_reconcile(void *arg)
         secrets_update_from_pods(controller->secrets);
     secrets_set_active(controller->secrets, holds_lease && pods_known);
     roles_set_active(controller->roles, holds_lease);
-    if (controller->rollout_runner != NULL && !holds_lease)
+    if (controller->rollout_runner != NULL && !(holds_lease && pods_known))
         rollout_runner_stand_by(controller->rollout_runner, cluster);
     if (holds_lease && pods_known) {
         if (!controller->options->slice)
@@ -140,6 +154,8 @@ static void on_reconcile(void *arg)
         step_settings_and_rollout(controller, cluster, &tls);
     }
     controller_report_changes(controller, cluster, holds_lease);
+    if (controller->reporter != NULL)
+        report_problems(controller, primary);
     free(cluster);
 }
 
@@ -232,6 +248,8 @@ static void pass_dcs_to_components(struct controller *controller, const struct d
         values_set_dcs(controller->values, dcs);
     if (controller->rollout_runner != NULL)
         rollout_runner_set_dcs(controller->rollout_runner, dcs);
+    if (controller->reporter != NULL)
+        reporter_set_dcs(controller->reporter, dcs);
 }
 
 /* Creates or recreates the etcd client and its watches, also after the client certificate has
@@ -409,6 +427,7 @@ static void create_rollout_runner(struct controller *controller)
                                               .changed = schedule_reconcile,
                                               .arg = controller };
     controller->rollout_runner = rollout_runner_new(&spec);
+    controller->reporter = reporter_new(controller->kube, controller->ns, controller->events);
 }
 
 static void create_optional_components(struct controller *controller)
@@ -508,6 +527,7 @@ struct controller *controller_free(struct controller *controller)
     kube_events_free(controller->events);
     values_free(controller->values);
     rollout_runner_free(controller->rollout_runner);
+    reporter_free(controller->reporter);
     roles_free(controller->roles);
     secrets_free(controller->secrets);
     kube_lease_free(controller->lease);

@@ -16,6 +16,7 @@
 #include "status/status.h"
 
 struct pooler_probes;
+struct reporter;
 struct rollout_runner;
 struct values;
 
@@ -57,8 +58,9 @@ struct controller {
     struct source *cycle; /* deferred, so that many wake-ups cause one reconciliation */
     struct source *tick;  /* periodic reconciliation, for staleness and lag */
     struct source *stop_timer;
-    struct values *values; /* this and the next two are NULL if disabled in the options */
+    struct values *values; /* this and the next three are NULL if disabled in the options */
     struct rollout_runner *rollout_runner;
+    struct reporter *reporter;
     struct roles *roles;
     bool stopping;
     bool dcs_known;                /* etcd was readable in the last reconciliation */
@@ -70,6 +72,9 @@ struct controller {
 
 /* Serves /healthz, /readyz and /metrics. Returns the HTTP status (controller_status.c). */
 int controller_serve_status(void *arg, const char *path, struct text *to);
+
+/* Returns true if a label or an EndpointSlice leads to another pod than the primary. */
+bool controller_is_misrouted(const struct controller *controller);
 
 /* Writes an Event about the release (controller_events.c). Usable as a secrets_event_fn. */
 void controller_write_event(void *arg, const char *reason, bool warning, const char *text);

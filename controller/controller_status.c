@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "controller/controller_internal.h"
+#include "controller/reporter.h"
 #include "controller/rollout_runner.h"
 #include "status/prometheus.h"
 
@@ -23,7 +24,7 @@ static int count_pods_with_label(const struct controller *controller, const char
     return n;
 }
 
-static bool is_misrouted(const struct controller *controller)
+bool controller_is_misrouted(const struct controller *controller)
 {
     const struct pods *pods = &controller->pods.pods;
     for (size_t i = 0; controller->dcs_known && i < pods->n; i++)
@@ -49,7 +50,7 @@ static void write_metrics(const struct controller *controller, struct text *to)
                count_pods_with_label(controller, names->primary));
     add_metric(to, "pgvigil_controller_misrouted", "gauge",
                "1 if a label or an EndpointSlice does not match the primary in etcd.",
-               is_misrouted(controller));
+               controller_is_misrouted(controller));
     add_metric(to, "pgvigil_controller_replicas", "gauge", "Pods labelled as replica.",
                count_pods_with_label(controller, names->replica));
     add_metric(to, "pgvigil_controller_label_patches_total", "counter", "Label patches sent.",
@@ -61,6 +62,9 @@ static void write_metrics(const struct controller *controller, struct text *to)
     add_metric(
         to, "pgvigil_controller_volumes_blocked", "gauge", "Claims that should grow and cannot.",
         controller->holds_lease ? rollout_runner_blocked_volumes(controller->rollout_runner) : 0);
+    add_metric(to, "pgvigil_controller_claims_deleted", "gauge",
+               "Claims that were deleted while a member runs on them.",
+               reporter_deleted_claims(controller->reporter));
     secrets_add_metrics(controller->secrets, to);
     add_metric(to, "pgvigil_log_lines_dropped_total", "counter",
                "Log lines dropped because the log pipe was full.", (int64_t)log_dropped());

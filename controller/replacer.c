@@ -8,6 +8,7 @@
 #include "controller/core/replacement_evidence.h"
 #include "controller/kube/pods.h"
 #include "controller/kube/quantity.h"
+#include "controller/kube/quota.h"
 
 #define REMOVE_FINALIZERS "$deleteFromPrimitiveList/finalizers"
 
@@ -18,8 +19,14 @@ static void report_step(const struct replacer *replacer, const char *member)
     const char *kind = claim_kind_name(replacer->step.kind);
     switch (replacer->step.action) {
     case REPLACEMENT_HOLD_POD:
-        warnings_note(replacer->warnings, "MemberReplacing", "stopping %s to replace its claims",
-                      member);
+        if (replacer->step.refit)
+            warnings_note(
+                replacer->warnings, "ClaimRecreating",
+                "the new claim %s-%s does not have the size or class of the values; creating it again",
+                kind, member);
+        else
+            warnings_note(replacer->warnings, "MemberReplacing",
+                          "stopping %s to replace its claims", member);
         break;
     case REPLACEMENT_DELETE_CLAIM:
         log_info("fleet: deleted the claim %s-%s", kind, member);
@@ -49,6 +56,10 @@ static void on_response(void *arg, const struct http_result *result)
         text_newf(LIMIT_PATH, "%s-%d", replacer->claims->set, replacer->step.ordinal);
     struct err err;
     enum err_code code = kube_response_to_err_code(replacer->claims->kube, result, &err);
+    /* A quota may still count the deleted claim at the first attempt. */
+    replacer->refusals = code == ERR_REFUSED ? replacer->refusals + 1 : 0;
+    if (replacer->refusals > 1 && replacer->step.refit)
+        replacer->claims->view.refused_at = loop_now(replacer->claims->loop);
     if (code == ERR_OK)
         report_step(replacer, text_str(&member));
     else if (code == ERR_REFUSED)
@@ -80,7 +91,8 @@ static json_t *new_claim(const struct replacer *replacer, const char *pod, const
                          const json_t *set)
 {
     const char *kind = claim_kind_name(replacer->step.kind);
-    const char *class = replacer->claims->view.wanted[replacer->step.kind].class;
+    const struct claim_wanted *wanted = &replacer->claims->view.wanted[replacer->step.kind];
+    const char *class = wanted->class;
     json_t *claim = json_object(), *template;
     size_t at;
     json_array_foreach (json_at_path(set, "spec.volumeClaimTemplates"), at, template) {
@@ -88,12 +100,13 @@ static json_t *new_claim(const struct replacer *replacer, const char *pod, const
         if (text_equal(json_text_at_path(copy, "metadata.name"), kind))
             json_object_update(claim, copy);
     }
-    auto_json json_t *changes =
-        json_pack("{s:{s:o,s:O,s:{s:s}},s:{s:s?,s:{s:{s:s}}}}", "metadata", "name",
-                  json_sprintf("%s-%s", kind, pod), "labels",
-                  json_at_path(set, "spec.selector.matchLabels"), "annotations", CLAIM_REPLACED_POD,
-                  pod_uid, "spec", "storageClassName", class[0] != '\0' ? class : NULL, "resources",
-                  "requests", "storage", quantity_format(replacer->step.bytes).text);
+    auto_json json_t *changes = json_pack(
+        "{s:{s:o,s:O,s:{s:s*,s:s,s:s}},s:{s:s?,s:{s:{s:s}}}}", "metadata", "name",
+        json_sprintf("%s-%s", kind, pod), "labels", json_at_path(set, "spec.selector.matchLabels"),
+        "annotations", CLAIM_REPLACED_POD, pod_uid, CLAIM_VALUES_SIZE,
+        quantity_format(wanted->size_bytes).text, CLAIM_VALUES_CLASS, class, "spec",
+        "storageClassName", class[0] != '\0' ? class : NULL, "resources", "requests", "storage",
+        quantity_format(replacer->step.bytes).text);
     json_object_update_recursive(claim, changes);
     return claim;
 }
@@ -119,7 +132,22 @@ static struct http_call *refuse(struct replacer *replacer, const struct claim *c
                     json_pack("{s:n,s:s}", CLAIM_REPLACE, CLAIM_REPLACE_REFUSED, reason));
 }
 
-/* The evidence that the data fits assumes that the default class is the present one. */
+static bool quota_has_room(const struct replacer *replacer, const struct claim *old,
+                           const struct http_result *result)
+{
+    const struct dry_run *run = &replacer->dry_run;
+    auto_json json_t *status = json_parse_or_null(result->body, result->body_len);
+    return quota_admits_swap(
+        json_string_or_empty(status, "message"),
+        (struct quota_swap){
+            .old_bytes = old->request_bytes,
+            .new_bytes = replacer->step.bytes,
+            .same_class = claim_has_wanted_class(old, &replacer->claims->view.wanted[run->next]),
+            .earlier_growth_bytes = run->growth_bytes });
+}
+
+/* The evidence that the data fits assumes that the default class is the present one. Quotas are the
+ * last step of admission, so a claim that only they refuse has passed the others. */
 static void on_dry_run(void *arg, const struct http_result *result)
 {
     struct replacer *replacer = arg;
@@ -129,18 +157,25 @@ static void on_dry_run(void *arg, const struct http_result *result)
     auto_json json_t *claim = NULL;
     struct err err;
     enum err_code code = kube_parse_response(replacer->claims->kube, result, "claim", &claim, &err);
-    if (code == ERR_OK && storage->wanted[run->next].class[0] == '\0' && old->capacity_bytes > 0 &&
-        !text_equal(json_text_at_path(claim, "spec.storageClassName"), old->class))
+    if (code == ERR_REFUSED && quota_has_room(replacer, old, result))
+        code = ERR_OK;
+    else if (code == ERR_OK && storage->wanted[run->next].class[0] == '\0' &&
+             old->capacity_bytes > 0 &&
+             !text_equal(json_text_at_path(claim, "spec.storageClassName"), old->class))
         code =
             err_set(&err, ERR_REFUSED,
                     "the default storage class is not its present one; set storage.%s.storageClass",
                     claim_kind_name(run->next));
+    if (code == ERR_OK && replacer->step.bytes > old->request_bytes)
+        run->growth_bytes += replacer->step.bytes - old->request_bytes;
     if (code == ERR_OK)
         run->next++;
     if (code == ERR_REFUSED || code == ERR_CONFLICT)
         (void)text_copy(run->refusal, sizeof(run->refusal), err.text);
     text_make_printable(run->refusal);
-    replacer->done(replacer->arg, result);
+    /* A refusal is an answer too, and needs no pause before the next step. */
+    const struct http_result answered = { .code = ERR_OK, .status = 201, .error = "", .body = "" };
+    replacer->done(replacer->arg, code == ERR_OK || run->refusal[0] != '\0' ? &answered : result);
 }
 
 static struct http_call *accept_after_dry_run(struct replacer *replacer,
@@ -183,15 +218,17 @@ struct http_call *replacer_start(struct replacer *replacer, const struct rollout
     const struct replacement_step *step = &decision->replacement;
     const struct claim *claim = &view->storage->members[step->ordinal].claims[step->kind];
     const struct pod *pod = decision->pod;
+    const char *finalizer = step->refit ? POD_REFITTING_FINALIZER : POD_REPLACING_FINALIZER;
+    auto_text struct text member = text_newf(LIMIT_PATH, "%s-%d", view->set, step->ordinal);
     replacer->step = *step;
     switch (step->action) {
     case REPLACEMENT_HOLD_POD:
-        return send_request(replacer, "PATCH", "pods", pod->name,
-                            json_pack("{s:{s:s,s:[s],s:{s:s}}}", "metadata", "uid", pod->uid,
-                                      "finalizers", POD_REPLACING_FINALIZER, "annotations",
-                                      POD_SOURCE_ANNOTATION,
-                                      labels_primary(view->cluster, view->pods)->uid));
-    case REPLACEMENT_DELETE_CLAIM: /* fails if the request has just been withdrawn */
+        return send_request(
+            replacer, "PATCH", "pods", pod->name,
+            json_pack("{s:{s:s,s:[s],s:{s:s*}}}", "metadata", "uid", pod->uid, "finalizers",
+                      finalizer, "annotations", POD_SOURCE_ANNOTATION,
+                      step->refit ? NULL : labels_primary(view->cluster, view->pods)->uid));
+    case REPLACEMENT_DELETE_CLAIM: /* fails if the request has just been withdrawn, or the claim bound */
         return send_request(replacer, "DELETE", claims, claim->name,
                             json_pack("{s:s,s:s,s:{s:s,s:s}}", "apiVersion", "v1", "kind",
                                       "DeleteOptions", "preconditions", "uid", claim->uid,
@@ -200,11 +237,12 @@ struct http_call *replacer_start(struct replacer *replacer, const struct rollout
         return send_request(replacer, "PATCH", claims, claim->name,
                             without_finalizer(claim->uid, CLAIM_PROTECTION));
     case REPLACEMENT_CREATE_CLAIM:
-        return send_request(replacer, "POST", claims, NULL,
-                            new_claim(replacer, pod->name, pod->uid, set));
+        return send_request(
+            replacer, "POST", claims, NULL,
+            new_claim(replacer, text_str(&member), step->refit ? NULL : pod->uid, set));
     case REPLACEMENT_RELEASE_POD:
         return send_request(replacer, "PATCH", "pods", pod->name,
-                            without_finalizer(pod->uid, POD_REPLACING_FINALIZER));
+                            without_finalizer(pod->uid, finalizer));
     case REPLACEMENT_COMPLETE:
         return annotate(replacer, claim, json_pack("{s:n}", CLAIM_REPLACED_POD));
     case REPLACEMENT_REFUSE:

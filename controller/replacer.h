@@ -1,21 +1,23 @@
 #pragma once
-/* Sends the request for one step of core/replacement.h, and writes its Event. */
+/* Sends the request for one step of core/replacement.h or core/refit.h, and writes its Event. */
 #include "controller/core/rollout.h"
 #include "controller/kube/claims.h"
 #include "controller/warnings.h"
 
 struct replacer {
     /* Set by the caller, and borrowed. */
-    const struct claims *claims;
+    struct claims *claims;
     struct warnings *warnings;
     http_done_fn *done;
     void *arg;
 
     struct replacement_step step; /* in flight */
     const char *reason;
+    unsigned refusals;           /* by Kubernetes, in a row */
     struct dry_run {             /* of the new claims, one in each REPLACEMENT_ACCEPT */
         char version[LIMIT_UID]; /* of the claim with the request */
         enum claim_kind next;
+        uint64_t growth_bytes; /* of the claims before `next` */
         char refusal[ERR_TEXT_MAX];
     } dry_run;
 };

@@ -4,6 +4,7 @@
 
 #include "base/mem.h"
 #include "controller/core/growth.h"
+#include "controller/core/refit.h"
 #include "controller/kube/quantity.h"
 
 enum { RETRY_MS = 2000, REFUSED_RETRY_MS = 15000, PENDING_MINUTES = 10 };
@@ -124,6 +125,8 @@ void resizer_step(struct resizer *resizer, const struct rollout_view *view)
         for (enum claim_kind kind = CLAIM_DATA; in_use && kind < CLAIM_KINDS; kind++) {
             struct resize *resize = &resizer->resizes[i][kind];
             report_completion(resize);
+            if (view->storage != NULL && refit_is_due(view, i, kind))
+                continue;
             resizer->blocked += follow_decision(
                 resize, growth_decide(storage, &storage->members[i], primary, kind), view->now);
         }

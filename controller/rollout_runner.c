@@ -10,6 +10,7 @@
 #include "cluster/keys.h"
 #include "cluster/rest.h"
 #include "controller/core/members.h"
+#include "controller/core/refit.h"
 #include "controller/core/replacement.h"
 #include "controller/dcs/stops_key.h"
 #include "controller/dcs/voters.h"
@@ -17,6 +18,7 @@
 #include "controller/kube/cordons.h"
 #include "controller/kube/detach.h"
 #include "controller/kube/pods.h"
+#include "controller/kube/retention.h"
 #include "controller/kube/workloads.h"
 #include "controller/member_alarms.h"
 #include "controller/replacer.h"
@@ -47,6 +49,7 @@ struct rollout_runner {
     struct disk_usage disks;
     struct resizer *resizer;
     struct replacer replacer;
+    struct retention retention;
 
     struct source *pause; /* delays the next action until the last one's effect is visible */
     struct http_call *call;
@@ -178,7 +181,9 @@ static void switch_over(struct rollout_runner *runner, const struct cluster_view
                         const char *candidate, const char *why)
 {
     const char *leader = cluster->leader;
-    auto_json json_t *body = json_pack("{s:s,s:s}", "leader", leader, "candidate", candidate);
+    /* A leader that could not start again refuses without force, but a new pod may be its repair. */
+    auto_json json_t *body =
+        json_pack("{s:s,s:s,s:b}", "leader", leader, "candidate", candidate, "force", 1);
     log_with(LOG_LEVEL_INFO, begin_action(runner, "switchover"),
              "fleet: %s; requesting a switchover from %s to %s", why, leader, candidate);
     const struct rest_request request = {
@@ -490,9 +495,16 @@ static void step_volumes(struct rollout_runner *runner)
 {
     const struct claim_wanted *wanted = runner->claims.view.wanted;
     if (wanted[CLAIM_DATA].limit_bytes > 0 || wanted[CLAIM_WAL].limit_bytes > 0 ||
-        replacement_is_wanted(&runner->view))
+        replacement_is_wanted(&runner->view) || !rollout_is_healthy(&runner->view) ||
+        refit_templates_are_outdated(&runner->claims.view))
         disk_usage_poll(&runner->disks, runner->spec.rest, &runner->view);
     resizer_step(runner->resizer, &runner->view);
+    retention_step(&runner->retention);
+}
+
+const struct rollout_view *rollout_runner_view(const struct rollout_runner *runner)
+{
+    return &runner->view;
 }
 
 int rollout_runner_blocked_volumes(const struct rollout_runner *runner)
@@ -504,9 +516,9 @@ void rollout_runner_step(struct rollout_runner *runner, const struct cluster_vie
                          const struct tls_gate *tls)
 {
     const struct options *options = runner->spec.options;
+    update_view(runner, cluster);
     if (!workloads_are_listed(runner->workloads))
         return;
-    update_view(runner, cluster);
     if (options->watch_nodes)
         cordons_poll(runner->cordons, runner->view.now);
     if (options->manages_rollout) {
@@ -537,6 +549,8 @@ struct rollout_runner *rollout_runner_new(const struct rollout_runner_spec *spec
     runner->spec = *spec;
     runner->view.pods = spec->pods;
     runner->view.set = spec->options->release;
+    runner->view.namespace = spec->ns;
+    runner->retention.claims = &runner->claims;
     runner->warnings.events = spec->events;
     runner->warnings.topic = "fleet";
     runner->detach = (struct detach){
@@ -598,7 +612,8 @@ struct rollout_runner *rollout_runner_free(struct rollout_runner *runner)
     etcd_call_free(runner->write);
     resizer_free(runner->resizer);
     disk_usage_done(&runner->disks);
-    kube_watch_free(runner->claims.watch);
+    http_call_free(runner->retention.call);
+    claims_done(&runner->claims);
     detach_done(&runner->detach);
     source_free(runner->pause);
     free(runner);

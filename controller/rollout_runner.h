@@ -1,8 +1,8 @@
 #pragma once
 /* Carries out the decisions of core/members.h, switches over from a cordoned node, and removes the
  * keys of members after a scale-in, one action at a time. */
+#include "controller/core/rollout.h"
 #include "controller/core/tls_gate.h"
-#include "controller/core/view.h"
 #include "controller/dcs/dcs.h"
 #include "controller/kube/events.h"
 #include "controller/options.h"
@@ -31,10 +31,12 @@ struct rollout_runner *rollout_runner_free(struct rollout_runner *runner);
 /* Sets the etcd view, which may be NULL and is borrowed until the next call. Cancels any write
  * through the previous one. */
 void rollout_runner_set_dcs(struct rollout_runner *runner, const struct dcs *dcs);
-/* Call instead of rollout_runner_step while another controller holds the Lease. */
+/* Call instead of rollout_runner_step without the Lease, or while the pods are not known. */
 void rollout_runner_stand_by(struct rollout_runner *runner, const struct cluster_view *cluster);
 /* Starts the next rollout, switchover or scale-in action, if one is due. Needs the Lease. */
 void rollout_runner_step(struct rollout_runner *runner, const struct cluster_view *cluster,
                          const struct tls_gate *tls);
+/* The input of the last step or stand-by, valid for as long as the `cluster` of that call. */
+const struct rollout_view *rollout_runner_view(const struct rollout_runner *runner);
 /* Returns the number of claims that should grow and cannot. Accepts NULL. */
 int rollout_runner_blocked_volumes(const struct rollout_runner *runner);

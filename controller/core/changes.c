@@ -88,7 +88,8 @@ static void detect_standby_change(struct watched_pod *pod, const struct cluster_
 static bool is_node_lost(struct watched_pod *watch, const struct pod *pod, struct mono now)
 {
     mono_track_since(&watch->unreachable_since, pod->node_unreachable, now);
-    return (pod->deleting && !pod->replacing && pod->overdue_ms >= LOST_MS) ||
+    return (pod->deleting && !pod->replacing && !pod->refitting &&
+            !(pod->ended && pod->foreign_finalizer[0] != '\0') && pod->overdue_ms >= LOST_MS) ||
            mono_true_for(watch->unreachable_since, now, LOST_MS);
 }
 

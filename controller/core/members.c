@@ -6,7 +6,9 @@
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 #include "controller/core/recovery.h"
+#include "controller/core/refit.h"
 #include "controller/core/replacement.h"
+#include "controller/core/replacement_evidence.h"
 #include "controller/core/scale_in.h"
 #include "controller/core/witness.h"
 
@@ -20,6 +22,8 @@ void members_track(struct rollout_view *view)
     mono_track_since(&view->never_ready_since, rollout_was_never_ready(view), now);
     mono_track_since(&view->witness_waiting_since, rollout_witness_is_waiting(view), now);
     mono_track_since(&view->witness_blocking_since, witness_may_block_data_pod(view), now);
+    mono_track_since(&view->witness_stopped_since, view->witness_stopped && view->replicas > 0,
+                     now);
     mono_track_since(&view->stuck_since, recovery_is_stuck(view), now);
     mono_track_since(&view->no_primary_since, labels_primary(view->cluster, view->pods) == NULL,
                      now);
@@ -61,6 +65,7 @@ static bool rule_stuck(const struct rollout_view *view, struct rollout_decision 
 /* The first rule that returns true decides. Those that restore a member come first. */
 static bool (*const rules[])(const struct rollout_view *, struct rollout_decision *) = {
     witness_rule_recreate,
+    witness_rule_start,
     witness_rule_replace_idle,
     witness_rule_make_room,
     witness_rule_admit,
@@ -70,6 +75,7 @@ static bool (*const rules[])(const struct rollout_view *, struct rollout_decisio
     scale_in_rule_attach,
     scale_in_rule_switch_over,
     replacement_rule_continue,
+    refit_rule,
     rule_refused,
     rule_never_ready,
     rule_stuck,
@@ -85,9 +91,27 @@ static struct rollout_decision decide_step(const struct rollout_view *view)
     return rollout_decide(view);
 }
 
+/* A deleted claim lasts only as long as its pod, and no new pod can mount it. */
+static struct rollout_decision unless_it_loses_data(const struct rollout_view *view,
+                                                    struct rollout_decision step)
+{
+    if (step.action != ROLLOUT_DELETE || view->storage == NULL || step.pod->node[0] == '\0')
+        return step;
+    const struct member_storage *member = replacement_storage_of(view, step.pod);
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    bool last_copy = member != NULL && storage_deleted_claim(member) != NULL &&
+                     (primary == NULL || primary == step.pod || primary->deleting);
+    if (!last_copy && (view->storage->shared_deleting[0] == '\0' || !step.pod->was_ready))
+        return step;
+    return (struct rollout_decision){
+        .action = ROLLOUT_WAIT,
+        .reason = "a claim in use was deleted; follow the Event ClaimDeleted"
+    };
+}
+
 struct members_plan members_decide(const struct rollout_view *view)
 {
-    return (struct members_plan){ .step = decide_step(view),
+    return (struct members_plan){ .step = unless_it_loses_data(view, decide_step(view)),
                                   .stops = stops_decide(view),
                                   .budget_exempt = budget_exempt_pod(view),
                                   .blocked = witness_blocked_pod(view) };

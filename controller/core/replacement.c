@@ -17,15 +17,6 @@ static const struct claim *data_claim(const struct rollout_view *view, int ordin
     return &view->storage->members[ordinal].claims[CLAIM_DATA];
 }
 
-static const struct pod *pod_at(const struct rollout_view *view, int ordinal)
-{
-    for (size_t i = 0; i < view->pods->n; i++)
-        if (view->pods->pod[i].component == COMPONENT_DATA &&
-            pod_ordinal(view->set, view->pods->pod[i].name) == ordinal)
-            return &view->pods->pod[i];
-    return NULL;
-}
-
 static const struct pod *held_pod(const struct rollout_view *view)
 {
     for (size_t i = 0; view->storage != NULL && i < view->pods->n; i++)
@@ -42,7 +33,7 @@ static bool is_leader(const struct rollout_view *view, int ordinal)
 
 static bool is_ready(const struct rollout_view *view, int ordinal)
 {
-    const struct pod *pod = pod_at(view, ordinal);
+    const struct pod *pod = rollout_pod_at(view, ordinal);
     return pod != NULL && pod->ready && !pod->deleting;
 }
 
@@ -71,7 +62,7 @@ static int cloning_member(const struct rollout_view *view)
 
 static bool has_joined(const struct rollout_view *view, int ordinal)
 {
-    const struct pod *pod = pod_at(view, ordinal);
+    const struct pod *pod = rollout_pod_at(view, ordinal);
     const struct member *member = pod != NULL ? cluster_member(view->cluster, pod->name) : NULL;
     return is_ready(view, ordinal) && member != NULL &&
            (member->streaming || is_leader(view, ordinal));
@@ -81,7 +72,7 @@ static struct rollout_decision step(const struct rollout_view *view, int ordinal
                                     enum replacement_action action)
 {
     return (struct rollout_decision){ .action = ROLLOUT_REPLACE,
-                                      .pod = pod_at(view, ordinal),
+                                      .pod = rollout_pod_at(view, ordinal),
                                       .replacement = { .action = action, .ordinal = ordinal },
                                       .reason = in_progress };
 }
@@ -190,7 +181,7 @@ static bool may_begin(const struct rollout_view *view)
 
 static struct rollout_decision begin(const struct rollout_view *view, int ordinal)
 {
-    const struct obstacle obstacle = replacement_obstacle(view, pod_at(view, ordinal));
+    const struct obstacle obstacle = replacement_obstacle(view, rollout_pod_at(view, ordinal));
     if (obstacle.reason != NULL)
         return wait_or_refuse(view, ordinal, obstacle, REPLACEMENT_PATIENCE_MS);
     if (!is_leader(view, ordinal))
@@ -232,5 +223,5 @@ bool replacement_is_blocked(const struct rollout_view *view)
     if (pod != NULL)
         return replacement_pod_has_stopped(pod) && replacement_obstacle(view, pod).reason != NULL;
     return replacement_is_wanted(view) && may_begin(view) && cloning_member(view) < 0 &&
-           replacement_obstacle(view, pod_at(view, next_request(view))).reason != NULL;
+           replacement_obstacle(view, rollout_pod_at(view, next_request(view))).reason != NULL;
 }

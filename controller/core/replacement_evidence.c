@@ -6,7 +6,7 @@
 #include "controller/core/quorum.h"
 #include "controller/core/scale_in.h"
 
-enum { FIT_PERCENT = 80, ETCD_MIN_BYTES = 512 << 20 };
+enum { ETCD_MIN_BYTES = 512 << 20 };
 
 bool replacement_pod_has_stopped(const struct pod *pod)
 {
@@ -32,7 +32,7 @@ static bool fits(const struct rollout_view *view, const struct member_storage *s
                       claim_has_wanted_class(claim, &view->storage->wanted[kind]);
     return (comparable && bytes >= claim->capacity_bytes) ||
            (source->usage[kind].size > 0 &&
-            storage_used_bytes(source, kind) <= bytes / 100 * FIT_PERCENT);
+            storage_used_bytes(source, kind) <= bytes / 100 * STORAGE_FIT_PERCENT);
 }
 
 uint64_t replacement_claim_bytes(const struct rollout_view *view, enum claim_kind kind)

@@ -12,6 +12,15 @@ bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod)
            strcmp(pod->revision, view->revision) != 0;
 }
 
+const struct pod *rollout_pod_at(const struct rollout_view *view, int ordinal)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (view->pods->pod[i].component == COMPONENT_DATA &&
+            pod_ordinal(view->set, view->pods->pod[i].name) == ordinal)
+            return &view->pods->pod[i];
+    return NULL;
+}
+
 static bool is_leader(const struct rollout_view *view, const struct pod *pod)
 {
     return strcmp(view->cluster->leader, pod->name) == 0;

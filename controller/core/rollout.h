@@ -22,10 +22,13 @@ struct rollout_view {
     const struct pods *pods;
     const struct storage_view *storage; /* may be NULL */
     const char *set;                    /* the StatefulSet's name */
-    bool set_known;  /* the StatefulSet was read, and its status reflects its latest generation */
-    int replicas;    /* the wanted number of data pods; 0 without a StatefulSet */
-    int retained;    /* by how many pods the controller has raised spec.replicas above that */
-    bool can_detach; /* there is an object that can own a detached pod */
+    const char *namespace;
+    char set_uid[LIMIT_UID];
+    bool set_known; /* the StatefulSet was read, and its status reflects its latest generation */
+    int replicas;   /* the wanted number of data pods; 0 without a StatefulSet */
+    int retained;   /* by how many pods the controller has raised spec.replicas above that */
+    int chart_replicas;               /* the value replicas; less than 1 if unknown */
+    bool can_detach;                  /* there is an object that can own a detached pod */
     const char *refusal;              /* why this revision must not be rolled out, or NULL */
     char revision[LIMIT_LABEL];       /* status.updateRevision */
     char chart_revision[LIMIT_LABEL]; /* annotation pgvigil/revision */
@@ -34,13 +37,17 @@ struct rollout_view {
     bool witness_outdated;     /* the Deployment has a pod of an earlier template */
     bool witness_replacing;    /* the controller has scaled it to 0 */
     bool witness_scaling_down; /* it is scaled to 0, but has not deleted its pods yet */
-    char witness_node[LIMIT_KUBE_NAME]; /* where a witness was last seen, or "" */
+    bool witness_stopped;      /* somebody else has scaled it to 0 */
+    bool witness_paused;
+    char witness_failure[LIMIT_PENDING]; /* why its pod cannot be created, or "" */
+    char witness_node[LIMIT_KUBE_NAME];  /* where a witness was last seen, or "" */
     struct names waiting; /* members that have not been allowed to stop (core/stops.h) */
     struct voters_view voters;
     struct mono healthy_since;     /* since when all pods have been ready, or 0 */
     struct mono never_ready_since; /* since when no data pod is known to have worked, or 0 */
     struct mono no_primary_since;
     struct mono witness_blocking_since;    /* see witness_may_block_data_pod */
+    struct mono witness_stopped_since;     /* while data pods are wanted */
     struct mono scale_in_unsafe_since;     /* see scale_in_removes_needed_member */
     struct mono replacement_blocked_since; /* see replacement_is_blocked */
     struct mono replacement_wanted_since;
@@ -90,6 +97,7 @@ struct replacement_step { /* see core/replacement.h */
     int ordinal;
     enum claim_kind kind;
     uint64_t bytes; /* of the new claim */
+    bool refit;     /* the step belongs to core/refit.h */
 };
 
 struct rollout_decision {
@@ -114,6 +122,9 @@ struct rollout_decision rollout_decide(const struct rollout_view *view);
 /* Returns true for a data pod of an old revision that is not terminating. One that is not ready
  * and not the leader is called broken. */
 bool rollout_is_outdated(const struct rollout_view *view, const struct pod *pod);
+
+/* Returns the data pod with that ordinal, or NULL. */
+const struct pod *rollout_pod_at(const struct rollout_view *view, int ordinal);
 
 /* Returns true if a data pod is within its deletion grace period. */
 bool rollout_has_terminating_data_pod(const struct rollout_view *view);

@@ -25,3 +25,17 @@ uint64_t storage_used_bytes(const struct member_storage *member, enum claim_kind
 {
     return member->usage[kind].size - member->usage[kind].free;
 }
+
+bool storage_exceeds(const struct member_storage *member, enum claim_kind kind, uint64_t bytes)
+{
+    return storage_has_own_file_system(member, kind) &&
+           storage_used_bytes(member, kind) > bytes / 100 * STORAGE_FIT_PERCENT;
+}
+
+const struct claim *storage_deleted_claim(const struct member_storage *member)
+{
+    for (enum claim_kind kind = CLAIM_DATA; kind < CLAIM_KINDS; kind++)
+        if (member->claims[kind].deleting && member->claims[kind].capacity_bytes > 0)
+            return &member->claims[kind];
+    return NULL;
+}

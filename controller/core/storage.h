@@ -5,11 +5,25 @@
 
 enum claim_kind { CLAIM_DATA, CLAIM_WAL, CLAIM_ETCD, CLAIM_KINDS };
 
+enum { STORAGE_FIT_PERCENT = 80 };
+
 struct claim_wanted {
     uint64_t size_bytes;         /* 0: the members have no such volume */
     char class[LIMIT_KUBE_NAME]; /* "": the default class */
     uint64_t limit_bytes;        /* of automatic growth; 0: off */
     unsigned threshold_percent, step_percent;
+};
+
+struct claim_order {
+    uint64_t size_bytes;
+    char class[LIMIT_KUBE_NAME]; /* "": the default class */
+};
+
+/* The zero value is the one that forbids a deletion. */
+enum claim_binding {
+    BINDING_FOREIGN, /* it has, names or selects a volume or snapshot that may be older than itself */
+    BINDING_NONE,    /* it has never had a volume */
+    BINDING_OWN,     /* an empty volume was provisioned for it */
 };
 
 struct claim {
@@ -26,6 +40,11 @@ struct claim {
     struct wall accepted;            /* when the controller accepted that; 0 if it has not yet */
     uint32_t accepted_timeline;      /* the primary's timeline then */
     char replaced_pod[LIMIT_UID];    /* it was created in the replacement of this pod, or "" */
+    int64_t created_ms;
+    enum claim_binding binding;
+    bool labelled;             /* it has the labels that the StatefulSet gives its claims */
+    struct claim_order values; /* those for which the controller created it; size 0 if it did not */
+    bool prunable;             /* it has no sync options for Argo CD */
 };
 
 enum archive_state {
@@ -44,6 +63,11 @@ struct member_storage {
 struct storage_view {
     bool known; /* the claims are being watched */
     struct claim_wanted wanted[CLAIM_KINDS];
+    struct claim_order templates[CLAIM_KINDS]; /* the StatefulSet's */
+    int64_t set_created_ms;
+    /* A claim that all data pods mount and that is being deleted, or "" */
+    char shared_deleting[LIMIT_KUBE_NAME];
+    struct mono refused_at; /* when Kubernetes last refused a claim with these values, or 0 */
     struct member_storage members[LIMIT_MEMBERS]; /* by ordinal */
 };
 
@@ -54,3 +78,7 @@ bool claim_has_wanted_class(const struct claim *claim, const struct claim_wanted
  * directories of a larger file system. */
 bool storage_has_own_file_system(const struct member_storage *member, enum claim_kind kind);
 uint64_t storage_used_bytes(const struct member_storage *member, enum claim_kind kind);
+/* Returns true if the member's volume is measured to hold more than 80% of `bytes`. */
+bool storage_exceeds(const struct member_storage *member, enum claim_kind kind, uint64_t bytes);
+/* Returns a bound claim that Kubernetes removes once the member's pod is gone, or NULL. */
+const struct claim *storage_deleted_claim(const struct member_storage *member);

@@ -42,6 +42,15 @@ struct pod {
     bool detached;  /* the controller has taken it out of the StatefulSet (core/scale_in.h) */
     bool replacing; /* a finalizer keeps it while its claims are replaced (core/replacement.h) */
     char source_uid[LIMIT_UID]; /* the primary's pod when that began */
+    bool
+        refitting; /* another finalizer keeps it while its new claims are corrected (core/refit.h) */
+    char foreign_finalizer[LIMIT_KUBE_NAME]; /* one that is not ours, or "" */
+    struct container_fault {                 /* of the first container that cannot run */
+        char container[LIMIT_LABEL];         /* "": none */
+        char reason[LIMIT_LABEL]; /* the kubelet's, such as ImagePullBackOff or OOMKilled */
+        char detail[LIMIT_REASON];
+        bool exited;
+    } fault;
     bool ready;
     bool was_ready;             /* it is ready, or has been */
     bool has_running_container; /* a container is running; until then the pod has no etcd vote */

@@ -65,6 +65,16 @@ bool witness_rule_recreate(const struct rollout_view *view, struct rollout_decis
     return view->witness_known && view->witness_replacing && !view->witness_scaling_down;
 }
 
+bool witness_rule_start(const struct rollout_view *view, struct rollout_decision *decision)
+{
+    *decision =
+        (struct rollout_decision){ .action = ROLLOUT_CREATE_WITNESS,
+                                   .reason = "it is scaled to 0, but the data pods are not" };
+    bool starting = view->witness_node[0] == '\0' || rollout_was_never_ready(view);
+    return view->witness_known && view->set_known &&
+           mono_true_for(view->witness_stopped_since, view->now, starting ? 0 : WITNESS_STOPPED_MS);
+}
+
 bool witness_rule_replace_idle(const struct rollout_view *view, struct rollout_decision *decision)
 {
     const struct pod *witness = quorum_witness_pod(view->pods);

@@ -10,10 +10,13 @@
 enum {
     WITNESS_BLOCKING_MS = 5000, /* long enough for a new vote to become visible */
     WITNESS_REPORT_MS = 60000,  /* a pod may well be without a node for this long in a drain */
+    WITNESS_STOPPED_MS = 30000, /* time to scale the other workloads to 0 as well */
 };
 
 /* Scales the Deployment up again once its pods have been deleted. */
 bool witness_rule_recreate(const struct rollout_view *view, struct rollout_decision *decision);
+/* Scales up a witness that somebody has left at 0 beside data pods. The chart sets no replicas. */
+bool witness_rule_start(const struct rollout_view *view, struct rollout_decision *decision);
 /* Replaces an outdated witness that has never voted. */
 bool witness_rule_replace_idle(const struct rollout_view *view, struct rollout_decision *decision);
 /* Replaces a witness that has taken, or could take, the node that a data voter's volume is on. */

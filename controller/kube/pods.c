@@ -62,13 +62,33 @@ static void read_conditions(const json_t *status, struct pod *pod)
     pod->node_unreachable = containers && !pod->ready && !has_reason;
 }
 
-static void read_running_containers(const json_t *containers, struct pod *pod)
+static void read_fault(const json_t *container, struct container_fault *fault)
+{
+    const json_t *state = json_at_path(container, "state.waiting");
+    const char *reason = json_string_or_empty(state, "reason");
+    if (text_equal(reason, "CrashLoopBackOff"))
+        state = json_at_path(container, "lastState.terminated");
+    else if (json_int_at_path(container, "state.terminated.exitCode") != 0)
+        state = json_at_path(container, "state.terminated");
+    if (state == NULL || text_equal(reason, "PodInitializing") ||
+        text_equal(reason, "ContainerCreating"))
+        return;
+    fault->exited = json_object_get(state, "exitCode") != NULL;
+    (void)text_copy(fault->container, sizeof(fault->container),
+                    json_string_or_empty(container, "name"));
+    (void)text_copy(fault->reason, sizeof(fault->reason), json_string_or_empty(state, "reason"));
+    (void)text_copy(fault->detail, sizeof(fault->detail), json_string_or_empty(state, "message"));
+}
+
+static void read_containers(const json_t *containers, struct pod *pod)
 {
     size_t at;
     const json_t *container;
     json_array_foreach (containers, at, container) {
         const json_t *running = json_at_path(container, "state.running");
         struct wall started;
+        if (pod->fault.container[0] == '\0')
+            read_fault(container, &pod->fault);
         pod->has_running_container |= running != NULL;
         if (iso_parse(json_string_or_empty(running, "startedAt"), &started) == ISO_OK &&
             (pod->started_ms == 0 || started.ms < pod->started_ms))
@@ -128,12 +148,19 @@ static bool has_scheduling_gate(const json_t *spec)
     return false;
 }
 
-static void read_replacement(const json_t *metadata, struct pod *pod)
+static void read_finalizers(const json_t *metadata, struct pod *pod)
 {
     size_t at;
     const json_t *finalizer;
-    json_array_foreach (json_object_get(metadata, "finalizers"), at, finalizer)
-        pod->replacing |= text_equal(json_string_value(finalizer), POD_REPLACING_FINALIZER);
+    json_array_foreach (json_object_get(metadata, "finalizers"), at, finalizer) {
+        const char *name = json_string_value(finalizer);
+        if (text_equal(name, POD_REPLACING_FINALIZER))
+            pod->replacing = true;
+        else if (text_equal(name, POD_REFITTING_FINALIZER))
+            pod->refitting = true;
+        else if (name != NULL)
+            (void)text_copy(pod->foreign_finalizer, sizeof(pod->foreign_finalizer), name);
+    }
     (void)text_copy(pod->source_uid, sizeof(pod->source_uid),
                     json_text_at_path(metadata, "annotations." POD_SOURCE_ANNOTATION));
 }
@@ -168,12 +195,12 @@ enum err_code pod_from_json(const json_t *object, const char *label_key, struct 
     pod.gated = has_scheduling_gate(spec);
     pod.budget_exempt = json_object_get(labels, POD_BUDGET_EXEMPT_LABEL) != NULL;
     pod.detached = json_object_get(labels, POD_DETACHED_LABEL) != NULL;
-    read_replacement(metadata, &pod);
+    read_finalizers(metadata, &pod);
     read_volumes(spec, &pod);
     read_addresses(status, &pod);
     read_conditions(status, &pod);
-    read_running_containers(json_object_get(status, "containerStatuses"), &pod);
-    read_running_containers(json_object_get(status, "initContainerStatuses"), &pod);
+    read_containers(json_object_get(status, "initContainerStatuses"), &pod);
+    read_containers(json_object_get(status, "containerStatuses"), &pod);
     pod.ended = strcmp(phase, "Succeeded") == 0 || strcmp(phase, "Failed") == 0;
     struct wall created, deadline;
     if (iso_parse(json_string_or_empty(metadata, "creationTimestamp"), &created) == ISO_OK)

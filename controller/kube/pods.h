@@ -9,6 +9,7 @@
 #define POD_BUDGET_EXEMPT_LABEL "pgvigil/budget-exempt"
 #define POD_DETACHED_LABEL "pgvigil/detached"
 #define POD_REPLACING_FINALIZER "pgvigil/replacing"
+#define POD_REFITTING_FINALIZER "pgvigil/refitting"
 #define POD_SOURCE_ANNOTATION "pgvigil/replacing-from"
 
 /* Parses a Pod object. `label_key` is the key of the role label. The fields that the labeller

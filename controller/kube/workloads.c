@@ -104,6 +104,16 @@ static int wanted_data_pods(const json_t *set)
     return raised && chart > 0 && chart < replicas ? chart : replicas;
 }
 
+static const char *replica_failure(const json_t *deployment)
+{
+    size_t at;
+    const json_t *condition;
+    json_array_foreach (json_at_path(deployment, "status.conditions"), at, condition)
+        if (text_equal(json_string_at(condition, "type"), "ReplicaFailure"))
+            return json_string_or_empty(condition, "message");
+    return "";
+}
+
 bool workloads_are_listed(const struct workloads *workloads)
 {
     return workloads->data.source.listed && workloads->witness.source.listed;
@@ -113,6 +123,8 @@ void workloads_fill_view(const struct workloads *workloads, struct rollout_view 
 {
     const json_t *set = workloads->data.object, *witness = workloads->witness.object;
     view->replicas = wanted_data_pods(set);
+    view->chart_replicas = annotated_replicas(set, ANNOTATIONS CHART_REPLICAS);
+    (void)text_copy(view->set_uid, sizeof(view->set_uid), json_text_at_path(set, "metadata.uid"));
     view->retained = spec_replicas(set) - view->replicas;
     (void)text_copy(view->revision, sizeof(view->revision),
                     json_text_at_path(set, "status.updateRevision"));
@@ -128,6 +140,10 @@ void workloads_fill_view(const struct workloads *workloads, struct rollout_view 
         spec_replicas(witness) > 0 && pods > json_int_at_path(witness, "status.updatedReplicas");
     view->witness_replacing = annotated_replicas(witness, ANNOTATIONS SCALED_TO) == 0;
     view->witness_scaling_down = spec_replicas(witness) == 0 && pods > 0;
+    view->witness_stopped = json_at_path(witness, "spec.replicas") != NULL &&
+                            spec_replicas(witness) == 0 && !view->witness_replacing;
+    view->witness_paused = json_true_at_path(witness, "spec.paused");
+    (void)text_copy(view->witness_failure, sizeof(view->witness_failure), replica_failure(witness));
 }
 
 const json_t *workloads_set(const struct workloads *workloads)

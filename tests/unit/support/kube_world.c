@@ -30,7 +30,7 @@ void kube_world_teardown(struct kube_world *world)
 {
     http_call_free(world->call);
     json_decref(world->set);
-    kube_watch_free(world->claims.watch);
+    claims_done(&world->claims);
     kube_events_free(world->warnings.events);
     kube_free(world->kube);
     http_free(world->http);

@@ -485,6 +485,21 @@ START_TEST(an_asynchronous_scale_in_keeps_the_last_leader)
 }
 END_TEST
 
+START_TEST(a_witness_at_zero_is_started_unless_the_cluster_is_being_stopped)
+{
+    install(2);
+    remove_pod(witness);
+    view.witness_stopped = true;
+    ck_assert_int_eq(after(WITNESS_STOPPED_MS - 1).step.action, ROLLOUT_WAIT);
+    ck_assert_int_eq(after(1).step.action, ROLLOUT_CREATE_WITNESS);
+    view.replicas = 0;
+    ck_assert_int_ne(after(3600000).step.action, ROLLOUT_CREATE_WITNESS);
+    view.replicas = 2;
+    view.witness_node[0] = '\0'; /* a new controller */
+    ck_assert_int_eq(action(), ROLLOUT_CREATE_WITNESS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("members");
@@ -525,6 +540,7 @@ int main(void)
     tcase_add_test(tcase, a_new_witness_that_has_not_voted_yet_stays_if_no_data_pod_is_pending);
     tcase_add_loop_test(tcase, of_two_witness_pods_the_ready_one_that_stays_is_the_voter, 0, 2);
     tcase_add_test(tcase, an_asynchronous_scale_in_keeps_the_last_leader);
+    tcase_add_test(tcase, a_witness_at_zero_is_started_unless_the_cluster_is_being_stopped);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

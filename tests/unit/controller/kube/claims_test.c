@@ -4,6 +4,7 @@
 
 #include "base/clean.h"
 #include "base/text.h"
+#include "controller/kube/retention.h"
 #include "tests/unit/support/kube_world.h"
 #include "tests/unit/support/suite.h"
 #include "tests/unit/support/until.h"
@@ -138,6 +139,57 @@ START_TEST(automatic_growth_needs_valid_percentages)
 }
 END_TEST
 
+static const struct {
+    const char *phase, *key, *value;
+    enum claim_binding binding;
+} bindings[] = {
+    { "Pending", "volumeName", "", BINDING_NONE },
+    { "Bound", "volumeName", "pvc-u-data-db-1", BINDING_OWN },
+    { "Bound", "volumeName", "pvc-older", BINDING_FOREIGN },
+    { "Pending", "volumeName", "pvc-older", BINDING_FOREIGN },
+    { "Lost", "volumeName", "", BINDING_FOREIGN },
+    { "Pending", "dataSource", "a snapshot", BINDING_FOREIGN },
+    { "Pending", "dataSourceRef", "a snapshot", BINDING_FOREIGN },
+    { "Pending", "selector", "labels", BINDING_FOREIGN },
+};
+
+START_TEST(a_claim_that_may_lead_to_older_data_is_foreign)
+{
+    change(json_pack("{s:{s:s},s:{s:s},s:{s:s}}", "metadata", "creationTimestamp",
+                     "2026-01-01T00:00:00Z", "status", "phase", bindings[_i].phase, "spec",
+                     bindings[_i].key, bindings[_i].value));
+    ck_assert_int_eq(claim->binding, bindings[_i].binding);
+}
+END_TEST
+
+START_TEST(a_labelled_claim_is_protected_from_pruning)
+{
+    struct retention retention = { .claims = &world.claims };
+    retention_step(&retention);
+    ck_assert_ptr_null(retention.call);
+    change(json_pack("{s:{s:{s:s,s:s}}}", "metadata", "labels", "app.kubernetes.io/instance", "db",
+                     "app.kubernetes.io/component", "data"));
+    ck_assert(claim->prunable);
+    retention_step(&retention);
+    WAIT_UNTIL(world.loop, !claim->prunable && retention.call == NULL);
+}
+END_TEST
+
+START_TEST(the_deletion_of_a_claim_in_the_pod_template_is_seen)
+{
+    kube_world_merge(&world, WORLD_CLAIMS "db-backup",
+                     json_pack("{s:{s:s}}", "metadata", "deletionTimestamp", "now"));
+    change(json_object());
+    claims_update(&world.claims, world.set);
+    ck_assert_str_eq(view->shared_deleting, "");
+    json_object_set_new(world.set, "spec",
+                        json_pack("{s:{s:{s:[{s:{s:s}}]}}}", "template", "spec", "volumes",
+                                  "persistentVolumeClaim", "claimName", "db-backup"));
+    claims_update(&world.claims, world.set);
+    ck_assert_str_eq(view->shared_deleting, "db-backup");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("claims");
@@ -151,6 +203,10 @@ int main(void)
     tcase_add_test(tcase, a_claim_that_was_deleted_while_the_watch_was_down_is_forgotten);
     tcase_add_test(tcase, nothing_is_wanted_or_known_without_the_statefulset);
     tcase_add_test(tcase, automatic_growth_needs_valid_percentages);
+    tcase_add_loop_test(tcase, a_claim_that_may_lead_to_older_data_is_foreign, 0,
+                        sizeof(bindings) / sizeof(bindings[0]));
+    tcase_add_test(tcase, a_labelled_claim_is_protected_from_pruning);
+    tcase_add_test(tcase, the_deletion_of_a_claim_in_the_pod_template_is_seen);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,155 @@
+#include "controller/core/diagnosis.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "controller/core/absence.h"
+#include "controller/core/labels.h"
+#include "controller/core/quorum.h"
+
+#define KEEP_RUNNING "Do not stop or uninstall the release, or drain a node. "
+
+/* Returns the next free entry, which counts once `n` is raised. */
+static struct problem *draft(struct diagnosis *diagnosis, enum problem_kind kind)
+{
+    diagnosis->problems[diagnosis->n] = (struct problem){ .kind = kind };
+    return &diagnosis->problems[diagnosis->n];
+}
+
+/* A primary needs a successor on claims that stay. */
+static bool may_give_up(const struct rollout_view *view, const struct pod *pod)
+{
+    const struct pod *primary = labels_primary(view->cluster, view->pods);
+    const struct pod *witness = quorum_witness_pod(view->pods);
+    for (int i = 0; i < view->replicas; i++) {
+        const struct pod *other = rollout_pod_at(view, i);
+        if (other != pod && (other == NULL || !other->ready || other->deleting))
+            return false;
+    }
+    return primary != NULL && !view->cluster->paused &&
+           (!view->witness_exists || (witness != NULL && witness->ready && !witness->deleting)) &&
+           (pod != primary || rollout_switchover_target(view, false) != NULL);
+}
+
+/* Names one step at a time. The primary's pod is never deleted, because its claims would go even if
+ * the handover failed. */
+static void advise_rescue(const struct rollout_view *view, const struct pod *next,
+                          struct problem *problem)
+{
+    if (view->storage->shared_deleting[0] != '\0' || next == NULL)
+        problem_write(
+            problem->remedy,
+            KEEP_RUNNING
+            "No new pod can mount %s. Copy its content to a new claim, and name that in the values, such as backup.volume.existingClaim. The rolling restart then also renews the members' claims",
+            view->storage->shared_deleting);
+    else if (!may_give_up(view, next))
+        problem_write(
+            problem->remedy, KEEP_RUNNING
+            "A rolling restart saves the data, but needs a primary, all other members, and no pause. Wait for those, or keep each volume: kubectl patch pv VOLUME -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'");
+    else if (strcmp(next->name, view->cluster->leader) == 0)
+        problem_write(
+            problem->remedy,
+            KEEP_RUNNING
+            "A rolling restart saves the data; doctor names each step. Now run: kubectl -n %s exec %s -c sidecar -- pgvigilctl switchover --leader %s --candidate %s --force",
+            view->namespace, next->name, next->name, rollout_switchover_target(view, false)->name);
+    else
+        problem_write(
+            problem->remedy,
+            KEEP_RUNNING
+            "A rolling restart saves the data; doctor names each step. Now run: kubectl -n %s delete pod %s",
+            view->namespace, next->name);
+}
+
+/* The claims of a lost node or of a departing pod are deleted on purpose. */
+static void find_deleted_claims(struct diagnosis *diagnosis, const struct rollout_view *view)
+{
+    const struct pod *next = NULL;
+    const char *example = view->storage->shared_deleting;
+    diagnosis->deleted_claims = example[0] != '\0';
+    for (int i = 0; i < LIMIT_MEMBERS; i++) {
+        const struct member_storage *member = &view->storage->members[i];
+        const struct pod *pod = rollout_pod_at(view, i);
+        if (pod == NULL || pod->deleting || pod->node_unreachable ||
+            storage_deleted_claim(member) == NULL)
+            continue;
+        for (enum claim_kind kind = CLAIM_DATA; kind < CLAIM_KINDS; kind++)
+            diagnosis->deleted_claims += member->claims[kind].deleting;
+        if (next == NULL || !pod->ready || strcmp(next->name, view->cluster->leader) == 0) {
+            next = pod;
+            example = storage_deleted_claim(member)->name;
+        }
+    }
+    if (diagnosis->deleted_claims == 0)
+        return;
+    struct problem *problem = draft(diagnosis, PROBLEM_CLAIM_DELETED);
+    problem_write(problem->message,
+                  "the claim %s%s been deleted; the data is lost when the pods are gone", example,
+                  diagnosis->deleted_claims > 1 ? " and others have" : " has");
+    advise_rescue(view, next, problem);
+    diagnosis->n++;
+}
+
+static bool stays_absent(const struct rollout_view *view, struct mono *since, bool expected,
+                         const struct pod *pod)
+{
+    mono_track_since(since, expected && view->replicas > 0 && (pod == NULL || !pod->ready),
+                     view->now);
+    return mono_true_for(*since, view->now, DIAGNOSIS_ABSENT_MS);
+}
+
+static void find_missing_members(struct diagnosis *diagnosis, const struct rollout_view *view)
+{
+    for (int i = 0; i < LIMIT_MEMBERS; i++) {
+        bool expected = i < view->replicas || i < view->chart_replicas;
+        if (!stays_absent(view, &diagnosis->absent_since[i], expected, rollout_pod_at(view, i)))
+            continue;
+        struct problem *problem = draft(diagnosis, PROBLEM_MEMBER_MISSING);
+        (void)snprintf(problem->member, sizeof(problem->member), "%s-%d", view->set, i);
+        diagnosis->n += absence_explain_data_member(view, i, problem);
+    }
+    if (!stays_absent(view, &diagnosis->witness_absent_since,
+                      view->storage->wanted[CLAIM_ETCD].size_bytes > 0,
+                      quorum_witness_pod(view->pods)))
+        return;
+    struct problem *problem = draft(diagnosis, PROBLEM_MEMBER_MISSING);
+    (void)snprintf(problem->member, sizeof(problem->member), "%s-witness", view->set);
+    diagnosis->n += absence_explain_witness(view, problem);
+}
+
+static void find_routing_problem(struct diagnosis *diagnosis, const struct diagnosis_input *input)
+{
+    const struct rollout_view *view = input->view;
+    const struct member *leader = cluster_member(view->cluster, view->cluster->leader);
+    bool serves = view->cluster->known && leader != NULL && leader->state == MEMBER_RUNNING &&
+                  member_role_leads(leader->role);
+    mono_track_since(&diagnosis->unrouted_since, serves && !input->routed, view->now);
+    if (!mono_true_for(diagnosis->unrouted_since, view->now, DIAGNOSIS_ROUTING_MS))
+        return;
+    struct problem *problem = draft(diagnosis, PROBLEM_ROUTING);
+    problem_write(problem->message, "the Service %s-primary does not lead to the primary %s",
+                  view->set, view->cluster->leader);
+    problem_write(
+        problem->remedy,
+        "Remove what stops the controller, such as a webhook or a changed Role. See: kubectl -n %s logs -l app.kubernetes.io/instance=%s,app.kubernetes.io/component=controller",
+        view->namespace, view->set);
+    diagnosis->n++;
+}
+
+void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input *input)
+{
+    diagnosis->n = 0;
+    find_deleted_claims(diagnosis, input->view);
+    find_routing_problem(diagnosis, input);
+    if (input->pods_known)
+        find_missing_members(diagnosis, input->view);
+    if (input->watch_failure == NULL)
+        return;
+    struct problem *problem = draft(diagnosis, PROBLEM_WATCH);
+    problem_write(problem->message,
+                  "the controller reacts late or not at all, because it cannot watch %s",
+                  input->watch_failure);
+    problem_write(
+        problem->remedy,
+        "Check the API server. Restore a changed Role with: helm upgrade RELEASE CHART --reuse-values");
+    diagnosis->n++;
+}

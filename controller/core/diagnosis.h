@@ -1,0 +1,27 @@
+#pragma once
+/* Finds the problems that only the controller can see. No I/O. */
+#include "controller/core/problem.h"
+#include "controller/core/rollout.h"
+
+enum {
+    DIAGNOSIS_ABSENT_MS = 45000, /* a restart takes less, even with a volume to attach */
+    DIAGNOSIS_ROUTING_MS = 15000,
+    DIAGNOSIS_MAX = LIMIT_MEMBERS + 4,
+};
+
+struct diagnosis_input {
+    const struct rollout_view *view;
+    bool pods_known;
+    bool routed;               /* the Service leads to the leader's pod alone */
+    const char *watch_failure; /* NULL if all watches work */
+};
+
+/* Start with a zeroed struct. */
+struct diagnosis {
+    struct mono absent_since[LIMIT_MEMBERS], witness_absent_since, unrouted_since;
+    int deleted_claims; /* claims that were deleted while a member runs on them */
+    size_t n;
+    struct problem problems[DIAGNOSIS_MAX];
+};
+
+void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input *input);

@@ -1,0 +1,20 @@
+#pragma once
+/* A lasting problem that needs an administrator, with its cause and remedy. Plain data. */
+#include "controller/core/storage.h"
+
+enum { PROBLEM_TEXT = 1000 };
+
+enum problem_kind { PROBLEM_CLAIM_DELETED, PROBLEM_MEMBER_MISSING, PROBLEM_ROUTING, PROBLEM_WATCH };
+
+struct problem {
+    enum problem_kind kind;
+    char member[LIMIT_KUBE_NAME]; /* "": the whole release */
+    char message[PROBLEM_TEXT];
+    char remedy[PROBLEM_TEXT];
+    /* The objects whose Events have the details; "" where there is none */
+    char object_uids[CLAIM_KINDS][LIMIT_UID];
+};
+
+/* Sets `message` or `remedy`. A text that is too long ends in "...". */
+void problem_write(char text[PROBLEM_TEXT], const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
