@@ -15,24 +15,31 @@ if [ -e /etc/pgvigil/app ]; then
     echo "the application's Secret: the user name $user is reserved; choose another" >&2
     exit 1 ;;
   esac
+  # \password reads the password twice, and sends only a verifier. Its prompts are of no interest.
+  password=$(tr -d '\r\n' </etc/pgvigil/app/password)
+  said=$(printf '%s\n%s\n' "$password" "$password" | psql -X -q -v ON_ERROR_STOP=1 -v name="$user" -f /dev/fd/3 "$1" 2>&1 3<<'SQL'
+\encoding UTF8
+SET log_statement = 'none';
+SET log_min_duration_statement = -1;
+SET log_min_error_statement = 'panic';
+SET pg_stat_statements.track_utility = off;
+SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
+\password :"name"
+ALTER ROLE :"name" LOGIN;
+SQL
+  ) || { printf '%s\n' "$said" >&2; exit 1; }
 fi
 
 psql -X -q -v ON_ERROR_STOP=1 -v has_app="$(has app)" -v has_superuser_sql="$(has superuser.sql)" \
   -v has_init_sql="$(has init.sql)" "$1" <<'SQL'
 \if :has_app
--- Creates the application's role and database and connects to it. The options and extensions of its entry in
+-- Creates the application's database and connects to it. The options and extensions of its entry in
 -- `databases` are used as in sidecar/postgres/declared/sql.c. An extension that fails does not stop the bootstrap;
--- the sidecar retries and reports it. Statements that may contain passwords are not logged.
+-- the sidecar retries and reports it.
 \set name `cat /etc/pgvigil/app/user`
-\set password `cat /etc/pgvigil/app/password`
 \set db `cat /etc/pgvigil/app/dbname`
 \set databases `cat /etc/pgvigil/databases.json`
 \encoding UTF8
-SET log_statement = 'none';
-SET log_min_duration_statement = -1;
-SET log_min_error_statement = 'panic';
-SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
-ALTER ROLE :"name" LOGIN PASSWORD :'password';
 SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
   FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
   WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec
@@ -70,6 +77,7 @@ ALTER DATABASE :"db" SET pgvigil.first = 'partial';
 SET log_statement = 'none';
 SET log_min_duration_statement = -1;
 SET log_min_error_statement = 'panic';
+SET pg_stat_statements.track_utility = off;
 \ir /etc/pgvigil/superuser.sql
 RESET SESSION AUTHORIZATION;
 RESET ROLE;
