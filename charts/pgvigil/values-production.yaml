@@ -12,7 +12,10 @@ postgresql:
   tuning: auto
 storage:
   data: {size: 100Gi}
+  # etcd: {size: 4Gi}   # for disks with a minimum size, such as GKE's Hyperdisk
 spreadOver: topology.kubernetes.io/zone
+# With three zones, set this at installation. Otherwise two voters can end up in one zone.
+# spreadRequired: true
 
 pooler:
   enabled: true
@@ -26,6 +29,8 @@ backup:
 
 # Also set networkPolicy.monitoring to your Prometheus: the exporter's port has no authentication.
 monitoring:
+  # kube-prometheus-stack silently ignores monitors and rules without this label. Use the name of its Helm release.
+  labels: {release: kube-prometheus-stack}
   postgres: true
   podMonitor: true
   prometheusRule: true

@@ -199,7 +199,9 @@ pooler:
     # balancer requires None.
     sessionAffinity: ClientIP
 
-# The Service <release>-primary.
+# The Service <release>-primary. It, service.replicas and pooler.service also accept labels, nodePort, clusterIP,
+# externalIPs, loadBalancerClass, loadBalancerIP, allocateLoadBalancerNodePorts, healthCheckNodePort,
+# externalTrafficPolicy, internalTrafficPolicy and trafficDistribution. service.replicas inherits loadBalancerClass.
 service:
   type: ClusterIP
   annotations: {}
@@ -353,11 +355,14 @@ terminationGracePeriodSeconds: 120
 antiAffinity: ""
 # Topology key over which the etcd voters are spread if possible, such as topology.kubernetes.io/zone.
 spreadOver: ""
+# Leave a member Pending instead of spreading unevenly. Every node then needs the label spreadOver.
+spreadRequired: false
 nodeSelector: {}
 tolerations: []
 # Added to the rules of antiAffinity. The test pod and the rollout hook get only nodeAffinity.
 affinity: {}
 priorityClassName: ""
+# Pods opt out of Istio and Linkerd unless these set sidecar.istio.io/inject, istio.io/dataplane-mode or linkerd.io/inject.
 podAnnotations: {}
 podLabels: {}
 

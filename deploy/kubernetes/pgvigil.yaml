@@ -316,24 +316,31 @@ data:
         echo "the application's Secret: the user name $user is reserved; choose another" >&2
         exit 1 ;;
       esac
+      # \password reads the password twice, and sends only a verifier. Its prompts are of no interest.
+      password=$(tr -d '\r\n' </etc/pgvigil/app/password)
+      said=$(printf '%s\n%s\n' "$password" "$password" | psql -X -q -v ON_ERROR_STOP=1 -v name="$user" -f /dev/fd/3 "$1" 2>&1 3<<'SQL'
+    \encoding UTF8
+    SET log_statement = 'none';
+    SET log_min_duration_statement = -1;
+    SET log_min_error_statement = 'panic';
+    SET pg_stat_statements.track_utility = off;
+    SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
+    \password :"name"
+    ALTER ROLE :"name" LOGIN;
+    SQL
+      ) || { printf '%s\n' "$said" >&2; exit 1; }
     fi
     
     psql -X -q -v ON_ERROR_STOP=1 -v has_app="$(has app)" -v has_superuser_sql="$(has superuser.sql)" \
       -v has_init_sql="$(has init.sql)" "$1" <<'SQL'
     \if :has_app
-    -- Creates the application's role and database and connects to it. The options and extensions of its entry in
+    -- Creates the application's database and connects to it. The options and extensions of its entry in
     -- `databases` are used as in sidecar/postgres/declared/sql.c. An extension that fails does not stop the bootstrap;
-    -- the sidecar retries and reports it. Statements that may contain passwords are not logged.
+    -- the sidecar retries and reports it.
     \set name `cat /etc/pgvigil/app/user`
-    \set password `cat /etc/pgvigil/app/password`
     \set db `cat /etc/pgvigil/app/dbname`
     \set databases `cat /etc/pgvigil/databases.json`
     \encoding UTF8
-    SET log_statement = 'none';
-    SET log_min_duration_statement = -1;
-    SET log_min_error_statement = 'panic';
-    SELECT format('CREATE ROLE %I', :'name') WHERE NOT EXISTS (SELECT FROM pg_roles WHERE rolname = :'name') \gexec
-    ALTER ROLE :"name" LOGIN PASSWORD :'password';
     SELECT format('DROP DATABASE %I WITH (FORCE)', datname)
       FROM pg_database d JOIN pg_db_role_setting s ON s.setdatabase = d.oid AND s.setrole = 0
       WHERE datname = :'db' AND datconnlimit = 0 AND 'pgvigil.first=partial' = ANY (setconfig) \gexec
@@ -371,6 +378,7 @@ data:
     SET log_statement = 'none';
     SET log_min_duration_statement = -1;
     SET log_min_error_statement = 'panic';
+    SET pg_stat_statements.track_utility = off;
     \ir /etc/pgvigil/superuser.sql
     RESET SESSION AUTHORIZATION;
     RESET ROLE;
@@ -401,7 +409,7 @@ metadata:
     app.kubernetes.io/version: "0.5.0"
     helm.sh/chart: pgvigil-0.5.0
   annotations:
-    pgvigil/revision: "cd30e15214047d9c"
+    pgvigil/revision: "52d056a2657efb7e"
     pgvigil/tls: "auto"
     pgvigil/bootstrap: "fe2fcd7f1bbc5463"
 data:
@@ -437,7 +445,7 @@ metadata:
     app.kubernetes.io/version: "0.5.0"
     helm.sh/chart: pgvigil-0.5.0
 data:
-  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"cd30e15214047d9c\",\"roles\":[]}"
+  roles.json: "{\"application\":{\"keep_existing\":true,\"secret\":{\"key\":\"password\",\"name\":\"db-app\"}},\"databases\":[],\"revision\":\"52d056a2657efb7e\",\"roles\":[]}"
 
 ---
 # Source: pgvigil/templates/rbac.yaml
@@ -515,7 +523,7 @@ rules:
     verbs: [get, patch]
   - apiGroups: [""]
     resources: [events]
-    verbs: [create, patch]
+    verbs: [create, patch, list]
 ---
 # Source: pgvigil/templates/rbac.yaml
 apiVersion: rbac.authorization.k8s.io/v1
@@ -565,10 +573,10 @@ kind: Service
 metadata:
   name: db-primary
   labels: 
-    app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/version: 0.5.0
     helm.sh/chart: pgvigil-0.5.0
 spec:
   type: ClusterIP
@@ -588,10 +596,10 @@ kind: Service
 metadata:
   name: db-replicas
   labels: 
-    app.kubernetes.io/name: pgvigil
     app.kubernetes.io/instance: db
     app.kubernetes.io/managed-by: Helm
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/name: pgvigil
+    app.kubernetes.io/version: 0.5.0
     helm.sh/chart: pgvigil-0.5.0
 spec:
   type: ClusterIP
@@ -634,9 +642,12 @@ spec:
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/version: "0.5.0"
+        istio.io/dataplane-mode: "none"
+        sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: controller
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
+        linkerd.io/inject: disabled
     spec:
       serviceAccountName: db-controller
       automountServiceAccountToken: true
@@ -764,7 +775,11 @@ spec:
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/version: "0.5.0"
+        istio.io/dataplane-mode: "none"
+        sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: ready
+      annotations: 
+        linkerd.io/inject: disabled
     spec:
       # Also removes the pod from a lost node, where it would block Recreate.
       terminationGracePeriodSeconds: 0
@@ -788,7 +803,7 @@ spec:
       initContainers:
         - name: rollout
           # Each attempt reads the certificates again.
-          command: [/bin/sh, -c, 'until pgvigilctl rollout cd30e15214047d9c --wait --timeout 60; do sleep 1; done']
+          command: [/bin/sh, -c, 'until pgvigilctl rollout 52d056a2657efb7e --wait --timeout 60; do sleep 1; done']
           image: pgvigil/sidecar:0.5.0
           imagePullPolicy: IfNotPresent
           securityContext: 
@@ -850,10 +865,12 @@ metadata:
     app.kubernetes.io/version: "0.5.0"
     helm.sh/chart: pgvigil-0.5.0
   annotations:
-    pgvigil/revision: "cd30e15214047d9c"
+    pgvigil/revision: "52d056a2657efb7e"
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
+  # A new witness waits for the data pods, which Argo CD would soon show as Degraded.
+  progressDeadlineSeconds: 86400
   strategy:
     type: RollingUpdate
     # A new template only adds a gated pod. The running witness stays until the controller removes it.
@@ -870,12 +887,15 @@ spec:
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/version: "0.5.0"
+        istio.io/dataplane-mode: "none"
+        sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: witness
         pgvigil/member: "true"
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,etcd
         kubectl.kubernetes.io/default-container: sidecar
         pgvigil/config: "3ba40ed5c7a83f1d"
+        linkerd.io/inject: disabled
     spec:
       hostname: db-witness
       subdomain: db
@@ -1031,7 +1051,7 @@ metadata:
     app.kubernetes.io/version: "0.5.0"
     helm.sh/chart: pgvigil-0.5.0
   annotations:
-    pgvigil/revision: "cd30e15214047d9c"
+    pgvigil/revision: "52d056a2657efb7e"
     pgvigil/replicas: "2"
     pgvigil/storage: "{\"data\":{\"size\":\"10Gi\",\"storageClass\":\"\"},\"etcd\":{\"size\":\"1Gi\",\"storageClass\":\"\"}}"
 spec:
@@ -1053,12 +1073,15 @@ spec:
         app.kubernetes.io/instance: db
         app.kubernetes.io/managed-by: Helm
         app.kubernetes.io/version: "0.5.0"
+        istio.io/dataplane-mode: "none"
+        sidecar.istio.io/inject: "false"
         app.kubernetes.io/component: data
         pgvigil/member: "true"
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: run,tmp,socket,shm
         kubectl.kubernetes.io/default-container: postgres
         pgvigil/config: "06e6336025f6a602"
+        linkerd.io/inject: disabled
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false

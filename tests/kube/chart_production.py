@@ -1,16 +1,23 @@
-"""Checks of automatic tuning and postgres_exporter. tests/kube/render runs them."""
+"""Checks of the values for production and for clouds. tests/kube/render runs them."""
 
-from chart_values import check, pods, refused, render, settings
+import json
+
+from chart_values import EVERYTHING, check, one, pods, refused, render, settings
 
 
 @check
 def tuning(release):
     def parameters(postgresql, **more):
-        return settings(render(release, {"postgresql": postgresql, **more}))["postgresql"]["parameters"]
+        objects = render(release, {"postgresql": postgresql, **more})
+        shared = settings(objects)["postgresql"]["parameters"]
+        tuned = json.loads(pods(objects)["data"]["metadata"]["annotations"].get("pgvigil/tuning", "{}"))
+        assert "effective_cache_size" not in shared
+        return shared | tuned.get("postgresql", {}).get("parameters", {})
 
     assert parameters({}) == {"max_connections": 100, "shared_buffers": "128MB"}
     assert parameters({"parameters": {"shared_buffers": None}}) == {"max_connections": 100}
     assert parameters({"tuning": "auto"})["shared_buffers"] == "64MB"
+    assert parameters({"tuning": "auto"}, settings={"postgresql": {"parameters": {"work_mem": 99}}})["work_mem"] == 99
     for memory in ("8Gi", 8 << 30):
         assert parameters({"tuning": "auto", "parameters": {"Shared_Buffers": "128MB", "max_connections": "200"}},
                           postgres={"resources": {"limits": {"memory": memory}}}, storage={"wal": {"size": "8Gi"}}) == {
@@ -26,3 +33,42 @@ def the_exporter_has_only_its_own_password(release):
     container = pods(render(release, values))["data"]["spec"]["containers"][-1]
     assert [mount["name"] for mount in container["volumeMounts"]] == ["pgvigil-exporter", "tmp"]
     refused(release, {**values, "roles": [{"name": "postgres_exporter"}]}, "monitoring.postgres")
+
+
+@check
+def service_fields(release):
+    objects = render(release, {
+        "service": {"type": "LoadBalancer", "loadBalancerClass": "a/b", "externalTrafficPolicy": "Local",
+                    "nodePort": 30001, "labels": {"pool": "x"}, "replicas": {"allocateLoadBalancerNodePorts": False}},
+        "pooler": {"enabled": True, "service": {"type": "NodePort", "nodePort": 30002}}})
+    specs = [one(objects, "Service", f"shop-{name}")["spec"] for name in ("primary", "replicas", "pooler")]
+    assert [spec["ports"][0].get("nodePort") for spec in specs] == [30001, None, 30002]
+    assert [spec.get("loadBalancerClass") for spec in specs] == ["a/b", "a/b", None]
+    assert specs[0]["externalTrafficPolicy"] == "Local" and specs[1]["allocateLoadBalancerNodePorts"] is False
+    assert one(objects, "Service", "shop-primary")["metadata"]["labels"]["pool"] == "x"
+    refused(release, {"service": {"externalTrafficPolicy": "local"}}, "externalTrafficPolicy")
+
+
+@check
+def pods_stay_out_of_meshes_unless_asked(release):
+    def marks(pod):
+        both = pod["metadata"]["labels"] | pod["metadata"]["annotations"]
+        return [both[key] for key in ("sidecar.istio.io/inject", "istio.io/dataplane-mode", "linkerd.io/inject")]
+
+    for pod in pods(render(release, {**EVERYTHING, "pooler": {"enabled": True}, "podLabels": None,
+                                     "podAnnotations": None})).values():
+        assert marks(pod) == ["false", "none", "disabled"]
+    asked = {"podLabels": {"sidecar.istio.io/inject": "true"}, "podAnnotations": {"linkerd.io/inject": "enabled"}}
+    assert marks(pods(render(release, asked))["data"]) == ["true", "none", "enabled"]
+
+
+@check
+def members_can_be_forced_into_separate_zones(release):
+    found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True}))
+    assert [found[part]["spec"]["topologySpreadConstraints"][0]["whenUnsatisfiable"]
+            for part in ("data", "witness", "controller")] == ["DoNotSchedule", "DoNotSchedule", "ScheduleAnyway"]
+
+
+@check
+def a_bucket_with_a_dot_is_refused(release):
+    refused(release, {"backup": {"enabled": True, "s3": {"bucket": "a.b"}}}, "backup.s3.bucket")

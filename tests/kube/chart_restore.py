@@ -66,7 +66,7 @@ def verification_job(release):
     objects = render(release, {"backup": {**backup, "verify": {"schedule": "@weekly"}},
                                "podLabels": {"team": "shop"}, "podAnnotations": {"mesh": "off"}})
     pod = one(objects, "CronJob", "shop-verify")["spec"]["jobTemplate"]["spec"]["template"]
-    assert pod["metadata"]["labels"]["team"] == "shop" and pod["metadata"]["annotations"] == {"mesh": "off"}
+    assert pod["metadata"]["labels"]["team"] == "shop" and pod["metadata"]["annotations"]["mesh"] == "off"
     spec = pod["spec"]
     volumes = {volume["name"] for volume in spec["volumes"]}
     assert {m["name"] for c in spec["initContainers"] + spec["containers"] for m in c["volumeMounts"]} == volumes

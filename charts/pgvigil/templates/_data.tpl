@@ -58,6 +58,7 @@ pgvigil:
 {{- end }}
 
 {{- define "pgvigil.dataTemplate" -}}
+{{- $tuned := include "pgvigil.podParameters" . | fromJson -}}
 metadata:
   labels:
     {{- include "pgvigil.basePodLabels" . | nindent 4 }}
@@ -69,6 +70,10 @@ metadata:
   annotations:
     {{- include "pgvigil.podAnnotations" (dict "root" . "container" "postgres" "volumes" (printf "run,tmp,socket,shm%s" (ternary ",etcd" "" (eq (include "pgvigil.external" .) "true")))
         "config" (include "pgvigil.dataConfigWithoutBootstrap" .)) | nindent 4 }}
+    {{- /* Not in the ConfigMap, whose new content would reach an old pod when its container restarts. */}}
+    {{- with $tuned }}
+    pgvigil/tuning: {{ dict "postgresql" (dict "parameters" .) | toJson | quote }}
+    {{- end }}
     {{- /* Webhooks for workload identity read the ServiceAccount only when a pod is created. */}}
     {{- with and (include "pgvigil.usesPgbackrest" .) ((.Values.backup).serviceAccount).annotations }}
     pgvigil/identity: {{ toJson . | sha256sum | trunc 16 | quote }}
@@ -105,7 +110,7 @@ spec:
       image: {{ include "pgvigil.image" (dict "root" . "image" .Values.sidecar.image) }}
       imagePullPolicy: {{ .Values.imagePullPolicy }}
       restartPolicy: Always
-      command: [pgvigil-guard, --supervise, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}, --, pgvigil-sidecar, /etc/pgvigil/pgvigil.yml]
+      command: [pgvigil-guard, --supervise, --grace, {{ .Values.terminationGracePeriodSeconds | quote }}, --, pgvigil-sidecar, /etc/pgvigil{{ if not $tuned }}/pgvigil.yml{{ end }}]
       env:
         - name: PGVIGIL_NAME
           valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -127,6 +132,9 @@ spec:
         - {name: socket, mountPath: /var/run/postgresql}
         {{- /* Pinned by subPath on purpose: a change replaces the pods one at a time instead of reaching all at once. */}}
         - {name: config, mountPath: /etc/pgvigil/pgvigil.yml, subPath: data.yml, readOnly: true}
+        {{- if $tuned }}
+        - {name: pgvigil-tuning, mountPath: /etc/pgvigil/tuning.yml, subPath: tuning.yml, readOnly: true}
+        {{- end }}
         - {name: pgvigil-roles, mountPath: /etc/pgvigil/roles, readOnly: true}
         - {name: data, mountPath: /var/lib/postgresql/data}
         - {name: etcd, mountPath: /var/lib/etcd}
@@ -215,6 +223,11 @@ spec:
     {{- end }}
     - name: config
       configMap: {name: {{ include "pgvigil.fullname" . }}-config}
+    {{- if $tuned }}
+    - name: pgvigil-tuning
+      downwardAPI:
+        items: [{path: tuning.yml, fieldRef: {apiVersion: v1, fieldPath: "metadata.annotations['pgvigil/tuning']"}}]
+    {{- end }}
     - name: pgvigil-roles
       secret: {secretName: {{ include "pgvigil.fullname" . }}-roles, defaultMode: 0440, optional: true}
     {{- if .Values.postgresql.database }}

@@ -33,9 +33,22 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | splitList "+" | fi
 {{ include "pgvigil.chartLabels" . }}{{ include "pgvigil.commonLabels" (dict "root" .) }}
 {{- end }}
 
+{{/* These two keep a pod out of service meshes, whose proxies etcd rejects. The user's own keys take precedence. */}}
+{{- define "pgvigil.meshLabels" -}}
+{{- range $key, $value := dict "sidecar.istio.io/inject" "false" "istio.io/dataplane-mode" "none" }}
+{{- if not (hasKey (merge (dict) (default dict $.Values.podLabels) (default dict $.Values.podAnnotations) (default dict $.Values.commonLabels)) $key) }}
+{{ $key }}: {{ quote $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "pgvigil.userPodAnnotations" -}}
+{{ merge (dict) (default dict .Values.podAnnotations) (dict "linkerd.io/inject" "disabled") | toYaml }}
+{{- end }}
+
 {{/* For a pod that also gets podLabels, which take precedence over commonLabels. */}}
 {{- define "pgvigil.basePodLabels" -}}
-{{ include "pgvigil.chartPodLabels" . }}{{ include "pgvigil.commonLabels" (dict "root" . "except" .Values.podLabels) }}
+{{ include "pgvigil.chartPodLabels" . }}{{ include "pgvigil.commonLabels" (dict "root" . "except" .Values.podLabels) }}{{ include "pgvigil.meshLabels" . }}
 {{- end }}
 
 {{/* For an object with labels of its own in `more`, which take precedence over commonLabels. */}}
@@ -231,7 +244,7 @@ affinity:
 topologySpreadConstraints:
   - topologyKey: {{ . }}
     maxSkew: 1
-    whenUnsatisfiable: ScheduleAnyway
+    whenUnsatisfiable: {{ if and $.root.Values.spreadRequired (has "data" $.components) }}DoNotSchedule{{ else }}ScheduleAnyway{{ end }}
     labelSelector: {{ include "pgvigil.components" $ | nindent 6 }}
 {{- end }}
 {{- end }}
@@ -247,6 +260,14 @@ matchExpressions:
 matchLabels: {{ include "pgvigil.selector" . | nindent 2 }}
 matchExpressions:
   - {key: statefulset.kubernetes.io/pod-name, operator: In, values: [{{ include "pgvigil.fullname" . }}-0, {{ include "pgvigil.fullname" . }}-1]}
+{{- end }}
+
+{{/* The values of a Service that go into its spec as they are. */}}
+{{- define "pgvigil.serviceFields" -}}
+{{- range $key, $value := pick . "loadBalancerClass" "loadBalancerIP" "allocateLoadBalancerNodePorts" "healthCheckNodePort"
+    "externalTrafficPolicy" "internalTrafficPolicy" "trafficDistribution" "externalIPs" "clusterIP" }}
+  {{ $key }}: {{ toJson $value }}
+{{- end }}
 {{- end }}
 
 {{- define "pgvigil.memberPorts" -}}
@@ -373,9 +394,7 @@ readinessProbe:
 cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: {{ .volumes }}
 kubectl.kubernetes.io/default-container: {{ .container }}
 pgvigil/config: {{ .config | sha256sum | trunc 16 | quote }}
-{{- with .root.Values.podAnnotations }}
-{{ toYaml . }}
-{{- end }}
+{{ include "pgvigil.userPodAnnotations" .root }}
 {{- end }}
 
 {{/* What the controller has to bring about: the pods, and the settings, for which no pod is made anew. It compares the text

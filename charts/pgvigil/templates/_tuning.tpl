@@ -7,8 +7,17 @@
 {{- if not (and (kindIs "invalid" $value) (hasKey $defaults (lower $name))) }}{{ $_ := set $parameters $name $value }}{{ end }}
 {{- $_ := unset $defaults (lower $name) }}
 {{- end }}
+{{- range $name, $_ := include "pgvigil.podParameters" . | fromJson }}{{ $_ := unset $defaults $name }}{{ end }}
 {{- range $name, $value := $defaults }}{{ $_ := set $parameters $name $value }}{{ end }}
 {{- toJson $parameters }}
+{{- end }}
+
+{{/* The tuned parameters that depend on the pod's memory, and so belong to the pod and not to the cluster. As JSON. */}}
+{{- define "pgvigil.podParameters" -}}
+{{- $own := dict }}
+{{- if eq (toString .Values.postgresql.tuning) "auto" }}{{ $own = omit (include "pgvigil.tuned" . | fromYaml) "max_wal_size" "min_wal_size" }}{{ end }}
+{{- range keys (default dict .Values.postgresql.parameters) (default dict ((.Values.settings).postgresql).parameters) }}{{ $_ := unset $own (lower .) }}{{ end }}
+{{- toJson $own }}
 {{- end }}
 
 {{/* Volumes grow without a restart, so only parameters that a reload applies depend on them. */}}

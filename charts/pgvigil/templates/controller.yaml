@@ -26,9 +26,7 @@ spec:
         {{- end }}
       annotations:
         cluster-autoscaler.kubernetes.io/safe-to-evict-local-volumes: tmp
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "pgvigil.userPodAnnotations" . | nindent 8 }}
     spec:
       serviceAccountName: {{ $name }}
       automountServiceAccountToken: true

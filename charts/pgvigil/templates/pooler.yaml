@@ -18,7 +18,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  labels: {{ include "pgvigil.labelsWith" (dict "root" . "more" (default dict $service.labels)) | nindent 4 }}
   {{- with $service.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
@@ -29,6 +29,7 @@ spec:
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
   {{- end }}
+  {{- include "pgvigil.serviceFields" $service }}
   ipFamilyPolicy: PreferDualStack
   # A request to cancel a query is a new connection, and must reach the same pooler.
   sessionAffinity: {{ $service.sessionAffinity | default "ClientIP" }}
@@ -36,7 +37,7 @@ spec:
     {{- include "pgvigil.selector" . | nindent 4 }}
     app.kubernetes.io/component: pooler
   ports:
-    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 6432}
+    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 6432{{ with $service.nodePort }}, nodePort: {{ . }}{{ end }}}
 ---
 apiVersion: apps/v1
 kind: Deployment
@@ -46,6 +47,8 @@ metadata:
 spec:
   replicas: {{ $replicas }}
   revisionHistoryLimit: 2
+  # A pooler waits for the primary, and a restore can take hours.
+  progressDeadlineSeconds: 86400
   strategy:
     type: RollingUpdate
     rollingUpdate: {maxSurge: 1, maxUnavailable: 0}
@@ -62,12 +65,11 @@ spec:
         {{- with include "pgvigil.commonLabels" (dict "root" . "except" .Values.podLabels) | trim }}
         {{- . | nindent 8 }}
         {{- end }}
+        {{- include "pgvigil.meshLabels" . | trim | nindent 8 }}
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toYaml . | nindent 8 }}
-      {{- end }}
+      annotations: {{ include "pgvigil.userPodAnnotations" . | nindent 8 }}
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
@@ -192,5 +194,6 @@ spec:
       relabelings:
         # The alerts take a job with pgvigil in its name for a member.
         - {targetLabel: job, replacement: pooler}
+        - {targetLabel: scope, replacement: {{ include "pgvigil.fullname" . | quote }}}
 {{- end }}
 {{ end -}}

@@ -25,9 +25,7 @@ spec:
         {{- with .Values.podLabels }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{ toYaml . | nindent 8 }}
-      {{- end }}
+      annotations: {{ include "pgvigil.userPodAnnotations" . | nindent 8 }}
     spec:
       # Also removes the pod from a lost node, where it would block Recreate.
       terminationGracePeriodSeconds: 0

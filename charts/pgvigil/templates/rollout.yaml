@@ -19,6 +19,9 @@ spec:
       labels:
         {{- include "pgvigil.labels" . | nindent 8 }}
         app.kubernetes.io/component: rollout
+        {{- include "pgvigil.meshLabels" . | trim | nindent 8 }}
+      annotations:
+        linkerd.io/inject: disabled
     spec:
       restartPolicy: Never
       {{- include "pgvigil.waiterPod" . | nindent 6 }}

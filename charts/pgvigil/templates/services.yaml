@@ -22,7 +22,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "pgvigil.fullname" . }}-primary
-  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  labels: {{ include "pgvigil.labelsWith" (dict "root" . "more" (default dict .Values.service.labels)) | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
@@ -31,6 +31,7 @@ spec:
   {{- with .Values.service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
+  {{- include "pgvigil.serviceFields" .Values.service }}
   ipFamilyPolicy: PreferDualStack
   # The label is stricter than the probe, and faster.
   publishNotReadyAddresses: true
@@ -44,7 +45,7 @@ spec:
     app.kubernetes.io/component: nobody
     {{- end }}
   ports:
-    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432}
+    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432{{ with .Values.service.nodePort }}, nodePort: {{ . }}{{ end }}}
 ---
 {{- /* Absent where an upgrade reuses the values of a release from before it. */}}
 {{- $replicas := .Values.service.replicas | default dict }}
@@ -52,7 +53,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ include "pgvigil.fullname" . }}-replicas
-  labels: {{ include "pgvigil.labels" . | nindent 4 }}
+  labels: {{ include "pgvigil.labelsWith" (dict "root" . "more" (default dict $replicas.labels)) | nindent 4 }}
   {{- with $replicas.annotations }}
   annotations: {{ toYaml . | nindent 4 }}
   {{- end }}
@@ -62,11 +63,14 @@ spec:
   {{- with $replicas.loadBalancerSourceRanges | default .Values.service.loadBalancerSourceRanges }}
   loadBalancerSourceRanges: {{ toJson . }}
   {{- end }}
+  {{- /* Without the primary's class it could be a public load balancer. */}}
+  {{- $replicas = merge (deepCopy $replicas) (pick .Values.service "loadBalancerClass") }}
   {{- end }}
+  {{- include "pgvigil.serviceFields" $replicas }}
   ipFamilyPolicy: PreferDualStack
   selector:
     {{- include "pgvigil.selector" . | nindent 4 }}
     {{ include "pgvigil.role" (dict "root" . "role" "replica") }}
   ports:
-    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432}
+    - {name: postgres, port: {{ .Values.service.port }}, targetPort: 5432{{ with $replicas.nodePort }}, nodePort: {{ . }}{{ end }}}
 {{ end -}}

@@ -35,9 +35,7 @@ spec:
             {{- with .Values.podLabels }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.podAnnotations }}
-          annotations: {{ toYaml . | nindent 12 }}
-          {{- end }}
+          annotations: {{ include "pgvigil.userPodAnnotations" . | nindent 12 }}
         spec:
           restartPolicy: Never
           serviceAccountName: {{ include "pgvigil.dataAccount" . }}

@@ -10,6 +10,8 @@ metadata:
 spec:
   # replicas is left at its default of 1, because the controller replaces the witness by scaling to 0 and back.
   revisionHistoryLimit: 2
+  # A new witness waits for the data pods, which Argo CD would soon show as Degraded.
+  progressDeadlineSeconds: 86400
   strategy:
     type: RollingUpdate
     {{- if include "pgvigil.controllerManagesWitness" . }}

@@ -57,9 +57,10 @@ def ask(path, **parameters):
         return json.load(response)["data"]
 
 
-def check_queries():
+def check_queries(release):
     panels = json.loads(Path(CHART, "files/dashboard.json").read_text())["panels"]
-    queries = [target["expr"].replace("$scope", "db") for panel in panels for target in panel["targets"]]
+    queries = [target["expr"].replace("$scope", "db").replace("$cluster", "").replace("$namespace", release.namespace)
+               for panel in panels for target in panel["targets"]]
     missing = [query for query in queries if not any(name in query for name in EMPTY)]
     count = len(missing)
     missing += ["sum(pg_up) == 2", "min(pg_scrape_collector_success) == 1", "max(pg_exporter_last_scrape_error) == 0"]
@@ -107,7 +108,7 @@ def production(context):
         rotated = time.time()
         wait_for("both exporters to log in with it",
                  lambda: ask("query", query=f"sum(pg_up and timestamp(pg_up) > {rotated}) == 2")["result"], 120, 3)
-        count = check_queries()
+        count = check_queries(release)
         return f"{count} queries return data; {context.settle(began)}"
     finally:
         if prometheus:

@@ -8,7 +8,9 @@ metadata:
   labels:
     {{- include "pgvigil.labels" . | nindent 4 }}
     app.kubernetes.io/component: test
+    {{- include "pgvigil.meshLabels" . | trim | nindent 4 }}
   annotations:
+    linkerd.io/inject: disabled
     helm.sh/hook: test
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
 spec:
