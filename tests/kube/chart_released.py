@@ -9,7 +9,7 @@ from chart_values import chart_copy, check, refused
 
 from kubelab import images
 
-RELEASES = ("0.1.0", "0.2.0", "0.3.0")
+RELEASES = ("0.1.0", "0.2.0", "0.3.0", "0.4.0")
 FEATURES = ({}, {"backup": BACKUP}, {"pooler": {"enabled": True}}, {"roles": ROLES}, VOLUME,
             {"restore": ALL["restore"]}, ALL)
 
