@@ -14,6 +14,8 @@ out=$BUILD/release
 # Only the shipped images are refreshed, not those that the package is built in.
 refresh=${REFRESH:-$(date +%s)}
 unset REFRESH
+# Nothing goes to the public transparency log, which would disclose the names of private images.
+sign_options='--yes --use-signing-config=false --tlog-upload=false'
 
 check_input() {
 	[ -n "$registry" ] || fail "REGISTRY is not set. Usage: make $target REGISTRY=<host>/<folder>"
@@ -35,6 +37,9 @@ find_tools() {
 	cosign=$(scripts/setup/tool.sh cosign)
 	public_key=$("$cosign" public-key --key "$COSIGN_KEY" </dev/null) ||
 		fail "cannot read COSIGN_KEY. Give a cosign private key, and its password in COSIGN_PASSWORD."
+	# shellcheck disable=SC2086 # options without blanks
+	step release-sign "trying out $cosign" "$cosign" sign-blob --key "$COSIGN_KEY" $sign_options --bundle /dev/null LICENSE ||
+		fail "this cosign cannot sign without a transparency log. Use version 3.0."
 }
 
 build_images() {
@@ -88,6 +93,9 @@ push_chart() {
 		sed -i "s|pgvigil/$part:$VERSION|$image|" "$chart/values.yaml" "$chart/README.md"
 		grep -qF "image: $image" "$chart/values.yaml" || fail "the chart's $part.image is not pgvigil/$part:$VERSION"
 	done
+	# The images have only their builder's architecture.
+	architecture=$(docker image inspect -f '{{.Architecture}}' "$registry/sidecar:$VERSION")
+	sed -i "s|^nodeSelector: {}|nodeSelector: {kubernetes.io/arch: $architecture}|" "$chart/values.yaml"
 	"$helm" package "$chart" --destination "$out" >/dev/null
 	rm -r "$chart"
 	# As Docker does, expect no TLS on the loopback interface.
@@ -96,9 +104,9 @@ push_chart() {
 	echo "$registry/pgvigil:$VERSION@$digest" >>"$out/digests.txt"
 }
 
-# Nothing goes to the public transparency log, which would disclose the names of private images.
 sign() {
-	set -- --key "$COSIGN_KEY" --yes --use-signing-config=false --tlog-upload=false
+	# shellcheck disable=SC2086 # options without blanks
+	set -- --key "$COSIGN_KEY" $sign_options
 	while read -r reference; do
 		step release-sign "signing $reference" "$cosign" sign "$@" "$reference"
 	done <"$out/digests.txt"
