@@ -22,6 +22,7 @@ static const struct known_alarm {
     { "setting-ignored", "alarms", LEVEL_WARNING, "Correct or remove the setting" },
     { "tls-refused", "alarms", LEVEL_WARNING, "Replace the certificate or the CA file" },
     { "plaintext", "alarms", LEVEL_WARNING, "Turn TLS on for all members" },
+    { "data-damaged", "alarms", LEVEL_CRITICAL, "Follow the message, and check the storage" },
     { "postgres-stalled", "alarms", LEVEL_CRITICAL, "Check the member's node and its storage" },
     { "probe-failing", "alarms", LEVEL_CRITICAL, "Correct the cause in the PostgreSQL log" },
     { "login-failing", "alarms", LEVEL_WARNING, "Correct the cause before the next restart" },

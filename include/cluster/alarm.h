@@ -15,6 +15,7 @@
     X(CONFIG_INVALID, "config-invalid")                                                            \
     X(SETTING_IGNORED, "setting-ignored")                                                          \
     X(TLS_REFUSED, "tls-refused")                                                                  \
+    X(DATA_DAMAGED, "data-damaged")                                                                \
     X(POSTGRES_STALLED, "postgres-stalled")                                                        \
     X(PROBE_FAILING, "probe-failing")                                                              \
     X(LOGIN_FAILING, "login-failing")                                                              \

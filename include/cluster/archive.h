@@ -37,7 +37,8 @@ struct archive_ledger {
     struct wal_range pending[ARCHIVE_RANGES_MAX]; /* left by earlier primaries, oldest first */
     /* Files up to this timeline may be unarchived but did not fit in `pending`; 0: none. */
     uint32_t untracked;
-    uint32_t foreign; /* highest timeline that another server has archived above `tli`; 0: none */
+    uint32_t histories; /* each skipped timeline up to this one has a history file in the archive */
+    uint32_t foreign;   /* highest timeline that another server has archived above `tli`; 0: none */
 };
 
 /* A former primary's archiving progress, which it writes to etcd under its lease. */
@@ -51,6 +52,9 @@ struct archive_report {
  * become pending. */
 void ledger_advance_timeline(struct archive_ledger *ledger, const struct timeline *timeline,
                              uint64_t segment_size);
+/* Returns a skipped timeline whose history file must be archived, or 0. Recovery looks for the
+ * latest timeline only up to the first number that has none. */
+uint32_t ledger_next_skipped(const struct archive_ledger *ledger, const struct timeline *timeline);
 /* Removes files from the pending ranges. They stay pending if that would need too many ranges. */
 void ledger_remove(struct archive_ledger *ledger, struct wal_range done);
 /* Returns the pending file that follows `after`, wrapping around. At least one must be pending. */

@@ -39,6 +39,8 @@ enum member_role {
     MEMBER_ROLE_MAX
 };
 
+enum { MEMBER_STALL_MAX = 16 };
+
 struct member {
     char name[LIMIT_NAME];
     char conn_url[LIMIT_URL];
@@ -49,8 +51,11 @@ struct member {
     bool checkpoint_pending; /* checkpoint_after_promote: false */
     bool pending_restart;
     bool pause;
-    bool votes;     /* pgvigil_votes: it votes on failover candidates in quorum mode (S9) */
-    bool stalled;   /* pgvigil_stalled: it is the leader, and PostgreSQL makes no progress (H1) */
+    bool votes;   /* pgvigil_votes: it votes on failover candidates in quorum mode (S9) */
+    bool stalled; /* pgvigil_stalled: it is the leader, and PostgreSQL makes no progress (H1) */
+    char stall[MEMBER_STALL_MAX]; /* pgvigil_stall: the cause of that; "": not reported */
+    bool damaged;   /* pgvigil_damaged: files of a database are missing or unreadable (H2) */
+    bool checking;  /* pgvigil_checking: it is searching for such damage */
     bool verified;  /* pgvigil_verified: this standby passed a self-test during a leader stall */
     bool closed;    /* pgvigil_closed: this standby accepts no sessions, but can be promoted */
     bool resumes;   /* pgvigil_resumes: the last leader is about to start as primary again */

@@ -60,3 +60,8 @@ lsn_t timeline_divergence(const struct timeline *a, const struct timeline *b);
 /* Orders the timelines of failover candidates. The higher timeline number wins, which a descendant
  * always has, then the later last switch. Returns <0, 0 or >0, like strcmp. */
 int timeline_cmp(const struct timeline *a, const struct timeline *b);
+
+/* Returns true if the history passes over this number: a promotion has left it out. */
+bool timeline_was_skipped(const struct timeline *timeline, uint32_t tli);
+/* Returns the first such number after `tli`, or 0 if there is none. */
+uint32_t timeline_next_skipped(const struct timeline *timeline, uint32_t tli);

@@ -26,6 +26,8 @@ struct controldata {
     lsn_t checkpoint; /* where the latest checkpoint record begins */
     lsn_t redo;
     uint32_t checkpoint_tli;
+    uint32_t next_oid; /* the end of the OIDs that WAL had reserved at that checkpoint */
+    uint64_t next_xid; /* with its epoch */
     lsn_t minimum_recovery_end;
     uint32_t minimum_recovery_tli; /* 0: none */
     bool in_backup;                /* recovery has not reached the end of a base backup yet */

@@ -65,8 +65,19 @@ void ledger_advance_timeline(struct archive_ledger *ledger, const struct timelin
         if (end > ledger->next || tli >= ledger->tli)
             ledger->next = end;
     }
+    if (!ledger->history_pending &&
+        timeline_next_skipped(timeline, ledger->histories) == ledger->tli)
+        ledger->histories = ledger->tli;
     ledger->tli = timeline->tli;
     ledger->history_pending = true;
+}
+
+/* While the current history file is missing, a skipped timeline would count as the latest. */
+uint32_t ledger_next_skipped(const struct archive_ledger *ledger, const struct timeline *timeline)
+{
+    if (ledger->tli != timeline->tli || ledger->history_pending)
+        return 0;
+    return timeline_next_skipped(timeline, ledger->histories);
 }
 
 void ledger_remove(struct archive_ledger *ledger, struct wal_range done)

@@ -18,6 +18,7 @@ struct archive_ledger ledger_from_json(const char *text)
         .next = json_to_uint64(json_object_get(json, "next")),
         .history_pending = json_object_get(json, "history_pending") == json_true(),
         .untracked = (uint32_t)json_to_uint64(json_object_get(json, "untracked")),
+        .histories = (uint32_t)json_to_uint64(json_object_get(json, "histories")),
         .foreign = (uint32_t)json_to_uint64(json_object_get(json, "foreign")),
     };
     for (size_t i = 0; i < ARCHIVE_RANGES_MAX; i++) {
@@ -43,6 +44,8 @@ void ledger_write(struct text *to, const struct archive_ledger *ledger)
     text_add(to, "]");
     if (ledger->untracked != 0)
         text_addf(to, ",\"untracked\":%u", ledger->untracked);
+    if (ledger->histories != 0)
+        text_addf(to, ",\"histories\":%u", ledger->histories);
     if (ledger->foreign != 0)
         text_addf(to, ",\"foreign\":%u", ledger->foreign);
     text_add(to, "}");

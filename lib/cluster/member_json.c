@@ -96,6 +96,14 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
         code = json_opt_bool(reader, "pgvigil_resumes", false, &member->resumes, err);
     if (code == ERR_OK)
         code = json_opt_bool(reader, "pgvigil_closed", false, &member->closed, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_damaged", false, &member->damaged, err);
+    if (code == ERR_OK)
+        code = json_opt_bool(reader, "pgvigil_checking", false, &member->checking, err);
+    const char *stall = "";
+    if (code == ERR_OK)
+        code = json_opt_string(reader, "pgvigil_stall", "", &stall, err);
+    (void)text_copy(member->stall, sizeof(member->stall), stall);
     if (code != ERR_OK)
         return code;
     member->checkpoint_pending = !checkpoint_done; /* as in Patroni, an absent key means done */
@@ -191,6 +199,9 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pause", member->pause);
     put_flag_if_true(object, "pgvigil_votes", member->votes);
     put_flag_if_true(object, "pgvigil_stalled", member->stalled);
+    json_set_nonempty(object, "pgvigil_stall", member->stall);
+    put_flag_if_true(object, "pgvigil_damaged", member->damaged);
+    put_flag_if_true(object, "pgvigil_checking", member->checking);
     put_flag_if_true(object, "pgvigil_verified", member->verified);
     put_flag_if_true(object, "pgvigil_resumes", member->resumes);
     put_flag_if_true(object, "pgvigil_closed", member->closed);

@@ -209,3 +209,19 @@ int timeline_cmp(const struct timeline *a, const struct timeline *b)
     }
     return order != 0 ? order : compare_uint64(a->n, b->n); /* 4. the longer history */
 }
+
+uint32_t timeline_next_skipped(const struct timeline *timeline, uint32_t tli)
+{
+    for (uint32_t i = 0; i < timeline->n; i++) {
+        uint32_t parent = timeline->entries[i].tli, last = tli > parent ? tli : parent;
+        uint32_t child = i + 1 < timeline->n ? timeline->entries[i + 1].tli : timeline->tli;
+        if (last < child - 1)
+            return last + 1;
+    }
+    return 0;
+}
+
+bool timeline_was_skipped(const struct timeline *timeline, uint32_t tli)
+{
+    return tli != 0 && timeline_next_skipped(timeline, tli - 1) == tli;
+}

@@ -94,6 +94,19 @@ static enum control_state read_state(struct parser *parser)
     return CONTROL_STARTING_UP;
 }
 
+/* The value is EPOCH:XID. */
+static uint64_t read_full_xid(struct parser *parser, const char *label)
+{
+    char value[VALUE_MAX], *colon;
+    if (!read_value(parser, label, value))
+        return 0;
+    uint64_t epoch = strtoull(value, &colon, 10);
+    if (*colon == ':')
+        return epoch << 32 | strtoull(colon + 1, NULL, 10);
+    set_invalid_value(parser, label, value);
+    return 0;
+}
+
 static void read_max_settings(struct parser *parser, struct controldata *control)
 {
     control->max_connections = (int64_t)read_number(parser, "max_connections setting");
@@ -113,6 +126,8 @@ enum err_code controldata_parse(const char *output, struct controldata *ret, str
     control.checkpoint = read_lsn(&parser, "Latest checkpoint location");
     control.redo = read_lsn(&parser, "Latest checkpoint's REDO location");
     control.checkpoint_tli = (uint32_t)read_number(&parser, "Latest checkpoint's TimeLineID");
+    control.next_oid = (uint32_t)read_number(&parser, "Latest checkpoint's NextOID");
+    control.next_xid = read_full_xid(&parser, "Latest checkpoint's NextXID");
     control.minimum_recovery_end = read_lsn(&parser, "Minimum recovery ending location");
     control.minimum_recovery_tli =
         (uint32_t)read_number(&parser, "Min recovery ending loc's timeline");

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/mem.h"
 #include "cluster/restored.h"
 
@@ -91,13 +92,43 @@ static void add_restored_repository_check(struct text *to, const struct config *
         config->backup.stanza);
 }
 
-/* archive_command and restore_command fail with 1; PostgreSQL treats over 125 as a crash. */
+/* Appends shell code that keeps an archived history file, which pgBackRest would overwrite. A file
+ * that begins with a comment only reserves a number, and yields to a real one. */
+static void add_history_check(struct text *to, const struct config *config)
+{
+    text_add(to, "case %f in *.history) h=pg_wal/pgvigil_history$$; ");
+    add_pgbackrest_with_pg_path(to, config);
+    text_add(to, " --no-archive-async archive-get %f $h; case $? in 0) old=$(cat $h); rm $h; "
+                 "case $(cat \"%p\") in \"$old\") ;; '#'*) exit 0;; *) case $old in '#'*) ;; "
+                 "*) echo 'ERROR: the archive has another %f' >&2; exit 1;; esac;; esac;; "
+                 "1) ;; *) exit 1;; esac;; esac; ");
+}
+
+/* archive_command and restore_command fail with 1; PostgreSQL treats over 125 as a crash. Error 45
+ * is a name with other contents. Two promotions can end in one .partial file, which no recovery
+ * reads. */
 char *backup_archive_command(const struct config *config)
 {
     struct text command = text_new(LIMIT_FILE);
     add_restored_repository_check(&command, config);
+    add_history_check(&command, config);
     add_pgbackrest_with_pg_path(&command, config);
-    text_add(&command, " archive-push \"%p\" || exit 1");
+    text_add(&command, " archive-push \"%p\" || case $?:%f in 45:*.partial) ;; *) exit 1;; esac");
+    return text_take(&command);
+}
+
+char *backup_list_archive_command(const struct config *config)
+{
+    auto_text struct text list = text_new(LIMIT_FILE);
+    struct text command = text_newf(LIMIT_FILE, "list() { ");
+    add_pgbackrest_base_command(&list, &config->backup);
+    for (const char *c = text_str(&list); *c != '\0'; c += *c == '%' ? 2 : 1) /* %% is one % */
+        text_add_bytes(&command, c, 1);
+    text_addf(&command,
+              " --log-level-console=off --log-level-stderr=error repo-ls \"archive/%s$1\"; }; "
+              "ids=$(list) || exit 1; for id in $ids; do "
+              "case $id in \"$(cat PG_VERSION)\"-*) list \"/$id\" || exit 1;; esac; done",
+              config->backup.stanza);
     return text_take(&command);
 }
 

@@ -9,6 +9,7 @@
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
 #include "sidecar/core/promotion.h"
+#include "sidecar/core/reinit.h"
 #include "sidecar/core/remote.h"
 #include "json/json.h"
 
@@ -206,20 +207,6 @@ static bool needs_copy_of_remote(const struct api_state *state)
            view->pg.down.rewinding || alarm_active(&state->alarms, ALARM_REINIT_REQUIRED);
 }
 
-static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
-{
-    if (view->policy.promoting)
-        return "the standby cluster is being promoted; set standby_cluster again to copy the remote";
-    if (remote_can_be_copied(view, basebackup)) /* a standby leader deletes /sync by itself */
-        return view->dcs.leader_exists && !view_distrusts_dcs(view) ? NULL
-                                                                    : remote_repair_objection(view);
-    if (view->policy.remote_streams)
-        return "this member's file has no section for any method in "
-               "standby_cluster.create_replica_methods; add one, or use from_leader";
-    return "standby_cluster has no host to copy the data from; set its host, or "
-           "its create_replica_methods to a method with no_leader and omit from_leader";
-}
-
 struct reply api_post_reinitialize(const struct api_state *state, const struct request *request)
 {
     static const char *const known[] = { "force", "from_leader", "from-leader", NULL };
@@ -237,8 +224,7 @@ struct reply api_post_reinitialize(const struct api_state *state, const struct r
     if (leads && state->postgres.role != MEMBER_ROLE_STANDBY_LEADER)
         return reply_text(503, "I am the leader, can not reinitialize");
     const char *objection =
-        leads || leaderless ? objection_to_copying_remote(state->view, reply.control.from_leader)
-                            : NULL;
+        reinit_objection(state->view, leads || leaderless, reply.control.from_leader);
     if (objection != NULL)
         return reply_text(503, objection);
     if (!reply.control.force && state->running != NULL)

@@ -159,7 +159,7 @@ static bool dcs_view_is_current(const struct api_state *state, struct mono now)
 
 static bool postgres_is_stalled(const struct api_state *state)
 {
-    return state->view != NULL && stall_find(state->view).blocks;
+    return state->view != NULL && stall_stops_clients(state->view);
 }
 
 static bool postgres_is_up(const struct api_state *state)

@@ -1,6 +1,7 @@
 #include "sidecar/core/alarms.h"
 
 #include "base/text.h"
+#include "sidecar/core/damage.h"
 #include "sidecar/core/no_primary.h"
 #include "sidecar/core/promotion.h"
 #include "sidecar/core/replay_stall.h"
@@ -14,6 +15,7 @@ void alarms_from_view(struct alarms *alarms, const struct view *view,
 {
     const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
     promotion_raise_alarm(alarms, view);
+    damage_raise_alarm(alarms, view, decision);
     stall_raise_alarm(alarms, view);
     if (decision->needs_reinit)
         alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);

@@ -3,7 +3,6 @@
 #include <string.h>
 
 #include "sidecar/core/cluster_kind.h"
-#include "sidecar/core/remote.h"
 #include "sidecar/core/sync.h"
 
 enum { REPLAY_LAG_BYTES = 8 << 20 }; /* about 0.1 s of replay */
@@ -244,6 +243,7 @@ static enum await check_checkpoint_is_seen(const struct view *view, const struct
     X(SET_ASIDE)                                                                                   \
     X(BYPASS_ARCHIVE)                                                                              \
     X(CHECK_ARCHIVE)                                                                               \
+    X(LIST_TIMELINES)                                                                              \
     X(SEAL_WAL)                                                                                    \
     X(REWIND)                                                                                      \
     X(FOLLOW)                                                                                      \
@@ -311,15 +311,4 @@ enum await step_check_condition(const struct view *view, const struct step *step
         return AWAIT_YES;
     }
     return AWAIT_YES;
-}
-
-bool step_may_begin(const struct view *view, const struct step *step)
-{
-    bool clones = step->kind == STEP_REMOVE_DATA || step->kind == STEP_SET_ASIDE;
-    if (!is_remote_primary_name(step->name) || (!clones && step->kind != STEP_REWIND))
-        return true;
-    if (!view->policy.standby_cluster || view->policy.promoting)
-        return false;
-    return clones ? remote_can_be_copied(view, view->requests.reinit && view->requests.from_leader)
-                  : view->policy.remote_streams;
 }

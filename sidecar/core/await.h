@@ -21,8 +21,9 @@ struct plan_memory {
     int64_t sync_mod_revision; /* of this plan's last write of /sync; 0: none */
     /* The revision of /config when the plan began (L8). Acquiring the leader key compares it. */
     int64_t config_mod_revision;
-    int64_t pause;     /* ID of this plan's request to pause the poolers; 0: none */
-    bool wal_appended; /* STEP_FETCH_WAL has added WAL that the standby does not report */
+    int64_t pause;              /* ID of this plan's request to pause the poolers; 0: none */
+    uint32_t archived_timeline; /* the highest that STEP_LIST_TIMELINES found; 0: not known */
+    bool wal_appended;          /* STEP_FETCH_WAL has added WAL that the standby does not report */
 };
 
 enum await step_check_condition(const struct view *view, const struct step *step,
@@ -34,6 +35,3 @@ bool standby_replay_lags(const struct view *view, const char *name);
 /* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
  * therefore all of its WAL. */
 struct names standbys_with_shutdown_record(const struct view *view);
-/* False if the step would give up local data for a standby cluster's remote that is no longer its
- * source, such as after "pgvigilctl promote-cluster" (I2). */
-bool step_may_begin(const struct view *view, const struct step *step);

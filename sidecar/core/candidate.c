@@ -5,6 +5,7 @@
 
 #include "sidecar/core/cluster_kind.h"
 #include "sidecar/core/failsafe.h"
+#include "sidecar/core/gate.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/replay_stall.h"
@@ -74,6 +75,9 @@ bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
         return reject_with_reason(ret_why, "this member is tagged nofailover");
     if (view->guard.watchdog_failed)
         return reject_with_reason(ret_why, "the required watchdog does not work");
+    struct gate gate = gate_for_leading(view);
+    if (gate.verdict == GATE_CLOSED)
+        return reject_with_reason(ret_why, gate.why);
     if (stall_blocks_promotion(view))
         return reject_with_reason(ret_why, stall_cause_text(stall_find(view).cause));
     if (view_pre_promote_failed(view))
@@ -376,6 +380,9 @@ bool candidate_decide_leader_race(const struct view *view, struct decision *deci
     bool lacks_votes = vote_count_missing(view) > 0;
     if (lacks_votes && !failover_may_skip_votes(view))
         return decide_wait_for_votes(view, decision);
+    struct gate gate = gate_for_leading(view);
+    if (gate.verdict == GATE_PENDING)
+        return set_decision(decision, ACT_WAIT, "no leader: %s", gate.why);
     decision->accepts_loss =
         named && (is_missing_from_sync_key(view) || !view_has_confirmed_wal(view) || lacks_votes);
     if (decision->accepts_loss)

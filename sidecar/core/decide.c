@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "sidecar/core/gate.h"
 #include "sidecar/core/rules.h"
 
 /* First match wins; safety rules come before liveness rules. */
@@ -96,15 +97,17 @@ struct decision decide(const struct view *view)
         assert(i < N_RULES);
         decision.rule = rules[i].name;
         if (rules[i].applies(view, &decision))
-            return decision;
+            break;
     }
+    gate_review(view, &decision);
+    return decision;
 }
 
 void decision_defer(struct decision *decision, enum action running)
 {
     if (running != ACT_REWIND && running != ACT_CLONE && running != ACT_RECLONE)
         return;
-    decision->needs_reinit = false;
+    decision->needs_reinit = decision->source_damaged = false;
     (void)set_decision(decision, decision->action, "%s is in progress",
                        running == ACT_REWIND ? "pg_rewind" : "a base backup");
 }

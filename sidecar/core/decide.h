@@ -59,12 +59,13 @@ struct decision {
     int any; /* the k of "ANY k" for that set; 0: commits wait for all of its members */
     /* The source of a clone, follow or rewind, or the successor in a handover ("": any member). */
     char peer[LIMIT_NAME];
-    bool poll_peers;   /* the leader race needs the peers' WAL positions from their REST API */
-    bool accepts_loss; /* an administrator requested a failover that may lose commits */
-    bool preempts;     /* interrupt the running plan, which waits for a stalled server (H1) */
-    bool keeps_data;   /* reclone: move the old data aside instead of removing it */
-    bool resumes;      /* this stopped member is about to start as primary again (V2) */
-    bool needs_reinit; /* this member cannot rejoin without an administrator */
+    bool poll_peers;     /* the leader race needs the peers' WAL positions from their REST API */
+    bool accepts_loss;   /* an administrator requested a failover that may lose commits */
+    bool preempts;       /* interrupt the running plan, which waits for a stalled server (H1) */
+    bool keeps_data;     /* reclone: move the old data aside instead of removing it */
+    bool resumes;        /* this stopped member is about to start as primary again (V2) */
+    bool needs_reinit;   /* this member cannot rejoin without an administrator */
+    bool source_damaged; /* the gate keeps this member from copying the leader (H2) */
     /* There is no leader, and waiting will not remove what keeps this member from leading. */
     bool race_blocked;
 };

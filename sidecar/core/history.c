@@ -4,6 +4,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/cluster_kind.h"
+#include "sidecar/core/gate.h"
 #include "sidecar/core/rules.h"
 
 /* Rewinds are limited because pg_rewind does nothing if two different timelines have the same
@@ -75,6 +76,17 @@ lsn_t history_fork_lsn(const struct view *view)
     return leader != NULL ? timeline_divergence(leader, &view->pg.timeline) : LSN_NONE;
 }
 
+uint32_t history_last_common_timeline(const struct view *view)
+{
+    const struct timeline *leader = leader_timeline(view), *own = &view->pg.timeline;
+    if (leader == NULL || !timeline_was_skipped(leader, own->tli))
+        return 0;
+    uint32_t n = own->n;
+    while (n > 0 && timeline_was_skipped(leader, own->entries[n - 1].tli))
+        n--;
+    return n > 0 ? own->entries[n - 1].tli : 0;
+}
+
 /* May a standby discard unreplayed WAL that the leader lacks? Without use_pg_rewind or
  * remove_data_directory_on_diverged_timelines, that WAL is kept for an administrator. */
 static bool may_trim_wal(const struct view *view)
@@ -106,9 +118,9 @@ static enum history_verdict verdict_stopped_before_fork(const struct view *view)
     bool continues = pg->down.continues_at != LSN_NONE && pg->down.continues_at >= fork;
     if (!pg->down.was_primary)
         return continues && may_trim_wal(view) ? HISTORY_DIVERGED_UNREPLAYED : HISTORY_SAME;
-    if (pg->down.clean_stop || (pg->down.ends_by != LSN_NONE && pg->down.ends_by <= fork))
+    if (gate_skips_rewind(view, fork))
         return HISTORY_SAME;
-    return continues ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
+    return continues || pg->down.leftovers == FACT_TRUE ? HISTORY_DIVERGED : HISTORY_UNKNOWN;
 }
 
 static enum history_verdict compare_with_leader(const struct view *view)

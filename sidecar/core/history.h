@@ -18,6 +18,8 @@ bool history_of_leader_is_known(const struct view *view);
 enum history_verdict history_compare_with_leader(const struct view *view);
 /* Returns the LSN at which the leader's history forks from ours, or LSN_NONE if it is not known. */
 lsn_t history_fork_lsn(const struct view *view);
+/* If the leader has skipped this member's timeline, returns the last that both have; else 0. */
+uint32_t history_last_common_timeline(const struct view *view);
 /* The last entry of /history differs from that of the local timeline history. */
 bool history_key_is_outdated(const struct view *view);
 

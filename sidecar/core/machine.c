@@ -3,14 +3,16 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/text.h"
 #include "sidecar/core/candidate.h"
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/cluster_kind.h"
+#include "sidecar/core/damage.h"
+#include "sidecar/core/gate.h"
 #include "sidecar/core/no_primary.h"
 #include "sidecar/core/pause.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/promotion.h"
+#include "sidecar/core/reinit.h"
 #include "sidecar/core/rejoin.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/core/replay_stall.h"
@@ -74,6 +76,8 @@ static void update_memory(struct machine *machine)
     candidate_update_memory(view);
     no_primary_update_memory(view);
     rejoin_update_memory(view);
+    stall_update_memory(view);
+    gate_update_memory(view);
     if (view->guard.tree_alive)
         view->memory.may_resume = FACT_UNKNOWN;
     /* A standby cluster can diverge from its remote primary again under the same leader. */
@@ -81,33 +85,11 @@ static void update_memory(struct machine *machine)
         view->memory.rewind_failed = view->memory.rewind_checked = false;
 }
 
-static void cancel_reinit(struct admin_requests *requests, const char *why, struct effects *effects)
-{
-    requests->reinit = false;
-    (void)text_copy(requests->reinit_canceled, sizeof(requests->reinit_canceled), why);
-    effects->reinit_canceled = true;
-}
-
-/* Drops a reinit request that cannot be carried out. Otherwise it would delete the data at some
- * later time, such as when a member that became the leader is a standby again. */
-static void drop_obsolete_reinit(struct view *view, struct effects *effects)
-{
-    struct admin_requests *requests = &view->requests;
-    if (!requests->reinit || remote_reinit_is_due(view))
-        return;
-    if (requests->from_remote && !view_other_leads(view))
-        cancel_reinit(requests, "standby_cluster no longer has a source to copy", effects);
-    else if (view->lease.owns_key)
-        cancel_reinit(requests, "this member is now the leader", effects);
-}
-
 static void update_requests(struct machine *machine, struct effects *effects)
 {
     struct view *view = machine->view;
     struct admin_requests *requests = &view->requests;
-    /* A running plan checks its source itself before it removes the data (step_may_begin). */
-    if (run_current_action(&machine->run) != ACT_RECLONE)
-        drop_obsolete_reinit(view, effects);
+    reinit_update(view, run_current_action(&machine->run), effects);
     if (view->dcs.initialize != 0)
         requests->claim = false;
     if (requests->start_timeout_ms != 0)
@@ -152,6 +134,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
         tags_forbid_failover(&member->tags);
     wal_end_fill_member(view, member);
     stall_fill_member(view, member);
+    damage_fill_member(view, member);
     replay_adjust_published_lsns(view, member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
      * publishes this state (sync_standby_needs_clone). */
@@ -199,7 +182,7 @@ static void record_plan_success(struct view *view, enum action action)
     pause_note_plan_success(view, action);
     if (action == ACT_RELOAD)
         view->requests.reload = false;
-    if (action == ACT_RECLONE)
+    if (action == ACT_CLONE || action == ACT_RECLONE) /* also one made during the final start */
         view->requests.reinit = false;
     if (action == ACT_CLONE || action == ACT_RECLONE)
         view->memory.clone_unproven = true;
@@ -225,24 +208,13 @@ static void record_rewind_result(struct view *view, const struct ended *end)
         end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;
 }
 
-/* An archive that does not respond must not keep the cluster down. */
-static void record_resumption_result(struct memory *memory, const struct ended *end)
+static void record_resumption_result(struct view *view, const struct ended *end)
 {
+    struct memory *memory = &view->memory;
     if (end->kind == STEP_CHECK_ARCHIVE && end->plan != OUTCOME_INTERRUPTED)
-        memory->may_resume = fact_of(end->failure.code != ERR_CONFLICT);
+        memory->may_resume = fact_of(gate_continues_timeline(view, end->failure.code));
     if (end->kind == STEP_START_PRIMARY && end->plan == OUTCOME_FAILED)
         memory->may_resume = FACT_FALSE;
-}
-
-/* The remote may be permanently lost, and a member with a pending reinit fails its health checks
- * and does not start PostgreSQL. A member without data is unavailable anyway, so it retries. */
-static bool reinit_found_no_remote(const struct machine *machine, const struct ended *end)
-{
-    const struct view *view = machine->view;
-    bool has_data = view->pg.dir != DATA_DIR_EMPTY && view->pg.dir != DATA_DIR_UNKNOWN;
-    return end->plan == OUTCOME_FAILED && end->kind == STEP_REACH_LEADER &&
-           is_remote_primary_name(machine->run.plan.steps[machine->run.at].name) && has_data &&
-           remote_is_wal_source(view) && remote_reinit_is_due(view);
 }
 
 static void handle_plan_end(struct machine *machine, struct effects *effects)
@@ -259,12 +231,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
         view->requests.restart = false;
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(view, end);
-    record_resumption_result(&view->memory, end);
-    if (reinit_found_no_remote(machine, end))
-        cancel_reinit(
-            &view->requests,
-            "the connection to the remote primary failed; see this member's log for the cause",
-            effects);
+    record_resumption_result(view, end);
     if (end->action == ACT_READ_WAL)
         view->memory.wal_searched_at = view->now;
     /* ERR_REFUSED: the script was cut short because the promotion had become impossible. */
@@ -304,6 +271,10 @@ static void plan_next_action(struct machine *machine, struct effects *effects)
         run->plan.n = 0;
     else
         run->plan = plan_for_decision(machine->view, &machine->decision);
+    const struct plan_memory nothing = { .flush = LSN_NONE };
+    if (run->plan.n > 0 &&
+        gate_for_step(machine->view, &run->plan, 0, &nothing).verdict != GATE_OPEN)
+        run->plan.n = 0;
 }
 
 /* Is the plan waiting for the successor to receive the last WAL, or about to? */
@@ -324,6 +295,8 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         run_begin(run, machine->view, effects);
     if (effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED)
         machine->view->memory.rewinder[0] = '\0';
+    if (effects->ended.step != OUTCOME_NONE)
+        reinit_note_step(machine->view, &run->plan.steps[run->at], effects);
     if (effects->ended.plan != OUTCOME_NONE)
         handle_plan_end(machine, effects);
     if (is_handing_over(run))
@@ -410,10 +383,8 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         view->requests.reload = effects.cycle_now = true;
         break;
     case MACHINE_REINIT:
-        view->requests.reinit = effects.cycle_now = true;
-        view->requests.reinit_canceled[0] = '\0';
-        view->requests.from_leader = event->reinit.from_leader;
-        view->requests.from_remote = remote_is_wal_source(view);
+        reinit_request(view, event->reinit.from_leader);
+        effects.cycle_now = true;
         break;
     case MACHINE_ACCEPT_LOSS:
         view->requests.accept_loss = effects.cycle_now = true;

@@ -6,6 +6,7 @@
 #include "sidecar/core/cascade.h"
 #include "sidecar/core/checkpoint.h"
 #include "sidecar/core/cluster_kind.h"
+#include "sidecar/core/gate.h"
 #include "sidecar/core/history.h"
 #include "sidecar/core/plan_build.h"
 #include "sidecar/core/quorum.h"
@@ -55,6 +56,8 @@ static void plan_promote(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     const struct names no_standbys = { .n = 0 };
+    if (gate_asks_archive(view))
+        add_optional_step(plan, STEP_LIST_TIMELINES, LIST_MS);
     /* The script runs first: the lease and the guard's deadline are checked after it (L4), and
      * /sync is still untouched if it fails (S4). */
     if (view->policy.pre_promote)
@@ -336,6 +339,7 @@ static bool releases_as_failover(const struct view *view)
 static void plan_release(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
+    copy_member_name(plan->result->successor, plan->decision->peer);
     /* The other members would wait for the requested candidate, whose script has just failed. */
     if (view->dcs.failover.exists && view_pre_promote_failed(view))
         add_optional_step(plan, STEP_CLEAR_FAILOVER, view->policy.ttl_ms / 4);
@@ -387,6 +391,7 @@ static void plan_handover(struct plan_builder *plan)
         return;
     }
 
+    copy_member_name(plan->result->successor, successor);
     add_wait_for_successor_replay(plan, successor);
     if (view->pg.state == PG_UP)
         add_checkpoint_before_stop(plan, at_most_stop_timeout(view, CHECKPOINT_MS));
@@ -497,7 +502,9 @@ static void plan_clone(struct plan_builder *plan)
 
 static void add_archive_wal(struct plan_builder *plan)
 {
-    add_step_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED)->lsn = history_fork_lsn(plan->view);
+    struct step *step = add_step_for_peer(plan, STEP_ARCHIVE_WAL, UNBOUNDED);
+    step->lsn = history_fork_lsn(plan->view);
+    step->timeline = history_last_common_timeline(plan->view);
 }
 
 /* The member key that the decision rests on may be from before the leader's latest promotion. */
@@ -513,11 +520,12 @@ static void plan_reclone(struct plan_builder *plan)
 {
     const struct view *view = plan->view;
     bool keeps_data = plan->decision->keeps_data;
+    bool has_server = !remote_is_wal_source(view) || view->policy.remote_streams;
     /* In strict mode commits may block from here on, so the clone must be able to start. */
     if (view->policy.sync_strict && names_has(&view->dcs.sync.standbys, view->self))
         add_reach_leader(plan);
     add_leave_sync(plan, true);
-    if (!remote_is_wal_source(view) || view->policy.remote_streams)
+    if (has_server)
         add_reach_leader(plan);
     if (keeps_data)
         add_step_for_peer(plan, STEP_CHECK_DISK_SPACE, MEASURE_MS);
@@ -525,6 +533,8 @@ static void plan_reclone(struct plan_builder *plan)
         add_planned_stop(plan, STOP_MS);
     add_archive_wal(plan);
     add_step(plan, STEP_WRITE_DATA_ID, QUICK_MS);
+    if (has_server) /* the stop and the archiving may have outlasted it */
+        add_reach_leader(plan);
     if (keeps_data)
         add_step_for_peer(plan, STEP_SET_ASIDE, UNBOUNDED);
     else /* the source selects the list of replica methods, and with it keep_data */
@@ -542,7 +552,8 @@ static void plan_read_wal(struct plan_builder *plan)
     else if (view->lease.owns_key)
         add_step(plan, STEP_READ_WAL, READ_WAL_MS);
     else
-        add_step(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS)->lsn = history_fork_lsn(view);
+        add_step_for_member(plan, STEP_CHECK_WAL_PAST_FORK, READ_WAL_MS, view->dcs.leader)->lsn =
+            history_fork_lsn(view);
 }
 
 /* May pg_rewind run crash recovery on this data? Not on a standby that has not diverged, which it
@@ -587,7 +598,7 @@ static void plan_trim_wal(struct plan_builder *plan)
     if (view->guard.tree_alive)
         add_planned_stop(plan, STOP_MS);
     else
-        add_step(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork_lsn(view);
+        add_step_for_peer(plan, STEP_TRIM_WAL, READ_WAL_MS)->lsn = history_fork_lsn(view);
 }
 
 /* --- short plans --- */

@@ -66,10 +66,11 @@
     X(START_PRIMARY, "start primary")                                                              \
     /* --- PostgreSQL --- */                                                                       \
     X(READ_WAL, "read local WAL") /* from the latest checkpoint to the confirmed position */       \
-    /* fails with ERR_CONFLICT if the archive has the segment of the shutdown checkpoint (V2) */   \
+    /* fails with ERR_CONFLICT if the archive has WAL from after the shutdown checkpoint (V2) */   \
     X(CHECK_ARCHIVE, "check the archive")                                                          \
-    X(CHECK_WAL_PAST_FORK, "find end of WAL") /* searches for a record at or after step.lsn */     \
-    X(TRIM_WAL, "trim WAL")                   /* removes all records at or after step.lsn */       \
+    X(LIST_TIMELINES, "list archived timelines") /* in the built-in backup repository (V3) */      \
+    X(CHECK_WAL_PAST_FORK, "find end of WAL")    /* searches for a record at or after step.lsn */  \
+    X(TRIM_WAL, "trim WAL")                      /* removes all records at or after step.lsn */    \
     X(INITDB, "initdb") /* leaves a complete and durable data directory that is not in use yet */  \
     X(INSTALL_NEW_CLUSTER, "move initdb into place") /* renames it, or removes its marker file */  \
     X(CREATE_ROLES, "create roles")                                                                \
@@ -139,8 +140,10 @@ struct step {
     char wal_token[WAL_TOKEN_MAX]; /* FETCH_WAL */
     bool sessionless;              /* SET_SYNC_NAMES, PROMOTE: the standby is closed (V1) */
     bool recovers;                 /* REWIND: pg_rewind may run crash recovery, which writes WAL */
-    lsn_t lsn;         /* CHECK_WAL_PAST_FORK, TRIM_WAL: where the leader's timeline forked */
-    uint32_t timeline; /* REACH_LEADER: fails if the leader is on a later one; 0: any */
+    lsn_t lsn; /* CHECK_WAL_PAST_FORK, TRIM_WAL: where the leader's timeline forked */
+    /* REACH_LEADER: fails if the leader is on a later one. ARCHIVE_WAL: the leader's history has no
+     * later one of this member. 0: any. */
+    uint32_t timeline;
     char name[LIMIT_NAME];
     enum sync_names_kind sync_names; /* SET_SYNC_NAMES, AWAIT_SYNC_NAMES, START_PRIMARY */
     struct names names; /* WRITE_SYNC, SET_SYNC_NAMES, AWAIT_SYNC, START_PRIMARY, AWAIT_RECEIVED */
@@ -151,6 +154,8 @@ struct plan {
     enum action action;
     size_t n;
     struct step steps[LIMIT_STEPS];
+    /* The member for which a running leader is stopped; "": none in particular. */
+    char successor[LIMIT_NAME];
 };
 
 /* Returns the steps for a decision. ACT_WAIT gives an empty plan. */

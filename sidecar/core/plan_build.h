@@ -23,6 +23,7 @@ enum {
     REACH_MS = 8000,
     SYNC_MS = 3000,   /* commits wait while a synchronous standby is added */
     FETCH_MS = 10000, /* one run of restore_command, while the cluster has no primary */
+    LIST_MS = 3000,   /* listing the archive, while the cluster has no primary */
     PROBE_MS = 2000,
     CHECKPOINT_MS = 300000,
     MEASURE_MS = 300000,

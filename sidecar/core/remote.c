@@ -61,15 +61,22 @@ const char *remote_repair_objection(const struct view *view)
         return "etcd has been replaced or restored; see \"pgvigilctl doctor\"";
     if (sync_lists_member(&view->dcs.sync, view->self))
         return "/sync still names this member, so it may have commits that the remote lacks; "
-               "repair its data, or start another member and wait until that one leads";
+               "start another member of /sync, or run \"pgvigilctl failover\" for one outside it. "
+               "If no member has data, see docs/replication/standby-clusters.md";
     return NULL;
+}
+
+bool remote_is_usable(const struct view *view, bool basebackup)
+{
+    return view->policy.standby_cluster && !view->policy.promoting &&
+           remote_can_be_copied(view, basebackup);
 }
 
 bool remote_reinit_is_due(const struct view *view)
 {
     const struct admin_requests *requests = &view->requests;
-    return requests->reinit && requests->from_remote && view->policy.standby_cluster &&
-           !view->policy.promoting && remote_can_be_copied(view, requests->from_leader);
+    return requests->reinit && requests->from_remote &&
+           remote_is_usable(view, requests->from_leader);
 }
 
 bool has_diverged_from_remote(const struct view *view)

@@ -31,6 +31,8 @@ bool remote_history_is_needed(const struct view *view);
 bool has_diverged_from_remote(const struct view *view);
 /* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
 bool remote_can_be_copied(const struct view *view, bool basebackup);
+/* The same, and the cluster is not being promoted. */
+bool remote_is_usable(const struct view *view, bool basebackup);
 /* Why this member's data must not be rewound or replaced from the remote, or NULL (I2). */
 const char *remote_repair_objection(const struct view *view);
 /* Is a reinit pending that may copy the remote? One that was requested under another leader asked

@@ -98,6 +98,8 @@ static const char *switchover_obstacle(const struct view *view, const struct pee
         return "is not a member";
     if (!peer->has_key || !view_peer_is_running(peer))
         return "is not running";
+    if (peer->member.damaged)
+        return "has damaged data";
     if (peer->member.tags.nofailover)
         return "is tagged nofailover";
     if (sync_mode_is_active(&view->dcs.sync) &&

@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "sidecar/core/gate.h"
+
 const struct plan *run_current_plan(const struct run *run)
 {
     return run->running ? &run->plan : NULL;
@@ -91,9 +93,13 @@ void run_advance(struct run *run, const struct view *view, struct effects *effec
     if (outcome == OUTCOME_NONE)
         return;
     bool fails = outcome == OUTCOME_FAILED && !run->plan.steps[run->at].optional;
-    if (!fails && run->at + 1 < run->plan.n &&
-        !step_may_begin(view, &run->plan.steps[run->at + 1])) {
-        err_set(&run->failure, ERR_REFUSED, "standby_cluster has changed, so the data is kept");
+    struct gate gate = { GATE_OPEN, NULL };
+    if (!fails && run->at + 1 < run->plan.n)
+        gate = gate_for_step(view, &run->plan, run->at + 1, &run->memory);
+    if (gate.verdict == GATE_PENDING)
+        return;
+    if (gate.verdict == GATE_CLOSED) {
+        err_set(&run->failure, ERR_REFUSED, "%s", gate.why);
         run->plan.steps[run->at].optional = false;
         outcome = OUTCOME_FAILED;
         fails = true;

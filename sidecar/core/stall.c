@@ -2,12 +2,21 @@
 
 #include <stdio.h>
 
+#include "base/text.h"
+#include "sidecar/core/gate.h"
 #include "sidecar/core/sync.h"
 
 enum {
     TEST_WRITE_SYNCS = 7, /* calls of fsync in PostgreSQL's test write */
     VERIFIED_MS = 2000,   /* how long a passed self-test stays valid */
     TAKEOVER_MS = 2000,   /* time to stop lease renewals after a kill, and to promote */
+    FOLLOWS_MS = 600000,  /* a stall that recurs on the successor within this time has followed */
+};
+
+static const char *const cause_names[] = {
+    [STALL_NONE] = "",         [STALL_WAL] = "wal",       [STALL_CONNECT] = "connect",
+    [STALL_DISK] = "disk",     [STALL_STREAM] = "stream", [STALL_SHUTDOWN] = "shutdown",
+    [STALL_KILLED] = "killed", [STALL_LOGIN] = "login",
 };
 
 int64_t stall_test_interval_ms(const struct policy *policy)
@@ -87,6 +96,13 @@ struct stall_verdict stall_find(const struct view *view)
     return found;
 }
 
+bool stall_stops_clients(const struct view *view)
+{
+    struct stall_verdict stall = stall_find(view);
+    return stall.blocks &&
+           !(stall.cause == STALL_LOGIN && view->pg.stall.one_database && view->lease.owns_key);
+}
+
 static bool has_waited_for(const struct view *view, int64_t ms)
 {
     const struct stall_facts *facts = &view->pg.stall;
@@ -102,7 +118,7 @@ bool stall_is_suspected(const struct view *view)
 {
     struct mono login_since = view->pg.stall.login_since;
     return has_waited_for(view, STALL_SUSPECT_MS) ||
-           (login_since.ms != 0 &&
+           (login_since.ms != 0 && !view->pg.stall.one_database &&
             mono_diff(view->now, login_since) < view->policy.stall_timeout_ms);
 }
 
@@ -160,6 +176,8 @@ bool stall_blocks_promotion(const struct view *view)
 void stall_fill_member(const struct view *view, struct member *member)
 {
     member->stalled = stall_leader_is_stalled(view);
+    (void)text_copy(member->stall, sizeof(member->stall),
+                    cause_names[member->stalled ? stall_find(view).cause : STALL_NONE]);
     member->verified = stall_standby_passed_self_test(view);
     if (stall_blocks_promotion(view))
         tags_forbid_failover(&member->tags);
@@ -200,9 +218,42 @@ static const struct peer *find_self_tested_successor(const struct view *view)
 {
     for (size_t i = 0; i < view->dcs.n_peers; i++)
         if (peer_passed_self_test(&view->dcs.peers[i]) &&
+            gate_for_survivor(view, view->dcs.peers[i].member.name).verdict == GATE_OPEN &&
             view_peer_can_take_over(view, &view->dcs.peers[i]))
             return &view->dcs.peers[i];
     return NULL;
+}
+
+/* A stall from which the leader has recovered has caused no handover, and is forgotten. */
+void stall_update_memory(struct view *view)
+{
+    struct memory *memory = &view->memory;
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    if (stall_leader_is_stalled(view))
+        memory->own_stall_at = view->now;
+    if (!view_other_leads(view) || leader == NULL)
+        return;
+    if (leader->member.stall[0] != '\0' &&
+        !text_equal(leader->member.stall, cause_names[STALL_KILLED])) {
+        (void)text_copy(memory->former_stall, MEMBER_STALL_MAX, leader->member.stall);
+        memory->former_stall_at = view->now;
+        memory->stalled_in_turn =
+            memory->own_stall_at.ms != 0 && mono_diff(view->now, memory->own_stall_at) < FOLLOWS_MS;
+    } else if (!leader->member.stalled && view_leader_is_primary(view) &&
+               mono_true_for(memory->former_stall_at, view->now, view->policy.ttl_ms)) {
+        memory->former_stall_at = (struct mono){ 0 };
+    }
+}
+
+/* Did the previous leader have the same stall, or is this the third in a row? Damaged files are
+ * this member's own. */
+static bool has_followed_clients(const struct view *view)
+{
+    struct stall_verdict stall = stall_find(view);
+    return view->memory.former_stall_at.ms != 0 && view->pg.damage[0] == '\0' &&
+           (view->memory.stalled_in_turn ||
+            text_equal(view->memory.former_stall, cause_names[stall.cause])) &&
+           mono_diff(stall.since, view->memory.former_stall_at) < FOLLOWS_MS;
 }
 
 /* Returns the reason why a stalled leader is not replaced, or NULL if it can be. */
@@ -218,6 +269,9 @@ static const char *replacement_obstacle(const struct view *view)
     if (sync_mode_is_active(&view->dcs.sync) && view->dcs.sync.standbys.n == 0)
         return "there is no synchronous standby; to accept the loss of commits, stop this member "
                "and run \"pgvigilctl failover\"";
+    if (has_followed_clients(view))
+        return "the previous leader stalled too, so the cause may follow the clients; to "
+               "replace it anyway, run \"pgvigilctl failover\"";
     if (find_self_tested_successor(view) == NULL || !enough_voters_passed_self_test(view))
         return "the standbys have not shown yet that they can take over";
     return NULL;
@@ -251,7 +305,8 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
         (void)snprintf(outlook, sizeof(outlook), "%s",
                        "Run \"pg_ctl stop -m fast\" or \"pgvigilctl restart\"");
     } else if (stall.cause == STALL_LOGIN &&
-               !(stall_leader_is_stalled(view) && replacement_obstacle(view) == NULL)) {
+               !(stall_leader_is_stalled(view) &&
+                 (replacement_obstacle(view) == NULL || has_followed_clients(view)))) {
         (void)snprintf(outlook, sizeof(outlook),
                        "Correct the cause in the server log, or run \"pgvigilctl restart %s\"",
                        view->self);
@@ -261,8 +316,11 @@ void stall_raise_alarm(struct alarms *alarms, const struct view *view)
                        why != NULL ? "is not replaced: " : "is replaced unless it recovers",
                        why != NULL ? why : "");
     }
-    alarm_raise(alarms, ALARM_POSTGRES_STALLED, "%s%s. %s", cause_texts[stall.cause],
-                stall.blocks ? ", so this member cannot serve" : "", outlook);
+    alarm_raise(alarms, ALARM_POSTGRES_STALLED, "%s%s. %s",
+                stall.cause == STALL_LOGIN && view->pg.stall.one_database
+                    ? "PostgreSQL cannot start sessions in postgresql.database"
+                    : cause_texts[stall.cause],
+                stall_stops_clients(view) ? ", so this member cannot serve" : "", outlook);
 }
 
 const struct peer *stall_find_successor(const struct view *view)

@@ -34,6 +34,11 @@ struct stall_verdict {
  */
 struct stall_verdict stall_find(const struct view *view);
 
+/* Should health checks fail? Not for a leader of which only postgresql.database is damaged. */
+bool stall_stops_clients(const struct view *view);
+/* Notes the stall that another leader reports. */
+void stall_update_memory(struct view *view);
+
 /* Are there early signs of a local stall? Waiting commits are then not blamed on the standbys. */
 bool stall_is_suspected(const struct view *view);
 

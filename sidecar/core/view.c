@@ -96,7 +96,8 @@ const char *view_clone_source(const struct view *view)
         const struct peer *peer = &view->dcs.peers[i];
         const struct member *member = &peer->member;
         bool serves = peer->has_key && member->tags.clonefrom && member->streaming &&
-                      member->state == MEMBER_RUNNING && member->role == MEMBER_ROLE_REPLICA &&
+                      !member->damaged && member->state == MEMBER_RUNNING &&
+                      member->role == MEMBER_ROLE_REPLICA &&
                       member->timeline == leader->member.timeline;
         if (serves && strcmp(member->name, view->tags.replicatefrom) == 0)
             return member->name;

@@ -102,10 +102,13 @@ struct poolers_view {
     FIELD(int64_t, start_timeout_ms)                                                               \
     FIELD(bool, reload)                                                                            \
     FIELD(bool, reinit)                                                                            \
-    FIELD(bool, from_leader)   /* the reinit ignores members tagged clonefrom */                   \
-    FIELD(bool, from_remote)   /* the reinit was requested to copy a standby cluster's remote */   \
-    TEXT(reinit_canceled, 128) /* why the last reinit was dropped; "": it was not */               \
-    FIELD(bool, accept_loss)   /* promote this member without waiting for further WAL */           \
+    FIELD(bool, from_leader)    /* the reinit ignores members tagged clonefrom */                  \
+    FIELD(bool, from_remote)    /* the reinit was requested to copy a standby cluster's remote */  \
+    FIELD(bool, reinit_trusted) /* etcd was trusted when the reinit was requested (S6) */          \
+    FIELD(bool, reinit_was_up)  /* the server was running then */                                  \
+    FIELD(bool, reinit_emptied) /* the data that it was meant to replace is gone */                \
+    TEXT(reinit_canceled, 128)  /* why the last reinit was dropped; "": it was not */              \
+    FIELD(bool, accept_loss)    /* promote this member without waiting for further WAL */          \
     /* "pgvigilctl accept" was run on an empty etcd: initialize it from this member's data. */     \
     FIELD(bool, claim)
 struct admin_requests {
@@ -196,6 +199,13 @@ struct replay_memory {
     FIELD(enum fact, may_resume)                                                                   \
     /* since when a peer has been starting while this standby races; 0: none is */                 \
     FIELD(struct mono, rival_starts_since)                                                         \
+    /* V3: a primary has written to etcd since this process first read it, at that revision */     \
+    FIELD(bool, saw_primary)                                                                       \
+    FIELD(int64_t, primary_revision)                                                               \
+    TEXT(former_stall, MEMBER_STALL_MAX) /* the cause of the last stall of another leader (H1) */  \
+    FIELD(struct mono, former_stall_at)  /* when it was last reported */                           \
+    FIELD(struct mono, own_stall_at)     /* this member last was a stalled leader; 0: never */     \
+    FIELD(bool, stalled_in_turn)         /* the other leader's stall came soon after that */       \
     FIELD(struct mono, no_primary_since) /* 0: the cluster has a primary */                        \
     FIELD(struct mono, promoted_at)      /* this member's last promotion; 0: none */               \
     TEXT(rewinder, LIMIT_NAME)           /* the former primary, while it may need a rewind (W2) */ \

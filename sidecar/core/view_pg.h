@@ -96,6 +96,8 @@ struct walsender {
     FIELD(bool, fork_checked, "end_sought")                                                        \
     /* WAL has no record from this LSN on; LSN_NONE: it has one, or that is unknown. */            \
     FIELD(lsn_t, ends_by)                                                                          \
+    /* a crashed primary has changed files ahead of its WAL, which replay does not undo (W3) */    \
+    FIELD(enum fact, leftovers)                                                                    \
     /* WAL has a record at or after this LSN; LSN_NONE: it has none, or that is unknown. */        \
     FIELD(lsn_t, continues_at)
 struct pg_down_view {
@@ -190,8 +192,13 @@ struct pg_primary_view {
     FIELD(int, sync_names_disk_any, "ssn_disk_any")                                                \
     LIST(struct walsender, walsenders, LIMIT_MEMBERS, n_walsenders)                                \
     FIELD(struct stall_facts, stall)                                                               \
-    FIELD(bool, pending_reload) /* the configuration files must be rewritten and reloaded */       \
-    FIELD(bool, slots_differ)   /* leader: member slots are missing or left over */                \
+    TEXT(damage, LIMIT_REASON) /* what is wrong with a database's files (H2); "": nothing known */ \
+    FIELD(bool, checking)      /* a search for damage that the gate waits for is under way */      \
+    FIELD(uint32_t, foreign_timeline) /* the highest that another server has archived (V3) */      \
+    FIELD(bool, repository)           /* WAL is archived to the built-in backup repository */      \
+    FIELD(bool, has_archived)         /* etcd records that this cluster has archived WAL */        \
+    FIELD(bool, pending_reload)       /* the configuration files must be rewritten and reloaded */ \
+    FIELD(bool, slots_differ)         /* leader: member slots are missing or left over */          \
     FIELD(struct pg_down_view, down, VIEW_FLAT)                                                    \
     FIELD(struct pg_standby_view, standby, VIEW_FLAT)                                              \
     FIELD(struct pg_primary_view, primary, VIEW_FLAT)

@@ -2,9 +2,11 @@
 /* The definition of struct postgres, which owns the modules under sidecar/postgres. Only the files
  * that connect those modules see it; tests/lint/private checks that. */
 #include "sidecar/core/follower.h"
+#include "sidecar/postgres/access/damage_check.h"
 #include "sidecar/postgres/access/grants.h"
 #include "sidecar/postgres/access/peer_logins.h"
 #include "sidecar/postgres/declared/declared.h"
+#include "sidecar/postgres/oid_gap.h"
 #include "sidecar/postgres/postgres.h"
 #include "sidecar/postgres/postmaster.h"
 #include "sidecar/postgres/probe/checkup.h"
@@ -58,8 +60,9 @@ struct postgres {
     struct retention *retention;
     struct passwords *passwords;
     struct login_check *login;
+    struct damage_check *damage;
     struct peer_logins *peer_logins;
-    struct upkeep grants;
+    struct upkeep grants, oid_gap;
     struct ssl_check *ssl;
     struct checkup *checkup;
     struct replay_watch *replay;

@@ -78,11 +78,13 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->wal_end = wal_end_watch_new(server, conf);
     postgres->login = login_check_new(server, &server->database);
     postgres->stall = stall_watch_new(server, conf_role(conf), postgres->login);
+    postgres->damage = damage_check_new(server);
     postgres->replay = replay_watch_new(server, conf_role(conf));
     postgres->peer_logins = peer_logins_new(server);
     postgres->ssl = ssl_check_new(server, conf);
     postgres->checkup = checkup_new(server);
     grants_init(&postgres->grants, server);
+    oid_gap_init(&postgres->oid_gap, server);
     postgres->passwords = passwords_new(server, conf);
     postgres->slots = slots_new(parts->loop, server->paths.slots);
     postgres->slot_upkeep = slot_upkeep_new(server, conf, postgres->slots);
@@ -106,11 +108,13 @@ struct postgres *postgres_free(struct postgres *postgres)
     slot_upkeep_free(postgres->slot_upkeep);
     slots_free(postgres->slots);
     passwords_free(postgres->passwords);
+    upkeep_done(&postgres->oid_gap);
     upkeep_done(&postgres->grants);
     checkup_free(postgres->checkup);
     ssl_check_free(postgres->ssl);
     peer_logins_free(postgres->peer_logins);
     replay_watch_free(postgres->replay);
+    damage_check_free(postgres->damage);
     stall_watch_free(postgres->stall);
     login_check_free(postgres->login);
     wal_end_watch_free(postgres->wal_end);
@@ -341,6 +345,8 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     restore_watch_update(postgres->restore, postmaster_start_history(postgres->postmaster)->exits,
                          view);
     stall_watch_update(postgres->stall, view);
+    damage_check_update(postgres->damage, view);
+    archiver_fill_view(postgres->archiver, view);
     replay_watch_update(postgres->replay, view);
     wal_pins_update(&postgres->pins, postgres->server.loop, &postgres->server.paths, view,
                     probe_state(postgres->server.probe)->viewed_at,
@@ -358,6 +364,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     ssl_check_update(postgres->ssl);
     checkup_update(postgres->checkup);
     grants_update(&postgres->grants, view);
+    oid_gap_update(&postgres->oid_gap, view);
     peer_logins_update(postgres->peer_logins, view);
 }
 

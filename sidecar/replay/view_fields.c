@@ -106,6 +106,9 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(bool, pause)                                                                             \
     FIELD(bool, votes)                                                                             \
     FIELD(bool, stalled)                                                                           \
+    TEXT(stall, MEMBER_STALL_MAX)                                                                  \
+    FIELD(bool, damaged)                                                                           \
+    FIELD(bool, checking)                                                                          \
     FIELD(bool, verified)                                                                          \
     FIELD(bool, closed)                                                                            \
     FIELD(bool, resumes)                                                                           \

@@ -10,6 +10,7 @@ tests:
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="start-failed"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-rejected"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="hba-rejected"}', values: '0x9 1x9 0x5'}
+      - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="data-damaged"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="postgres-stalled"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="config-invalid"}', values: '0x9 1x9 0x5'}
       - {series: 'pgvigil_alarm_active{scope="demo", name="n1", code="setting-ignored"}', values: '0x9 1x9 0x5'}
@@ -37,6 +38,7 @@ tests:
           - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilDataDamaged", code="data-damaged", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilPostgresStalled", code="postgres-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-invalid", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="setting-ignored", severity="warning"}', value: 1}
@@ -55,6 +57,7 @@ tests:
           - {labels: '{alertname="PgvigilStartFailed", code="start-failed", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-rejected", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="hba-rejected", severity="warning"}', value: 1}
+          - {labels: '{alertname="PgvigilDataDamaged", code="data-damaged", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilPostgresStalled", code="postgres-stalled", severity="critical"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="config-invalid", severity="warning"}', value: 1}
           - {labels: '{alertname="PgvigilConfigRejected", code="setting-ignored", severity="warning"}', value: 1}

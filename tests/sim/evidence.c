@@ -133,6 +133,12 @@ void evidence_for_promotion(struct sim *sim, int node)
 
 /* ---- data ------------------------------------------------------------------------------- */
 
+bool evidence_has_leftovers(const struct sim *sim, int node)
+{
+    const struct pg *pg = &sim->pg[node];
+    return pg->was_primary && !pg->clean_stop && pg->flush % 3 == 0;
+}
+
 static bool has_diverged(const struct sim *sim, int node)
 {
     const struct pg *pg = &sim->pg[node];
@@ -185,7 +191,8 @@ static const char *objection_to_removal(const struct sim *sim, int node, bool de
     const char *objection = objection_to_discard(sim, node, sim->evidence[node].leader_branch);
     if (objection != NULL || sim->evidence[node].reinit)
         return objection;
-    if (pg->dir != DATA_DIR_VALID || !(pg->torn || has_diverged(sim, node)))
+    if (pg->dir != DATA_DIR_VALID ||
+        !(pg->torn || has_diverged(sim, node) || evidence_has_leftovers(sim, node)))
         return "it has not diverged, and no reinit was requested";
     if (deletes && sim->rewind && !sim_deletes_after_failed_rewind(sim))
         return "no setting allows it";

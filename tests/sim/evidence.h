@@ -51,3 +51,5 @@ void evidence_for_recovery(struct sim *sim, int node);
 void evidence_for_removal(struct sim *sim, int node, bool deletes);
 void evidence_for_clone(struct sim *sim, int node);
 void evidence_for_initdb(struct sim *sim, int node);
+/* W3: this primary has crashed with files that its WAL does not describe. */
+bool evidence_has_leftovers(const struct sim *sim, int node);

@@ -212,6 +212,15 @@ groups:
           summary: "A configuration change was rejected on {{ $labels.name }} ({{ $labels.scope }})"
           description: "The previous configuration is in use. Correct or revert the change; pgvigilctl list has the error."
           runbook_url: "docs/runbook.md#{{ $labels.code }}"
+      - alert: PgvigilDataDamaged
+        expr: pgvigil_alarm_active{code="data-damaged"} == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "{{ $labels.name }} ({{ $labels.scope }}) reports missing or unreadable data files"
+          description: "A damaged member is neither promoted nor copied; pgvigilctl list has the file."
+          runbook_url: "docs/runbook.md#data-damaged"
       - alert: PgvigilPostgresStalled
         expr: pgvigil_alarm_active{code="postgres-stalled"} == 1
         for: 1m

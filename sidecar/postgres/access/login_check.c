@@ -105,8 +105,8 @@ static void record_login(struct login_check *check, const PGresult *row)
         return;
     }
     (void)text_copy(check->run.error, sizeof(check->run.error),
-                    "postgresql.database is in the catalog, but its directory cannot be opened");
-    record_fault(check, LOGIN_FAULT_SERVER, check->run.began_at);
+                    "postgresql.database is in the catalog, but its files cannot be read");
+    record_fault(check, LOGIN_FAULT_DATABASE, check->run.began_at);
 }
 
 /* A library that ALTER ROLE or ALTER DATABASE has set concerns only some clients. */
@@ -129,6 +129,8 @@ static void on_login(void *arg, const struct session_answer *answer)
         enum login_fault fault = login_fault_classify(answer->code, answer->sqlstate,
                                                       answer->source_file, answer->err->text);
         (void)text_copy(check->run.error, sizeof(check->run.error), answer->err->text);
+        if (answer->damage && answer->sent)
+            fault = LOGIN_FAULT_DATABASE;
         if (fault == LOGIN_FAULT_SERVER)
             log_in(check, check->without_libraries, on_login_without_libraries);
         else
@@ -157,7 +159,12 @@ static void update_alarm(const struct login_check *check, int64_t after_ms)
         alarm_raise(server->alarms, ALARM_LOGIN_FAILING,
                     "a login takes over %d s; check the load, and pg_locks for locked catalogs",
                     SLOW_MS / 1000);
-    else if (run->fault == LOGIN_FAULT_SERVER)
+    else if (run->fault == LOGIN_FAULT_EXHAUSTED)
+        alarm_raise(server->alarms, ALARM_LOGIN_FAILING,
+                    "new sessions fail for lack of processes, memory or files: %.400s. Reduce the "
+                    "clients' connections or raise the limit; a failover would not help",
+                    run->error);
+    else if (run->fault != LOGIN_FAULT_ACCESS)
         alarm_raise(server->alarms, ALARM_LOGIN_FAILING,
                     "new sessions fail: %.400s. See the server log", run->error);
     else
@@ -184,7 +191,10 @@ void login_check_update(struct login_check *check, const struct policy *policy,
         log_in(check, check->as_client, on_login);
     }
     update_alarm(check, policy->ttl_ms / 2);
-    facts->login_since = run->fault == LOGIN_FAULT_SERVER ? run->fault_since : (struct mono){ 0 };
+    facts->one_database = run->fault == LOGIN_FAULT_DATABASE;
+    facts->login_since = run->fault == LOGIN_FAULT_SERVER || facts->one_database
+                             ? run->fault_since
+                             : (struct mono){ 0 };
     facts->restart_repairs = login_fault_ends_with_restart(run->error);
 }
 

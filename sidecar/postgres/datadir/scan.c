@@ -29,6 +29,7 @@ struct datadir_scan {
 
     bool wal_read, fork_checked;
     lsn_t wal_verified_to, ends_by, continues_at;
+    enum fact leftovers;
 };
 
 struct scan_job {
@@ -362,8 +363,10 @@ void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to)
     pg_server_changed(scan->spec.server);
 }
 
-void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at)
+void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at,
+                                   enum fact leftovers)
 {
+    scan->leftovers = leftovers;
     scan->fork_checked = true;
     scan->ends_by = ends_by;
     scan->continues_at = continues_at;
@@ -403,5 +406,6 @@ void datadir_scan_fill_view(const struct datadir_scan *scan, struct pg_view *pg)
     pg->down.fork_checked = scan->fork_checked;
     pg->down.ends_by = scan->fork_checked ? scan->ends_by : LSN_NONE;
     pg->down.continues_at = scan->fork_checked ? scan->continues_at : LSN_NONE;
+    pg->down.leftovers = scan->fork_checked ? scan->leftovers : FACT_UNKNOWN;
     pg->in_backup = scan_result_in_backup(&scan->state.result);
 }

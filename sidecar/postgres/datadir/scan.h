@@ -63,5 +63,6 @@ void datadir_changed(struct datadir_scan *scan);
 
 /* These record, or forget, what pg_waldump has shown about a stopped server's WAL; see pg_view. */
 void datadir_set_verified_lsn(struct datadir_scan *scan, lsn_t verified_to);
-void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at);
+void datadir_set_fork_check_result(struct datadir_scan *scan, lsn_t ends_by, lsn_t continues_at,
+                                   enum fact leftovers);
 void datadir_forget_wal_checks(struct datadir_scan *scan);

@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "postgres/session_settings.h"
+#include "sidecar/core/login_fault.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 /* The states are passed in this order, and a finished query returns to SESSION_IDLE. A failure in
@@ -442,8 +443,8 @@ static bool try_previous_password(struct session *session)
     return true;
 }
 
-/* Retries in the spare database if the configured one is missing (3D000), or is invalid or closed
- * to connections (55000). */
+/* Retries in the spare database if the configured one is missing (3D000), invalid or closed to
+ * connections (55000), or damaged. */
 static bool try_spare_database(struct session *session)
 {
     char sqlstate[6] = "";
@@ -451,7 +452,8 @@ static bool try_spare_database(struct session *session)
         session->creates_objects || session->use_spare_database)
         return false;
     find_sqlstate(PQerrorMessage(session->conn), sqlstate);
-    if (strcmp(sqlstate, "3D000") != 0 && strcmp(sqlstate, "55000") != 0)
+    if (strcmp(sqlstate, "3D000") != 0 && strcmp(sqlstate, "55000") != 0 &&
+        !login_fault_is_damage(sqlstate, PQerrorMessage(session->conn)))
         return false;
     session->use_spare_database = true;
     disconnect(session);
@@ -496,6 +498,7 @@ static void report_connection_failure(struct session *session)
         answer.code = ERR_REFUSED;
     if (session->timed_out)
         text = "timed out waiting for a response";
+    answer.damage = login_fault_is_damage(answer.sqlstate, text);
     set_error_from_first_line(&err, answer.code, text);
     disconnect(session);
     complete_query(session, &answer, &err);
@@ -509,6 +512,8 @@ static void report_query_result(struct session *session)
         answer.code = err_set(&err, ERR_PROTOCOL, "no result");
     } else if (is_error(session->result)) {
         copy_error_fields(session->result, &answer);
+        answer.damage =
+            login_fault_is_damage(answer.sqlstate, PQresultErrorMessage(session->result));
         answer.code =
             set_error_from_first_line(&err, ERR_REFUSED, PQresultErrorMessage(session->result));
     } else if (session->query.columns > 0 &&

@@ -4,7 +4,7 @@
  * max_connections, it connects as a WAL sender. There is no pool, and no transaction spans several
  * calls.
  *
- * If the configured database is missing or refuses connections, it uses SESSION_SPARE_DATABASE.
+ * If the configured database is missing, damaged or closed, it uses SESSION_SPARE_DATABASE.
  *
  * Host names are not resolved, because libpq would block: the host is a socket directory or an IP
  * address. */
@@ -44,6 +44,7 @@ struct session_answer {
     const PGresult *result; /* with ERR_OK; borrowed during the callback */
     char sqlstate[6];       /* the server's SQLSTATE, such as "53300"; "" if it sent none */
     char source_file[32];   /* in which the server raised that error, such as "md.c"; or "" */
+    bool damage;            /* the error shows damaged files (login_fault_is_damage) */
     bool sent;              /* the query was sent, so it may have been executed */
 };
 

@@ -43,9 +43,11 @@ struct pg_op {
     bool nostream;         /* this member's nostream tag */
     uint64_t system_id;    /* the cluster's system identifier; 0: not known */
     lsn_t confirmed;       /* the LSN that a new leader's WAL must reach (S7) */
-    uint32_t timeline, latest_timeline; /* this member's, and the cluster's (V3) */
-    bool reinit;                        /* an administrator has requested a reinit */
-    bool from_leader;                   /* that reinit must use pg_basebackup from the leader */
+    lsn_t position;        /* of this member's WAL */
+    uint32_t timeline, used_timeline; /* this member's, and the last that may be in use (V3) */
+    bool repository;                  /* WAL is archived to the built-in backup repository */
+    bool reinit;                      /* an administrator has requested a reinit */
+    bool from_leader;                 /* that reinit must use pg_basebackup from the leader */
     struct guard_cookie cookie;
 
     /* Set by op.c. */

@@ -72,8 +72,9 @@ static bool is_past_fork(struct pg_op *op)
 {
     uint64_t size = op->found->control.segment_size;
     struct wal_file file;
-    return op->step.lsn != LSN_NONE && wal_file_parse(current_file(op), size, &file) &&
-           file.segment * size >= op->step.lsn;
+    return wal_file_parse(current_file(op), size, &file) &&
+           ((op->step.lsn != LSN_NONE && file.segment * size >= op->step.lsn) ||
+            (op->step.timeline != 0 && file.tli > op->step.timeline));
 }
 
 static void after_next_file_found(struct pg_op *op, enum err_code code, const struct err *err)

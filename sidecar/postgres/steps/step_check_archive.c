@@ -1,18 +1,85 @@
-/* STEP_CHECK_ARCHIVE. A shutdown leaves its last segment unarchived. If the archive has that
- * segment, the timeline went on, and this volume was set back to a snapshot (V2). */
+/* Steps that ask the WAL archive what happened after this member's last WAL. All volumes and etcd
+ * may have been set back to snapshots, and then only the archive knows (V2, V3). */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
 #include "base/clean.h"
 #include "base/text.h"
+#include "settings/backup.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/spool.h"
 
 #define FETCHED "pg_wal/pgvigil_check"
 
+enum { FOUND_LATER_WAL = 3, TIMELINE_DIGITS = 8 };
+
+struct listing {
+    uint32_t newest;
+};
+
+/* A line names a history file, or a directory of segments. */
+static void on_listed(struct pg_op *op, const char *line)
+{
+    struct listing *listing = op_state(op, struct listing);
+    char digits[TIMELINE_DIGITS + 1];
+    if (strspn(line, "0123456789ABCDEF") < TIMELINE_DIGITS)
+        return;
+    (void)text_copy(digits, sizeof(digits), line);
+    uint32_t tli = (uint32_t)strtoul(digits, NULL, 16);
+    listing->newest = tli > listing->newest ? tli : listing->newest;
+}
+
+/* The script is passed in the environment, because a user's command may contain a secret. */
+static void run_script(struct pg_op *op, const char *script, op_line_fn *line, op_tool_fn *after)
+{
+    auto_text struct text variable = text_newf(LIMIT_FILE, "PGVIGIL_SCRIPT=%s", script);
+    const char *const args[] = { "-c", "cd \"$0\" && eval \"$PGVIGIL_SCRIPT\"",
+                                 op->server->paths.data, NULL };
+    const char *const env[] = { text_str(&variable), NULL };
+    op_run_command(op, "/bin/sh", args, env, line, after);
+}
+
+static void fail_for_later_wal(struct pg_op *op)
+{
+    op_fail(
+        op, ERR_CONFLICT,
+        "the archive has WAL from after this member's shutdown; recovering as a standby, so that a new timeline begins");
+}
+
+/* An empty repository may be a volume that is not mounted. */
+static void after_listing(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    uint32_t newest = op_state(op, struct listing)->newest;
+    if (tool_check_result(result, "pgbackrest", &err) != ERR_OK || newest == 0) {
+        op_fail(op, ERR_UNREACHABLE, "could not list the archive: %s",
+                err.code != ERR_OK ? err.text : "it has no WAL of this cluster");
+        return;
+    }
+    op->memory->archived_timeline = newest;
+    if (op->step.kind == STEP_CHECK_ARCHIVE && newest > op->timeline)
+        fail_for_later_wal(op);
+    else
+        op_done(op);
+}
+
+void pg_list_timelines(struct pg_op *op)
+{
+    auto_free char *command = backup_list_archive_command(op->server->config);
+    run_script(op, command, on_listed, after_listing);
+}
+
+/* --- STEP_CHECK_ARCHIVE --- */
+
 static void after_fetch(struct pg_op *op, const struct tool_result *result)
 {
-    if (result->code == ERR_OK && result->exit_code == 0)
-        op_fail(
-            op, ERR_CONFLICT,
-            "the archive has WAL from after this member's shutdown; recovering as a standby, so that a new timeline begins");
+    if (result->code == ERR_OK && result->exit_code == FOUND_LATER_WAL)
+        fail_for_later_wal(op);
+    else if (result->code != ERR_OK || result->exit_code != 0)
+        op_fail(op, ERR_UNREACHABLE, "restore_command does not deliver the last archived segment");
+    else if (op->repository)
+        pg_list_timelines(op);
     else
         op_done(op);
 }
@@ -25,24 +92,40 @@ static unsigned offset_after_checkpoint(const struct controldata *control)
     return offset + RECORD + (offset % PAGE + RECORD > PAGE ? PAGE_HEADER : 0);
 }
 
+static void add_fetch(struct text *script, const char *command, const char *name)
+{
+    text_add(script, "{ rm -f " FETCHED "; ");
+    archive_shell_command(command, FETCHED, name, script);
+    text_add(script, " && [ -s " FETCHED " ]; }");
+}
+
+/* A shutdown leaves its last segment unarchived, so the timeline went on if the archive has it. A
+ * command fails alike for a missing file and a missing archive, unless it delivers another file. */
 void pg_check_archive(struct pg_op *op)
 {
-    static const char script[] =
-        "cd \"$0\" && rm -f " FETCHED " && (eval \"$PGVIGIL_FETCH\") && [ $(tail -c +$1 " FETCHED
-        " | tr -d '\\000' | wc -c) != 0 ];"
-        " found=$?; rm -f " FETCHED "; exit $found";
-    auto_free char *restore_command = conf_parameter(op->conf, false, "restore_command");
-    auto_text struct text fetch = text_newf(LIMIT_FILE, "PGVIGIL_FETCH=");
+    const struct controldata *control = &op->found->control;
+    auto_free char *command = conf_parameter(op->conf, false, "restore_command");
+    auto_text struct text script = text_newf(LIMIT_FILE, "trap 'rm -f " FETCHED "' EXIT\n");
+    uint64_t size = control->segment_size;
     char name[WAL_NAME_MAX];
-    if (restore_command == NULL || restore_command[0] == '\0') {
+    if (command == NULL || command[0] == '\0') {
         op_done(op);
         return;
     }
-    controldata_redo_file(&op->found->control, name);
-    archive_expand_command(restore_command, FETCHED, name, &fetch);
-    auto_text struct text from =
-        text_newf(LIMIT_NAME, "%u", offset_after_checkpoint(&op->found->control) + 1);
-    const char *const args[] = { "-c", script, op->server->paths.data, text_str(&from), NULL };
-    const char *const env[] = { text_str(&fetch), NULL };
-    op_run_command(op, "/bin/sh", args, env, NULL, after_fetch);
+    controldata_redo_file(control, name);
+    add_fetch(&script, command, name);
+    text_addf(&script,
+              " && [ $(tail -c +%u " FETCHED " | tr -d '\\000' | wc -c) != 0 ] && exit %d\n",
+              offset_after_checkpoint(control) + 1, FOUND_LATER_WAL);
+    if (!op->repository) {
+        add_fetch(&script, command,
+                  wal_file_name((struct wal_file){ op->timeline + 1, WAL_HISTORY }, size, name));
+        wal_file_name((struct wal_file){ op->timeline, control->redo / size - 1 }, size, name);
+        text_addf(&script, " && exit %d\n[ ! -e pg_wal/archive_status/%s.done ] || ",
+                  FOUND_LATER_WAL, name);
+        add_fetch(&script, command, name);
+        text_add(&script, " || exit 1\n");
+    }
+    text_add(&script, "exit 0");
+    run_script(op, text_str(&script), NULL, after_fetch);
 }

@@ -6,10 +6,9 @@
 #include "sidecar/postgres/probe/upstream.h"
 #include "sidecar/postgres/slots/slot_upkeep.h"
 #include "sidecar/postgres/steps/op.h"
-#include "sidecar/postgres/storage/archiver.h"
 #include "sidecar/postgres/unmanaged.h"
 
-op_fn pg_start_primary;
+op_fn pg_start_primary, pg_promote, pg_list_timelines;
 op_fn pg_initdb, pg_install_new_cluster, pg_create_roles, pg_check_leader_reachable, pg_recover,
     pg_rewind, pg_verify_local_wal, pg_check_archive, pg_check_wal_past_fork, pg_trim_wal;
 op_fn pg_end_replay_blockers, pg_set_sync_names, pg_write_conf, pg_reload, pg_apply_slot_plan;
@@ -23,7 +22,6 @@ void pg_kill_tree(struct pg_op *op, struct postmaster *postmaster);
 void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged);
 void pg_post_bootstrap(struct pg_op *op, const struct declared *declared);
 void pg_follow_upstream(struct pg_op *op, struct upstream *upstream);
-void pg_promote(struct pg_op *op, const struct archiver *archiver);
 void pg_fetch_wal(struct pg_op *op, struct http *http, const struct http_tls *tls);
 /* Is a write of pg_fetch_wal still in progress, even if its step has ended? */
 bool pg_is_appending_wal(void);
@@ -34,3 +32,8 @@ void pg_base_backup(struct pg_op *op, bool *clear_orphans);
 /* Computes which member slots pg_apply_slot_plan will create and drop. `now` is the time of the
  * view. */
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);
+/* Parts of STEP_CHECK_WAL_PAST_FORK. The second runs pg_waldump from the latest checkpoint. */
+op_fn pg_check_leftovers;
+void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_tool_fn *after);
+/* Writes the password file and looks up the version, for a program that connects to a member. */
+void pg_prepare_connection(struct pg_op *op, op_fn *next);

@@ -67,10 +67,22 @@ static void drop_files(void *arg)
     free(arg);
 }
 
+struct preparation {
+    op_fn *next;
+};
+
 static void after_pgpass_written(struct pg_op *op, enum err_code code, const struct err *err)
 {
     if (!op_fail_if_error(op, code, err))
-        pg_ensure_version_known(op, identify_leader);
+        pg_ensure_version_known(op, op_state(op, struct preparation)->next);
+}
+
+void pg_prepare_connection(struct pg_op *op, op_fn *next)
+{
+    struct conf_files *files = mem_struct(struct conf_files);
+    op_state(op, struct preparation)->next = next;
+    conf_generate(op->conf, files);
+    op_work_with_job(op, files, drop_files, write_pgpass, after_pgpass_written);
 }
 
 void pg_check_leader_reachable(struct pg_op *op)
@@ -79,7 +91,5 @@ void pg_check_leader_reachable(struct pg_op *op)
         op_fail(op, ERR_NOT_FOUND, "the address of member %s is unknown", op->step.name);
         return;
     }
-    struct conf_files *files = mem_struct(struct conf_files);
-    conf_generate(op->conf, files);
-    op_work_with_job(op, files, drop_files, write_pgpass, after_pgpass_written);
+    pg_prepare_connection(op, identify_leader);
 }

@@ -55,19 +55,24 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
     return ERR_OK;
 }
 
-static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
-                                         const struct err *err)
+void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_tool_fn *after)
 {
     const struct controldata *control = &op->found->control;
     auto_arguments struct arguments arguments = { .n = 0 };
     char position[LSN_TEXT_MAX];
-    (void)code, (void)err;
     arguments_add(&arguments, "--quiet");
     arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
     arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
     arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
-    arguments_add(&arguments, "--end=%s", lsn_format(op->confirmed, position));
-    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after_waldump);
+    arguments_add(&arguments, "--end=%s", lsn_format(end, position));
+    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after);
+}
+
+static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
+                                         const struct err *err)
+{
+    (void)code, (void)err;
+    pg_read_wal_up_to(op, op->confirmed, after_waldump);
 }
 
 void pg_verify_local_wal(struct pg_op *op)
@@ -94,9 +99,8 @@ void pg_verify_local_wal(struct pg_op *op)
 }
 
 /* STEP_CHECK_WAL_PAST_FORK checks whether a stopped server has WAL past the point where the
- * leader's timeline forked. If a crashed primary has none, no page on its disk is newer than that
- * point, and it can follow without crash recovery and pg_rewind. STEP_TRIM_WAL removes such WAL
- * from a standby that has not replayed it, so that the standby can follow. */
+ * leader's timeline forked. If a crashed primary has none, step_leftovers.c goes on with its files.
+ * STEP_TRIM_WAL removes such WAL from a standby that has not replayed it, so that it can follow. */
 
 struct fork_job {
     struct controldata control;
@@ -105,23 +109,24 @@ struct fork_job {
 
 /* Records whether there is WAL past the fork. Finding none proves nothing if the latest checkpoint
  * is on an earlier timeline, since crash recovery would not start on the one that was read. */
-static void record_search_result(struct pg_op *op, enum fact has_record)
+static void end_search(struct pg_op *op, enum fact has_record)
 {
     const struct controldata *control = &op->found->control;
     bool ends =
         has_record == FACT_FALSE && control->checkpoint_tli == controldata_timeline(control);
-    char position[LSN_TEXT_MAX];
-    if (ends)
-        log_info("WAL: no local record past the leader's fork at %s; pg_rewind is not needed",
-                 lsn_format(op->step.lsn, position));
+    if (ends && scan_result_was_primary(op->found)) {
+        pg_check_leftovers(op);
+        return;
+    }
     datadir_set_fork_check_result(op->scan, ends ? op->step.lsn : LSN_NONE,
-                                  has_record == FACT_TRUE ? op->step.lsn : LSN_NONE);
+                                  has_record == FACT_TRUE ? op->step.lsn : LSN_NONE, FACT_UNKNOWN);
+    op_done(op);
 }
 
 static void record_search_timeout(struct pg_op *op)
 {
     if (op_deadline_passed(op))
-        record_search_result(op, FACT_UNKNOWN);
+        datadir_set_fork_check_result(op->scan, LSN_NONE, LSN_NONE, FACT_UNKNOWN);
 }
 
 /* Records whether pg_waldump found a record past the fork. Other errors leave that unknown. */
@@ -133,8 +138,7 @@ static void after_search(struct pg_op *op, const struct tool_result *result)
     else if (result->code == ERR_OK && result->exit_code == 1 &&
              strstr(result->output, "could not find a valid record after") != NULL)
         has_record = FACT_FALSE;
-    record_search_result(op, has_record);
-    op_done(op);
+    end_search(op, has_record);
 }
 
 /* Runs pg_waldump for one record at the fork. No end position or file name is given, because it
@@ -145,8 +149,7 @@ static void run_waldump_at_fork(struct pg_op *op, enum err_code code, const stru
     char position[LSN_TEXT_MAX];
     (void)err;
     if (code != ERR_OK) {
-        record_search_result(op, code == ERR_NOT_FOUND ? FACT_FALSE : FACT_UNKNOWN);
-        op_done(op);
+        end_search(op, code == ERR_NOT_FOUND ? FACT_FALSE : FACT_UNKNOWN);
         return;
     }
     arguments_add(&arguments, "--quiet");
@@ -188,8 +191,7 @@ void pg_check_wal_past_fork(struct pg_op *op)
 {
     op->cleanup = record_search_timeout;
     if (op_guard(op)->child != GUARD_CHILD_NONE || !op->found->control_known) {
-        record_search_result(op, FACT_UNKNOWN);
-        op_done(op);
+        end_search(op, FACT_UNKNOWN);
         return;
     }
     op_work_with_job(op, new_fork_job(op), free, find_fork_segment, run_waldump_at_fork);

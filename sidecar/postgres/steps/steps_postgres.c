@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "sidecar/core/history.h"
+#include "sidecar/core/gate.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/step_list.h"
@@ -101,7 +101,8 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     op->system_id = view->dcs.initialize;
     op->confirmed = view->dcs.confirmed_lsn;
     op->timeline = view->pg.timeline.tli;
-    op->latest_timeline = history_latest_timeline(&view->dcs);
+    op->position = view->pg.position;
+    op->repository = view->pg.repository;
     op->reinit = view->requests.reinit;
     op->from_leader = view->requests.reinit && view->requests.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
@@ -151,11 +152,6 @@ static void follow(struct pg_op *op)
     pg_follow_upstream(op, &op->steps->postgres->upstream);
 }
 
-static void promote(struct pg_op *op)
-{
-    pg_promote(op, op->steps->postgres->archiver);
-}
-
 static void fetch_wal(struct pg_op *op)
 {
     pg_fetch_wal(op, op->steps->postgres->http, op->steps->postgres->peer_tls);
@@ -198,7 +194,8 @@ static const struct {
     [STEP_FOLLOW] = { .begin = follow, .writes = true },
     [STEP_END_REPLAY_BLOCKERS] = { .begin = pg_end_replay_blockers, .writes = true },
     [STEP_FETCH_WAL] = { .begin = fetch_wal, .writes = true },
-    [STEP_PROMOTE] = { .begin = promote },
+    [STEP_PROMOTE] = { .begin = pg_promote },
+    [STEP_LIST_TIMELINES] = { .begin = pg_list_timelines },
     [STEP_CHECKPOINT] = { .begin = pg_checkpoint },
     [STEP_WAKE_WAITERS] = { .begin = pg_wake_waiting_commits },
     [STEP_VERIFY_COMMIT_COMPLETES] = { .begin = pg_verify_commit_completes },
@@ -249,6 +246,8 @@ struct step_op *steps_postgres_start(struct steps_postgres *steps, const struct 
         .writes = step_handlers[call->step->kind].writes,
     };
     copy_from_view(op, call->view);
+    if (op->step.kind == STEP_PROMOTE)
+        op->used_timeline = gate_used_timeline(call->view, call->memory);
     if (session_busy(steps->admin)) /* only keep_connected can be using it */
         session_close(steps->admin);
     op_begin(op, call, begin_step);

@@ -6,6 +6,8 @@
 #include "base/file.h"
 #include "base/mem.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/wal_files.h"
+#include "sidecar/postgres/storage/wal_padding.h"
 
 enum { QUERY_MS = 65000 }; /* a little more than the session's statement_timeout */
 
@@ -16,13 +18,17 @@ struct archive_push {
     push_done_fn *done;
     void *arg;
     char name[WAL_NAME_MAX];
-    bool spooled, present;
+    enum push_source source;
+    uint64_t segment_size;
+    bool present;
     char *archive_command, *restore_command;
 };
 
 struct locate_job {
     struct archive_push *push;
-    char wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    char data[LIMIT_PATH], wal[LIMIT_PATH], name[WAL_NAME_MAX];
+    uint64_t segment_size;
+    bool reservation;
     bool library, always; /* archive_library is set; archive_mode is "always" */
     bool present, queued; /* queued: PostgreSQL's archiver will archive the file */
 };
@@ -59,33 +65,48 @@ static void on_command_done(void *arg, const struct session_answer *answer)
 
 /* Appends shell code that checks with restore_command whether the file is already archived. The
  * previous primary may have archived it after its last report. */
-static void add_archive_check(const struct archive_push *push, const char *path,
+static void add_archive_check(const struct archive_push *push, const char *name, const char *path,
                               struct text *script)
 {
     static const char copy[] = "pg_wal/pgvigil_check";
     text_addf(script, "rm -f %s\n", copy);
-    archive_shell_command(push->restore_command, copy, push->name, script);
-    if (push->present)
+    archive_shell_command(push->restore_command, copy, name, script);
+    if (push->present && push->source != PUSH_RESERVATION)
         text_addf(script, " && cmp -s %s %s", copy, path);
     else
         text_addf(script, " && test -s %s", copy);
     text_addf(script, " && status=0\nrm -f %s\n", copy);
 }
 
+/* Appends shell code that goes on only if the archive lacks the file, because archive_command may
+ * overwrite it. A failed fetch shows that only if the current history file can be fetched. */
+static void add_absence_check(const struct archive_push *push, struct text *script)
+{
+    char current[WAL_NAME_MAX];
+    const struct wal_file file = { probe_state(push->server->probe)->view.timeline.tli,
+                                   WAL_HISTORY };
+    add_archive_check(push, wal_file_name(file, push->segment_size, current), "", script);
+    text_add(script, "[ $status = 0 ] || exit 1\nstatus=1\n");
+    add_archive_check(push, push->name, "", script);
+    text_add(script, "[ $status = 1 ] || exit 0\n");
+}
+
 static void run_archive_command(struct archive_push *push)
 {
     auto_text struct text path = text_new(LIMIT_PATH);
     auto_text struct text script = text_new(LIMIT_FILE);
-    if (push->spooled)
+    if (push->source == PUSH_FROM_SPOOL)
         spool_shell_path(&push->server->paths, push->name, &script, &path);
     else
         text_addf(&path, "pg_wal/%s", push->name);
+    if (push->source == PUSH_RESERVATION && push->restore_command[0] != '\0')
+        add_absence_check(push, &script);
     if (push->present && push->archive_command[0] != '\0') {
         archive_shell_command(push->archive_command, text_str(&path), push->name, &script);
         text_add(&script, " && exit 0\n");
     }
     if (push->restore_command[0] != '\0')
-        add_archive_check(push, text_str(&path), &script);
+        add_archive_check(push, push->name, text_str(&path), &script);
     if (script.len == 0 || script.overflow) {
         finish_push(push, push->present ? PUSH_FAILED : PUSH_MISSING);
         return;
@@ -102,10 +123,17 @@ static void check_file_in_pg_wal(void *arg)
 {
     struct locate_job *job = arg;
     char path[LIMIT_PATH];
+    struct wal_file file;
+    if (job->reservation && wal_file_parse(job->name, job->segment_size, &file))
+        (void)timelines_reserve(job->data, file.tli - 1, file.tli, NULL);
+    if (wal_clear_padding(job->wal, job->name, job->segment_size, NULL) != ERR_OK)
+        return;
     job->present = file_exists(path_join(path, job->wal, job->name));
     job->queued =
-        job->present && (job->always || wal_is_ready(job->wal, job->name) ||
-                         (job->library && wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
+        job->present && ((job->always && !job->reservation && wal_is_marked(job->wal, job->name)) ||
+                         wal_is_ready(job->wal, job->name) ||
+                         (job->library && !job->reservation &&
+                          wal_mark_ready(job->wal, job->name, NULL) == ERR_OK));
 }
 
 static void on_pg_wal_checked(void *arg)
@@ -129,7 +157,7 @@ static void on_settings_queried(void *arg, const struct session_answer *answer)
     }
     push->archive_command = mem_strdup(PQgetvalue(answer->result, 0, 0));
     push->restore_command = mem_strdup(PQgetvalue(answer->result, 0, 1));
-    if (push->spooled) {
+    if (push->source == PUSH_FROM_SPOOL) {
         run_archive_command(push);
         return;
     }
@@ -137,15 +165,21 @@ static void on_settings_queried(void *arg, const struct session_answer *answer)
     job->push = push;
     job->library = PQgetvalue(answer->result, 0, 2)[0] != '\0';
     job->always = probe_state(push->server->probe)->facts.archive_mode == ARCHIVE_ALWAYS;
+    job->reservation = push->source == PUSH_RESERVATION;
+    job->segment_size = push->segment_size;
+    memcpy(job->data, push->server->paths.data, sizeof(job->data));
     path_join(job->wal, push->server->paths.data, "pg_wal");
     memcpy(job->name, push->name, sizeof(job->name));
     push->work = loop_work(push->server->loop, check_file_in_pg_wal, on_pg_wal_checked, free, job);
 }
 
-void archive_push(struct archive_push *push, const char *name, bool spooled)
+void archive_push(struct archive_push *push, const char *name, enum push_source source,
+                  uint64_t segment_size)
 {
     (void)text_copy(push->name, sizeof(push->name), name);
-    push->spooled = push->present = spooled;
+    push->source = source;
+    push->segment_size = segment_size;
+    push->present = source == PUSH_FROM_SPOOL;
     query(push,
           "SELECT nullif(current_setting('archive_command'), '(disabled)'),"
           " current_setting('restore_command'), current_setting('archive_library', true)",

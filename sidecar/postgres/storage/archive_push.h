@@ -11,6 +11,12 @@
 
 struct archive_push;
 
+enum push_source {
+    PUSH_FROM_PG_WAL,
+    PUSH_FROM_SPOOL,
+    PUSH_RESERVATION, /* the history file of a skipped timeline, unless the archive has one */
+};
+
 enum push_result {
     PUSH_DONE,
     PUSH_FAILED,
@@ -24,4 +30,5 @@ struct archive_push *archive_push_new(const struct pg_server *server, push_done_
 void archive_push_free(struct archive_push *push);
 /* Starts archiving a file from <data>.unarchived if `spooled`, else from pg_wal. Only one push may
  * run at a time. */
-void archive_push(struct archive_push *push, const char *name, bool spooled);
+void archive_push(struct archive_push *push, const char *name, enum push_source source,
+                  uint64_t segment_size);

@@ -8,9 +8,11 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "settings/parameters.h"
 #include "sidecar/core/remote.h"
 #include "sidecar/postgres/storage/archive_push.h"
 #include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/storage/wal_padding.h"
 #include "sidecar/postgres/upkeep.h"
 
 enum {
@@ -30,7 +32,8 @@ struct scan_job {
     struct archiver *archiver;
     struct pg_paths paths;
     char save[WAL_NAME_MAX], redo[WAL_NAME_MAX], remove[WAL_NAME_MAX];
-    uint64_t received; /* mark segments before this one as .done; 0 to skip that */
+    uint64_t received;   /* the segments before this one came from another server; 0: none is new */
+    bool marks_received; /* PostgreSQL is not to archive them */
     struct err err;
     struct spool_query query;
     /* The segment that this primary was writing when the job began; tli is 0 on a non-leader. */
@@ -50,8 +53,9 @@ struct archiver {
     bool keys_known;
     /* This member leads a standby cluster, so the remote primary archives its WAL. */
     bool leads_standby_cluster;
-    bool received_marked; /* received WAL was marked .done since this standby began to stream */
-    int64_t leader_key;   /* create_revision of the leader key while we own `ledger`; 0: none */
+    bool received_marked;  /* received WAL was marked .done since this standby began to stream */
+    uint32_t inherited_on; /* the timeline for which this leader has done the same */
+    int64_t leader_key;    /* create_revision of the leader key while we own `ledger`; 0: none */
     struct archive_ledger ledger; /* the cluster's archiving progress; the leader writes it */
     /* The first segment that this member had not completed when it last was the primary. */
     struct wal_file written_to;
@@ -60,6 +64,7 @@ struct archiver {
     bool pushing, from_spool;
     char spooled[WAL_NAME_MAX]; /* the spooled file of the last attempt */
     struct wal_file inherited;
+    uint32_t reserving; /* the last attempt was for this skipped timeline instead; 0: it was not */
     bool spool_fails, spooled_done;
     enum push_result inherited_failure;
     struct err disk_error;
@@ -95,13 +100,25 @@ static struct wal_file ignore_before_file(const struct archiver *archiver)
     return file;
 }
 
+static uint32_t next_skipped(const struct archiver *archiver)
+{
+    return ledger_next_skipped(&archiver->ledger, &last_probe(archiver)->view.timeline);
+}
+
+static uint64_t count_inherited(const struct archiver *archiver)
+{
+    if (!acts_as_leader(archiver))
+        return 0;
+    return ledger_count_pending(&archiver->ledger) + (next_skipped(archiver) != 0 ? 1 : 0);
+}
+
 /* ---- alarms ---- */
 
 static void update_gap_alarm(struct archiver *archiver)
 {
     const struct archive_ledger *ledger = &archiver->ledger;
     char first[WAL_NAME_MAX];
-    if (!acts_as_leader(archiver) || ledger->n == 0)
+    if (count_inherited(archiver) == 0)
         archiver->inherited_failure = PUSH_DONE;
     if (acts_as_leader(archiver) && ledger->untracked != 0) {
         alarm_raise(archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP,
@@ -116,14 +133,15 @@ static void update_gap_alarm(struct archiver *archiver)
         alarm_clear(archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP);
         return;
     }
-    wal_file_name(ledger_next_pending(ledger, (struct wal_file){ 0 }), archiver->segment_size,
-                  first);
+    wal_file_name(ledger->n > 0 ? ledger_next_pending(ledger, (struct wal_file){ 0 })
+                                : (struct wal_file){ next_skipped(archiver), WAL_HISTORY },
+                  archiver->segment_size, first);
     alarm_raise(
         archiver->upkeep.server->alarms, ALARM_ARCHIVE_GAP,
         "%" PRIu64 " WAL files of a former primary, starting at %s, are not known to be in the "
         "archive; point-in-time recovery may stop there. %s, or take a new base backup and run "
         "\"pgvigilctl edit-config -s archive_ignore_before=%08X.history\"",
-        ledger_count_pending(ledger), first,
+        count_inherited(archiver), first,
         archiver->inherited_failure == PUSH_MISSING
             ? "This member does not have them. Start the former primary"
             : "archive_command fails for them (see the server log). Repair it",
@@ -172,35 +190,44 @@ static void update_backlog_alarm(struct archiver *archiver)
 
 /* ---- archiving ---- */
 
+/* No recovery reads a .partial file, and another promotion may have archived one of that name. */
 static bool spooled_file_is_unneeded(const struct archiver *archiver)
 {
     struct wal_file file;
     char limit[WAL_NAME_MAX];
     wal_file_name(ignore_before_file(archiver), archiver->segment_size, limit);
-    return strcmp(archiver->spooled, limit) < 0 ||
+    return strcmp(archiver->spooled, limit) < 0 || strstr(archiver->spooled, ".partial") != NULL ||
            (wal_file_parse(archiver->spooled, archiver->segment_size, &file) &&
             ledger_is_archived(&archiver->ledger, &last_probe(archiver)->view.timeline,
                                archiver->segment_size, file));
 }
 
-/* True if the segment lies past the point where this server's history leaves its timeline. A rewind
- * or clone has discarded that WAL. */
+/* True if this server's history leaves the file's timeline before it, or skips that timeline. A
+ * rewind or clone has discarded that WAL. */
 static bool is_past_switch_point(const struct archiver *archiver, const char *name)
 {
     const struct timeline *timeline = &last_probe(archiver)->view.timeline;
     struct wal_file file;
-    if (!wal_file_parse(name, archiver->segment_size, &file) || file.segment == WAL_HISTORY)
+    if (!wal_file_parse(name, archiver->segment_size, &file))
         return false;
+    if (timeline_was_skipped(timeline, file.tli))
+        return true;
     for (uint32_t i = 0; i < timeline->n; i++)
         if (timeline->entries[i].tli == file.tli)
             return file.segment * archiver->segment_size >= timeline->entries[i].switch_at;
     return false;
 }
 
+static struct wal_file inherited_file(const struct archiver *archiver)
+{
+    return archiver->reserving != 0 ? (struct wal_file){ archiver->reserving, WAL_HISTORY }
+                                    : archiver->inherited;
+}
+
 static void on_archive_result(void *arg, enum push_result result)
 {
     struct archiver *archiver = arg;
-    struct wal_file file = archiver->inherited;
+    struct wal_file file = inherited_file(archiver);
     char name[WAL_NAME_MAX];
     archiver->pushing = false;
     if (result == PUSH_DONE)
@@ -211,6 +238,8 @@ static void on_archive_result(void *arg, enum push_result result)
         archiver->spooled_done =
             result == PUSH_DONE || (result == PUSH_FAILED && spooled_file_is_unneeded(archiver));
         archiver->spool_fails |= result == PUSH_FAILED && !archiver->spooled_done;
+    } else if (result == PUSH_DONE && archiver->reserving != 0) {
+        archiver->ledger.histories = file.tli;
     } else if (result == PUSH_DONE) {
         ledger_remove(&archiver->ledger,
                       (struct wal_range){ file.tli, file.segment, file.segment + 1 });
@@ -238,8 +267,7 @@ static bool former_primary_is_archiving(const struct archiver *archiver)
 static void archive_next_file(struct archiver *archiver)
 {
     char name[WAL_NAME_MAX];
-    bool inherits = acts_as_leader(archiver) && archiver->ledger.n > 0 &&
-                    !former_primary_is_archiving(archiver);
+    bool inherits = count_inherited(archiver) > 0 && !former_primary_is_archiving(archiver);
     if (archiver->pushing || archiver->spooled_done || archiver->upkeep.server->state != PG_UP ||
         mono_before(archiver_now(archiver), archiver->retry_at) ||
         (!inherits && archiver->scan.spooled == 0))
@@ -255,12 +283,16 @@ static void archive_next_file(struct archiver *archiver)
     archiver->from_spool = archiver->scan.spooled > 0 && !(inherits && archiver->from_spool);
     if (archiver->from_spool) {
         memcpy(archiver->spooled, archiver->scan.next_spooled, WAL_NAME_MAX);
-        archive_push(archiver->push, archiver->spooled, true);
+        archive_push(archiver->push, archiver->spooled, PUSH_FROM_SPOOL, archiver->segment_size);
         return;
     }
-    archiver->inherited = ledger_next_pending(&archiver->ledger, archiver->inherited);
-    archive_push(archiver->push, wal_file_name(archiver->inherited, archiver->segment_size, name),
-                 false);
+    bool reserves = archiver->ledger.n == 0 || archiver->reserving == 0; /* they take turns */
+    archiver->reserving = reserves ? next_skipped(archiver) : 0;
+    if (archiver->reserving == 0)
+        archiver->inherited = ledger_next_pending(&archiver->ledger, archiver->inherited);
+    archive_push(
+        archiver->push, wal_file_name(inherited_file(archiver), archiver->segment_size, name),
+        archiver->reserving != 0 ? PUSH_RESERVATION : PUSH_FROM_PG_WAL, archiver->segment_size);
 }
 
 /* ---- scanning ---- */
@@ -275,8 +307,10 @@ static void run_scan(void *arg)
         (void)spool_save(&job->paths, path_join(wal, job->paths.data, "pg_wal"), job->save,
                          job->redo, &job->err);
     if (job->received != 0)
-        wal_mark_received_done(path_join(wal, job->paths.data, "pg_wal"), job->query.segment_size,
-                               job->received);
+        (void)wal_clear_received_padding(path_join(wal, job->paths.data, "pg_wal"),
+                                         job->query.segment_size, job->received, &job->err);
+    if (job->received != 0 && job->marks_received)
+        wal_mark_received_done(wal, job->query.segment_size, job->received);
     spool_scan(&job->paths, &job->query, &job->scan);
 }
 
@@ -293,8 +327,10 @@ static void update_leader_progress(struct archiver *archiver, const struct scan_
         return;
     ledger->next = min_u64(job->scan.oldest_ready_segment, job->writing.segment);
     ledger->history_pending = job->scan.history_ready;
-    if (ledger->tli == 0)
+    if (ledger->tli == 0) { /* no backup in this archive is on an earlier timeline */
         ledger->since = ledger->next;
+        ledger->histories = job->writing.tli - 1;
+    }
     ledger->tli = job->writing.tli;
 }
 
@@ -328,6 +364,23 @@ static void on_scanned(void *arg)
         pg_server_changed(archiver->upkeep.server);
 }
 
+/* Returns the end of the segments that this member has received, once after it begins to stream or
+ * to lead; else 0. The ledger has those that a former primary has not archived. */
+static uint64_t newly_received_end(struct archiver *archiver, const struct view *view)
+{
+    const struct timeline *timeline = &view->pg.timeline;
+    bool archives = last_probe(archiver)->facts.archive_mode != ARCHIVE_OFF;
+    bool streamed = archiver->received_marked;
+    archiver->received_marked = archives && acts_as_standby(archiver) && view->pg.standby.streaming;
+    if (archiver->received_marked && !streamed)
+        return view->pg.position / archiver->segment_size;
+    if (!acts_as_leader(archiver) || timeline->n == 0 || archiver->ledger.tli != timeline->tli ||
+        archiver->inherited_on == timeline->tli)
+        return 0;
+    archiver->inherited_on = timeline->tli;
+    return timeline->entries[timeline->n - 1].switch_at / archiver->segment_size;
+}
+
 static void start_scan(struct archiver *archiver, const struct view *view)
 {
     enum archive_mode mode = last_probe(archiver)->facts.archive_mode;
@@ -342,10 +395,8 @@ static void start_scan(struct archiver *archiver, const struct view *view)
     archiver->spooled_done = false;
     if (acts_as_standby(archiver) && mode == ARCHIVE_ON)
         memcpy(job->save, archiver->scan.oldest_ready, WAL_NAME_MAX);
-    bool streams = acts_as_standby(archiver) && mode == ARCHIVE_ON && view->pg.standby.streaming;
-    if (streams && !archiver->received_marked)
-        job->received = view->pg.position / archiver->segment_size;
-    archiver->received_marked = streams;
+    job->received = newly_received_end(archiver, view);
+    job->marks_received = mode == ARCHIVE_ON;
     controldata_redo_file(&archiver->found->control, job->redo);
     if (acts_as_leader(archiver) && mode != ARCHIVE_OFF)
         job->writing =
@@ -393,6 +444,8 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
     ledger_remove(ledger, (struct wal_range){ ignored.tli, 0, ignored.segment });
     while (ledger->n > 0 && ledger->pending[0].tli < ignored.tli)
         ledger_remove(ledger, (struct wal_range){ ledger->pending[0].tli, 0, UINT64_MAX });
+    while (next_skipped(archiver) != 0 && next_skipped(archiver) < ignored.tli)
+        ledger->histories = next_skipped(archiver);
     if (ledger->untracked < ignored.tli)
         ledger->untracked = 0;
 }
@@ -443,6 +496,17 @@ const struct archive_ledger *archiver_known_ledger(const struct archiver *archiv
     return archiver->keys_known ? &archiver->ledger : NULL;
 }
 
+void archiver_fill_view(const struct archiver *archiver, struct view *view)
+{
+    const struct pg_server *server = archiver->upkeep.server;
+    view->pg.foreign_timeline = archiver->ledger.foreign;
+    view->pg.has_archived = !archiver->keys_known || archiver->ledger.tli != 0;
+    view->pg.repository =
+        server->config->backup.enabled && !server->settings->isolated &&
+        parameters_find(server->settings->parameters, "archive_command") == NULL &&
+        parameters_find(server->settings->parameters, "archive_library") == NULL;
+}
+
 void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
 {
     if (!acts_as_leader(archiver) || archiver->ledger.foreign == tli)
@@ -458,8 +522,7 @@ const struct archive_report *archiver_report_to_publish(const struct archiver *a
 
 uint64_t archiver_backlog(const struct archiver *archiver)
 {
-    return archiver->scan.ready + archiver->scan.spooled +
-           (acts_as_leader(archiver) ? ledger_count_pending(&archiver->ledger) : 0);
+    return archiver->scan.ready + archiver->scan.spooled + count_inherited(archiver);
 }
 
 uint64_t archiver_lag_s(const struct archiver *archiver)

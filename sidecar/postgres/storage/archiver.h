@@ -28,6 +28,8 @@ const struct archive_report *archiver_report_to_publish(const struct archiver *a
 
 /* Returns the cluster's archiving progress as this member knows it; NULL until it is read. */
 const struct archive_ledger *archiver_known_ledger(const struct archiver *archiver);
+/* Adds what the choice of a timeline depends on (V3). */
+void archiver_fill_view(const struct archiver *archiver, struct view *view);
 /* On the leader, publishes the newest timeline that another server has archived. */
 void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli);
 

@@ -201,15 +201,27 @@ enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err)
                           : code;
 }
 
-void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end)
+bool wal_is_marked(const char *wal, const char *name)
 {
     char done[LIMIT_PATH];
+    return wal_is_ready(wal, name) || file_exists(archive_status_path(done, wal, name, ".done"));
+}
+
+void wal_mark_unmarked_done(const char *wal, const char *name)
+{
+    char done[LIMIT_PATH];
+    if (!wal_is_marked(wal, name))
+        (void)file_replace_unsynced(archive_status_path(done, wal, name, ".done"), "", 0,
+                                    MODE_OF_PGDATA, NULL);
+}
+
+void wal_mark_received_done(const char *wal, uint64_t segment_size, uint64_t end)
+{
     struct wal_file file;
     auto_dir DIR *dir = opendir(wal);
     for (const char *name; (name = dir_next(dir)) != NULL;)
-        if (wal_file_parse(name, segment_size, &file) && file.segment < end &&
-            !wal_is_ready(wal, name) && !file_exists(archive_status_path(done, wal, name, ".done")))
-            (void)file_replace_unsynced(done, "", 0, MODE_OF_PGDATA, NULL);
+        if (wal_file_parse(name, segment_size, &file) && file.segment < end)
+            wal_mark_unmarked_done(wal, name);
 }
 
 /* Copies a WAL file to the spool and marks it .done. Moves only a segment before `redo`, and only

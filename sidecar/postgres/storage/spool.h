@@ -56,6 +56,9 @@ enum err_code spool_remove(const struct pg_paths *paths, const char *name, struc
 enum err_code wal_mark_done(const char *wal, const char *name, struct err *err);
 enum err_code wal_mark_ready(const char *wal, const char *name, struct err *err);
 bool wal_is_ready(const char *wal, const char *name);
+/* Is the file marked .ready or .done? */
+bool wal_is_marked(const char *wal, const char *name);
+void wal_mark_unmarked_done(const char *wal, const char *name);
 /* On a standby: marks the segments before `end` that have no status as .done. pg_basebackup and
  * pg_rewind leave such segments, and after a promotion PostgreSQL would archive them a second
  * time. */

@@ -61,7 +61,7 @@ void wal_remove_zeroed_segments(const char *directory, uint64_t segment_size, ls
             (void)unlink(path_join(path, directory, name));
 }
 
-static enum err_code zero_from(const char *path, uint64_t offset, uint64_t size, struct err *err)
+enum err_code wal_zero_from(const char *path, uint64_t offset, uint64_t size, struct err *err)
 {
     static const char zeros[8192];
     auto_close int fd = open(path, O_WRONLY | O_CLOEXEC);
@@ -96,7 +96,7 @@ enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segm
     path_join(path, wal, wal_file_name(first, segment_size, last));
     if (end % segment_size == 0)
         return file_remove(path, err);
-    return zero_from(path, end % segment_size, segment_size, err);
+    return wal_zero_from(path, end % segment_size, segment_size, err);
 }
 
 enum err_code wal_read_backup_start_lsn(const struct pg_paths *paths, lsn_t *ret_start,
@@ -115,6 +115,8 @@ enum err_code wal_read_backup_start_lsn(const struct pg_paths *paths, lsn_t *ret
 
 /* ---- reserved timelines ---- */
 
+enum { RESERVED_MAX = 1024 };
+
 static const char reserved[] =
     "# Reserved by pgvigil: another server has archived this timeline.\n";
 
@@ -130,7 +132,7 @@ enum err_code timelines_reserve(const char *data, uint32_t own, uint32_t foreign
     char path[LIMIT_PATH];
     enum err_code code = ERR_OK;
     /* If `foreign` is far ahead, the new timeline ID cannot collide with it. */
-    if (foreign <= own || foreign - own > LIMIT_TIMELINES)
+    if (foreign <= own || foreign - own > RESERVED_MAX)
         return ERR_OK;
     for (uint32_t tli = foreign; tli > own && code == ERR_OK; tli--)
         if (!file_exists(wal_history_path(path, data, tli)))

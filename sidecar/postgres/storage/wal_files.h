@@ -19,6 +19,8 @@ void wal_remove_zeroed_segments(const char *directory, uint64_t segment_size, ls
 /* Returns `path`, set to the history file of a timeline in the data directory `data`. */
 const char *wal_history_path(char path[LIMIT_PATH], const char *data, uint32_t tli);
 
+/* Overwrites a segment of `size` bytes with zeros from `offset` on, durably. */
+enum err_code wal_zero_from(const char *path, uint64_t offset, uint64_t size, struct err *err);
 /* Discards the WAL of timeline `tli` from `end` on. An interrupted call can be repeated. */
 enum err_code wal_trim(const struct pg_paths *paths, uint32_t tli, uint64_t segment_size, lsn_t end,
                        struct err *err);

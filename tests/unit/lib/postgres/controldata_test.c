@@ -20,6 +20,8 @@ static const char sample[] =
     "Latest checkpoint's REDO WAL file:    000000020000000000000003\n"
     "Latest checkpoint's TimeLineID:       2\n"
     "Latest checkpoint's PrevTimeLineID:   2\n"
+    "Latest checkpoint's NextXID:          1:750\n"
+    "Latest checkpoint's NextOID:          24576\n"
     "Minimum recovery ending location:     %s\n"
     "Min recovery ending loc's timeline:   %d\n"
     "Backup start location:                0/00000000\n" /* as PostgreSQL 19 prints it */

@@ -134,11 +134,11 @@ START_TEST(surplus_wal)
 
     down(&view, false, true);
     view.pg.position = VIEW_LSN - 100;
-    PLANS(&view, ACT_READ_WAL, "find end of WAL");
+    PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.fork_checked = true;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.continues_at = VIEW_LSN;
-    PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL");
+    PLANS(&view, ACT_TRIM_WAL, "reach the leader:b, trim WAL:b");
     view.pg.in_backup = true; /* its files may be newer than the fork */
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.in_backup = view.policy.use_rewind = false;
@@ -256,7 +256,7 @@ START_TEST(a_search_without_a_result_is_repeated)
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.now.ms++;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_READ_WAL).needs_reinit);
-    PLANS(&view, ACT_READ_WAL, "find end of WAL");
+    PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.continues_at = VIEW_LSN;
     DECIDES(&view, "rewind-stopped", ACT_WAIT);
     view.pg.down.continues_at = LSN_NONE;

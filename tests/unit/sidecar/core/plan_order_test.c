@@ -23,7 +23,7 @@ static void vary(struct view *view, int bits)
     view->dcs.config_exists = !(bits & 128);
     view->dcs.initialize = bits & 256 ? 0 : 42;
     view->policy.pooler_pause_ms = bits & 256 ? 2000 : 0;
-    view->policy.pre_promote = view->policy.before_stop = bits & 128;
+    view->policy.pre_promote = view->policy.before_stop = view->pg.repository = bits & 128;
     if (bits & 512)
         names_add(&view->dcs.sync.standbys, view->self);
     if (bits & 1024)

@@ -293,16 +293,17 @@ START_TEST(reclone)
     PLANS(&view, ACT_RECLONE,
           "ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
           ", archive pending WAL:b, write data id, "
-          "remove data:b, base backup:b, start standby:b");
+          "reach the leader:b, remove data:b, base backup:b, start standby:b");
     view.policy.sync_strict = true;
-    PLANS(&view, ACT_RECLONE,
-          "reach the leader:b, ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
-          ", archive pending WAL:b, write data id, remove data:b, base backup:b, start standby:b");
+    PLANS(
+        &view, ACT_RECLONE,
+        "reach the leader:b, ask to leave /sync, await leaving /sync, reach the leader:b, " STOP
+        ", archive pending WAL:b, write data id, reach the leader:b, remove data:b, base backup:b, start standby:b");
     view_of_stopped(&view);
     view.requests.reinit = true;
     PLANS(
         &view, ACT_RECLONE,
-        "reach the leader:b, archive pending WAL:b, write data id, remove data:b, base backup:b, start standby:b");
+        "reach the leader:b, archive pending WAL:b, write data id, reach the leader:b, remove data:b, base backup:b, start standby:b");
 }
 END_TEST
 

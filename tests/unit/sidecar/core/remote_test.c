@@ -297,8 +297,8 @@ START_TEST(clones_when_wal_is_gone_or_on_request)
     waits(&view, "no longer has the WAL", true);
     view.policy.clone_on_rewind_failure = true;
     PLANS(&view, ACT_RECLONE,
-          "reach the leader:" REMOTE_NAME
-          ", fast stop?, kill, " RECLONE("remove data:" REMOTE_NAME));
+          "reach the leader:" REMOTE_NAME ", fast stop?, kill, " RECLONE(
+              "reach the leader:" REMOTE_NAME ", remove data:" REMOTE_NAME));
     view.policy.clone_on_divergence = view.policy.auto_reclone = view.pg.standby.archive = true;
     ck_assert(DECIDES(&view, "follow-remote", ACT_RECLONE).keeps_data);
     view.pg.standby.archive = false;
@@ -498,7 +498,7 @@ START_TEST(a_reinit_does_not_wait_for_the_remote)
             copy_member_name(machine.run.plan.steps[0].name, "b");
         else
             view.pg.dir = i == 1 ? DATA_DIR_EMPTY : DATA_DIR_UNKNOWN;
-        ck_assert(!end_operation(&machine, ERR_UNREACHABLE).reinit_canceled);
+        ck_assert(end_operation(&machine, ERR_UNREACHABLE).reinit_canceled == (i > 0));
     }
 
     begin_reinit(&machine, &view, STEP_REACH_LEADER);

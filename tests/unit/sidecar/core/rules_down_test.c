@@ -348,7 +348,7 @@ START_TEST(crashed_primary_is_rewound)
     stopped_primary(&view);
     view.pg.position = VIEW_LSN - 200;
     view.pg.down.clean_stop = false;
-    PLANS(&view, ACT_READ_WAL, "find end of WAL");
+    PLANS(&view, ACT_READ_WAL, "find end of WAL:b");
     view.pg.down.fork_checked = true;
     struct decision decision = DECIDES(&view, "rewind-stopped", ACT_REWIND);
     SAYS(decision, "may have diverged");
@@ -358,6 +358,9 @@ START_TEST(crashed_primary_is_rewound)
     view.pg.down.ends_by = VIEW_LSN + 1; /* sought for another leader, which forked later */
     DECIDES(&view, "rewind-stopped", ACT_REWIND);
     view.pg.down.ends_by = VIEW_LSN;
+    view.pg.down.leftovers = FACT_TRUE;
+    DECIDES(&view, "rewind-stopped", ACT_REWIND);
+    view.pg.down.leftovers = FACT_FALSE;
     DECIDES(&view, "start-standby", ACT_START_STANDBY);
     view.pg.down.ends_by = LSN_NONE;
     view.pg.down.continues_at = VIEW_LSN;

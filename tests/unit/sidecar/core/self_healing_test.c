@@ -28,7 +28,7 @@ START_TEST(failed_rewind_keeps_the_data)
     view.pg.down.rewinding = view.policy.auto_reclone = true;
     PLANS(
         &view, ACT_RECLONE,
-        "reach the leader:b, check free space:b, archive pending WAL:b, write data id, move data aside:b, base backup:b, start standby:b");
+        "reach the leader:b, check free space:b, archive pending WAL:b, write data id, reach the leader:b, move data aside:b, base backup:b, start standby:b");
     view.pg.no_space = true;
     ck_assert(DECIDES(&view, "rewind-stopped", ACT_WAIT).needs_reinit);
     view.pg.no_space = false;

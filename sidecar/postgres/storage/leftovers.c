@@ -1,0 +1,156 @@
+#include "sidecar/postgres/storage/leftovers.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "sidecar/postgres/storage/tree.h"
+
+enum {
+    FIRST_USER_OID = 16384,
+    OID_BLOCK = 8192, /* a checkpoint's next OID is at most this far ahead of the counter */
+    /* A number that is further ahead dates from before the counter wrapped around. */
+    OID_HORIZON = 1 << 26,
+    XACTS_PER_FILE = 1 << 20,
+    XACT_FILES = 1 << 12,
+    XACT_ABORTED = 2,
+    ABORTS_MAX = 256,
+};
+
+struct walk {
+    const char *data;
+    uint32_t next_oid;
+    unsigned tablespaces;
+    struct leftovers *found;
+    struct err *err;
+};
+
+typedef enum err_code visit_fn(struct walk *walk, const char *path, const char *name);
+
+/* Visits the entries with names that PostgreSQL gives. `directory` is relative to the data. */
+static enum err_code visit_entries(struct walk *walk, const char *directory, visit_fn *visit)
+{
+    char path[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    auto_dir DIR *dir = opendir(path_join(path, walk->data, directory));
+    while (dir != NULL && code == ERR_OK) {
+        errno = 0;
+        const char *name = dir_next(dir);
+        if (name == NULL)
+            break;
+        if (name[strspn(name, "0123456789_PGinit")] == '\0')
+            code = visit(walk, path_join(path, directory, name), name);
+    }
+    if (code == ERR_OK && (dir == NULL || errno != 0))
+        return err_errno(walk->err, errno, "could not read %s", directory);
+    return code;
+}
+
+static bool is_unreserved(const struct walk *walk, const char *name)
+{
+    uint32_t number = (uint32_t)strtoul(name, NULL, 10);
+    return number >= FIRST_USER_OID && number - walk->next_oid < OID_HORIZON;
+}
+
+/* An empty main fork is harmless, and remains of every dropped relation until a checkpoint. An init
+ * fork, although empty, makes recovery reset the relation of its number. */
+static enum err_code visit_relation(struct walk *walk, const char *path, const char *name)
+{
+    char absolute[LIMIT_PATH], *fork;
+    struct stat st;
+    uint32_t number = (uint32_t)strtoul(name, &fork, 10);
+    bool recent = number >= FIRST_USER_OID && walk->next_oid - number <= OID_BLOCK;
+    if (!recent && !is_unreserved(walk, name))
+        return ERR_OK;
+    if (stat(path_join(absolute, walk->data, path), &st) != 0)
+        return err_errno(walk->err, errno, "could not stat %s", path);
+    if (*fork == '\0' && st.st_size == 0)
+        return ERR_OK;
+    if (is_unreserved(walk, name))
+        (void)text_copy(walk->found->unreserved, LIMIT_PATH, path);
+    else
+        text_addf(&walk->found->sql, " %s", name);
+    return ERR_OK;
+}
+
+static enum err_code visit_database(struct walk *walk, const char *path, const char *name)
+{
+    if (is_unreserved(walk, name))
+        (void)text_copy(walk->found->unreserved, LIMIT_PATH, path);
+    text_addf(&walk->found->sql, ",('%s','.", path);
+    enum err_code code = visit_entries(walk, path, visit_relation);
+    text_add(&walk->found->sql, "')");
+    return code;
+}
+
+static enum err_code visit_version(struct walk *walk, const char *path, const char *name)
+{
+    if (!text_starts_with(name, "PG_"))
+        return ERR_OK;
+    walk->tablespaces++;
+    text_addf(&walk->found->sql, ",('%s','.')", path);
+    return visit_entries(walk, path, visit_database);
+}
+
+static enum err_code visit_tablespace(struct walk *walk, const char *path, const char *name)
+{
+    if (is_unreserved(walk, name))
+        (void)text_copy(walk->found->unreserved, LIMIT_PATH, path);
+    return visit_entries(walk, path, visit_version);
+}
+
+/* Appends the last transactions from `xid` on that pg_xact shows as aborted. Only the last can be
+ * missing from the WAL. */
+static enum err_code add_aborted(const char *data, uint64_t xid, struct text *sql, struct err *err)
+{
+    uint64_t last[ABORTS_MAX], n = 0;
+    char path[LIMIT_PATH], name[LIMIT_NAME];
+    for (int files = 0; files < XACT_FILES; files++) {
+        auto_text struct text file = text_new(LIMIT_FILE);
+        (void)snprintf(name, sizeof(name), "pg_xact/%04X", (uint32_t)xid / XACTS_PER_FILE);
+        if (file_is_absent(path_join(path, data, name)))
+            break;
+        enum err_code code = file_read(path, &file, err);
+        if (code != ERR_OK)
+            return code;
+        uint64_t first = xid - xid % XACTS_PER_FILE;
+        for (; (xid - first) / 4 < file.len; xid++)
+            if (((unsigned char)file.data[(xid - first) / 4] >> (xid % 4 * 2) & 3) == XACT_ABORTED)
+                last[n++ % ABORTS_MAX] = xid;
+        xid = first + XACTS_PER_FILE;
+    }
+    for (size_t i = 0; i < n && i < ABORTS_MAX; i++)
+        text_addf(sql, "%s%" PRIu64, i > 0 ? "," : "", last[i]);
+    return ERR_OK;
+}
+
+enum err_code leftovers_find(const char *data, const struct controldata *control,
+                             struct leftovers *found, struct err *err)
+{
+    struct walk walk = { .data = data, .next_oid = control->next_oid, .found = found, .err = err };
+    text_add(&found->sql, "SELECT NOT EXISTS (SELECT FROM (VALUES ('base','.')");
+    enum err_code code = visit_database(&walk, "global", "");
+    if (code == ERR_OK)
+        code = visit_entries(&walk, "base", visit_database);
+    if (code == ERR_OK)
+        code = visit_entries(&walk, "pg_tblspc", visit_tablespace);
+    text_addf(&found->sql,
+              ") v (d, names), unnest(string_to_array(names, ' ')) f"
+              " WHERE (pg_stat_file(d || '/' || f, true)).size IS NULL)"
+              " AND (SELECT count(*) FROM pg_ls_dir('pg_tblspc', false, false) t,"
+              " pg_ls_dir('pg_tblspc/' || t, true, false) v WHERE v ~ '^PG_[0-9_]+$') = %u"
+              " AND NOT EXISTS (SELECT FROM unnest('{",
+              walk.tablespaces);
+    if (code == ERR_OK)
+        code = add_aborted(data, control->next_xid, &found->sql, err);
+    text_add(&found->sql, "}'::int8[]) x WHERE txid_status(x) IS DISTINCT FROM 'aborted')");
+    if (code == ERR_OK && found->sql.overflow)
+        return err_set(err, ERR_LIMIT, "too many new relations to compare");
+    return code;
+}
