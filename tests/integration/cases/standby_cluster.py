@@ -211,6 +211,30 @@ def standby_cluster_reinit_without_source(context):
     wait_rows(writer, b)
 
 
+@case("standby-cluster-reinit-during-clone")
+def standby_cluster_reinit_during_clone(context):
+    """The only member gets a reinit while it copies the remote, whose source then goes. The copy is kept."""
+    cluster, a, b = two_sites(context)
+    writer = context.load()
+    only, other = wait_site(b)
+    copy = (f"test ! -e /tmp/gone && PGPASSWORD={PASSWORDS['replicator']} pg_basebackup -h {cluster.leader().ip}"
+            f" -U replicator -c fast -D {DATA}/pg/data && touch /tmp/gone && until test -e /tmp/go; do sleep 0.1; done")
+    config = cluster.config_of(only)
+    config["postgresql"]["once"] = {"command": f"sh -c '{copy}'", "no_leader": True, "no_params": True}
+    assert only.rest("/config", "PATCH", {"standby_cluster": {"create_replica_methods": ["once"]}})[0] == 200
+    for node in (other, only):
+        node.stop()
+    only.configure(config)
+    only.wipe("pg/data")
+    only.start()
+    wait_for("the copy", lambda: only.exec("ls", "/tmp/gone"), 90, 0.3)
+    only.ctl("reinit", only.name, "--force")
+    only.exec("touch", "/tmp/go")
+    assert standby_leader([only]) is only
+    wait_rows(writer, [only])
+    assert not evidence.planned(only, "remove data") and cluster.leader() in a
+
+
 @case("standby-cluster-archive")
 def standby_cluster_archive(context):
     """Two sites that share only a WAL archive swap roles, and the former primary follows without a rewind."""

@@ -1,0 +1,151 @@
+"""V2, V3: no name in the archive gets two contents, and any restore reaches the latest timeline."""
+from lab import backup
+from lab.cluster import DATA, wait_for
+from lab.docker import docker, in_network_of
+
+from . import case
+from .archive import ledger, roles, small_wal, wait_quiet, write_segments
+from .comeback import PGDATA, catch_up, timeline
+from .new_clients import wait_alarm
+from .pitr import Program
+from .restore_histories import archive_all, step, switch_over, with_backups
+from .unsent_wal import current_segment
+
+
+def archive_sums(node):
+    return set(node.exec("sh", "-c", "find /shared/source/archive -type f -name '0*' | xargs md5sum").splitlines())
+
+
+def plain_restore(node):
+    """The table `steps`, as restored by pgBackRest and PostgreSQL alone."""
+    node.exec("rm", "-rf", "/tmp/plain")
+    backup.pgbackrest(node, "--pg1-path=/tmp/plain", "--archive-mode=off", "restore", timeout=120)
+    node.exec("sh", "-ec", "cd /tmp/plain; echo \"unix_socket_directories='/tmp'\" >postgresql.conf;"
+              " echo hot_standby=off >>postgresql.conf; echo local all all trust >pg_hba.conf;"
+              " pg_ctl -D . -l /tmp/plain.log -W start")
+    sql = "select string_agg(step, '' order by step) from steps"
+    return wait_for("the end of recovery", lambda: node.exec("psql", "-h", "/tmp", "-Atc", sql), 90, 0.5)
+
+
+def while_stopped(cluster, script):
+    for node in (*reversed(roles(cluster)), cluster.witness):
+        node.stop()
+        node.on_volume(f"cd {DATA}; mkdir -p pg snapshot; {script}")
+
+
+def return_to_snapshots(context, archive_down):
+    cluster = with_backups(context, ttl=5)
+    # The shared volume is a tmpfs, which lasts only while a container has it.
+    holder = docker("run", "-d", "--label", f"pgvigil={cluster.name}", "--network", "none", "-v",
+                    f"{cluster.name}-shared:/shared", "--entrypoint", "sleep", cluster.image, "3600").strip()
+    step(cluster, "a")
+    context.writer.stop()
+    while_stopped(cluster, "cp -a pg etcd snapshot/")
+    cluster.start()
+    assert timeline(cluster.wait_healthy()) == 1
+    backup.start(*cluster.data)
+    switch_over(cluster)
+    step(cluster, "x")
+    archive_all(cluster.wait_leader())
+    before = archive_sums(cluster.witness)
+    while_stopped(cluster, "rm -r pg etcd; mv snapshot/* .")
+    if archive_down:
+        docker("exec", holder, "chmod", "0", "/shared/source")
+    cluster.start()
+    chosen = timeline(cluster.wait_healthy())
+    assert chosen > 3 if archive_down else chosen == 3, chosen
+    docker("exec", holder, "chmod", "750", "/shared/source")
+    backup.start(*cluster.data)
+    step(cluster, "b")
+    primary = switch_over(cluster)
+    step(cluster, "c")
+    archive_all(primary)
+    wait_quiet(*cluster.data)
+    assert before <= archive_sums(primary) and not context.writer.missing(primary)
+    assert Program(cluster.witness).steps("--latest") == plain_restore(cluster.witness) == "abc"
+
+
+@case("snapshots-with-backups")
+def snapshots(context):
+    """All volumes return to cold snapshots from before a switchover. The archived timeline 2 is left out."""
+    return_to_snapshots(context, archive_down=False)
+
+
+@case("snapshots-with-archive-down")
+def snapshots_with_archive_down(context):
+    """The same while the repository cannot be read. The cluster starts, on a timeline that is far ahead."""
+    return_to_snapshots(context, archive_down=True)
+
+
+@case("skipped-timeline-restored")
+def skipped_timeline(context):
+    """The leader of timeline 2 is lost before it archives. Plain pgBackRest finds timeline 3, also after its return."""
+    cluster = with_backups(context, ttl=5)
+    first, second = roles(cluster)
+    step(cluster, "a")
+    context.writer.stop()
+    backup.configure(second, {"repo1-path": "/nowhere"})
+    first.kill()
+    cluster.wait_leader(other_than=first)
+    wait_for("timeline 2 in etcd", lambda: ledger(cluster)["timeline"] == 2 and cluster.key("history"), 30)
+    step(cluster, "x")
+    write_segments(second, 1)
+    second.kill()
+    first.start()
+    backup.start(first)
+    wait_alarm(first, "no-primary", "pgvigilctl failover")
+    first.ctl("failover", "--candidate", first.name, "--force")
+    assert timeline(first) == 3
+    step(cluster, "b")
+    archive_all(first)
+    wait_for("the skipped timeline", lambda: ledger(cluster).get("histories") == 2, 30)
+    assert plain_restore(cluster.witness) == "ab"
+    before = archive_sums(first)
+    backup.configure(second, {"repo1-path": "/shared/source"})
+    second.start()
+    cluster.wait_sync(120, standby=second)
+    wait_quiet(first, second)
+    assert before <= archive_sums(first) and not context.writer.missing(second)
+    assert Program(cluster.witness).steps("--latest") == "ab"
+
+
+@case("switch-padding-in-recycled-file")
+def switch_padding(context):
+    """The stream breaks in the padding after a switch record. The successor's copy of that segment is the same."""
+    cluster = with_backups(context, edit=small_wal, dcs={"postgresql": {"parameters": {"wal_keep_size": "16MB"}}})
+    old, new = roles(cluster)
+    context.writer.stop()
+
+    def ends_with_old_page(name):
+        return any(bytes(new.sql("select pg_read_binary_file(%s, 16777216 - 8192, 24)", f"pg_wal/{name}")[0][0]))
+
+    def writes_recycled_file():
+        old.sql("select pg_logical_emit_message(true, 'test', repeat('x', 16800000))", timeout=60)
+        old.sql("checkpoint", timeout=60)
+        catch_up(old, new)
+        new.sql("checkpoint", timeout=60)
+        return ends_with_old_page(current_segment(old))
+    wait_for("a recycled segment on the standby", writes_recycled_file, 120)
+    step(cluster, "a")
+    in_network_of(new.container, "nft", "-f", "-", stdin=(
+        "add table inet cut\nadd chain inet cut in { type filter hook input priority 0; }\n"
+        "add rule inet cut in tcp sport 5432 quota over 1 mbytes drop\n"))
+    (name,) = write_segments(old, 1)
+    archived = wait_for("the segment in the archive", lambda: old.exec("find", "/shared", "-name", f"{name}-*.zst"), 30)
+    old.kill()
+    assert ends_with_old_page(name)
+    new.heal()
+    cluster.wait_leader(other_than=old)
+    assert current_segment(new)[8:] > name[8:], "the standby did not have the switch record"
+    wait_for("equal copies", lambda: new.exec("sha1sum", f"{PGDATA}/pg_wal/{name}").split()[0] in archived, 30, 0.3)
+    old.start()
+    cluster.wait_sync(120, standby=old)
+    step(cluster, "b")
+
+    def is_removed():
+        archive_all(new)
+        new.sql("checkpoint", timeout=60)
+        return not new.sql("select 1 from pg_ls_waldir() where name = %s", name)
+    wait_for("a checkpoint removes the segment", is_removed, 90, 1)
+    wait_quiet(old, new)
+    assert Program(cluster.witness).steps("--latest") == "ab"

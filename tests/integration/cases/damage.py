@@ -1,0 +1,165 @@
+"""H1, H2: the sound copy wins, and a fault that a takeover cannot cure moves nothing."""
+import contextlib
+import signal
+
+import psycopg2
+
+from lab.cluster import wait_for
+from lab.docker import docker
+
+from . import case, evidence, now
+from .comeback import PGDATA, catch_up, kill_postmaster
+from .new_clients import psql, wait_alarm, wait_no_alarms
+from .stall import first_commit, holds, rejoined, stop_postmaster, up
+
+DAMAGED = "data-damaged"
+
+
+def table_file(primary, standby, database):
+    if database != "postgres":
+        psql(primary, f"create database {database}")
+    psql(primary, "create table kept as select generate_series(1, 500)", database)
+    psql(primary, "vacuum freeze kept", database)
+    primary.sql("checkpoint", timeout=60)
+    catch_up(primary, standby)
+    standby.sql("checkpoint", timeout=60)
+    return PGDATA + "/" + psql(primary, "select pg_relation_filepath('kept')", database)
+
+
+def replace_damaged(context, sound, damaged, database):
+    assert context.cluster.wait_leader() is sound
+    wait_alarm(damaged, DAMAGED, f"pgvigilctl reinit {damaged.name}")
+    wait_for("the reinit", lambda: "Success" in sound.ctl("reinit", damaged.name, "--force", "--wait"), 120, 1)
+    wait_no_alarms(sound, damaged)
+    assert context.settle() is sound
+    assert psql(damaged, "select count(*) from kept", database) == "500"
+
+
+@case("damaged-standby-primary-reset", short=True)
+def primary_reset(context):
+    """The standby has lost a table and PG_VERSION. It waits for the primary, also after its own restart."""
+    primary, standby = up(context, ttl=5)
+    standby.exec("rm", table_file(primary, standby, "postgres"), f"{PGDATA}/base/5/PG_VERSION")
+    wait_alarm(standby, "postgres-stalled")
+    primary.kill()
+    wait_alarm(standby, "no-primary", "damaged")
+    standby.stop()
+    standby.start()
+    wait_alarm(standby, "no-primary", "damaged")
+    primary.start()
+    replace_damaged(context, primary, standby, "postgres")
+    assert not evidence.planned(primary, "pg_rewind") and not evidence.planned(standby, "pg_promote")
+
+
+@case("damaged-standby-unnoticed")
+def unnoticed(context):
+    """A file of another database is lost just before a switchover, and again before a crash."""
+    primary, standby = up(context)
+    path = table_file(primary, standby, "app")
+    standby.exec("mv", path, "/tmp/file")
+    primary.ctl("switchover", "--force", ok=False)
+    assert context.cluster.wait_leader() is primary
+    standby.exec("mv", "/tmp/file", path)
+    wait_no_alarms(primary, standby)
+    context.cluster.wait_sync()
+    holds("no search is recent", 2, lambda: not standby.alarms())
+    postmaster = primary.postmaster()
+    standby.exec("rm", path)
+    kill_postmaster(primary)
+    wait_for("a new postmaster", lambda: primary.postmaster() not in (None, postmaster), 60)
+    replace_damaged(context, primary, standby, "app")
+
+
+@case("damaged-leader-is-not-copied")
+def leader_is_not_copied(context):
+    """After a manual failover to a damaged member, the sound copy is kept, and its alarm's command makes it lead."""
+    sound, damaged = up(context, ttl=5)
+    damaged.exec("rm", table_file(sound, damaged, "app"))
+    context.writer.stop()
+    damaged.cut_wal(sound)
+    sound.sql("create table lonely ()", options="-c synchronous_commit=local")
+    sound.kill()
+    damaged.heal()
+    wait_alarm(damaged, "no-primary", "pgvigilctl failover")
+    damaged.ctl("failover", "--candidate", damaged.name, "--force")
+    sound.start()
+    wait_alarm(sound, DAMAGED, f"pgvigilctl failover --candidate {sound.name}")
+    assert "damaged" in sound.ctl("reinit", sound.name, "--force", ok=False)
+    damaged.stop()
+    wait_alarm(sound, "no-primary", "pgvigilctl failover")
+    sound.ctl("failover", "--candidate", sound.name, "--force")
+    assert not evidence.planned(sound, "pg_rewind") and not context.writer.missing(sound)
+    damaged.start()
+    context.load(table="later", pause=0.02)
+    context.cluster.wait_sync(120, standby=damaged)
+    assert context.settle() is sound
+    assert psql(damaged, "select count(*) from kept", "app") == "500"
+
+
+@case("damaged-postgres-database-alone")
+def postgres_database_alone(context):
+    """A primary without a standby stays routed, also after a crash, and hands over once a sound one is back."""
+    primary, standby = up(context, ttl=5)
+    table_file(primary, standby, "app")
+    standby.stop()
+    primary.exec("rm", f"{PGDATA}/base/5/PG_VERSION")
+
+    def serves():
+        psql(primary, "insert into kept values (0); delete from kept where generate_series = 0", "app")
+        return primary.rest("/primary")[0] == primary.rest("/readiness")[0] == 200
+    wait_alarm(primary, DAMAGED)
+    holds("it serves", 8, serves)
+    kill_postmaster(primary)
+    wait_for("it serves again", serves, 60, 0.5)
+    holds("it serves", 8, serves)
+    standby.start()
+    first_commit(context, standby, now())
+    replace_damaged(context, standby, primary, "app")
+
+
+@case("damage-not-seen-in-ddl")
+def not_seen_in_ddl(context):
+    """Tables and databases come and go while the standby searches after each broken stream. Nothing is reported."""
+    primary, standby = up(context)
+    churn = ("create table t (n serial primary key, t text);", "create unlogged table u (n serial primary key);",
+             "create table p (n int primary key) partition by list (n);", "vacuum full t, pg_class;", "truncate t;",
+             "drop table t, u, p;")
+    for _ in range(8):
+        psql(primary, 'create database "base/1 x"')
+        primary.signal("walsender replicator .*streaming", signal.SIGTERM)
+        primary.exec("psql", "-v", "ON_ERROR_STOP=1", "host=/tmp password=demo-superuser dbname='base/1 x'",
+                     stdin="\n".join(churn * 4))
+        psql(primary, 'drop database "base/1 x"')
+    assert context.settle() is primary
+    assert DAMAGED not in primary.logs() + standby.logs()
+
+
+@case("process-limit-reached")
+def process_limit(context):
+    """No process can be started while the open sessions commit. That raises an alarm, and nothing else."""
+    primary, _ = up(context, ttl=5, dcs={"primary_stall_timeout": 10})
+    postmaster = primary.postmaster()
+    docker("update", "--pids-limit", "10", primary.container)
+    with contextlib.suppress(psycopg2.OperationalError):
+        primary.connect()
+        raise AssertionError("the limit has no effect")
+    wait_alarm(primary, "login-failing", "raise the limit")
+    holds("it serves", 15, lambda: context.writer.wait_writes(10) and primary.rest("/primary")[0] == 200)
+    docker("update", "--pids-limit", "10000", primary.container)
+    wait_no_alarms(primary)
+    assert context.settle() is primary and primary.postmaster() == postmaster
+
+
+@case("stall-follows-the-clients")
+def stall_follows(context):
+    """A stall that recurs on the successor is not handed back, except by the alarm's command."""
+    first, second = up(context, ttl=5, dcs={"primary_stall_timeout": 10})
+    stop_postmaster(first)
+    first_commit(context, second, now())
+    rejoined(context, first)
+    stop_postmaster(second)
+    wait_alarm(second, "postgres-stalled", "pgvigilctl failover")
+    holds("it leads", 12, lambda: context.cluster.key("leader") == second.name)
+    first.ctl("failover", "--candidate", first.name, "--force")
+    rejoined(context, second)
+    assert context.settle() is first

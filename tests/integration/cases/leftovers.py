@@ -1,0 +1,102 @@
+"""W3: what a crash leaves in the files ahead of the WAL does not make a copy differ."""
+import signal
+
+from lab import copies, stall
+from lab.cluster import wait_for
+
+from . import case, evidence
+from .comeback import ASYNC, PGDATA, catch_up
+from .restore_histories import switch_over
+from .stall import POSTGRES, up
+from .three import streaming
+from .unsent_wal import wait_first_checkpoint
+
+NEXT_OID = "pg_nextoid('pg_am', 'oid', 'pg_am_oid_index')::int8"
+CLUSTER = "cluster t using t_pkey"
+
+
+def with_table(context, **options):
+    """No client goes on committing, which would flush the WAL."""
+    primary, standby = up(context, **options)
+    primary.sql("create table t (n int primary key); insert into t select generate_series(1, 1000)", timeout=30)
+    context.writer.stop()
+    return primary, standby
+
+
+def use_up_reserved_oids(primary):
+    """The next relation gets a number that no flushed WAL has reserved."""
+    primary.sql("checkpoint", timeout=60)
+    primary.sql(f"select max({NEXT_OID}) from pg_control_checkpoint(),"
+                f" generate_series((select {NEXT_OID}) + 1, next_oid::int8 - 1)", timeout=30)
+
+
+def crash_in(context, primary, sql, table="t"):
+    """Returns the path of the table's new file."""
+    session = primary.connect(timeout=30)
+    context.more.append(session.close)
+    assert primary.signal("walwriter", signal.SIGSTOP)
+    cursor = session.cursor()
+    cursor.execute(f"{sql}; select pg_relation_filepath('{table}')")
+    primary.signal(POSTGRES, signal.SIGKILL)
+    return f"{PGDATA}/{cursor.fetchone()[0]}"
+
+
+def assert_equal_copies(context, primary, standby):
+    wait_for("the stream", lambda: standby.name in streaming(primary), 120, 0.3)
+    copies.insist(lambda: primary, [primary, standby], 90)
+    assert not context.writer.missing(standby)
+
+
+@case("leftover-files", short=True)
+def leftover_files(context):
+    """A rewritten table's file with a reserved or a new number, and an init fork, each cause a rewind."""
+    with_table(context)
+    cluster = context.cluster
+    old = switch_over(cluster)
+    for n, (sql, table, fork) in enumerate([(CLUSTER, "t", ""), (CLUSTER, "t", ""),
+                                            ("create unlogged table u ()", "u", "_init")]):
+        wait_first_checkpoint(old)
+        if n > 0:
+            use_up_reserved_oids(old)
+        rewinds = evidence.planned(old, "pg_rewind")
+        path = crash_in(context, old, sql, table) + fork
+        new = cluster.wait_leader(other_than=old)
+        new.sql(f"create table one{n} as select 1", timeout=30)
+        cluster.wait_sync(120, standby=old)
+        assert_equal_copies(context, new, old)
+        assert old.sql(f"table one{n}") == [(1,)]
+        assert evidence.planned(old, "pg_rewind") > rewinds and not old.exec("sh", "-c", f"ls {path} 2>&-; true")
+        old = new
+
+
+@case("leftover-after-restart-in-place")
+def after_restart_in_place(context):
+    """The file outlasts crash recovery and a clean switchover. No table gets its number."""
+    old, new = with_table(context, dcs=ASYNC)
+    use_up_reserved_oids(old)
+    postmaster = old.postmaster()
+    path = crash_in(context, old, CLUSTER)
+    wait_for("the restart", lambda: old.postmaster() not in (None, postmaster) and new.name in streaming(old), 60)
+    old.exec("test", "-s", path)
+    old.ctl("switchover", "--force", "--candidate", new.name)
+    new.sql("create table one as select 1", timeout=30)
+    assert_equal_copies(context, new, old)
+
+
+@case("leftover-dropped-tablespace")
+def dropped_tablespace(context):
+    """DROP TABLESPACE removes the directory before it writes WAL, and the successor goes on using it."""
+    old, new = with_table(context)
+    for node in (old, new):
+        node.exec("mkdir", "/tmp/space")
+    old.sql("create tablespace space location '/tmp/space'", timeout=30)
+    old.sql("checkpoint", timeout=60)
+    catch_up(old, new)
+    stall.hang(old, writes=True, directory=stall.WAL)
+    old.exec("sh", "-c", "psql 'host=/tmp password=demo-superuser' -c 'drop tablespace space' >/dev/null 2>&1 &")
+    wait_for("the removal", lambda: not old.exec("ls", f"{PGDATA}/pg_tblspc"), 30)
+    old.signal(POSTGRES, signal.SIGKILL)
+    stall.end_stall(old)
+    context.cluster.wait_leader(other_than=old).sql("create table one tablespace space as select 1", timeout=30)
+    assert_equal_copies(context, new, old)
+    assert old.exec("find", f"{PGDATA}/pg_tblspc", "-type", "l")
