@@ -367,7 +367,7 @@ static const struct option rows[] = {
             .help = "time to live of the leader lease, from 3 to 3600 seconds; 10 in a new "
                     "cluster"),
     DCS_ROW("loop_wait", OPTION_DURATION, loop_wait_s, .min = 1, .fallback = "10",
-            .help = "accepted for compatibility with Patroni's tools; not used"),
+            .help = "a switchover request waits twice this long for its result, and at least 20 s"),
     DCS_ROW("retry_timeout", OPTION_DURATION, retry_timeout_s, .min = 3, .fallback = "10",
             .help = "accepted for compatibility with Patroni's tools; not used"),
     DCS_ROW("maximum_lag_on_failover", OPTION_BYTES, maximum_lag_on_failover, .fallback = "1048576",
