@@ -132,13 +132,6 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
     return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;
 }
 
-bool gate_skips_rewind(const struct view *view, lsn_t fork)
-{
-    const struct pg_down_view *down = &view->pg.down;
-    return down->clean_stop ||
-           (down->ends_by != LSN_NONE && down->ends_by <= fork && down->leftovers == FACT_FALSE);
-}
-
 /* --- timelines --- */
 
 bool gate_continues_timeline(const struct view *view, enum err_code code)

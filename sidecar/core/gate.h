@@ -28,7 +28,13 @@ struct gate gate_for_survivor(const struct view *view, const char *name);
 void gate_review(const struct view *view, struct decision *decision);
 
 /* May this stopped primary follow a timeline that forked at `fork` without pg_rewind (W3)? */
-bool gate_skips_rewind(const struct view *view, lsn_t fork);
+static inline bool gate_skips_rewind(const struct view *view, lsn_t fork)
+{
+    const struct pg_down_view *down = &view->pg.down;
+    return down->clean_stop ||
+           (down->ends_by != LSN_NONE && down->ends_by <= fork && down->leftovers == FACT_FALSE);
+}
+
 /* May a timeline be continued after STEP_CHECK_ARCHIVE has ended with `code` (V2)? */
 bool gate_continues_timeline(const struct view *view, enum err_code code);
 /* Must a promotion ask the archive for its timelines, because etcd may have been set back (V3)? */

@@ -32,8 +32,6 @@ void pg_base_backup(struct pg_op *op, bool *clear_orphans);
 /* Computes which member slots pg_apply_slot_plan will create and drop. `now` is the time of the
  * view. */
 void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);
-/* Parts of STEP_CHECK_WAL_PAST_FORK. The second runs pg_waldump from the latest checkpoint. */
-op_fn pg_check_leftovers;
-void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_tool_fn *after);
+op_fn pg_check_leftovers; /* the end of STEP_CHECK_WAL_PAST_FORK */
 /* Writes the password file and looks up the version, for a program that connects to a member. */
 void pg_prepare_connection(struct pg_op *op, op_fn *next);

@@ -11,6 +11,7 @@
 #include "sidecar/core/fact.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
 #include "sidecar/postgres/storage/wal_files.h"
 
 /* Verifies the local WAL while PostgreSQL is down (S7). pg_control shows only the latest
@@ -53,19 +54,6 @@ static enum err_code remove_blank_segments(const struct pg_paths *paths, void *a
     wal_remove_zeroed_segments(path_join(wal, paths->data, "pg_wal"), control->segment_size,
                                controldata_wal_position(control));
     return ERR_OK;
-}
-
-void pg_read_wal_up_to(struct pg_op *op, lsn_t end, op_tool_fn *after)
-{
-    const struct controldata *control = &op->found->control;
-    auto_arguments struct arguments arguments = { .n = 0 };
-    char position[LSN_TEXT_MAX];
-    arguments_add(&arguments, "--quiet");
-    arguments_add(&arguments, "--path=%s/pg_wal", op->server->paths.data);
-    arguments_add(&arguments, "--timeline=%u", control->checkpoint_tli);
-    arguments_add(&arguments, "--start=%s", lsn_format(control->redo, position));
-    arguments_add(&arguments, "--end=%s", lsn_format(end, position));
-    op_run_tool(op, "pg_waldump", (const char *const *)arguments.item, NULL, NULL, after);
 }
 
 static void run_waldump_to_confirmed_lsn(struct pg_op *op, enum err_code code,
