@@ -52,7 +52,7 @@ def crash_in_statement(_: Site, node: Node, dice: random.Random) -> Iterator[str
 
 def writable(site: Site) -> Node:
     """Waits for a primary to which a standby streams, synchronously if the mode says so."""
-    sql = ("select from pg_stat_replication where not pg_is_in_recovery() and state = 'streaming'"
+    sql = ("select 1 from pg_stat_replication where not pg_is_in_recovery() and state = 'streaming'"
            " and usename = 'replicator' and (sync_state in ('sync', 'quorum') or %s)")
 
     def found() -> Node | None:
@@ -117,6 +117,7 @@ def processes_exhausted(site: Site, node: Node, _: random.Random) -> Iterator[st
             for __ in range(50):
                 pool.enter_context(Session(node))
         docker("update", "--pids-limit", str(tasks), node.container)  # the pool would also take what others free
+        time.sleep(2 * site.configuration.ttl)  # a shorter time would cause no reaction
         yield f"the limit is {tasks}"
         docker("update", "--pids-limit", "-1", node.container)
         try:

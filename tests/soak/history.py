@@ -110,6 +110,8 @@ def reason_to_replace(node: str, round_: Round, promoted_at: Sequence[float], *,
     rewound: pg_rewind has run on it."""
     if round_.had(("reinit", "volume lost"), node):
         return "it was asked for"
+    if round_.had(("file damaged",), node):
+        return "its data was damaged"
     if round_.had(("disk full",)):
         return "a full disk releases slots"
     if not promoted_at:

@@ -46,12 +46,11 @@ class Comparison:
 
     def __init__(self, primary: Node, timeout: float, connect: type[Session] = Session) -> None:
         self.primary, self.connect, self.deadline = primary, connect, time.monotonic() + timeout
-        self.schema = f"compared_{uuid.uuid4().hex[:8]}"
+        self.prefix = f"public.compared_{uuid.uuid4().hex[:8]}_"
 
     def create_tables(self) -> None:
-        """A leftover file on a standby shows only once a new table gets its number."""
-        script = [f"create schema {self.schema}",
-                  *(f"create table {self.schema}.t{n} as select {n} n" for n in range(NEW_TABLES))]
+        """A leftover file on a standby shows only once a new table gets its number, so nothing else may take one."""
+        script = [f"create table {self.prefix}{n} as select {n} n" for n in range(NEW_TABLES)]
         for database in self._databases():
             with self._session(self.primary, database) as session:
                 self._query(session, ";".join(script))
@@ -61,7 +60,7 @@ class Comparison:
         if follows:
             with self._session(self.primary, "postgres") as ours, self._session(copy, "postgres") as theirs:
                 # A position alone could be on another timeline.
-                self._wait(theirs, f"select to_regnamespace('{self.schema}') is not null")
+                self._wait(theirs, f"select to_regclass('{self.prefix}0') is not null")
                 self._catch_up(ours, theirs)
         for database in self._databases():
             with self._session(self.primary, database) as ours, self._session(copy, database) as theirs:
@@ -95,7 +94,7 @@ class Comparison:
 
     def _catch_up(self, primary: Session, standby: Session) -> None:
         """The commit also flushes those that were made with synchronous_commit off."""
-        (end,), = self._query(primary, f"update {self.schema}.t0 set n = n returning pg_current_wal_insert_lsn()")
+        (end,), = self._query(primary, f"insert into {self.prefix}0 select 0 returning pg_current_wal_insert_lsn()")
         self._wait(standby, f"select pg_last_wal_replay_lsn() >= '{end}'")
 
     def _read(self, session: Session, sql: str) -> set[object]:
