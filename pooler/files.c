@@ -124,12 +124,12 @@ void files_render_ini(const struct pooler_config *config, const struct target *t
               version >= PGBOUNCER_SUPPORTED ? "pool_size" : "max_user_connections",
               LOOKUP_POOL_SIZE, version >= PGBOUNCER_SUPPORTED ? " query_timeout=2" : "");
     add_managed_settings(config, target, version, to);
-    add_adapted_settings(config, adapted, to);
     for (size_t i = 0; i < sizeof(defaults) / sizeof(defaults[0]); i++)
         if (version >= defaults[i].since &&
             (defaults[i].before == 0 || version < defaults[i].before) &&
             pooler_config_setting(config, defaults[i].name) == NULL)
             text_addf(to, "%s = %s\n", defaults[i].name, defaults[i].value);
+    add_adapted_settings(config, adapted, to);
     const char *name;
     json_t *value;
     json_object_foreach (config->settings, name, value)

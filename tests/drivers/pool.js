@@ -7,11 +7,27 @@ const advised = { maxLifetimeSeconds: 30, idleTimeoutMillis: 3000, connectionTim
 const pool = new Pool(process.env.RECYCLE ? advised : {});
 if (!process.env.UNHANDLED) pool.on("error", (error) => console.log(`idle connection: ${error.message}`));
 
+async function transaction(sql, values) {
+  const client = await pool.connect();
+  const ignore = () => {}; // the query fails too
+  let failed = true;
+  client.on("error", ignore);
+  try {
+    await client.query("begin");
+    await client.query(sql, values);
+    await client.query("commit");
+    failed = false;
+  } finally {
+    client.off("error", ignore);
+    client.release(failed); // after query_timeout, the transaction may still be open
+  }
+}
+
 async function write(pause) {
   for (;;) {
     const id = randomUUID();
     try {
-      await pool.query("insert into driven values ($1)", [id]);
+      await transaction("insert into driven values ($1)", [id]);
       console.log(`A ${id}`);
     } catch (error) {
       console.log(`E ${error.message}`);

@@ -91,9 +91,10 @@ def settings_in_effect(context):
     assert shown("server_lifetime") == 1234.5
     assert "command failed" not in pooler.logs()
     put_files(pooler.container, dict.fromkeys(("ca.pem", "server.pem", "server.key"), b"empty"))
-    with Clients(pooler, pause=0.05) as clients:
-        for settings in ({"typo": 1}, {}, POOLER_TLS, {}):
+    with Clients(pooler, pause=0.05, reconnect=True) as clients:
+        for settings in ({"server_lifetime": "1h"}, {}, POOLER_TLS, {}):
             pooler.configure({**pooler.default_config(), "pgbouncer": {"settings": settings}})
             wait_for(f"the result for {settings}",
                      lambda s=settings: pooler.metric("pgvigil_pooler_config_rejected") == bool(s), 30)
+            clients.wait_writes()
     assert not clients.errors and not clients.missing(context.settle())
