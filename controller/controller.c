@@ -20,6 +20,7 @@ enum {
     TICK_MS = 1000,
     CERTIFICATES_MS = 60000, /* reload interval for an external etcd's certificates */
     STOP_MS = 1000,
+    UNROUTED_MS = 3000, /* the watched pods are then suspected to be stale */
 };
 
 static void schedule_reconcile(void *arg)
@@ -111,6 +112,8 @@ static void report_problems(struct controller *controller, const struct pod *pri
         .watch_failure = kube_watch_failure(controller->kube),
     };
     reporter_step(controller->reporter, &input, controller->holds_lease);
+    if (mono_true_for(reporter_unrouted_since(controller->reporter), input.view->now, UNROUTED_MS))
+        kube_watch_doubt(controller->pods_watch);
 }
 
 static void on_reconcile(void *arg)

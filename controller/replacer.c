@@ -88,7 +88,7 @@ static struct http_call *send_request(struct replacer *replacer, const char *met
 
 /* Returns the claim that the StatefulSet would create, but with the wanted size and class. */
 static json_t *new_claim(const struct replacer *replacer, const char *pod, const char *pod_uid,
-                         const json_t *set)
+                         const json_t *set, uint64_t bytes)
 {
     const char *kind = claim_kind_name(replacer->step.kind);
     const struct claim_wanted *wanted = &replacer->claims->view.wanted[replacer->step.kind];
@@ -106,7 +106,7 @@ static json_t *new_claim(const struct replacer *replacer, const char *pod, const
         "annotations", CLAIM_REPLACED_POD, pod_uid, CLAIM_VALUES_SIZE,
         quantity_format(wanted->size_bytes).text, CLAIM_VALUES_CLASS, class, "spec",
         "storageClassName", class[0] != '\0' ? class : NULL, "resources", "requests", "storage",
-        quantity_format(replacer->step.bytes).text);
+        quantity_format(bytes).text);
     json_object_update_recursive(claim, changes);
     return claim;
 }
@@ -132,6 +132,24 @@ static struct http_call *refuse(struct replacer *replacer, const struct claim *c
                     json_pack("{s:n,s:s}", CLAIM_REPLACE, CLAIM_REPLACE_REFUSED, reason));
 }
 
+/* Volumes of another class may count against another quota. */
+static uint64_t earlier_growth_bytes(const struct replacer *replacer)
+{
+    const struct claim_wanted *wanted = replacer->claims->view.wanted;
+    return text_equal(wanted[replacer->dry_run.next].class, wanted[CLAIM_DATA].class)
+               ? replacer->dry_run.growth_bytes
+               : 0;
+}
+
+/* The quota must also have room for what the member's claims grow by together. */
+static uint64_t dry_run_bytes(const struct replacer *replacer, const struct claim *old)
+{
+    uint64_t growth = earlier_growth_bytes(replacer);
+    if (replacer->dry_run.class_only)
+        return 1;
+    return replacer->step.bytes + (growth > old->request_bytes ? growth - old->request_bytes : 0);
+}
+
 static bool quota_has_room(const struct replacer *replacer, const struct claim *old,
                            const struct http_result *result)
 {
@@ -143,7 +161,7 @@ static bool quota_has_room(const struct replacer *replacer, const struct claim *
             .old_bytes = old->request_bytes,
             .new_bytes = replacer->step.bytes,
             .same_class = claim_has_wanted_class(old, &replacer->claims->view.wanted[run->next]),
-            .earlier_growth_bytes = run->growth_bytes });
+            .earlier_growth_bytes = earlier_growth_bytes(replacer) });
 }
 
 /* The evidence that the data fits assumes that the default class is the present one. Quotas are the
@@ -157,7 +175,8 @@ static void on_dry_run(void *arg, const struct http_result *result)
     auto_json json_t *claim = NULL;
     struct err err;
     enum err_code code = kube_parse_response(replacer->claims->kube, result, "claim", &claim, &err);
-    if (code == ERR_REFUSED && quota_has_room(replacer, old, result))
+    bool again = code == ERR_REFUSED && !run->class_only && quota_has_room(replacer, old, result);
+    if (again || (code == ERR_REFUSED && run->class_only))
         code = ERR_OK;
     else if (code == ERR_OK && storage->wanted[run->next].class[0] == '\0' &&
              old->capacity_bytes > 0 &&
@@ -166,10 +185,11 @@ static void on_dry_run(void *arg, const struct http_result *result)
             err_set(&err, ERR_REFUSED,
                     "the default storage class is not its present one; set storage.%s.storageClass",
                     claim_kind_name(run->next));
-    if (code == ERR_OK && replacer->step.bytes > old->request_bytes)
+    if (code == ERR_OK && !again && replacer->step.bytes > old->request_bytes)
         run->growth_bytes += replacer->step.bytes - old->request_bytes;
-    if (code == ERR_OK)
+    if (code == ERR_OK && !again)
         run->next++;
+    run->class_only = again;
     if (code == ERR_REFUSED || code == ERR_CONFLICT)
         (void)text_copy(run->refusal, sizeof(run->refusal), err.text);
     text_make_printable(run->refusal);
@@ -204,7 +224,9 @@ static struct http_call *accept_after_dry_run(struct replacer *replacer,
         text_newf(LIMIT_PATH, CLAIMS_PATH "?dryRun=All", replacer->claims->ns);
     auto_text struct text name =
         text_newf(LIMIT_PATH, "%s-%d-new", view->set, replacer->step.ordinal);
-    auto_json json_t *body = new_claim(replacer, text_str(&name), "", set);
+    auto_json json_t *body = new_claim(
+        replacer, text_str(&name), "", set,
+        dry_run_bytes(replacer, &view->storage->members[replacer->step.ordinal].claims[run->next]));
     const struct kube_request request = {
         .method = "POST", .path = text_str(&path), .body = body, .timeout_ms = REQUEST_MS
     };
@@ -237,9 +259,9 @@ struct http_call *replacer_start(struct replacer *replacer, const struct rollout
         return send_request(replacer, "PATCH", claims, claim->name,
                             without_finalizer(claim->uid, CLAIM_PROTECTION));
     case REPLACEMENT_CREATE_CLAIM:
-        return send_request(
-            replacer, "POST", claims, NULL,
-            new_claim(replacer, text_str(&member), step->refit ? NULL : pod->uid, set));
+        return send_request(replacer, "POST", claims, NULL,
+                            new_claim(replacer, text_str(&member), step->refit ? NULL : pod->uid,
+                                      set, step->bytes));
     case REPLACEMENT_RELEASE_POD:
         return send_request(replacer, "PATCH", "pods", pod->name,
                             without_finalizer(pod->uid, finalizer));

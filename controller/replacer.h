@@ -18,6 +18,7 @@ struct replacer {
         char version[LIMIT_UID]; /* of the claim with the request */
         enum claim_kind next;
         uint64_t growth_bytes; /* of the claims before `next` */
+        bool class_only; /* the quota has room; a claim of one byte is to show the default class */
         char refusal[ERR_TEXT_MAX];
     } dry_run;
 };

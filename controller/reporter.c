@@ -63,11 +63,11 @@ static void report(struct reporter *reporter, const struct problem *problem, str
     if (complete)
         warnings_report(&reporter->warnings, kinds[problem->kind].event, "%s. %s", message,
                         problem->remedy);
-    json_array_append_new(list,
-                          json_pack("{s:s,s:b,s:s*,s:s,s:s}", "code", kinds[problem->kind].code,
-                                    "critical", kinds[problem->kind].critical, "member",
-                                    problem->member[0] != '\0' ? problem->member : NULL, "message",
-                                    message, "remedy", problem->remedy));
+    json_array_append_new(
+        list, json_pack("{s:s,s:b,s:s*,s:s,s:o}", "code", kinds[problem->kind].code, "critical",
+                        kinds[problem->kind].critical, "member",
+                        problem->member[0] != '\0' ? problem->member : NULL, "message", message,
+                        "remedy", json_sprintf("%s%s", problem->remedy, problem->step)));
 }
 
 static void on_written(void *arg, const struct etcd_write_result *result)
@@ -101,6 +101,11 @@ void reporter_step(struct reporter *reporter, const struct diagnosis_input *inpu
     for (size_t i = 0; i < reporter->diagnosis.n; i++)
         report(reporter, &reporter->diagnosis.problems[i], input->view->now, list);
     publish(reporter, input->view, list);
+}
+
+struct mono reporter_unrouted_since(const struct reporter *reporter)
+{
+    return reporter->diagnosis.unrouted_since;
 }
 
 int reporter_deleted_claims(const struct reporter *reporter)

@@ -14,5 +14,7 @@ void reporter_set_dcs(struct reporter *reporter, const struct dcs *dcs);
 /* Writes only if `holds_lease`. */
 void reporter_step(struct reporter *reporter, const struct diagnosis_input *input,
                    bool holds_lease);
+/* Since when the Service has not led to a working primary, or 0. */
+struct mono reporter_unrouted_since(const struct reporter *reporter);
 /* Accepts NULL. */
 int reporter_deleted_claims(const struct reporter *reporter);

@@ -597,6 +597,7 @@ void rollout_runner_stand_by(struct rollout_runner *runner, const struct cluster
     update_view(runner, cluster);
     restart_recovery_delay(runner);
     runner->view.replacement_blocked_since = (struct mono){ 0 }; /* it polls no evidence */
+    runner->view.refit_stopped_since = (struct mono){ 0 };
 }
 
 struct rollout_runner *rollout_runner_free(struct rollout_runner *runner)

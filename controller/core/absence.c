@@ -1,6 +1,5 @@
 #include "controller/core/absence.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "controller/core/labels.h"
@@ -45,33 +44,39 @@ static bool explain_stuck_pod(const struct rollout_view *view, const struct pod 
 static void explain_unscheduled(const struct rollout_view *view, const struct pod *pod,
                                 struct problem *problem)
 {
-    const char *advice = strstr(pod->pending, " preemption:");
+    const char *advice = strstr(pod->pending, " no new claims to deallocate");
+    if (advice == NULL)
+        advice = strstr(pod->pending, " preemption:");
     problem_write(problem->message, "its pod cannot be scheduled: %.*s",
                   advice != NULL ? (int)(advice - pod->pending) : LIMIT_PENDING, pod->pending);
-    if (strstr(pod->pending, "were unschedulable") != NULL)
-        problem_write(
-            problem->remedy,
-            "Find the cordoned node with \"kubectl get nodes\", and run: kubectl uncordon NODE");
-    else if (strstr(pod->pending, "Insufficient") != NULL)
-        problem_write(problem->remedy, "Make room on a node, or lower the requests, as in: " UPGRADE
-                                       " --set postgres.resources.requests.memory=SIZE");
-    else if (strstr(pod->pending, "persistentvolumeclaim \"") != NULL &&
-             strstr(pod->pending, "non-existent") == NULL)
+    const char *why = pod->pending;
+    bool cordoned = strstr(why, "were unschedulable") != NULL,
+         full = strstr(why, "Insufficient") != NULL;
+    bool unfit = strstr(why, "taint") != NULL || strstr(why, "selector") != NULL;
+    if (strstr(why, "persistentvolumeclaim \"") != NULL && strstr(why, "non-existent") == NULL) {
         problem_write(problem->remedy,
                       "Create that claim, or correct backup.volume or extraVolumes with: " UPGRADE);
-    else if (strstr(pod->pending, "olume") != NULL)
+        return;
+    }
+    /* The scheduler's text covers all nodes, so each obstacle in it gets its remedy. */
+    problem_write(problem->remedy, "Provide a node that fits");
+    if (cordoned)
+        problem_write(problem->remedy, ". For a cordoned one, run: kubectl uncordon NODE");
+    if (full)
+        problem_write(problem->remedy,
+                      ". To request less, run: " UPGRADE " --set %s.resources.requests.%s=AMOUNT",
+                      pod->component == COMPONENT_DATA ? "postgres" : "etcd",
+                      strstr(why, "Insufficient cpu") != NULL ? "cpu" : "memory");
+    if (unfit)
+        problem_write(problem->remedy, ". Check the values nodeSelector, affinity and tolerations");
+    if (strstr(why, "olume") != NULL)
         problem_write(
             problem->remedy,
-            "Make the node of its volumes available. If they are permanently lost, clone the member again: kubectl pgvigil -n %s --release %s replace %s",
+            ". If its volumes are permanently lost, run: kubectl pgvigil -n %s --release %s replace %s",
             view->namespace, view->set, pod->name);
-    else if (strstr(pod->pending, "taint") != NULL || strstr(pod->pending, "selector") != NULL)
-        problem_write(
-            problem->remedy,
-            "Add a node that fits, or correct nodeSelector, affinity or tolerations with: " UPGRADE
-            " --set KEY=VALUE");
-    else
-        problem_write(problem->remedy, "Add a node, or let members share one: " UPGRADE
-                                       " --set antiAffinity=preferred --set spreadRequired=false");
+    else if (strstr(why, "anti-affinity") != NULL || strstr(why, "spread") != NULL)
+        problem_write(problem->remedy, ". To let members share a node or zone, run: " UPGRADE
+                                       " --set antiAffinity=preferred,spreadRequired=false");
 }
 
 static void explain_container(const struct rollout_view *view, const struct pod *pod,
@@ -117,12 +122,13 @@ static bool explain_pod(const struct rollout_view *view, const struct pod *pod,
         problem_write(problem->message, "its pod has not started");
         problem_write(
             problem->remedy,
-            "Provide what \"kubectl -n %s describe pod %s\" waits for, or run: helm rollback RELEASE",
+            "Unless it is pulling an image, provide what \"kubectl -n %s describe pod %s\" waits for, or run: helm rollback RELEASE",
             view->namespace, pod->name);
         memcpy(problem->object_uids[0], pod->uid, LIMIT_UID);
-    } else if (view->cluster->known && (pod->component == COMPONENT_WITNESS
-                                            ? quorum_is_not_voting(view, pod)
-                                            : cluster_member(view->cluster, pod->name) == NULL)) {
+    } else if (view->cluster->known && view->wall.ms - pod->started_ms >= ABSENCE_PATIENCE_MS &&
+               (pod->component == COMPONENT_WITNESS
+                    ? quorum_is_not_voting(view, pod)
+                    : cluster_member(view->cluster, pod->name) == NULL)) {
         problem_write(problem->message, "its pod runs, but has not joined etcd");
         problem_write(
             problem->remedy,
@@ -170,20 +176,19 @@ static bool explain_unbound(const struct member_storage *member, const struct po
         const struct claim *claim = &member->claims[kind];
         if (claim->name[0] == '\0' || claim->capacity_bytes > 0)
             continue;
-        size_t at = strlen(names);
-        (void)snprintf(names + at, sizeof(names) - at, "%s%s", at > 0 ? ", " : "", claim->name);
-        at = strlen(options);
-        (void)snprintf(options + at, sizeof(options) - at, " --set storage.%s.storageClass=CLASS",
-                       claim_kind_name(kind));
+        problem_write(names, "%s%s", names[0] != '\0' ? ", " : "", claim->name);
+        problem_write(options, " --set storage.%s.storageClass=CLASS", claim_kind_name(kind));
         memcpy(problem->object_uids[kind], claim->uid, LIMIT_UID);
     }
+    if (names[0] == '\0')
+        return false;
     problem_write(problem->message, "no volume is bound to %s", names);
     problem_write(
         problem->remedy,
         "Correct the size, or choose a class from \"kubectl get storageclass\" and run: " UPGRADE
         "%s",
         options);
-    return names[0] != '\0';
+    return true;
 }
 
 static bool explain_size(const struct rollout_view *view, const struct claim *claim,

@@ -3,6 +3,8 @@
 #include "controller/core/problem.h"
 #include "controller/core/rollout.h"
 
+enum { ABSENCE_PATIENCE_MS = 45000 }; /* a start takes less, even with a volume to attach */
+
 /* Both fill in the texts of `problem`, whose `member` is set. They return false if the member only
  * waits for another one, or if its sidecar runs and can raise its own alarms. */
 bool absence_explain_data_member(const struct rollout_view *view, int ordinal,

@@ -3,11 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "controller/core/absence.h"
 #include "controller/core/labels.h"
 #include "controller/core/quorum.h"
 
 #define KEEP_RUNNING "Do not stop or uninstall the release, or drain a node. "
+#define RETAIN                                                                                     \
+    "keep each volume: kubectl patch pv VOLUME -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'"
 
 /* Returns the next free entry, which counts once `n` is raised. */
 static struct problem *draft(struct diagnosis *diagnosis, enum problem_kind kind)
@@ -36,28 +37,33 @@ static bool may_give_up(const struct rollout_view *view, const struct pod *pod)
 static void advise_rescue(const struct rollout_view *view, const struct pod *next,
                           struct problem *problem)
 {
-    if (view->storage->shared_deleting[0] != '\0' || next == NULL)
+    if (view->storage->shared_deleting[0] != '\0' || next == NULL) {
         problem_write(
             problem->remedy,
             KEEP_RUNNING
-            "No new pod can mount %s. Copy its content to a new claim, and name that in the values, such as backup.volume.existingClaim. The rolling restart then also renews the members' claims",
+            "First " RETAIN
+            ". No new pod can mount %s, so name another claim in the values, such as backup.volume.existingClaim. The rolling restart then saves the members' data; see docs/operate/volumes.md",
             view->storage->shared_deleting);
-    else if (!may_give_up(view, next))
-        problem_write(
-            problem->remedy, KEEP_RUNNING
-            "A rolling restart saves the data, but needs a primary, all other members, and no pause. Wait for those, or keep each volume: kubectl patch pv VOLUME -p '{\"spec\":{\"persistentVolumeReclaimPolicy\":\"Retain\"}}'");
+        return;
+    }
+    problem_write(
+        problem->remedy,
+        KEEP_RUNNING
+        "A rolling restart saves the data: the standbys first, the primary after a switchover. \"pgvigilctl doctor\" names each step when it is safe%s",
+        view->cluster->strict && view->replicas < 3
+            ? ". Set replicas=3 first, or commits block during each clone"
+            : "");
+    if (!may_give_up(view, next))
+        problem_write(problem->step,
+                      ". It needs a primary, all other members, and no pause. Meanwhile, " RETAIN);
     else if (strcmp(next->name, view->cluster->leader) == 0)
         problem_write(
-            problem->remedy,
-            KEEP_RUNNING
-            "A rolling restart saves the data; doctor names each step. Now run: kubectl -n %s exec %s -c sidecar -- pgvigilctl switchover --leader %s --candidate %s --force",
+            problem->step,
+            ". Now run: kubectl -n %s exec %s -c sidecar -- pgvigilctl switchover --leader %s --candidate %s --force",
             view->namespace, next->name, next->name, rollout_switchover_target(view, false)->name);
     else
-        problem_write(
-            problem->remedy,
-            KEEP_RUNNING
-            "A rolling restart saves the data; doctor names each step. Now run: kubectl -n %s delete pod %s",
-            view->namespace, next->name);
+        problem_write(problem->step, ". Now run: kubectl -n %s delete pod %s", view->namespace,
+                      next->name);
 }
 
 /* The claims of a lost node or of a departing pod are deleted on purpose. */
@@ -89,26 +95,30 @@ static void find_deleted_claims(struct diagnosis *diagnosis, const struct rollou
     diagnosis->n++;
 }
 
-static bool stays_absent(const struct rollout_view *view, struct mono *since, bool expected,
+/* A pod that has just got a node has its full time to start. */
+static bool stays_absent(const struct rollout_view *view, struct absence *absence, bool expected,
                          const struct pod *pod)
 {
-    mono_track_since(since, expected && view->replicas > 0 && (pod == NULL || !pod->ready),
-                     view->now);
-    return mono_true_for(*since, view->now, DIAGNOSIS_ABSENT_MS);
+    bool placed = pod != NULL && pod->node[0] != '\0' && !pod->deleting;
+    if (placed && !absence->placed)
+        absence->since = (struct mono){ 0 };
+    absence->placed = placed;
+    mono_track_since(&absence->since,
+                     expected && view->replicas > 0 && (pod == NULL || !pod->ready), view->now);
+    return mono_true_for(absence->since, view->now, ABSENCE_PATIENCE_MS);
 }
 
 static void find_missing_members(struct diagnosis *diagnosis, const struct rollout_view *view)
 {
     for (int i = 0; i < LIMIT_MEMBERS; i++) {
         bool expected = i < view->replicas || i < view->chart_replicas;
-        if (!stays_absent(view, &diagnosis->absent_since[i], expected, rollout_pod_at(view, i)))
+        if (!stays_absent(view, &diagnosis->data[i], expected, rollout_pod_at(view, i)))
             continue;
         struct problem *problem = draft(diagnosis, PROBLEM_MEMBER_MISSING);
         (void)snprintf(problem->member, sizeof(problem->member), "%s-%d", view->set, i);
         diagnosis->n += absence_explain_data_member(view, i, problem);
     }
-    if (!stays_absent(view, &diagnosis->witness_absent_since,
-                      view->storage->wanted[CLAIM_ETCD].size_bytes > 0,
+    if (!stays_absent(view, &diagnosis->witness, view->storage->wanted[CLAIM_ETCD].size_bytes > 0,
                       quorum_witness_pod(view->pods)))
         return;
     struct problem *problem = draft(diagnosis, PROBLEM_MEMBER_MISSING);
@@ -150,6 +160,6 @@ void diagnosis_update(struct diagnosis *diagnosis, const struct diagnosis_input 
                   input->watch_failure);
     problem_write(
         problem->remedy,
-        "Check the API server. Restore a changed Role with: helm upgrade RELEASE CHART --reuse-values");
+        "Check the API server. Restore a changed Role with: helm upgrade RELEASE CHART --reuse-values (Helm 4: --force-conflicts)");
     diagnosis->n++;
 }

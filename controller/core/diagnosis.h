@@ -1,10 +1,8 @@
 #pragma once
 /* Finds the problems that only the controller can see. No I/O. */
-#include "controller/core/problem.h"
-#include "controller/core/rollout.h"
+#include "controller/core/absence.h"
 
 enum {
-    DIAGNOSIS_ABSENT_MS = 45000, /* a restart takes less, even with a volume to attach */
     DIAGNOSIS_ROUTING_MS = 15000,
     DIAGNOSIS_MAX = LIMIT_MEMBERS + 4,
 };
@@ -18,7 +16,11 @@ struct diagnosis_input {
 
 /* Start with a zeroed struct. */
 struct diagnosis {
-    struct mono absent_since[LIMIT_MEMBERS], witness_absent_since, unrouted_since;
+    struct absence {
+        struct mono since;
+        bool placed; /* its pod has a node */
+    } data[LIMIT_MEMBERS], witness;
+    struct mono unrouted_since;
     int deleted_claims; /* claims that were deleted while a member runs on them */
     size_t n;
     struct problem problems[DIAGNOSIS_MAX];

@@ -30,6 +30,7 @@ void members_track(struct rollout_view *view)
     mono_track_since(&view->scale_in_unsafe_since, scale_in_removes_needed_member(view), now);
     mono_track_since(&view->replacement_blocked_since, replacement_is_blocked(view), now);
     mono_track_since(&view->replacement_wanted_since, replacement_is_wanted(view), now);
+    mono_track_since(&view->refit_stopped_since, refit_holds_stopped_pod(view), now);
     const struct pod *witness = quorum_witness_pod(view->pods);
     if (witness != NULL && witness->node[0] != '\0')
         memcpy(view->witness_node, witness->node, sizeof(view->witness_node));

@@ -11,10 +11,11 @@ struct problem {
     char member[LIMIT_KUBE_NAME]; /* "": the whole release */
     char message[PROBLEM_TEXT];
     char remedy[PROBLEM_TEXT];
+    char step[PROBLEM_TEXT]; /* continues the remedy; safe only now, and so not for an Event */
     /* The objects whose Events have the details; "" where there is none */
     char object_uids[CLAIM_KINDS][LIMIT_UID];
 };
 
-/* Sets `message` or `remedy`. A text that is too long ends in "...". */
+/* Appends to one of the texts. A text that is too long ends in "...". */
 void problem_write(char text[PROBLEM_TEXT], const char *format, ...)
     __attribute__((format(printf, 2, 3)));

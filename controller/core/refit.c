@@ -81,8 +81,20 @@ static bool may_discard_volume(const struct rollout_view *view, const struct pod
     if (claim->binding != BINDING_OWN || pod == NULL || pod->created_ms == 0 ||
         claim->created_ms < pod->created_ms - REFIT_SAME_POD_MS || !is_dispensable(view, pod))
         return false;
-    return pod->refitting || view->wall.ms - pod->created_ms < REFIT_CLONE_MS ||
+    if (pod->refitting || view->wall.ms - pod->created_ms < REFIT_CLONE_MS)
+        return true;
+    /* After a refusal, another attempt could interrupt the same clone for ever. */
+    return view->storage->refused_at.ms == 0 &&
            storage_exceeds(primary_storage(view), kind, claim->capacity_bytes);
+}
+
+/* A pod from before the StatefulSet may be there to restore files into the claim. */
+static bool is_pending_leftover(const struct rollout_view *view, const struct pod *pod,
+                                const struct claim *claim)
+{
+    return claim->binding == BINDING_NONE && claim->generated &&
+           view->wall.ms - claim->created_ms >= REFIT_PENDING_MS &&
+           (pod == NULL || pod->created_ms >= view->storage->set_created_ms);
 }
 
 bool refit_is_due(const struct rollout_view *view, int ordinal, enum claim_kind kind)
@@ -97,8 +109,7 @@ bool refit_is_due(const struct rollout_view *view, int ordinal, enum claim_kind 
         return false;
     const struct claim_order *order = order_of(storage, claim, kind);
     if (order == NULL)
-        return claim->binding == BINDING_NONE &&
-               view->wall.ms - claim->created_ms >= REFIT_PENDING_MS;
+        return is_pending_leftover(view, rollout_pod_at(view, ordinal), claim);
     return differs(wanted, order->size_bytes, order->class) &&
            (claim->binding == BINDING_NONE ||
             may_discard_volume(view, rollout_pod_at(view, ordinal), claim, kind));
@@ -160,20 +171,36 @@ static bool create_claim(const struct rollout_view *view, int ordinal, enum clai
                   decision);
 }
 
+bool refit_holds_stopped_pod(const struct rollout_view *view)
+{
+    for (size_t i = 0; i < view->pods->n; i++)
+        if (is_held_and_stopped(&view->pods->pod[i]))
+            return true;
+    return false;
+}
+
+/* The next pod could not give up these claims, so a passing doubt is waited out. */
+static bool keeps_holding(const struct rollout_view *view, const struct pod *pod, int ordinal)
+{
+    if (!pod->deleting || ordinal >= view->replicas)
+        return false;
+    if (!is_held_and_stopped(pod))
+        return view->wall.ms - pod->deadline_ms < REFIT_STOP_MS;
+    bool unfinished = !view->storage->known || !view->set_known;
+    for (enum claim_kind kind = CLAIM_DATA; kind < CLAIM_KINDS; kind++) {
+        const struct claim *claim = &view->storage->members[ordinal].claims[kind];
+        unfinished |= claim->deleting || (claim->binding == BINDING_OWN && !pod->was_ready &&
+                                          !is_dispensable(view, pod));
+    }
+    return unfinished && !mono_true_for(view->refit_stopped_since, view->now, REFIT_DOUBT_MS);
+}
+
 static bool release_pod(const struct rollout_view *view, int ordinal,
                         struct rollout_decision *decision)
 {
     const struct pod *pod = rollout_pod_at(view, ordinal);
-    if (pod == NULL || !pod->refitting)
-        return false;
-    bool unfinished = !is_held_and_stopped(pod) || !view->storage->known || !view->set_known ||
-                      (view->witness_exists && pod->node[0] != '\0' && !view->voters.known);
-    for (enum claim_kind kind = CLAIM_DATA; kind < CLAIM_KINDS; kind++)
-        unfinished |= view->storage->members[ordinal].claims[kind].deleting;
-    if (unfinished && pod->deleting && ordinal < view->replicas &&
-        view->wall.ms - pod->deadline_ms < REFIT_STOP_MS)
-        return false;
-    return decide(view, (struct replacement_step){ REPLACEMENT_RELEASE_POD, ordinal }, decision);
+    return pod != NULL && pod->refitting && !keeps_holding(view, pod, ordinal) &&
+           decide(view, (struct replacement_step){ REPLACEMENT_RELEASE_POD, ordinal }, decision);
 }
 
 /* All removals come first, because they may free the quota for a new claim. */

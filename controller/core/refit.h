@@ -14,9 +14,10 @@
 
 enum {
     REFIT_SAME_POD_MS = 10000, /* the StatefulSet creates a pod this soon after its claims */
-    REFIT_PENDING_MS = 30000,  /* time for a claim of unknown origin to find its volume */
+    REFIT_PENDING_MS = 30000,  /* time for an earlier installation's claim to find its volume */
     REFIT_CLONE_MS = 60000,    /* an older pod keeps cloning, unless the data cannot fit */
     REFIT_STOP_MS = 60000,     /* after the pod's grace period */
+    REFIT_DOUBT_MS = 15000,    /* after it has stopped */
     REFIT_REFUSED_MS = 120000, /* the templates apply for this long after a refused claim */
 };
 
@@ -24,4 +25,5 @@ enum {
 bool refit_rule(const struct rollout_view *view, struct rollout_decision *decision);
 /* Returns true if this claim is about to be created again. */
 bool refit_is_due(const struct rollout_view *view, int ordinal, enum claim_kind kind);
+bool refit_holds_stopped_pod(const struct rollout_view *view);
 bool refit_templates_are_outdated(const struct storage_view *storage);

@@ -51,7 +51,8 @@ struct rollout_view {
     struct mono scale_in_unsafe_since;     /* see scale_in_removes_needed_member */
     struct mono replacement_blocked_since; /* see replacement_is_blocked */
     struct mono replacement_wanted_since;
-    unsigned switchovers; /* attempts since the last step of a replacement */
+    struct mono refit_stopped_since; /* see refit_holds_stopped_pod */
+    unsigned switchovers;            /* attempts since the last step of a replacement */
     /* since when the terminating witness has waited for a data pod to vote, or 0 */
     struct mono witness_waiting_since;
     /* The chart's settings for this revision have been in /config long enough for the members to

@@ -43,6 +43,7 @@ struct claim {
     int64_t created_ms;
     enum claim_binding binding;
     bool labelled;             /* it has the labels that the StatefulSet gives its claims */
+    bool generated;            /* its managedFields show that a StatefulSet created it */
     struct claim_order values; /* those for which the controller created it; size 0 if it did not */
     bool prunable;             /* it has no sync options for Argo CD */
 };

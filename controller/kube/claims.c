@@ -78,6 +78,12 @@ static void read_origin(const json_t *object, const char *set, struct claim *cla
                       text_equal(json_string_at(labels, "app.kubernetes.io/component"), "data");
     claim->values = read_order(json_string_or_empty(annotations, CLAIM_VALUES_SIZE),
                                json_string_or_empty(annotations, CLAIM_VALUES_CLASS));
+    size_t at;
+    const json_t *entry;
+    json_array_foreach (json_at_path(object, "metadata.managedFields"), at, entry)
+        claim->generated |=
+            text_equal(json_string_at(entry, "manager"), "kube-controller-manager") &&
+            json_at_path(entry, "fieldsV1.f:spec.f:accessModes") != NULL;
     claim->prunable = claim->labelled && json_object_get(annotations, CLAIM_SYNC_OPTIONS) == NULL;
 }
 

@@ -153,6 +153,8 @@ static void on_watch_end(void *arg, const struct http_result *result)
         return;
     }
     clear_failure(watch);
+    if (!watch->got_event) /* a proxy may have held the events back */
+        watch->version[0] = '\0';
     /* The watch timed out, or a working connection broke. Resume from the same version. */
     if (watch->got_event && request_age_ms(watch) > REOPEN_AT_ONCE_MS) {
         watch->call = http_call_free(watch->call);
@@ -298,6 +300,14 @@ struct kube_watch *kube_watch_free(struct kube_watch *watch)
     free(watch->cursor);
     free(watch);
     return NULL;
+}
+
+void kube_watch_doubt(struct kube_watch *watch)
+{
+    if (watch->call == NULL || watch->version[0] == '\0' || request_age_ms(watch) < BACKOFF_MAX_MS)
+        return;
+    watch->version[0] = '\0';
+    schedule_retry(watch, 0);
 }
 
 bool kube_watch_is_current(const struct kube_watch *watch)

@@ -42,6 +42,9 @@ struct kube_watch *kube_watch_free(struct kube_watch *watch);
  * objects are then current, unless the connection was lost unnoticed. */
 bool kube_watch_is_current(const struct kube_watch *watch);
 
+/* Lists the objects again unless the watch is new, because one that hangs looks like a quiet one. */
+void kube_watch_doubt(struct kube_watch *watch);
+
 /* Watches one object. `fn` receives each new state of it, or NULL if it was
  * deleted or is missing from a list. */
 typedef void kube_object_fn(void *arg, const json_t *object);

@@ -42,6 +42,19 @@ def no_default_class(context):
     wait_for("the end of the finding", lambda: "member-missing" not in findings(release), 20, 1)
 
 
+@case("pending-claims-reinstalled", own=True)
+def pending_claims_reinstalled(context):
+    """Claims that an uninstalled release has left pending follow the next installation's values."""
+    release = context.release
+    context.tear_down()
+    release.make_namespace()
+    release.install(**{"storage.data.storageClass": "mistyped"})
+    wait_for("the claims", lambda: len(claim_uids(release)) == 4, 60, 1)
+    release.uninstall()
+    release.install()
+    release.wait_healthy(240)
+
+
 def give_up(release, member):
     release.kubectl("delete", "pvc", f"data-{member}", f"etcd-{member}", "--wait=false")
     release.kubectl("delete", "pod", member)
@@ -63,7 +76,7 @@ def new_claims_follow_values(context):
         operations.check(handovers=1)
         assert release.event("ClaimDeleted") is None and release.event("ClaimRecreating") is None
         release.kubectl("delete", "resourcequota", "quota")
-        fill_to(release, 350)
+        fill_to(release, 400)
         give_up(release, standby := release.sync_standby())
         operations.wait_whole()
         assert megabytes(release, standby) == 1024

@@ -78,12 +78,12 @@ def watch_forbidden(context):
 def tuning_per_pod(context):
     """The settings of a pod that never comes do not reach the primary. The bootstrap leaves no password behind."""
     operations, release = install(context, **{
-        "postgresql.tuning": "auto", "postgres.resources.requests.memory": "512Mi", "postgresql.owner": "App-owner",
+        "postgresql.tuning": "auto", "postgres.resources.requests.memory": "512Mi", "postgresql.owner": "user",
         "postgresql.parameters.shared_preload_libraries": "pg_stat_statements"})
     primary = release.primary()
     statements = "".join(release.sql("create extension pg_stat_statements; select query from pg_stat_statements"))
     assert "CREATE DATABASE" in statements and release.secret("db-app", "password") not in statements
-    assert user_of(release, release.secret("db-app", "uri")) == "App-owner"
+    assert user_of(release, release.secret("db-app", "uri")) == "user"
 
     def memory():
         return release.sql("select current_setting('work_mem'), current_setting('effective_cache_size')")

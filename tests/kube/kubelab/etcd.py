@@ -5,9 +5,15 @@ from typing import Any
 
 from lab.docker import CommandFailed
 
+from .cluster import wait_for
+
 
 def etcdctl_in(release: Any, witness: dict[str, Any]) -> Callable[..., str]:
     """Runs etcdctl in the witness's pod. An upgraded cluster can have certificates and still use plaintext."""
+    return wait_for("an answer from the witness's etcd", lambda: _connect(release, witness), 30)
+
+
+def _connect(release: Any, witness: dict[str, Any]) -> Callable[..., str]:
     etcdctl = functools.partial(release.in_container, witness["metadata"]["name"], "etcd", "etcdctl")
     address = f"{release.name}-witness.{release.name}.{release.namespace}.svc:2379"
     mounts = {mount["mountPath"] for container in witness["spec"]["containers"] for mount in container["volumeMounts"]}
@@ -19,4 +25,6 @@ def etcdctl_in(release: Any, witness: dict[str, Any]) -> Callable[..., str]:
         except CommandFailed:
             continue
         return secure
-    return functools.partial(etcdctl, f"--endpoints=http://{address}")
+    plain = functools.partial(etcdctl, f"--endpoints=http://{address}")
+    plain("get", "/")
+    return plain

@@ -147,6 +147,7 @@ START_TEST(a_dry_run_is_repeated_after_an_outage)
 END_TEST
 
 static const char *default_class;
+static bool tight_quota; /* it refuses the first dry run */
 
 static bool admit_with_default_class(const char *head, int fd)
 {
@@ -154,16 +155,23 @@ static bool admit_with_default_class(const char *head, int fd)
         return false;
     auto_text struct text body =
         text_newf(LIMIT_PATH, "{\"spec\":{\"storageClassName\":\"%s\"}}", default_class);
-    (void)dprintf(fd, "HTTP/1.1 201 X\r\nContent-Length: %zu\r\n\r\n%s", body.len, text_str(&body));
+    const char *reply =
+        tight_quota
+            ? "{\"message\":\"exceeded quota: q, used: requests.storage=2Gi, limited: requests.storage=3Gi\"}"
+            : text_str(&body);
+    (void)dprintf(fd, "HTTP/1.1 %d X\r\nContent-Length: %zu\r\n\r\n%s", tight_quota ? 403 : 201,
+                  strlen(reply), reply);
+    tight_quota = false;
     return true;
 }
 
 START_TEST(a_member_does_not_move_to_another_default_class_unasked)
 {
-    default_class = _i == 0 ? "standard" : "other";
+    tight_quota = _i >= 2;
+    default_class = _i % 2 == 0 ? "standard" : "other";
     kube_api_intercept(world.api, admit_with_default_class);
     kube_world_watch_claims(&world, "{\"data\":{\"size\":\"2Gi\"}}");
-    ck_assert_int_eq(is_accepted(), _i == 0);
+    ck_assert_int_eq(is_accepted(), _i % 2 == 0);
 }
 END_TEST
 
@@ -245,7 +253,7 @@ int main(void)
     tcase_add_test(tcase, a_request_that_is_accepted_without_a_leader_has_no_timeline);
     tcase_add_loop_test(tcase, a_refused_dry_run_refuses_only_that_request, 0, 2);
     tcase_add_test(tcase, a_dry_run_is_repeated_after_an_outage);
-    tcase_add_loop_test(tcase, a_member_does_not_move_to_another_default_class_unasked, 0, 2);
+    tcase_add_loop_test(tcase, a_member_does_not_move_to_another_default_class_unasked, 0, 4);
     tcase_add_test(tcase, a_replacement_holds_the_pod_and_swaps_the_claim);
     tcase_add_loop_test(tcase, a_new_claim_is_its_template_with_the_wanted_size_and_class, 0, 2);
     tcase_add_loop_test(tcase, a_request_that_was_just_withdrawn_stays_withdrawn, 0, 2);

@@ -26,10 +26,12 @@ static size_t problems_after(int64_t ms)
 
 static void expect(enum problem_kind kind, const char *command)
 {
-    ck_assert_uint_eq(problems_after(kind == PROBLEM_CLAIM_DELETED ? 0 : DIAGNOSIS_ABSENT_MS), 1);
+    ck_assert_uint_eq(problems_after(kind == PROBLEM_CLAIM_DELETED ? 0 : ABSENCE_PATIENCE_MS), 1);
     ck_assert_int_eq(diagnosis.problems[0].kind, kind);
-    ck_assert_msg(strstr(diagnosis.problems[0].remedy, command) != NULL, "%s",
-                  diagnosis.problems[0].remedy);
+    ck_assert_ptr_null(strstr(diagnosis.problems[0].remedy, "delete pod"));
+    ck_assert_msg(strstr(diagnosis.problems[0].remedy, command) != NULL ||
+                      strstr(diagnosis.problems[0].step, command) != NULL,
+                  "%s", diagnosis.problems[0].remedy);
 }
 
 START_TEST(a_restart_a_clone_and_a_stopped_cluster_are_no_problem)
@@ -37,7 +39,10 @@ START_TEST(a_restart_a_clone_and_a_stopped_cluster_are_no_problem)
     ck_assert_uint_eq(problems_after(3600000), 0);
     recreate_standby_pod();
     db[1].has_running_container = false;
-    ck_assert_uint_eq(problems_after(DIAGNOSIS_ABSENT_MS - 1), 0);
+    db[1].node[0] = '\0';
+    ck_assert_uint_eq(problems_after(ABSENCE_PATIENCE_MS - 1), 0);
+    db[1].node[0] = 'n';
+    ck_assert_uint_eq(problems_after(ABSENCE_PATIENCE_MS - 1), 0);
     db[1].has_running_container = true;
     ck_assert_uint_eq(problems_after(3600000), 0);
     pods.n = 0;
@@ -87,7 +92,8 @@ static const struct {
     { "1 node(s) were unschedulable. preemption: no", "", "", false, "uncordon" },
     { "3 Insufficient cpu", "", "", false, "resources.requests" },
     { "persistentvolumeclaim \"extra\" not found", "", "", false, "extraVolumes" },
-    { "3 node(s) had volume node affinity conflict", "", "", false, "replace db-1" },
+    { "1 Insufficient cpu, 3 node(s) had volume node affinity conflict", "", "", false,
+      "replace db-1" },
     { "3 node(s) had untolerated taint", "", "", false, "tolerations" },
     { "didn't match pod anti-affinity rules", "", "", false, "antiAffinity=preferred" },
     { "", "prepare", "ImagePullBackOff", false, "sidecar.image" },

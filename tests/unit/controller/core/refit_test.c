@@ -40,6 +40,9 @@ START_TEST(only_the_new_claim_is_created_again_and_only_once)
     storage.wanted[CLAIM_ETCD].size_bytes = 2000;
     const struct claim former = *data_1;
     stop_pod();
+    cluster.known = false; /* a passing doubt */
+    ck_assert_int_eq(after(1000).step.action, ROLLOUT_WAIT);
+    cluster.known = true;
     ck_assert(takes(REPLACEMENT_DELETE_CLAIM));
     data_1->deleting = true;
     ck_assert(takes(REPLACEMENT_UNPROTECT_CLAIM));
@@ -90,7 +93,7 @@ START_TEST(a_doubt_after_the_stop_keeps_the_claim_and_releases_the_pod)
     stop_pod();
     raise_doubt(_i);
     ck_assert(!takes(REPLACEMENT_DELETE_CLAIM));
-    view.wall.ms = db[1].deadline_ms + REFIT_STOP_MS;
+    (void)after(REFIT_DOUBT_MS);
     ck_assert(takes(REPLACEMENT_RELEASE_POD));
 }
 END_TEST
@@ -100,6 +103,8 @@ START_TEST(a_clone_continues_unless_it_cannot_fit)
     ck_assert_int_eq(after(REFIT_CLONE_MS).step.action, ROLLOUT_WAIT);
     storage.members[0].usage[CLAIM_DATA].free = 100;
     ck_assert(takes(REPLACEMENT_HOLD_POD));
+    storage.refused_at = view.now;
+    ck_assert_int_eq(after(3600000).step.action, ROLLOUT_WAIT);
 }
 END_TEST
 
@@ -110,6 +115,7 @@ START_TEST(an_unbound_claim_needs_no_cluster_and_is_kept_if_it_binds)
     stop_pod();
     ck_assert(takes(REPLACEMENT_DELETE_CLAIM));
     data_1->binding = BINDING_FOREIGN;
+    (void)after(REFIT_DOUBT_MS);
     ck_assert(takes(REPLACEMENT_RELEASE_POD));
 }
 END_TEST
@@ -129,8 +135,13 @@ START_TEST(a_pending_claim_of_an_earlier_installation_gets_time_to_bind)
 {
     unbind_standby();
     storage.set_created_ms = data_1->created_ms + 1;
+    data_1->generated = true;
     ck_assert_int_eq(action(), ROLLOUT_WAIT);
-    (void)after(REFIT_PENDING_MS);
+    ck_assert_int_eq(after(REFIT_PENDING_MS).step.action, ROLLOUT_WAIT); /* a restored pod */
+    db[1].created_ms = storage.set_created_ms;
+    data_1->generated = false;
+    ck_assert_int_eq(action(), ROLLOUT_WAIT);
+    data_1->generated = true;
     ck_assert(takes(REPLACEMENT_HOLD_POD));
 }
 END_TEST

@@ -301,6 +301,21 @@ START_TEST(objects_are_polled_while_watches_fail_and_stale_once_lists_do)
 }
 END_TEST
 
+static bool doubt_until_listed(void *arg)
+{
+    kube_watch_doubt(watch);
+    return has_listed_twice(arg);
+}
+
+START_TEST(a_watch_in_doubt_lists_again)
+{
+    begin();
+    ck_assert(until(loop, doubt_until_listed, NULL, 10000));
+    put("c");
+    expect(3);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("watch");
@@ -316,6 +331,7 @@ int main(void)
     tcase_add_test(tcase, a_silent_watch_lists_again);
     tcase_add_test(tcase, an_api_that_is_away);
     tcase_add_loop_test(tcase, objects_are_polled_while_watches_fail_and_stale_once_lists_do, 0, 2);
+    tcase_add_test(tcase, a_watch_in_doubt_lists_again);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
