@@ -67,8 +67,3 @@ def members_can_be_forced_into_separate_zones(release):
     found = pods(render(release, {"spreadOver": "zone", "spreadRequired": True}))
     assert [found[part]["spec"]["topologySpreadConstraints"][0]["whenUnsatisfiable"]
             for part in ("data", "witness", "controller")] == ["DoNotSchedule", "DoNotSchedule", "ScheduleAnyway"]
-
-
-@check
-def a_bucket_with_a_dot_is_refused(release):
-    refused(release, {"backup": {"enabled": True, "s3": {"bucket": "a.b"}}}, "backup.s3.bucket")

@@ -100,9 +100,6 @@
 {{- if and ((.Values.backup).verify).schedule (not (include "pgvigil.backup" .)) }}
 {{- fail "backup.verify.schedule: there are no backups to verify; set backup.enabled=true or remove the schedule" }}
 {{- end }}
-{{- if and .Release.IsInstall (include "pgvigil.backup" .) (contains "." ((.Values.backup.s3).bucket | default "")) (ne (toString (.Values.backup.s3).verifyTLS) "false") }}
-{{- fail "backup.s3.bucket: pgBackRest refuses a name with a dot, so no WAL would be archived; use another bucket" }}
-{{- end }}
 {{- include "pgvigil.refuseSchedules" . }}
 {{- include "pgvigil.refuseLabels" . }}
 {{- include "pgvigil.refuseContainers" . }}

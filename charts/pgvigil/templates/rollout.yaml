@@ -19,7 +19,7 @@ spec:
       labels:
         {{- include "pgvigil.labels" . | nindent 8 }}
         app.kubernetes.io/component: rollout
-        {{- include "pgvigil.meshLabels" . | trim | nindent 8 }}
+        {{- include "pgvigil.meshLabels" (dict "Values" (pick .Values "commonLabels")) | trim | nindent 8 }}
       annotations:
         linkerd.io/inject: disabled
     spec:

@@ -8,7 +8,7 @@ metadata:
   labels:
     {{- include "pgvigil.labels" . | nindent 4 }}
     app.kubernetes.io/component: test
-    {{- include "pgvigil.meshLabels" . | trim | nindent 4 }}
+    {{- include "pgvigil.meshLabels" (dict "Values" (pick .Values "commonLabels")) | trim | nindent 4 }}
   annotations:
     linkerd.io/inject: disabled
     helm.sh/hook: test
