@@ -48,6 +48,7 @@ checksum() {
 		recipe
 		! has_etcd || cat "deploy/etcd/$etcd"/go.*
 		! recipe | grep -q ' AS pgbackrest$' || cat deploy/pgbackrest/bundle.sh deploy/pgbackrest/bin/*
+		! recipe | grep -q ' AS pgbouncer$' || cat deploy/pgbouncer/*
 	} | sha256sum | cut -c1-16
 }
 
