@@ -113,13 +113,15 @@ static void print_changed_status(const json_t *body, struct text *last)
  * member may have a sound copy. */
 static int fail_for_unusable_data(const struct ctl *ctl, const struct recover_member *chosen)
 {
-    printf("\nIf another member's etcd data may be intact, select that member with --member.\n"
-           "Otherwise start an empty etcd cluster, which keeps PostgreSQL's data. Run this on %s,\n"
-           "in its pgvigil.etcd.data_dir (on this node, that is %s):\n\n"
-           "    mv member member.damaged\n"
-           "    pgvigilctl recover-quorum --force --member %s\n\n"
-           "Then run \"pgvigilctl accept MEMBER\" for each data member, the newest data first.\n",
-           chosen->name, ctl->config->managed.data_dir, chosen->name);
+    printf(
+        "\nIf the log shows a cause such as a full disk, correct it and run this command again.\n"
+        "If it shows damaged data, select another member with --member. If all are damaged,\n"
+        "start an empty etcd cluster; that loses /sync but no PostgreSQL data. Run this on %s,\n"
+        "in its pgvigil.etcd.data_dir (on this node, that is %s):\n\n"
+        "    mv member member.damaged\n"
+        "    pgvigilctl recover-quorum --force --member %s\n\n"
+        "Then run \"pgvigilctl accept MEMBER\" for each data member, the newest data first.\n",
+        chosen->name, ctl->config->managed.data_dir, chosen->name);
     return ctl_fail("etcd does not start with the data of %s; its log has the cause", chosen->name);
 }
 

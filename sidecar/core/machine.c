@@ -197,12 +197,11 @@ static void record_plan_success(struct view *view, enum action action)
 }
 
 /* Remembers whether pg_rewind succeeded or failed. It is retried after a delay if the leader was
- * unreachable, or if the volume is full and the settings do not allow deleting the data. If
- * pg_rewind had already begun to change the data, a marker file records that (pg.rewinding). */
+ * unreachable or the volume is full. If pg_rewind had already begun to change the data, a marker
+ * file records that (pg.rewinding). */
 static void record_rewind_result(struct view *view, const struct ended *end)
 {
-    bool retried = end->failure.code == ERR_UNREACHABLE ||
-                   (end->failure.code == ERR_LIMIT && !view->policy.clone_on_rewind_failure);
+    bool retried = end->failure.code == ERR_UNREACHABLE || end->failure.code == ERR_LIMIT;
     view->memory.rewind_checked = end->plan == OUTCOME_COMPLETED;
     view->memory.rewind_failed =
         end->plan == OUTCOME_FAILED && end->kind == STEP_REWIND && !retried;

@@ -91,7 +91,7 @@ def file_damaged(site: Site, node: Node, dice: random.Random) -> Iterator[str]:
     try:
         wait_for(f"an alarm about the damage on {node}",
                  lambda: node.alarms().keys() & {"postgres-stalled", "login-failing", "start-failed",
-                                                 "database-unavailable"}, 120, 0.5)
+                                                 "database-unavailable", "data-damaged"}, 120, 0.5)
     except Timeout as error:
         raise Finding(5, str(error)) from None
     if reset := dice.random() < 0.6:

@@ -29,23 +29,27 @@ enum member_vote_need member_vote_need(const struct member_view *view)
                                                                       : MEMBER_VOTE_IDLE;
 }
 
-/* Returns a healthy voter to become raft leader, preferably the witness, or NULL. */
+/* Returns a healthy voter to become raft leader, preferably the witness, or NULL. One whose disk
+ * was slow lately comes last, and only if ours was too. */
 static const struct member_listed *choose_raft_successor(const struct member_view *view)
 {
-    const struct member_listed *best = NULL;
+    const struct member_listed *best = NULL, *slow = NULL;
     for (size_t at = 0; at < view->list.n; at++) {
         const struct member_listed *listed = &view->list.members[at];
         if (!is_healthy_voter(view, listed))
             continue;
         const struct member_peer *peer = member_peer_of_entry(view, listed);
-        if (peer->flushes.was_slow && !member_own_peer(view)->flushes.was_slow)
+        if (peer->flushes.was_slow) {
+            if (!peer->flushes.slow && (slow == NULL || peer->status.witness))
+                slow = listed;
             continue;
+        }
         if (peer->status.witness)
             return listed;
         if (best == NULL)
             best = listed;
     }
-    return best;
+    return best == NULL && member_own_peer(view)->flushes.was_slow ? slow : best;
 }
 
 /* Is a witness about to become a voter? Waiting for it avoids moving raft leadership twice. */

@@ -181,7 +181,9 @@ static void after_rewind(struct pg_op *op, const struct tool_result *result)
         op_finish_and_rescan(op, err.code, &err);
         return;
     }
-    if (err.code != ERR_OK)
+    if (err.code == ERR_LIMIT) /* the command is too long, which no retry changes */
+        err.code = ERR_INVALID;
+    if (err.code == ERR_SYSTEM && !source_reported_error(result->output))
         note_lack_of_space(&err, result->output);
     op_state(op, struct rewind)->err = err;
     bool again = err.code != ERR_OK && err.code != ERR_LIMIT &&

@@ -380,7 +380,8 @@ static void plan_member_slot(struct planning *planning, const struct slot_member
     if (planning->leads) {
         if (slot == NULL || !slot->physical || !member->managed)
             return;
-        if (input->use_slots || !input->config_known || slot_fact_is_ignored(input, slot))
+        if (input->use_slots || !input->config_known || slot_fact_is_ignored(input, slot) ||
+            json_object_get(input->entries, member->name) != NULL)
             plan_cascaded_advance(planning, slot);
         else
             plan_drop(planning, slot, "use_slots is off");

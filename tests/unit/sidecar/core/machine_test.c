@@ -215,11 +215,6 @@ START_TEST(only_a_failure_of_pg_rewind_itself_is_remembered)
     begin(ACT_REWIND, STEP_REWIND);
     finish(ERR_LIMIT);
     ck_assert(!view.memory.rewind_failed);
-    view.policy.clone_on_rewind_failure = true;
-    begin(ACT_REWIND, STEP_REWIND);
-    finish(ERR_LIMIT);
-    ck_assert(view.memory.rewind_failed);
-    view.policy.clone_on_rewind_failure = view.memory.rewind_failed = false;
     begin(ACT_REWIND, STEP_REWIND);
     finish(ERR_SYSTEM);
     run_to(ACT_REWIND, ERR_CANCELLED);

@@ -266,6 +266,8 @@ START_TEST(raft_leader_does_not_move_to_a_slower_disk)
     expect(&view, "calm", MEMBER_WAIT, 0);
     view.peers[US].flushes.was_slow = true;
     expect(&view, "move", MEMBER_MOVE, 3);
+    view.peers[STANDBY].flushes.was_slow = false;
+    expect(&view, "move", MEMBER_MOVE, 2);
 }
 END_TEST
 
