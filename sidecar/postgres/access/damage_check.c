@@ -1,12 +1,15 @@
 #include "sidecar/postgres/access/damage_check.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/core/damage.h"
+#include "sidecar/postgres/access/damage_file.h"
 
 enum {
     INTERVAL_MS = 30000,
@@ -19,24 +22,19 @@ enum {
 /* CREATE and DROP DATABASE wait 5 s for a session to leave. */
 #define SETTINGS "-c statement_timeout=4000"
 
-/* An extension's access method may keep no file. A standby has none for unlogged relations. */
-static const char missing_file_sql[] =
-    "SELECT pg_relation_filepath(oid) FROM pg_class WHERE relpersistence = 'p' AND relam < 16384"
-    " AND pg_relation_filepath(oid) IS NOT NULL"
-    " AND (pg_stat_file(pg_relation_filepath(oid), true)).size IS NULL LIMIT 1";
-
 struct damage_check {
     const struct pg_server *server;
     struct session *catalog, *other; /* to the configured database, and to `name` */
-    char damage[LIMIT_REASON];
-    unsigned long damaged_oid; /* 0: the list of databases */
+    struct damage damage;
+    struct source *work;  /* reads or writes the file */
+    bool loaded, unsaved; /* loaded: since the server started */
     uint32_t occasions;
     int64_t copy_revision;
     bool completed; /* a search has, since the server started */
     struct mono awaited_until, began_at, ended_at;
 
     struct search {
-        unsigned long done_oid, oid;
+        int64_t done_oid, oid;
         char name[4 * LIMIT_NAME]; /* in UTF-8 */
         char suspicion[LIMIT_REASON];
         bool keeps_damage; /* the damaged database could not be checked */
@@ -47,7 +45,7 @@ static void find_next_database(struct damage_check *check);
 
 static bool is_searching(const struct damage_check *check)
 {
-    return session_busy(check->catalog) || session_busy(check->other);
+    return check->work != NULL || session_busy(check->catalog) || session_busy(check->other);
 }
 
 static void close_sessions(struct damage_check *check)
@@ -56,16 +54,71 @@ static void close_sessions(struct damage_check *check)
     session_close(check->other);
 }
 
+struct file_job {
+    struct damage_check *check;
+    char data[LIMIT_PATH];
+    struct damage damage;
+    bool writes, succeeded;
+};
+
+static void access_file(void *arg)
+{
+    struct file_job *job = arg;
+    job->succeeded = job->writes ? damage_file_write(job->data, &job->damage)
+                                 : damage_file_read(job->data, &job->damage);
+}
+
+static void on_file_accessed(void *arg)
+{
+    auto_free struct file_job *job = arg;
+    struct damage_check *check = job->check;
+    check->work = source_free(check->work);
+    if (job->succeeded) {
+        check->damage = job->damage;
+        check->unsaved = false;
+    }
+    pg_server_changed(check->server);
+}
+
+/* Saves a new finding, or else loads the saved one. */
+static void synchronize_file(struct damage_check *check)
+{
+    struct file_job *job = mem_struct(struct file_job);
+    *job = (struct file_job){ .check = check, .damage = check->damage, .writes = check->unsaved };
+    memcpy(job->data, check->server->paths.data, sizeof(job->data));
+    check->work = loop_work(check->server->loop, access_file, on_file_accessed, free, job);
+}
+
 static void end_search(struct damage_check *check)
 {
     close_sessions(check);
     check->completed = true;
+    if (check->unsaved)
+        synchronize_file(check);
     check->ended_at = loop_now(check->server->loop);
     pg_server_changed(check->server);
 }
 
-/* A finding counts when it is made twice, because a concurrent DROP also removes files. */
-static void suspect(struct damage_check *check, const char *finding)
+static void record_damage(struct damage_check *check, const PGresult *lost)
+{
+    struct damage *damage = &check->damage;
+    const struct search *search = &check->search;
+    if (strcmp(damage->text, search->suspicion) == 0)
+        return;
+    check->unsaved = true;
+    memcpy(damage->text, search->suspicion, sizeof(damage->text));
+    damage->database = search->oid;
+    int64_t filenode = lost != NULL ? strtoll(PQgetvalue(lost, 0, 1), NULL, 10) : 0;
+    if (filenode == 0 || filenode == damage->lost_filenode)
+        return;
+    damage->lost_database = search->oid;
+    damage->lost_filenode = filenode;
+    damage->lost_at_s = strtoll(PQgetvalue(lost, 0, 2), NULL, 10);
+}
+
+/* A finding counts when it is made twice, because a concurrent DROP also removes files. `lost` is the
+ * row of a missing file, or NULL. */
+static void suspect(struct damage_check *check, const char *finding, const PGresult *lost)
 {
     struct search *search = &check->search;
     const char *error = strstr(finding, ":  "); /* follows libpq's account of the connection */
@@ -75,8 +128,7 @@ static void suspect(struct damage_check *check, const char *finding)
                    error != NULL ? error + strlen(":  ") : finding);
     text_make_printable(text);
     if (strcmp(text, search->suspicion) == 0) {
-        memcpy(check->damage, text, sizeof(text));
-        check->damaged_oid = search->oid;
+        record_damage(check, lost);
         end_search(check);
     } else if (search->suspicion[0] == '\0') {
         memcpy(search->suspicion, text, sizeof(text));
@@ -91,18 +143,35 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
     struct damage_check *check = arg;
     struct search *search = &check->search;
     if (answer->damage) {
-        suspect(check, answer->err->text);
+        suspect(check, answer->err->text, NULL);
     } else if (answer->code == ERR_OK && PQntuples(answer->result) > 0) {
         char finding[LIMIT_URL];
-        (void)snprintf(finding, sizeof(finding), "the file %s is missing",
+        (void)snprintf(finding, sizeof(finding), "the file %s was lost",
                        PQgetvalue(answer->result, 0, 0));
-        suspect(check, finding);
+        suspect(check, finding, answer->result);
     } else {
-        search->keeps_damage |= answer->code != ERR_OK && search->oid == check->damaged_oid;
+        search->keeps_damage |= answer->code != ERR_OK && search->oid == check->damage.database;
         search->done_oid = search->oid;
         search->suspicion[0] = '\0';
         find_next_database(check);
     }
+}
+
+/* An extension's access method may keep no file, and a standby has none for unlogged relations. A
+ * lost file is back only if it is older than its loss. */
+static void check_files(struct damage_check *check, struct session *session)
+{
+    const struct damage *damage = &check->damage;
+    auto_text struct text sql = text_newf(
+        LIMIT_FILE,
+        "SELECT pg_relation_filepath(oid), pg_relation_filenode(oid), floor(extract(epoch FROM now()))"
+        " FROM pg_class WHERE relpersistence = 'p' AND relam < 16384"
+        " AND pg_relation_filepath(oid) IS NOT NULL"
+        " AND coalesce((pg_stat_file(pg_relation_filepath(oid), true)).modification, 'infinity')"
+        " >= CASE pg_relation_filenode(oid) WHEN '%" PRId64 "' THEN to_timestamp(%" PRId64 ")"
+        " ELSE 'infinity' END LIMIT 1",
+        damage->lost_database == check->search.oid ? damage->lost_filenode : 0, damage->lost_at_s);
+    session_run(session, text_str(&sql), TIMEOUT_MS, on_files_checked, check);
 }
 
 static void on_next_database(void *arg, const struct session_answer *answer)
@@ -111,16 +180,17 @@ static void on_next_database(void *arg, const struct session_answer *answer)
     struct search *search = &check->search;
     if (answer->damage) {
         search->oid = 0;
-        suspect(check, answer->err->text);
+        suspect(check, answer->err->text, NULL);
     } else if (answer->code == ERR_OK && PQntuples(answer->result) > 0) {
-        search->oid = strtoul(PQgetvalue(answer->result, 0, 0), NULL, 10);
+        search->oid = strtoll(PQgetvalue(answer->result, 0, 0), NULL, 10);
         session_copy_column(answer->result, 1, search->name, sizeof(search->name));
-        bool connected = PQgetvalue(answer->result, 0, 2)[0] == 't';
-        session_run(connected ? check->catalog : check->other, missing_file_sql, TIMEOUT_MS,
-                    on_files_checked, check);
+        check_files(check,
+                    PQgetvalue(answer->result, 0, 2)[0] == 't' ? check->catalog : check->other);
     } else {
-        if (answer->code == ERR_OK && !search->keeps_damage)
-            check->damage[0] = '\0';
+        if (answer->code == ERR_OK && !search->keeps_damage && check->damage.text[0] != '\0') {
+            check->damage = (struct damage){ .database = 0 };
+            check->unsaved = true;
+        }
         end_search(check);
     }
 }
@@ -130,7 +200,7 @@ static void find_next_database(struct damage_check *check)
     char sql[LIMIT_URL];
     (void)snprintf(sql, sizeof(sql),
                    "SELECT oid, datname, datname = current_database() FROM pg_database"
-                   " WHERE oid > '%lu' AND datallowconn AND datconnlimit <> -2"
+                   " WHERE oid > '%" PRId64 "' AND datallowconn AND datconnlimit <> -2"
                    " AND NOT datistemplate ORDER BY oid LIMIT 1",
                    check->search.done_oid);
     session_close(check->other);
@@ -139,7 +209,7 @@ static void find_next_database(struct damage_check *check)
 
 static bool routine_search_is_due(const struct damage_check *check, const struct view *view)
 {
-    bool suspected = check->damage[0] != '\0' || view->pg.stall.login_since.ms != 0;
+    bool suspected = check->damage.text[0] != '\0' || view->pg.stall.login_since.ms != 0;
     int64_t rest_ms = mono_diff(view->now, check->ended_at);
     if (suspected)
         return rest_ms >= SUSPECT_MS;
@@ -157,17 +227,22 @@ static void search_if_due(struct damage_check *check, const struct view *view)
     check->copy_revision = copy_revision;
     if (urgent)
         check->awaited_until = mono_add(view->now, damage_patience_ms(view, !check->completed));
-    if (is_searching(check) || fresh || !(urgent || routine_search_is_due(check, view)))
+    if (is_searching(check) || fresh ||
+        !(urgent || !check->completed || routine_search_is_due(check, view)))
         return;
     check->search = (struct search){ .oid = 0 };
     check->began_at = view->now;
     find_next_database(check);
 }
 
-/* A finding outlasts the postmaster, because a restart brings no file back. */
 void damage_check_update(struct damage_check *check, struct view *view)
 {
     struct pg_view *pg = &view->pg;
+    check->loaded &= pg->state != PG_DOWN;
+    if (pg->state != PG_DOWN && !check->loaded && check->work == NULL) {
+        check->loaded = true;
+        synchronize_file(check);
+    }
     if (pg->state == PG_UP || pg->no_session == NO_SESSION_FAILING ||
         pg->stall.login_since.ms != 0) {
         search_if_due(check, view);
@@ -176,9 +251,11 @@ void damage_check_update(struct damage_check *check, struct view *view)
         check->occasions = 0;
         check->completed = false;
     }
-    if (pg->dir == DATA_DIR_EMPTY || pg->in_backup)
-        check->damage[0] = '\0';
-    memcpy(pg->damage, check->damage, sizeof(pg->damage));
+    if (pg->dir == DATA_DIR_EMPTY) {
+        check->damage = (struct damage){ .database = 0 };
+        check->unsaved = false;
+    }
+    memcpy(pg->damage, check->damage.text, sizeof(pg->damage));
     pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
 }
 
@@ -196,6 +273,7 @@ struct damage_check *damage_check_free(struct damage_check *check)
 {
     if (check == NULL)
         return NULL;
+    source_free(check->work);
     session_free(check->catalog);
     session_free(check->other);
     free(check);

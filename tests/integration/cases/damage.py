@@ -56,6 +56,7 @@ def unnoticed(context):
     """A file of another database is lost just before a switchover, and again before a crash."""
     primary, standby = up(context)
     path = table_file(primary, standby, "app")
+    holds("the file and the last search grow older", 2, lambda: not standby.alarms())
     standby.exec("mv", path, "/tmp/file")
     primary.ctl("switchover", "--force", ok=False)
     assert context.cluster.wait_leader() is primary
@@ -67,6 +68,23 @@ def unnoticed(context):
     standby.exec("rm", path)
     kill_postmaster(primary)
     wait_for("a new postmaster", lambda: primary.postmaster() not in (None, postmaster), 60)
+    replace_damaged(context, primary, standby, "app")
+
+
+@case("damaged-file-created-again")
+def created_again(context):
+    """Replay creates a lost file again, without its rows. The finding outlasts that and a restart."""
+    primary, standby = up(context)
+    path = table_file(primary, standby, "app")
+    standby.exec("rm", path)
+    wait_alarm(standby, DAMAGED)
+    standby.stop()
+    psql(primary, "insert into kept values (0); delete from kept where generate_series = 0", "app")
+    standby.start()
+    catch_up(primary, standby)
+    assert int(psql(standby, "select count(*) from kept", "app")) < 500
+    wait_alarm(standby, DAMAGED)
+    holds("the alarm", 5, lambda: DAMAGED in standby.alarms())
     replace_damaged(context, primary, standby, "app")
 
 
@@ -92,8 +110,7 @@ def leader_is_not_copied(context):
     damaged.start()
     context.load(table="later", pause=0.02)
     context.cluster.wait_sync(120, standby=damaged)
-    assert context.settle() is sound
-    assert psql(damaged, "select count(*) from kept", "app") == "500"
+    replace_damaged(context, sound, damaged, "app")
 
 
 @case("damaged-postgres-database-alone")

@@ -1,0 +1,44 @@
+#include "sidecar/postgres/access/damage_file.h"
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "base/text.h"
+#include "json/json.h"
+
+/* Backups leave out a name with this prefix, and pg_rewind keeps one with this suffix. */
+static const char file_name[] = "pgsql_tmp.pgvigil_damage.DS_Store";
+
+bool damage_file_read(const char *data, struct damage *ret_damage)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_json json_t *json = NULL;
+    if (!file_is_absent(path_join(path, data, file_name)) &&
+        (file_read(path, &text, NULL) != ERR_OK ||
+         json_parse(text_str(&text), text.len, file_name, &json, NULL) != ERR_OK))
+        return false;
+    *ret_damage = (struct damage){ .database = json_int_at(json, "database"),
+                                   .lost_database = json_int_at(json, "lost_database"),
+                                   .lost_filenode = json_int_at(json, "lost_filenode"),
+                                   .lost_at_s = json_int_at(json, "lost_at") };
+    const char *message = json_string_value(json_object_get(json, "message"));
+    (void)text_copy(ret_damage->text, sizeof(ret_damage->text), message != NULL ? message : "");
+    return true;
+}
+
+bool damage_file_write(const char *data, const struct damage *damage)
+{
+    char path[LIMIT_PATH];
+    path_join(path, data, file_name);
+    if (damage->text[0] == '\0')
+        return file_remove(path, NULL) == ERR_OK;
+    auto_text struct text text = text_new(LIMIT_FILE);
+    auto_json json_t *json = json_pack(
+        "{s:s,s:I,s:I,s:I,s:I}", "message", damage->text, "database", (json_int_t)damage->database,
+        "lost_database", (json_int_t)damage->lost_database, "lost_filenode",
+        (json_int_t)damage->lost_filenode, "lost_at", (json_int_t)damage->lost_at_s);
+    if (json == NULL)
+        return false;
+    json_write(&text, json);
+    return file_replace(path, text_str(&text), text.len, MODE_OF_PGDATA, NULL) == ERR_OK;
+}
