@@ -3,8 +3,9 @@
 #include "sidecar/core/gate.h"
 #include "sidecar/core/stall.h"
 
-/* Clients are waiting for a takeover, but not for a rewind or clone. */
-enum { TAKEOVER_MS = 500, FIRST_TAKEOVER_MS = 3000, SOURCE_MS = 5000 };
+/* A busy machine gets the time for a search. One through very many databases would delay every
+ * takeover, so it is cut short if an earlier one has covered them. */
+enum { PATIENCE_MS = 5000, MANY_DATABASES = 8, MANY_DATABASES_MS = 500 };
 
 enum { RUNS = 1, NO_STREAM = 2, NO_LEADER = 4, REQUESTED = 8, FIRST_PEER = 16 };
 
@@ -41,11 +42,10 @@ int64_t damage_last_copy_revision(const struct view *view)
     return last;
 }
 
-int64_t damage_patience_ms(const struct view *view, bool first)
+int64_t damage_patience_ms(const struct view *view, unsigned passed_again)
 {
-    if (view_is_primary(view))
-        return SOURCE_MS;
-    return first ? FIRST_TAKEOVER_MS : TAKEOVER_MS;
+    return passed_again >= MANY_DATABASES && !view_is_primary(view) ? MANY_DATABASES_MS
+                                                                    : PATIENCE_MS;
 }
 
 void damage_fill_member(const struct view *view, struct member *member)

@@ -8,8 +8,9 @@
 uint32_t damage_occasions(const struct view *view);
 /* So does a new value of this: a member writes a data ID just before it rewinds or clones (S2). */
 int64_t damage_last_copy_revision(const struct view *view);
-/* How long the gate waits for that search. `first`: this postmaster has not completed one. */
-int64_t damage_patience_ms(const struct view *view, bool first);
+/* How long the gate waits for that search. `passed_again` counts the databases that it has found
+ * sound; it is 0 for a postmaster's first search, and while a finding is being confirmed. */
+int64_t damage_patience_ms(const struct view *view, unsigned passed_again);
 
 void damage_fill_member(const struct view *view, struct member *member);
 void damage_raise_alarm(struct alarms *alarms, const struct view *view,

@@ -31,10 +31,11 @@ struct damage_check {
     uint32_t occasions;
     int64_t copy_revision;
     bool completed; /* a search has, since the server started */
-    struct mono awaited_until, began_at, ended_at;
+    struct mono awaited_since, began_at, ended_at;
 
     struct search {
         int64_t done_oid, oid;
+        unsigned passed;
         char name[4 * LIMIT_NAME]; /* in UTF-8 */
         char suspicion[LIMIT_REASON];
         bool keeps_damage; /* the damaged database could not be checked */
@@ -151,6 +152,7 @@ static void on_files_checked(void *arg, const struct session_answer *answer)
         suspect(check, finding, answer->result);
     } else {
         search->keeps_damage |= answer->code != ERR_OK && search->oid == check->damage.database;
+        search->passed++;
         search->done_oid = search->oid;
         search->suspicion[0] = '\0';
         find_next_database(check);
@@ -226,7 +228,7 @@ static void search_if_due(struct damage_check *check, const struct view *view)
     check->occasions = occasions;
     check->copy_revision = copy_revision;
     if (urgent)
-        check->awaited_until = mono_add(view->now, damage_patience_ms(view, !check->completed));
+        check->awaited_since = view->now;
     if (is_searching(check) || fresh ||
         !(urgent || !check->completed || routine_search_is_due(check, view)))
         return;
@@ -256,7 +258,10 @@ void damage_check_update(struct damage_check *check, struct view *view)
         check->unsaved = false;
     }
     memcpy(pg->damage, check->damage.text, sizeof(pg->damage));
-    pg->checking = is_searching(check) && mono_before(view->now, check->awaited_until);
+    bool routine = check->completed && check->search.suspicion[0] == '\0';
+    pg->checking =
+        is_searching(check) && mono_diff(view->now, check->awaited_since) <
+                                   damage_patience_ms(view, routine ? check->search.passed : 0);
 }
 
 struct damage_check *damage_check_new(const struct pg_server *server)

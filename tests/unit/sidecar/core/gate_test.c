@@ -179,7 +179,7 @@ START_TEST(each_sign_of_a_takeover_or_copy_calls_for_a_search)
     view.pg.checking = true;
     damage_fill_member(&view, &member);
     ck_assert(member.checking == (_i >= 2));
-    ck_assert_int_le(damage_patience_ms(&view, false), damage_patience_ms(&view, true));
+    ck_assert((damage_patience_ms(&view, 100) < damage_patience_ms(&view, 2)) == (_i != 4));
 }
 END_TEST
 
