@@ -185,6 +185,7 @@ static void fill_data(struct sim *sim, int i, struct pg_view *view)
     static const struct pg unread = { .dir = DATA_DIR_UNKNOWN, .branch = -1 };
     const struct node *node = &sim->node[i];
     const struct pg *pg = directory_is_read(sim, i) ? &node->seen : &unread;
+    view->repository = sim->seed % 8 == 0;
     view->dir = pg->dir;
     view->system_id = pg->system_id;
     put_timeline(sim, &view->timeline, pg->branch);

@@ -567,6 +567,7 @@ static const struct {
     [STEP_TRIM_WAL] = { trim_wal, 5, 100 },
     [STEP_RECOVER] = { recover, 100, 2000 },
     [STEP_CHECK_ARCHIVE] = { nothing, 1, 500 },
+    [STEP_LIST_TIMELINES] = { nothing, 1, 4000 },
     [STEP_SEAL_WAL] = { nothing, 1, 20 },
     [STEP_BYPASS_ARCHIVE] = { bypass_archive, 0, 1 },
     [STEP_FOLLOW] = { follow, 2, 20 },
