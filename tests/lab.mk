@@ -18,7 +18,7 @@ PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mu
 PORTABLE += integration demo results
 INNER += soak cross bench bench-backups node-image kube-check bench-kube kube-cluster-up kube-cluster-down
 OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres s3-server release-tools
-OUTER += drivers-image
+OUTER += drivers-image kube-neighbors
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
 .PHONY: kube-up kube-down
@@ -69,10 +69,13 @@ ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
 check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
-check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% production,$(CASE)),integration kube-check),integration kube-check): s3-server
+check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
 check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production,$(CASE)),integration kube-check),integration kube-check): drivers-image
 endif
 check-all $(if $(CASE),$(if $(filter release-%,$(CASE)),kube-check),kube-check): release-tools
+check-all $(if $(CASE),$(if $(filter flux network-policy,$(CASE)),kube-check),kube-check): kube-neighbors
+kube-neighbors:
+	@tests/kube/build kube-router flux || true
 release-tools:
 	@for tool in syft cosign actionlint; do scripts/setup/tool.sh $$tool >/dev/null || true; done
 drivers-image:

@@ -14,7 +14,7 @@ RUN printf 'APT::Install-Recommends "false";\nAPT::Install-Suggests "false";\nAc
 FROM kube-base AS kube-node
 RUN apt-get update \
     && apt-get install -y -o Dpkg::Options::=--force-confold \
-        runc containernetworking-plugins iptables nftables conntrack catatonit iproute2 \
+        runc containernetworking-plugins iptables ipset nftables conntrack catatonit iproute2 \
         procps mount util-linux ca-certificates etcd-server etcd-client python3 \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/*
 ENV PATH=/opt/kubernetes:/opt/containerd:/opt/helm:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
