@@ -9,10 +9,10 @@
 #include "base/mem.h"
 #include "controller/controller_internal.h"
 #include "controller/core/hosts.h"
-#include "controller/pooler_probes.h"
-#include "controller/reporter.h"
-#include "controller/rollout_runner.h"
-#include "controller/values.h"
+#include "controller/members/pooler_probes.h"
+#include "controller/members/rollout_runner.h"
+#include "controller/members/values.h"
+#include "controller/status/reporter.h"
 
 enum {
     KUBE_DEAD_PEER_MS = 5000,

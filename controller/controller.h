@@ -2,7 +2,7 @@
 /* The top level of the controller. It observes the pods and etcd, decides with the functions in
  * core/, and writes the result. main creates it and the event loop drives it. */
 #include "base/err.h"
-#include "controller/options.h"
+#include "controller/config/options.h"
 #include "loop/loop.h"
 
 struct controller;

@@ -10,9 +10,9 @@
 #include "controller/kube/lease.h"
 #include "controller/kube/slice.h"
 #include "controller/kube/watch.h"
-#include "controller/rest.h"
-#include "controller/roles.h"
-#include "controller/secrets.h"
+#include "controller/members/rest.h"
+#include "controller/secrets/roles.h"
+#include "controller/secrets/secrets.h"
 #include "status/status.h"
 
 struct pooler_probes;

@@ -5,8 +5,8 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "controller/controller_internal.h"
-#include "controller/reporter.h"
-#include "controller/rollout_runner.h"
+#include "controller/members/rollout_runner.h"
+#include "controller/status/reporter.h"
 #include "status/prometheus.h"
 
 static void add_metric(struct text *to, const char *name, const char *kind, const char *help,

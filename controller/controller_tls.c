@@ -7,7 +7,7 @@
 #include "cluster/keys.h"
 #include "cluster/tls_json.h"
 #include "controller/controller_internal.h"
-#include "controller/values.h"
+#include "controller/members/values.h"
 #include "etcd/table.h"
 #include "http/certificate.h"
 

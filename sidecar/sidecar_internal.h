@@ -17,7 +17,7 @@
 #include "sidecar/config/live_settings.h"
 #include "sidecar/config/password_watch.h"
 #include "sidecar/core/machine.h"
-#include "sidecar/core/stop_delay.h"
+#include "sidecar/core/operations/stop_delay.h"
 #include "sidecar/etcd_member/etcd_member.h"
 #include "sidecar/guard_client/supervisor.h"
 #include "sidecar/guard_client/watchdog_link.h"

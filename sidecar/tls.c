@@ -1,4 +1,4 @@
-/* pgvigil.tls: collects the view for core/tls_stage.h, and applies its decision to the
+/* pgvigil.tls: collects the view for core/upkeep/tls_stage.h, and applies its decision to the
  * components. */
 #include <stdlib.h>
 #include <string.h>

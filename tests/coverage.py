@@ -22,6 +22,9 @@ FLOORS = {"sidecar/core": 100, "sidecar/postgres/slots/rules": 100,
 # Folders that share one floor.
 COUNTED_WITH = {"lib/postgres": "sidecar/postgres",
                 "sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
+                **{f"sidecar/core/{part}": "sidecar/core" for part in
+                   ("view", "rules", "plan", "lease", "election", "sync", "rejoin", "health", "upkeep", "operations")},
+                **{f"controller/{part}": "controller" for part in ("config", "members", "secrets", "status")},
                 **{f"sidecar/{part}": "sidecar" for part in ("backup", "config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"
                    for part in ("conf", "datadir", "declared", "probe", "remote", "slots", "steps")}}

@@ -5,7 +5,7 @@
 #include <stdint.h>
 
 #include "base/text.h"
-#include "sidecar/core/confirmed.h"
+#include "sidecar/core/sync/confirmed.h"
 
 /* Formats the key's next value, or returns false if there is none. See lease_confirmed_fn. */
 bool confirmed_key_format(const struct wal_boundaries *boundaries, const struct view *view,

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "sidecar/act/txn_wire.h"
-#include "sidecar/core/txn_result.h"
+#include "sidecar/core/plan/txn_result.h"
 
 enum { KEYS_MAX = TXN_COMPARES_MAX + TXN_WRITES_MAX };
 

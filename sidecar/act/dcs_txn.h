@@ -2,14 +2,14 @@
 /* One conditional etcd transaction on the cluster's keys, which are named without the prefix.
  * Successful writes enter the cached cluster state at once. A failed comparison reports which
  * revision differs and caches the current values. The transaction is sent again if its reply is
- * lost (core/txn_result.h). */
+ * lost (core/plan/txn_result.h). */
 #include <stdint.h>
 
 #include "base/err.h"
 #include "base/instant.h"
 #include "etcd/kv.h"
 #include "loop/loop.h"
-#include "sidecar/core/txn.h"
+#include "sidecar/core/plan/txn.h"
 #include "sidecar/observe/cluster.h"
 
 struct dcs_txn;

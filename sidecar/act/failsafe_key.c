@@ -4,7 +4,7 @@
 
 #include "base/clean.h"
 #include "cluster/keys.h"
-#include "sidecar/core/failsafe.h"
+#include "sidecar/core/lease/failsafe.h"
 #include "json/json.h"
 
 /* Returns a new reference to the stored /failsafe object (name to URL), or NULL if the key is

@@ -3,7 +3,7 @@
 #include "cluster/member.h"
 #include "sidecar/act/failsafe_round.h"
 #include "sidecar/act/publish.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/observe/cluster.h"
 
 /* In both functions, `self` holds this member's name and URLs, as in its member key. */

@@ -14,7 +14,7 @@
 #include "cluster/member.h"
 #include "cluster/rest.h"
 #include "http/http.h"
-#include "sidecar/core/failsafe_rounds.h"
+#include "sidecar/core/lease/failsafe_rounds.h"
 #include "json/json.h"
 
 struct ack_request {

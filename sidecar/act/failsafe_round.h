@@ -1,7 +1,7 @@
 #pragma once
 /* Failsafe rounds (L6). While etcd does not answer lease renewals, the primary sends POST /failsafe
  * to all members of /failsafe in parallel. Rounds have their own timer, independent of the cycle.
- * core/failsafe_rounds.h decides when a round starts and whether it is valid. A confirmed renewal
+ * core/lease/failsafe_rounds.h decides when a round starts and whether it is valid. A confirmed renewal
  * ends the rounds. */
 #include <stdbool.h>
 #include <stddef.h>
@@ -26,7 +26,7 @@ struct failsafe_round_spec {
 
 /* The primary's identity and the members to contact; copied. */
 struct failsafe_list {
-    bool usable; /* false: failsafe mode cannot replace the lease now (core/failsafe.h) */
+    bool usable; /* false: failsafe mode cannot replace the lease now (core/lease/failsafe.h) */
     char name[LIMIT_NAME];
     char conn_url[LIMIT_URL];
     char api_url[LIMIT_URL];

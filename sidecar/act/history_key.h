@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 #include "base/text.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/observe/cluster.h"
 
 /* Formats the value of /history. `file` is the content of the timeline history file if the view

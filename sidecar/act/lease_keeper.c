@@ -1,4 +1,4 @@
-/* Drives the lease state machine (core/keeper.h) with timers and etcd replies, and runs its
+/* Drives the lease state machine (core/lease/keeper.h) with timers and etcd replies, and runs its
  * effects. */
 #include "sidecar/act/lease_keeper.h"
 

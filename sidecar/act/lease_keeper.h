@@ -1,5 +1,5 @@
 #pragma once
-/* Keeps this process's etcd lease alive on its own timer, independently of the cycle. core/keeper.h
+/* Keeps this process's etcd lease alive on its own timer, independently of the cycle. core/lease/keeper.h
  * makes the decisions; this module sends the requests. Each confirmed renewal moves the guard's
  * deadline to held_until - margin. Members that do not lead renew their lease too, because
  * members/<name> is attached to it.
@@ -15,7 +15,7 @@
 #include "base/text.h"
 #include "cluster/lease.h"
 #include "loop/loop.h"
-#include "sidecar/core/keeper.h"
+#include "sidecar/core/lease/keeper.h"
 #include "sidecar/observe/cluster.h"
 
 struct lease_keeper;
@@ -72,7 +72,7 @@ void lease_keeper_set_ttl(struct lease_keeper *keeper, int64_t ttl_ms);
 /* Reports that a write failed because this lease does not exist. */
 void lease_keeper_lease_not_found(struct lease_keeper *keeper, int64_t lease_id);
 
-/* Plan steps that write to etcd (core/dcs_step.h) modify this state, and must then call
+/* Plan steps that write to etcd (core/plan/dcs_step.h) modify this state, and must then call
  * lease_keeper_run_effects to carry out the resulting effects. */
 struct keeper *lease_keeper_state(struct lease_keeper *keeper);
 void lease_keeper_run_effects(struct lease_keeper *keeper);

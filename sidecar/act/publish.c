@@ -13,7 +13,7 @@
 #include "cluster/status.h"
 #include "sidecar/act/dcs_txn.h"
 #include "sidecar/act/events.h"
-#include "sidecar/core/txn_result.h"
+#include "sidecar/core/plan/txn_result.h"
 #include "json/json.h"
 
 enum {

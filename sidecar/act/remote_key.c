@@ -11,7 +11,7 @@
 #include "settings/repair.h"
 #include "settings/standby_cluster.h"
 #include "sidecar/act/dcs_txn.h"
-#include "sidecar/core/promotion.h"
+#include "sidecar/core/operations/promotion.h"
 #include "json/json.h"
 
 enum { ATTEMPT_MS = 2000, RETRY_MS = 500 };

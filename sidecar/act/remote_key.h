@@ -1,9 +1,9 @@
 #pragma once
 /* The etcd key pgvigil/remote copies the standby_cluster section of /config, and outlasts its
- * removal until the cluster has a primary (core/promotion.h). Every data member maintains it. */
+ * removal until the cluster has a primary (core/operations/promotion.h). Every data member maintains it. */
 #include "etcd/kv.h"
 #include "loop/loop.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/observe/cluster.h"
 
 struct remote_key;

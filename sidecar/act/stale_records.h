@@ -5,7 +5,7 @@
  * archive or refuse a promotion later. */
 #include "etcd/kv.h"
 #include "loop/loop.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/observe/cluster.h"
 
 struct stale_records;

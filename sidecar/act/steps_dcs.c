@@ -1,4 +1,4 @@
-/* Sends the etcd requests that core/dcs_step.h builds, and passes the results back to it. */
+/* Sends the etcd requests that core/plan/dcs_step.h builds, and passes the results back to it. */
 #include "sidecar/act/steps_dcs.h"
 
 #include <errno.h>
@@ -12,8 +12,8 @@
 #include "cluster/keys.h"
 #include "etcd/lease.h"
 #include "sidecar/act/dcs_txn.h"
-#include "sidecar/core/dcs_step.h"
-#include "sidecar/core/rejoin.h"
+#include "sidecar/core/plan/dcs_step.h"
+#include "sidecar/core/rejoin/rejoin.h"
 
 struct steps_dcs {
     struct steps_dcs_spec spec;

@@ -1,6 +1,6 @@
 #pragma once
 /* Runs the plan steps that write to etcd. Each is one transaction, with the comparisons that
- * core/plan.h lists. Failures are reported as follows (core/step_op.h):
+ * core/plan/plan.h lists. Failures are reported as follows (core/plan/step_op.h):
  *
  * ERR_CONFLICT  a comparison failed; the message names the difference, and the cache is updated
  * ERR_TIMEOUT   the reply was lost, so the write may have been applied; the cache is reloaded
@@ -12,7 +12,7 @@
 #include "base/text.h"
 #include "sidecar/act/lease_keeper.h"
 #include "sidecar/act/publish.h"
-#include "sidecar/core/step_op.h"
+#include "sidecar/core/plan/step_op.h"
 #include "sidecar/observe/cluster.h"
 
 struct steps_dcs;

@@ -1,8 +1,8 @@
 #pragma once
-/* The key names and stored values of a transaction that the core has built (core/txn.h). */
+/* The key names and stored values of a transaction that the core has built (core/plan/txn.h). */
 #include "base/text.h"
 #include "etcd/kv.h"
-#include "sidecar/core/txn.h"
+#include "sidecar/core/plan/txn.h"
 
 enum { TXN_NAME_MAX = 32 + LIMIT_NAME };
 

@@ -8,9 +8,9 @@
 #include "cluster/rest.h"
 #include "settings/option.h"
 #include "sidecar/api/routes.h"
-#include "sidecar/core/promotion.h"
-#include "sidecar/core/reinit.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
 #define API_REQUEST_NAME(name, text) [API_##name] = (text),

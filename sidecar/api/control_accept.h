@@ -1,14 +1,14 @@
 #pragma once
 /* POST /pgvigil/accept (S6): asks every known member whether it leads, and accepts the current etcd
- * cluster only if no response forbids it (core/accept.h). The body is {"dead": [name, …]}, the
+ * cluster only if no response forbids it (core/operations/accept.h). The body is {"dead": [name, …]}, the
  * members whose PostgreSQL the administrator knows to be down. */
 #include "http/http.h"
 #include "loop/loop.h"
 #include "settings/config.h"
 #include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
-#include "sidecar/core/accept.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/operations/accept.h"
 #include "sidecar/observe/cluster.h"
 
 struct control_accept;

@@ -9,7 +9,7 @@
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
 #include "control_dcs_internal.h"
-#include "sidecar/core/stall.h"
+#include "sidecar/core/health/stall.h"
 #include "json/json.h"
 
 /* The action's name, capitalized for the start of a message. */

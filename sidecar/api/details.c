@@ -6,7 +6,7 @@
 #include "cluster/rest.h"
 #include "cluster/roster_json.h"
 #include "sidecar/api/routes.h"
-#include "sidecar/core/cluster_kind.h"
+#include "sidecar/core/view/cluster_kind.h"
 #include "json/json.h"
 
 enum { POSTGRES_PORT = 5432 };

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "sidecar/api/routes.h"
-#include "sidecar/core/replay_stall.h"
-#include "sidecar/core/stall.h"
+#include "sidecar/core/health/replay_stall.h"
+#include "sidecar/core/health/stall.h"
 #include "json/json.h"
 
 /* The condition that a health check path tests; health_status() evaluates them. */

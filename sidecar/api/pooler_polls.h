@@ -7,7 +7,7 @@
 #include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
 #include "sidecar/core/machine.h"
-#include "sidecar/core/poolers.h"
+#include "sidecar/core/plan/poolers.h"
 
 struct pooler_polls;
 

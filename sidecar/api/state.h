@@ -15,8 +15,8 @@
 #include "cluster/lease.h"
 #include "cluster/member.h"
 #include "sidecar/core/decide.h"
-#include "sidecar/core/space.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/health/space.h"
+#include "sidecar/core/view/view.h"
 
 /* The Patroni version reported in the member key and the REST API. Clients require dotted integers
  * and at least 4.0. */

@@ -10,7 +10,7 @@
 #include "cluster/backup.h"
 #include "settings/parameters.h"
 #include "sidecar/backup/mailbox.h"
-#include "sidecar/core/archive_clock.h"
+#include "sidecar/core/upkeep/archive_clock.h"
 #include "json/json.h"
 
 enum { STUCK_S = 10 }; /* at this archive lag, pgvigil-backup checks the repository more often */

@@ -7,7 +7,7 @@
 #include "cluster/alarm.h"
 #include "settings/config.h"
 #include "settings/settings.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/observe/cluster.h"
 
 /* Detects a CPU limit on this container, which requires a larger fencing margin (L3). Kubernetes

@@ -4,7 +4,7 @@
 #include "base/err.h"
 #include "loop/loop.h"
 #include "settings/config.h"
-#include "sidecar/core/tls_stage.h"
+#include "sidecar/core/upkeep/tls_stage.h"
 
 struct tls_certificate {
     char problem[ERR_TEXT_MAX]; /* why other members would reject it; "": they would not */

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "sidecar/core/gate.h"
-#include "sidecar/core/rules.h"
+#include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rules/rules.h"
 
 /* First match wins; safety rules come before liveness rules. */
 static const struct {

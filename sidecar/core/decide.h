@@ -4,7 +4,7 @@
 #include <stddef.h>
 
 #include "base/limits.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 
 #define ACTIONS(X)                                                                                 \
     X(WAIT, "wait")     /* nothing to do now */                                                    \

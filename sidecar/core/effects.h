@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "sidecar/core/plan.h"
+#include "sidecar/core/plan/plan.h"
 
 enum run_outcome { OUTCOME_NONE, OUTCOME_COMPLETED, OUTCOME_FAILED, OUTCOME_INTERRUPTED };
 

@@ -3,22 +3,22 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sidecar/core/candidate.h"
-#include "sidecar/core/cascade.h"
-#include "sidecar/core/cluster_kind.h"
-#include "sidecar/core/damage.h"
-#include "sidecar/core/gate.h"
-#include "sidecar/core/no_primary.h"
-#include "sidecar/core/pause.h"
+#include "sidecar/core/election/candidate.h"
+#include "sidecar/core/election/no_primary.h"
+#include "sidecar/core/election/wal_end.h"
+#include "sidecar/core/health/damage.h"
+#include "sidecar/core/health/replay_stall.h"
+#include "sidecar/core/health/stall.h"
+#include "sidecar/core/operations/pause.h"
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
-#include "sidecar/core/promotion.h"
-#include "sidecar/core/reinit.h"
-#include "sidecar/core/rejoin.h"
-#include "sidecar/core/remote.h"
-#include "sidecar/core/replay_stall.h"
-#include "sidecar/core/stall.h"
-#include "sidecar/core/sync.h"
-#include "sidecar/core/wal_end.h"
+#include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/rejoin/rejoin.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/sync/sync.h"
+#include "sidecar/core/view/cluster_kind.h"
 
 enum {
     RETRY_MS = 100, /* the first delay after a failed plan; doubles up to RETRY_MAX_MS */

@@ -16,9 +16,9 @@
 
 #include "sidecar/core/decide.h"
 #include "sidecar/core/effects.h"
-#include "sidecar/core/failsafe.h"
-#include "sidecar/core/guard_watch.h"
-#include "sidecar/core/record.h"
+#include "sidecar/core/election/record.h"
+#include "sidecar/core/lease/failsafe.h"
+#include "sidecar/core/lease/guard_watch.h"
 #include "sidecar/core/run.h"
 
 enum {

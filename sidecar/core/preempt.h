@@ -4,7 +4,7 @@
  * interruption-exceptions.txt list the result. */
 #include <stdbool.h>
 
-#include "sidecar/core/plan.h"
+#include "sidecar/core/plan/plan.h"
 
 /* Is `wanted` urgent enough to interrupt a plan for `running`? */
 bool action_interrupts(enum action running, enum action wanted);

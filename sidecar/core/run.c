@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "sidecar/core/gate.h"
+#include "sidecar/core/plan/gate.h"
 
 const struct plan *run_current_plan(const struct run *run)
 {

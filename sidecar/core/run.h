@@ -8,9 +8,9 @@
 #include <stddef.h>
 
 #include "base/err.h"
-#include "sidecar/core/await.h"
 #include "sidecar/core/effects.h"
-#include "sidecar/core/plan.h"
+#include "sidecar/core/plan/await.h"
+#include "sidecar/core/plan/plan.h"
 
 enum run_phase {
     RUN_OPERATING, /* the step's operation is in progress */

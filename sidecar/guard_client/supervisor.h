@@ -6,7 +6,7 @@
 #include "base/err.h"
 #include "loop/loop.h"
 #include "settings/config.h"
-#include "sidecar/core/guard_watch.h"
+#include "sidecar/core/lease/guard_watch.h"
 #include "sidecar/guard_client/guard_client.h"
 
 struct supervisor;

@@ -6,7 +6,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/watchdog.h"
+#include "sidecar/core/lease/watchdog.h"
 #include "sidecar/guard_client/guard_client_internal.h"
 
 enum {

@@ -3,7 +3,7 @@
  * also a ping, and the reply reports whether the device works (G4). Nothing is sent while the mode
  * is off. */
 #include "settings/config.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/guard_client/guard_client.h"
 
 struct watchdog_link;

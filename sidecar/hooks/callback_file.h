@@ -3,7 +3,7 @@
  * process. It is valid only until the machine reboots, and so needs no fsync. Both functions
  * block. */
 #include "base/err.h"
-#include "sidecar/core/callback.h"
+#include "sidecar/core/upkeep/callback.h"
 
 struct callback_record {
     struct callback_state state;

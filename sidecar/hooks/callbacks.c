@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/callback.h"
+#include "sidecar/core/upkeep/callback.h"
 #include "sidecar/hooks/callback_file.h"
 
 enum {

@@ -1,6 +1,6 @@
 #pragma once
 /* Runs postgresql.callbacks in order, one at a time; only on_reload may run concurrently with the
- * others. No plan waits for a callback. core/callback.h decides which one is due. */
+ * others. No plan waits for a callback. core/upkeep/callback.h decides which one is due. */
 #include "sidecar/core/machine.h"
 #include "sidecar/guard_client/guard_client.h"
 #include "sidecar/hooks/script.h"

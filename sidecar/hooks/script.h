@@ -4,7 +4,7 @@
 #include "cluster/alarm.h"
 #include "loop/loop.h"
 #include "settings/config.h"
-#include "sidecar/core/step_op.h"
+#include "sidecar/core/plan/step_op.h"
 
 enum script_slot {
     SCRIPT_PRE_PROMOTE,

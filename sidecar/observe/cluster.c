@@ -11,8 +11,8 @@
 #include "cluster/keys.h"
 #include "etcd/feed.h"
 #include "etcd/lease.h"
-#include "sidecar/core/failover_timing.h"
-#include "sidecar/core/holder_expiry.h"
+#include "sidecar/core/election/failover_timing.h"
+#include "sidecar/core/lease/holder_expiry.h"
 #include "sidecar/observe/cluster_view.h"
 #include "json/json.h"
 
@@ -314,7 +314,7 @@ static void on_lease_query_timer(void *arg)
 }
 
 /* Returns how long the watch may be silent before it is checked for lag. The leader writes to etcd
- * every ttl/4 (core/keeper.c), and may need a second attempt. */
+ * every ttl/4 (core/lease/keeper.c), and may need a second attempt. */
 static int64_t max_watch_silence_ms(int64_t ttl_ms)
 {
     return ttl_ms * 5 / 16;

@@ -13,8 +13,8 @@
 #include "base/err.h"
 #include "base/instant.h"
 #include "loop/loop.h"
-#include "sidecar/core/record.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/election/record.h"
+#include "sidecar/core/view/view.h"
 
 struct cluster;
 struct etcd;

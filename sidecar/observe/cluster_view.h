@@ -6,7 +6,7 @@
  * the holder record is not released, and `confirmed` is a position that no member has reached. */
 #include "cluster/failover.h"
 #include "etcd/table.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 
 struct parsed_cluster_keys {
     struct dcs_view view;

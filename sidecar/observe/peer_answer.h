@@ -6,7 +6,7 @@
 
 #include "base/err.h"
 #include "cluster/lsn.h"
-#include "sidecar/core/view_dcs.h"
+#include "sidecar/core/view/view_dcs.h"
 
 struct peer_answer {
     bool in_recovery;

@@ -8,7 +8,7 @@
 #include "base/err.h"
 #include "base/instant.h"
 #include "loop/loop.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 
 struct peers;
 struct http;

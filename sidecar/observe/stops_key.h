@@ -1,6 +1,6 @@
 #pragma once
-/* Reads pgvigil/stops for core/stop_delay.h. */
-#include "sidecar/core/stop_delay.h"
+/* Reads pgvigil/stops for core/operations/stop_delay.h. */
+#include "sidecar/core/operations/stop_delay.h"
 #include "sidecar/observe/cluster.h"
 
 /* Returns true while a member that was told to stop must keep running. `serving` is false if it

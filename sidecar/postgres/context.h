@@ -1,7 +1,7 @@
 #pragma once
 /* The definition of struct postgres, which owns the modules under sidecar/postgres. Only the files
  * that connect those modules see it; tests/lint/private checks that. */
-#include "sidecar/core/follower.h"
+#include "sidecar/core/sync/follower.h"
 #include "sidecar/postgres/access/damage_check.h"
 #include "sidecar/postgres/access/grants.h"
 #include "sidecar/postgres/access/peer_logins.h"

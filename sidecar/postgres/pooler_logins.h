@@ -4,7 +4,7 @@
  * would disconnect the role's clients.
  *
  * Only a pooler that is connected as the role gets a login, and it never learns the password. */
-#include "sidecar/core/poolers.h"
+#include "sidecar/core/plan/poolers.h"
 #include "sidecar/postgres/server.h"
 
 struct pooler_logins;

@@ -5,8 +5,8 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/cluster_kind.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/view/cluster_kind.h"
 #include "sidecar/postgres/processes.h"
 
 enum { PROMOTING_MS = 200, IDLE_MS = 2000, CHECK_TIMEOUT_MS = 2000, BYPASS_MS = 30000 };

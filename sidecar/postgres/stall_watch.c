@@ -17,8 +17,8 @@
 #include "base/text.h"
 #include "loop/detached.h"
 #include "loop/loop.h"
-#include "sidecar/core/stall.h"
-#include "sidecar/core/stall_tracker.h"
+#include "sidecar/core/health/stall.h"
+#include "sidecar/core/health/stall_tracker.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 enum {

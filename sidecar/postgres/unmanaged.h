@@ -1,6 +1,6 @@
 #pragma once
 /* Finds a postmaster that runs on the data directory without being the guard's child
- * (core/pause.h). It is looked for every second while the guard has no child. The probe then
+ * (core/operations/pause.h). It is looked for every second while the guard has no child. The probe then
  * queries it for its role. */
 #include "sidecar/postgres/datadir/scan.h"
 

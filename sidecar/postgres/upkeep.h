@@ -1,8 +1,8 @@
 #pragma once
 /* The common part of background maintenance tasks, which run outside the plans so that they never
  * delay a failover. A task embeds this struct, gets its role (what this member must do for it)
- * from core/upkeep.h, and runs in rounds that can be abandoned at any point. */
-#include "sidecar/core/upkeep.h"
+ * from core/upkeep/upkeep.h, and runs in rounds that can be abandoned at any point. */
+#include "sidecar/core/upkeep/upkeep.h"
 #include "sidecar/postgres/server.h"
 
 struct upkeep {

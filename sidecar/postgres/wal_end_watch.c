@@ -5,7 +5,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/wal_end.h"
+#include "sidecar/core/election/wal_end.h"
 #include "sidecar/postgres/conf/conf_watch.h"
 #include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/wal_reader.h"

@@ -1,5 +1,5 @@
 #pragma once
-/* Gathers the facts of core/wal_end.h. The files are read only while the startup process sleeps: a
+/* Gathers the facts of core/election/wal_end.h. The files are read only while the startup process sleeps: a
  * replay that is still under way may fail, and a promotion excludes all other members (S4). */
 #include "sidecar/postgres/conf/pg_conf.h"
 

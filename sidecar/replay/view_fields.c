@@ -15,7 +15,7 @@
 #define TYPE_lsn_t SCALAR(FIELD_LSN)
 #define SCALAR(field_kind) (&(const struct field_type){ .kind = (field_kind) })
 
-/* The rows of a list of fields (core/view_struct.h), as members of struct PARENT. */
+/* The rows of a list of fields (core/view/view_struct.h), as members of struct PARENT. */
 #define MEMBER(name) (((struct PARENT *)NULL)->name)
 #define ROW(name, field_type, json_key, ...)                                                       \
     .key = (json_key), .type = (field_type), .offset = offsetof(struct PARENT, name)

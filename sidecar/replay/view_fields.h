@@ -1,6 +1,6 @@
 #pragma once
 /* Describes struct view and the types in it; private to view_json.c. */
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 
 enum field_kind {
     FIELD_BOOL,

@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/text.h"
 #include "sidecar/core/decide.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 
 /* Returns the view as a new JSON object, with `decision`, unless NULL, under the key "decision". */
 json_t *view_to_json(const struct view *view, const struct decision *decision);

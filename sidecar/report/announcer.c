@@ -6,8 +6,8 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/alarms.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/health/alarms.h"
+#include "sidecar/core/rejoin/remote.h"
 
 enum { REFUSED_MS = 2000 };
 

@@ -2,7 +2,7 @@
 /* Periodically measures the size and free space of a directory's file system, in the thread
  * pool. */
 #include "loop/loop.h"
-#include "sidecar/core/space.h"
+#include "sidecar/core/health/space.h"
 
 struct volume_meter;
 

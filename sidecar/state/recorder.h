@@ -1,5 +1,5 @@
 #pragma once
-/* Reads and writes state.json for the state machine (core/record.h), and logs failures. */
+/* Reads and writes state.json for the state machine (core/election/record.h), and logs failures. */
 #include "loop/loop.h"
 #include "sidecar/core/machine.h"
 

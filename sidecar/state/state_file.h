@@ -8,7 +8,7 @@
 
 #include "base/err.h"
 #include "loop/loop.h"
-#include "sidecar/core/record.h"
+#include "sidecar/core/election/record.h"
 
 struct state_file;
 

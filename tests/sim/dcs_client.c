@@ -1,4 +1,4 @@
-/* Sends a transaction until it has a result. What the replies mean is core/txn_result.h's. */
+/* Sends a transaction until it has a result. What the replies mean is core/plan/txn_result.h's. */
 #include "tests/sim/dcs_internal.h"
 
 static void on_reply(struct sim *sim, int i, int64_t ctx, const struct reply *reply);

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "sidecar/core/txn.h"
+#include "sidecar/core/plan/txn.h"
 #include "tests/sim/dcs.h"
 
 enum request_kind {
@@ -21,7 +21,7 @@ enum request_kind {
 enum { FOR_OTHER, FOR_RENEWAL, FOR_MOVE, FOR_FAILSAFE, FOR_STEPS };
 #define FOR_STEP(kind) (FOR_STEPS + (int)(kind))
 
-/* The values that the sender of a transaction supplies (core/txn.h). */
+/* The values that the sender of a transaction supplies (core/plan/txn.h). */
 struct given {
     node_set failsafe;
     int branch; /* TXN_CONFIRMED, TXN_HISTORY */

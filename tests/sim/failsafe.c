@@ -1,6 +1,6 @@
-/* L6 on the models: writing /failsafe, and the messages of a round. The decisions are core/failsafe.h's
- * and core/failsafe_rounds.h's. */
-#include "sidecar/core/failsafe.h"
+/* L6 on the models: writing /failsafe, and the messages of a round. The decisions are core/lease/failsafe.h's
+ * and core/lease/failsafe_rounds.h's. */
+#include "sidecar/core/lease/failsafe.h"
 
 #include <string.h>
 

@@ -1,6 +1,6 @@
 /* Faults of etcd: members, raft, what a person does to the store. */
 #include "base/text.h"
-#include "sidecar/core/accept.h"
+#include "sidecar/core/operations/accept.h"
 #include "tests/sim/faults.h"
 #include "tests/sim/sim.h"
 

@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-#include "sidecar/core/replay_stall.h"
+#include "sidecar/core/health/replay_stall.h"
 #include "tests/sim/sim.h"
 
 static const char *const names[DATA_MAX] = { "n1", "n2", "n3", "n4", "n5" };

@@ -1,7 +1,7 @@
 #pragma once
 /* The parts of a sidecar, each in a file of its own. */
-#include "sidecar/core/dcs_step.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/plan/dcs_step.h"
 #include "tests/sim/pg.h"
 
 struct node;

@@ -2,7 +2,7 @@
  * last word, what peers answered. */
 #include <string.h>
 
-#include "sidecar/core/vote.h"
+#include "sidecar/core/election/vote.h"
 #include "tests/sim/sim.h"
 
 void put_name(char to[LIMIT_NAME], int node)

@@ -1,7 +1,7 @@
 /* The local PostgreSQL in the view, from readings that may be late or missing (sources.h). */
 #include "base/text.h"
-#include "sidecar/core/remote.h"
-#include "sidecar/core/wal_end.h"
+#include "sidecar/core/election/wal_end.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "tests/sim/sim.h"
 
 enum { SEARCH_EVERY_MS = 1000, FIRST_SEARCH_MS = 200 };

@@ -8,7 +8,7 @@
 
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "tests/sim/dcs.h"
 
 enum { BRANCHES_MAX = 96, WAITERS_MAX = 8, RECORD = 100 };

@@ -1,9 +1,9 @@
 #pragma once
 /* A connection pooler: the product's choice of primary (pooler/core/follow.h) and the members' rosters
- * (sidecar/core/poolers.h), with messages that are delayed and lost. PgBouncer is a delay until its
+ * (sidecar/core/plan/poolers.h), with messages that are delayed and lost. PgBouncer is a delay until its
  * transactions have finished. */
 #include "pooler/core/follow.h"
-#include "sidecar/core/poolers.h"
+#include "sidecar/core/plan/poolers.h"
 #include "tests/sim/pg.h"
 #include "tests/sim/rng.h"
 

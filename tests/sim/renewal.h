@@ -4,9 +4,9 @@
 #include <stdint.h>
 
 #include "cluster/lease_sequence.h"
-#include "sidecar/core/dcs_step.h"
-#include "sidecar/core/failsafe_rounds.h"
-#include "sidecar/core/txn_result.h"
+#include "sidecar/core/lease/failsafe_rounds.h"
+#include "sidecar/core/plan/dcs_step.h"
+#include "sidecar/core/plan/txn_result.h"
 #include "tests/sim/dcs_request.h"
 
 /* `applied` is meaningful with ERR_OK. */

@@ -1,5 +1,5 @@
 /* H1: a PostgreSQL that runs but makes no progress, and what its sidecar observes of that. */
-#include "sidecar/core/stall.h"
+#include "sidecar/core/health/stall.h"
 
 #include "tests/sim/faults.h"
 #include "tests/sim/sim.h"

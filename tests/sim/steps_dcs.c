@@ -1,8 +1,8 @@
-/* Sends what core/dcs_step.h builds to the etcd model, as act/steps_dcs.c does with the real client. */
+/* Sends what core/plan/dcs_step.h builds to the etcd model, as act/steps_dcs.c does with the real client. */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "sidecar/core/rejoin.h"
+#include "sidecar/core/rejoin/rejoin.h"
 #include "tests/sim/sim.h"
 
 static void resync(struct sim *sim, int i)

@@ -2,8 +2,8 @@
  * after the time that it takes. A reply may be lost although it was done. */
 #include <string.h>
 
-#include "sidecar/core/history.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "tests/sim/sim.h"
 
 enum { FIRST_LSN = 10000000 }; /* leaves room for a lag of megabytes */

@@ -8,7 +8,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/damage.h"
+#include "sidecar/core/health/damage.h"
 #include "sidecar/postgres/access/damage_file.h"
 
 enum {

@@ -6,8 +6,8 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/login_fault.h"
-#include "sidecar/core/stall.h"
+#include "sidecar/core/health/login_fault.h"
+#include "sidecar/core/health/stall.h"
 
 enum {
     RETRY_MS = 1000,

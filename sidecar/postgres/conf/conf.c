@@ -11,7 +11,7 @@
 #include "cluster/member.h"
 #include "postgres/session_settings.h"
 #include "settings/password.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
 enum { CONNECT_TIMEOUT_S = 5, PRIMARY_CONNINFO_MAX = 1023 };

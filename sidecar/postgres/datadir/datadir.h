@@ -6,7 +6,7 @@
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
 #include "postgres/controldata.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "sidecar/postgres/datadir/paths.h"
 

@@ -6,7 +6,7 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/password_rotation.h"
+#include "sidecar/core/upkeep/password_rotation.h"
 #include "sidecar/postgres/passwords/accepted.h"
 #include "sidecar/postgres/passwords/role_password.h"
 #include "sidecar/postgres/upkeep.h"

@@ -1,6 +1,6 @@
 #pragma once
 /* Rotation of the superuser, replication and rewind passwords. The primary sets a changed password
- * (core/password_rotation.h decides when). Until a member sees the new password in effect, it falls
+ * (core/upkeep/password_rotation.h decides when). Until a member sees the new password in effect, it falls
  * back to the previous one. This runs in its own session, outside plans, so it never delays a
  * failover. */
 #include "sidecar/postgres/conf/pg_conf.h"

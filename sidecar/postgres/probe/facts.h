@@ -95,7 +95,7 @@ struct pg_facts {
     char sync_names[LIMIT_SYNC_NAMES]; /* synchronous_standby_names as the session shows it */
     int subscriptions;                 /* logical replication subscriptions with a running worker */
     char collations[LIMIT_REASON];     /* databases with a collation version mismatch, or "" */
-    int64_t sync_wait_ms;              /* see core/sync_wait.h */
+    int64_t sync_wait_ms;              /* see core/sync/sync_wait.h */
     enum archive_mode archive_mode;
     bool ssl_rejected;    /* it could not start again with its SSL settings */
     bool archiver_failed; /* the archiver's last attempt failed */

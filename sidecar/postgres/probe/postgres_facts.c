@@ -6,7 +6,7 @@
 #include "base/list.h"
 #include "base/text.h"
 #include "settings/option.h"
-#include "sidecar/core/alarms.h"
+#include "sidecar/core/health/alarms.h"
 #include "sidecar/postgres/context.h"
 
 static bool answers_queries(const struct postgres *postgres)

@@ -6,9 +6,9 @@
 
 #include "loop/loop.h"
 #include "settings/config.h"
-#include "sidecar/core/stall_tracker.h"
-#include "sidecar/core/sync_wait.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/health/stall_tracker.h"
+#include "sidecar/core/sync/sync_wait.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/postgres/datadir/paths.h"
 #include "sidecar/postgres/probe/facts.h"
 

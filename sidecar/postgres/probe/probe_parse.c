@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "json/json.h"
 
-/* The column from which a stall is recognized (core/stall_tracker.h).
+/* The column from which a stall is recognized (core/health/stall_tracker.h).
  *
  * `rec` is pg_is_in_recovery(). The spelling of wait events changed in PostgreSQL 17. A WAL
  * receiver reports no wait event while it writes, or while it resolves a name before connecting.

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "postgres/session_settings.h"
-#include "sidecar/core/login_fault.h"
+#include "sidecar/core/health/login_fault.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 /* The states are passed in this order, and a finished query returns to SESSION_IDLE. A failure in

@@ -7,9 +7,9 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/archive_end.h"
-#include "sidecar/core/promotion.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/operations/archive_end.h"
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/postgres/steps/options.h"
 #include "sidecar/postgres/storage/spool.h"
 

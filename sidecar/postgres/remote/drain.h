@@ -1,7 +1,7 @@
 #pragma once
-/* Checks that a standby leader has all WAL before its promotion (core/promotion.h). It asks the
+/* Checks that a standby leader has all WAL before its promotion (core/operations/promotion.h). It asks the
  * remote for its WAL position, and then searches for the end of the archive
- * (core/archive_end.h). */
+ * (core/operations/archive_end.h). */
 #include "sidecar/postgres/datadir/scan.h"
 
 struct drain;

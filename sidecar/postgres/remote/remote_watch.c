@@ -7,8 +7,8 @@
 #include "base/clean.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/core/cluster_kind.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/view/cluster_kind.h"
 #include "sidecar/postgres/remote/drain.h"
 
 enum {

@@ -11,7 +11,7 @@
 #include "base/limits.h"
 #include "cluster/status.h"
 #include "loop/loop.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/view/view.h"
 #include "sidecar/postgres/probe/facts.h"
 
 struct slots;

@@ -2,7 +2,7 @@
 /* An operation is the execution of one PostgreSQL step. It is built from thread pool jobs,
  * programs, guard requests, queries and delays. At most one of each kind runs at a time, and
  * freeing the operation cancels them. Private to the implementations of steps. */
-#include "sidecar/core/step_op.h"
+#include "sidecar/core/plan/step_op.h"
 #include "sidecar/postgres/conf/pg_conf.h"
 
 struct pg_op;

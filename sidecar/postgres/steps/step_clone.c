@@ -10,7 +10,7 @@
 #include "base/text.h"
 #include "postgres/inherited.h"
 #include "settings/methods.h"
-#include "sidecar/core/login_fault.h"
+#include "sidecar/core/health/login_fault.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/datadir/manual_restore.h"
 #include "sidecar/postgres/datadir/populate.h"

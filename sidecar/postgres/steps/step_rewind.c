@@ -9,7 +9,7 @@
 #include "base/mem.h"
 #include "base/text.h"
 #include "postgres/inherited.h"
-#include "sidecar/core/login_fault.h"
+#include "sidecar/core/health/login_fault.h"
 #include "sidecar/postgres/conf/conf_fallback.h"
 #include "sidecar/postgres/conf/conf_write.h"
 #include "sidecar/postgres/steps/step_list.h"

@@ -6,7 +6,7 @@
 #include "base/clean.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/core/checkpoint.h"
+#include "sidecar/core/plan/checkpoint.h"
 #include "sidecar/postgres/steps/step_list.h"
 
 enum { PROBE_POLL_MS = 10 };

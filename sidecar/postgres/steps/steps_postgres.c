@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "base/mem.h"
-#include "sidecar/core/gate.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/step_list.h"
 

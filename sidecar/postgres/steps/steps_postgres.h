@@ -1,7 +1,7 @@
 #pragma once
-/* Executes the steps that concern PostgreSQL and the guard. core/plan.h defines what the success of
+/* Executes the steps that concern PostgreSQL and the guard. core/plan/plan.h defines what the success of
  * each step means, and the planner decides their order. */
-#include "sidecar/core/step_op.h"
+#include "sidecar/core/plan/step_op.h"
 #include "sidecar/postgres/postgres.h"
 
 struct steps_postgres;

@@ -9,7 +9,7 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "settings/parameters.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/postgres/storage/archive_push.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_padding.h"

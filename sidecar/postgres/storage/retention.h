@@ -1,7 +1,7 @@
 #pragma once
 /* Watches free space, and limits the WAL that pgvigil's own replication slots retain. Users' slots
  * only raise an alarm, which is why this does not use max_slot_wal_keep_size. */
-#include "sidecar/core/space.h"
+#include "sidecar/core/health/space.h"
 #include "sidecar/postgres/conf/pg_conf.h"
 #include "sidecar/postgres/slots/slots.h"
 #include "sidecar/postgres/storage/archiver.h"

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "base/err.h"
-#include "sidecar/core/space.h"
+#include "sidecar/core/health/space.h"
 
 static inline void dir_cleanup(DIR **dir)
 {

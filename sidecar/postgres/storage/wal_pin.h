@@ -3,7 +3,7 @@
  * before the fork. A checkpoint that the successor does not receive removes that WAL, and pg_rewind
  * removes the part between the redo point and the checkpoint record. A pin is a hard link to a
  * segment, so it is quick to create and uses no space until the segment is removed. */
-#include "sidecar/core/pin_tracker.h"
+#include "sidecar/core/rejoin/pin_tracker.h"
 #include "sidecar/postgres/datadir/paths.h"
 
 /* ---- thread pool only ---- */

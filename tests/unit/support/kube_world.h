@@ -2,7 +2,7 @@
 /* For tests of one part of the controller: the fake Kubernetes API and a client, without etcd. The
  * release is "db" in the namespace "x". */
 #include "controller/kube/claims.h"
-#include "controller/warnings.h"
+#include "controller/status/warnings.h"
 #include "tests/fake/kube_api.h"
 
 #define WORLD_CLAIMS "/api/v1/namespaces/x/persistentvolumeclaims/"

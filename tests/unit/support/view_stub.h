@@ -3,8 +3,8 @@
  * in which nothing is to be done but what the situation's name says. A test changes what it is
  * about. Also: what was decided and planned, in words. */
 #include "sidecar/core/decide.h"
-#include "sidecar/core/plan.h"
-#include "sidecar/core/view.h"
+#include "sidecar/core/plan/plan.h"
+#include "sidecar/core/view/view.h"
 
 enum {
     VIEW_NOW_MS = 1000000,

@@ -4,7 +4,7 @@
 
 #include "base/list.h"
 #include "base/text.h"
-#include "sidecar/core/cascade.h"
+#include "sidecar/core/rejoin/cascade.h"
 
 enum { SLOT_SYNC_MIN_VERSION = 170000 };
 

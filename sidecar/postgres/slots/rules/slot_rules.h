@@ -4,7 +4,7 @@
  * (slots.h). */
 #include "cluster/status.h"
 #include "settings/slots.h"
-#include "sidecar/core/upkeep.h"
+#include "sidecar/core/upkeep/upkeep.h"
 #include "sidecar/postgres/slots/slots.h"
 
 struct slot_input {

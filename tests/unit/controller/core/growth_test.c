@@ -3,8 +3,8 @@
 #include <check.h>
 
 #include "base/clean.h"
-#include "controller/disk_usage.h"
 #include "controller/kube/quantity.h"
+#include "controller/members/disk_usage.h"
 #include "tests/unit/support/suite.h"
 
 #define GI(n) ((uint64_t)(n) << 30)

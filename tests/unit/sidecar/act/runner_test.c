@@ -1,5 +1,5 @@
 /* The runner of plans, with steps that the test carries out: the two kinds of steps are link-time
- * seams (sidecar/core/step_op.h), and the ones here win over those in the library. */
+ * seams (sidecar/core/plan/step_op.h), and the ones here win over those in the library. */
 #include "sidecar/act/runner.h"
 
 #include <check.h>

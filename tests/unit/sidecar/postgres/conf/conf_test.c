@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "base/text.h"
-#include "sidecar/core/remote.h"
+#include "sidecar/core/rejoin/remote.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "tests/unit/support/suite.h"
 

@@ -17,7 +17,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/text.h"
-#include "sidecar/core/await.h"
+#include "sidecar/core/plan/await.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/probe/session.h"
 #include "tests/unit/support/suite.h"

@@ -1,0 +1,346 @@
+#include "controller/members/values.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "cluster/failover.h"
+#include "cluster/keys.h"
+#include "cluster/rest.h"
+#include "controller/core/recovery.h"
+#include "controller/kube/watch.h"
+#include "etcd/table.h"
+#include "settings/settings.h"
+#include "settings/yaml.h"
+
+enum {
+    RETRY_MS = 3000,
+    REFUSED_MS = 60000, /* retry delay for rejected settings; changed ones are sent at once */
+    PATCH_MS = 10000,
+    PROPAGATION_MS =
+        5000, /* time for the members to apply new settings and report pending restarts */
+};
+
+struct values {
+    struct values_spec spec;
+    const struct dcs *dcs;
+    struct kube_object map;
+    json_t *sent; /* values sent to /config but not yet saved in pgvigil/values, or NULL */
+    json_t *now;  /* the settings in the ConfigMap; NULL if it is absent or was never valid */
+    struct source *timer;
+    struct http_call *call;
+    struct etcd_call *write;
+    char revision[LIMIT_LABEL]; /* the ConfigMap's annotation pgvigil/revision, or "" */
+    struct mono since;          /* when `now` was first seen in /config; 0 if it is not there */
+    struct wall modified;
+    json_t *owner;
+    enum tls_mode tls_mode;
+    unsigned failures; /* consecutive failed patches */
+};
+
+json_t *values_build_merge_patch(const json_t *before, const json_t *now)
+{
+    json_t *patch = json_object();
+    const char *key;
+    json_t *value;
+    json_object_foreach ((json_t *)(uintptr_t)before, key, value) {
+        if (json_object_get(now, key) != NULL || json_is_null(value))
+            continue;
+        /* Remove only the keys that the values had in a mapping; an administrator may have added
+         * more. */
+        json_object_set_new(patch, key,
+                            json_is_object(value) ? values_build_merge_patch(value, NULL)
+                                                  : json_null());
+    }
+    json_object_foreach ((json_t *)(uintptr_t)now, key, value) {
+        const json_t *old = json_object_get(before, key);
+        if (json_is_object(value) && json_is_object(old))
+            json_object_set_new(patch, key, values_build_merge_patch(old, value));
+        else
+            json_object_set(patch, key, value);
+    }
+    return patch;
+}
+
+/* Sets each slot that left the values to null, because one without attributes would be a physical
+ * slot. No null is sent for a slot that /config lacks, because that could declare it. */
+void values_remove_slots(json_t *patch, const json_t *now, const json_t *config)
+{
+    json_t *slots = json_copy(json_object_get(patch, "slots")); /* `now` may share the original */
+    const char *name;
+    json_t *entry;
+    void *next;
+    json_object_foreach_safe(slots, next, name, entry)
+    {
+        const json_t *wanted = json_object_get(json_object_get(now, "slots"), name);
+        if (wanted != NULL && !json_is_null(wanted))
+            continue;
+        if (json_object_get(json_object_get(config, "slots"), name) != NULL)
+            json_object_set_new(slots, name, json_null());
+        else
+            json_object_del(slots, name);
+    }
+    if (slots != NULL)
+        json_object_set_new(patch, "slots", slots);
+}
+
+void values_drop_standby_cluster_if_promoted(json_t *patch, const json_t *applied,
+                                             const json_t *config)
+{
+    if (standby_cluster_is_set(applied) && !standby_cluster_is_set(config))
+        (void)json_object_del(patch, "standby_cluster");
+}
+
+static json_t *parameters_of(const json_t *settings)
+{
+    return json_object_get(json_object_get(settings, "postgresql"), "parameters");
+}
+
+json_t *values_build_applied_json(const json_t *before, const json_t *now, const json_t *config)
+{
+    json_t *recorded = json_deep_copy(now);
+    json_t *parameters = parameters_of(recorded);
+    const char *name;
+    json_t *value;
+    json_object_foreach (parameters_of(before), name, value) {
+        (void)value;
+        if (json_object_get(parameters, name) == NULL &&
+            json_object_get(parameters_of(config), name) == NULL)
+            json_object_set_new(parameters, name, json_null());
+    }
+    return recorded;
+}
+
+bool values_cause_restart(const json_t *recorded, const json_t *reason)
+{
+    const char *name, *waiting;
+    json_t *value, *more;
+    json_object_foreach (parameters_of(recorded), name, value)
+        json_object_foreach ((json_t *)(uintptr_t)reason, waiting, more)
+            if (strcasecmp(name, waiting) == 0)
+                return true;
+    return false;
+}
+
+/* ---- the ConfigMap --------------------------------------------------------------------------- */
+
+static enum tls_mode tls_mode_of(const json_t *object)
+{
+    return tls_mode_from_name(
+        json_string_at(json_at_path(object, "metadata.annotations"), "pgvigil/tls"));
+}
+
+enum tls_mode values_tls_mode(const struct values *values)
+{
+    return values->tls_mode;
+}
+
+static struct wall modification_time(const json_t *object)
+{
+    struct wall latest = { 0 }, time;
+    size_t at;
+    const json_t *entry;
+    json_array_foreach (json_object_get(json_object_get(object, "metadata"), "managedFields"), at,
+                        entry) {
+        const char *text = json_string_at(entry, "time");
+        if (text != NULL && iso_parse(text, &time) == ISO_OK && time.ms > latest.ms)
+            latest = time;
+    }
+    return latest;
+}
+
+struct wall values_modification_time(const struct values *values)
+{
+    return values->modified;
+}
+
+const json_t *values_owner_reference(const struct values *values)
+{
+    return values->owner;
+}
+
+static void on_config_map(void *arg, const json_t *object)
+{
+    struct values *values = arg;
+    json_decref(values->owner);
+    values->owner = json_pack("{s:s,s:s,s:O,s:O,s:b}", "apiVersion", "v1", "kind", "ConfigMap",
+                              "name", json_at_path(object, "metadata.name"), "uid",
+                              json_at_path(object, "metadata.uid"), "controller", 1);
+    if (object == NULL) { /* an uninstall removes nothing from /config */
+        json_decref(take(values->now));
+        return;
+    }
+    /* Settings that need TLS use a separate key, because older controllers would apply them before
+     * TLS is on. */
+    const char *key = tls_mode_of(object) == TLS_MODE_HTTPS ? "config-tls.yml" : "config.yml";
+    const json_t *text = json_object_get(json_object_get(object, "data"), key);
+    const char *yaml = json_string_value(text);
+    json_t *tree = NULL;
+    struct err err;
+    if (yaml == NULL || yaml_parse(yaml, strlen(yaml), key, &tree, &err) != ERR_OK ||
+        !json_is_object(tree)) {
+        log_warn("settings: could not parse %s in the ConfigMap: %s; keeping the current settings",
+                 key, yaml == NULL || tree != NULL ? "expected a mapping" : err.text);
+        json_decref(tree);
+        return;
+    }
+    if (!json_equal(values->now, tree)) {
+        source_disarm(values->timer);
+        values->since = (struct mono){ 0 };
+    }
+    (void)text_copy(values->revision, sizeof(values->revision),
+                    json_text_at_path(object, "metadata.annotations.pgvigil/revision"));
+    values->tls_mode = tls_mode_of(object);
+    values->modified = modification_time(object);
+    json_decref(values->now);
+    values->now = tree;
+    values->spec.changed(values->spec.arg);
+}
+
+/* ---- applying the settings ------------------------------------------------------------------- */
+
+static void on_config_patched(void *arg, const struct http_result *result)
+{
+    struct values *values = arg;
+    struct err err;
+    values->call = http_call_free(values->call);
+    enum err_code code = rest_response_to_err_code(result, &err);
+    values->failures = code == ERR_OK ? 0 : values->failures + 1;
+    if (result->status == 409)
+        code = ERR_CONFLICT; /* a concurrent write, not a verdict on the settings */
+    if (code == ERR_OK)
+        log_info("settings: applied the chart's settings to /config");
+    else
+        log_with(LOG_LEVEL_WARN,
+                 (struct log_fields){ .event = code == ERR_REFUSED ? "SettingsRefused" : NULL },
+                 "settings: could not apply the chart's settings: %s; will retry", err.text);
+    if (code == ERR_REFUSED) {
+        auto_text struct text text =
+            text_newf(LIMIT_LOG_LINE, "the settings in ConfigMap %s-settings were rejected: %s",
+                      values->spec.release, err.text);
+        const struct kube_event_text event = { .reason = "SettingsRefused",
+                                               .message = text_str(&text),
+                                               .warning = true };
+        if (values->spec.events != NULL)
+            kube_events_add(values->spec.events, &event);
+    }
+    /* After a success, the etcd watch delivers the new /config before the timer fires. */
+    source_arm_in(values->timer, code == ERR_REFUSED ? REFUSED_MS : RETRY_MS);
+}
+
+static void on_applied_values_written(void *arg, const struct etcd_write_result *result)
+{
+    struct values *values = arg;
+    values->write = etcd_call_free(values->write);
+    if (result->outcome.code != ERR_OK)
+        log_debug("settings: %s", result->outcome.error);
+    source_arm_in(values->timer, RETRY_MS);
+}
+
+/* Merges two objects recursively into a new one. Either may be NULL. */
+static json_t *merge_objects(const json_t *first, const json_t *second)
+{
+    json_t *all = first != NULL ? json_deep_copy(first) : json_object();
+    auto_json json_t *more = json_deep_copy(second);
+    (void)json_object_update_recursive(all, more);
+    return all;
+}
+
+void values_apply_to_config(struct values *values, const struct cluster_view *cluster)
+{
+    const struct member *target = recovery_member_for_config_patch(cluster, values->failures);
+    if (values->now == NULL || values->call != NULL || values->write != NULL ||
+        source_armed(values->timer) || target == NULL)
+        return;
+    auto_json json_t *config = dcs_get_json(values->dcs, "", KEY_CONFIG);
+    auto_json json_t *stored = dcs_get_json(values->dcs, "", KEY_VALUES);
+    /* Include values not yet saved in pgvigil/values, so that a quick rollback removes them. */
+    auto_json json_t *before = merge_objects(stored, values->sent);
+    if (config == NULL)
+        return;
+    auto_json json_t *patch = values_build_merge_patch(before, values->now);
+    values_remove_slots(patch, values->now, config);
+    values_drop_standby_cluster_if_promoted(patch, stored, config);
+    bool changed = false;
+    auto_json json_t *result = settings_patch(config, patch, &changed);
+    const struct rest_request request = { .api_url = target->api_url,
+                                          .method = "PATCH",
+                                          .path = REST_CONFIG,
+                                          .body = patch,
+                                          .timeout_ms = PATCH_MS };
+    auto_json json_t *recorded = values_build_applied_json(before, values->now, config);
+    if (changed) {
+        values->since = (struct mono){ 0 };
+        json_decref(values->sent);
+        values->sent = merge_objects(before, values->now);
+        values->call = rest_send(values->spec.rest, &request, on_config_patched, values);
+        return;
+    }
+    if (values->since.ms == 0)
+        values->since = loop_now(values->spec.loop);
+    if (json_equal(stored, recorded))
+        json_decref(take(values->sent));
+    else
+        values->write =
+            dcs_put(values->dcs, KEY_VALUES, recorded, on_applied_values_written, values);
+}
+
+/* ---- restarts -------------------------------------------------------------------------------- */
+
+bool values_have_taken_effect(const struct values *values, const char *revision, struct mono now)
+{
+    if (values->now == NULL)
+        return values->map.listed;
+    return (values->revision[0] == '\0' || strcmp(values->revision, revision) == 0) &&
+           values->since.ms != 0 && mono_diff(now, values->since) >= PROPAGATION_MS;
+}
+
+void values_pending_restarts(const struct values *values, const struct cluster_view *cluster,
+                             struct names *ret_names)
+{
+    auto_json json_t *recorded = dcs_get_json(values->dcs, "", KEY_VALUES);
+    *ret_names = (struct names){ 0 };
+    for (size_t i = 0; i < cluster->n_members; i++) {
+        const struct member *member = &cluster->members[i];
+        if (!member->pending_restart)
+            continue;
+        auto_json json_t *member_json = dcs_get_json(values->dcs, KEY_MEMBERS, member->name);
+        if (values_cause_restart(recorded, json_object_get(member_json, "pending_restart_reason")))
+            names_add(ret_names, member->name);
+    }
+}
+
+struct values *values_new(const struct values_spec *spec)
+{
+    struct values *values = mem_struct(struct values);
+    values->spec = *spec;
+    values->timer = loop_timer(spec->loop, spec->changed, spec->arg);
+    values->map = (struct kube_object){ .fn = on_config_map, .arg = values };
+    kube_config_map_watch(&values->map, spec->loop, spec->kube, spec->ns, spec->release,
+                          "settings");
+    return values;
+}
+
+void values_set_dcs(struct values *values, const struct dcs *dcs)
+{
+    values->write = etcd_call_free(values->write);
+    values->dcs = dcs;
+}
+
+struct values *values_free(struct values *values)
+{
+    if (values == NULL)
+        return NULL;
+    kube_watch_free(values->map.watch);
+    http_call_free(values->call);
+    etcd_call_free(values->write);
+    source_free(values->timer);
+    json_decref(values->now);
+    json_decref(values->sent);
+    json_decref(values->owner);
+    free(values);
+    return NULL;
+}

@@ -1,0 +1,144 @@
+#include "controller/secrets/login_secret.h"
+
+#include <string.h>
+#include <sys/random.h>
+
+#include "base/clean.h"
+#include "base/limits.h"
+#include "controller/kube/kube.h"
+#include "settings/password.h"
+
+enum { PASSWORD_LEN = 32, ENCODED_MAX = 3 * PASSWORD_MAX + 1 };
+
+json_t *login_secret_generate_password(void)
+{
+    static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789";
+    char password[PASSWORD_LEN + 1] = "";
+    size_t len = 0;
+    while (len < PASSWORD_LEN) {
+        unsigned char byte;
+        if (getrandom(&byte, 1, 0) == 1 && byte < 248) /* 4 * 62 avoids modulo bias */
+            password[len++] = letters[byte % 62];
+    }
+    json_t *json = json_string(password);
+    explicit_bzero(password, sizeof(password));
+    return json;
+}
+
+/* Returns the Secret's value for `key`, adding `fallback` to the updates if there is none. Steals
+ * the reference to `fallback`. */
+static const char *value_or_default(json_t *updates, const json_t *data, const char *key,
+                                    json_t *fallback)
+{
+    if (json_string_at(data, key) != NULL) {
+        json_decref(fallback);
+        return json_string_at(data, key);
+    }
+    json_object_set_new(updates, key, fallback);
+    return json_string_at(updates, key);
+}
+
+/* Finds the password in "scheme://user:password@..." or "...?user=user&password=...". Returns NULL
+ * if the URI has none for this user. */
+static const char *find_password(const char *uri, const char *user, size_t *ret_len)
+{
+    auto_text struct text prefix = text_newf(LIMIT_PATH, "://%s:", user);
+    const char *at = strstr(uri, text_str(&prefix));
+    if (at != NULL && at[prefix.len + strcspn(at + prefix.len, "@/")] == '@') {
+        *ret_len = strcspn(at + prefix.len, "@");
+        return at + prefix.len;
+    }
+    text_clear(&prefix);
+    text_addf(&prefix, "user=%s&password=", user);
+    at = strstr(uri, text_str(&prefix));
+    if (at == NULL)
+        return NULL;
+    *ret_len = strcspn(at + prefix.len, "&");
+    return at + prefix.len;
+}
+
+/* Replaces the password in a URI, keeping any options that an administrator added. */
+static void update_uri_password(json_t *updates, const char *key, const char *uri, const char *user,
+                                const char *password)
+{
+    size_t len;
+    const char *at = find_password(uri, user, &len);
+    if (at != NULL && (len != strlen(password) || strncmp(at, password, len) != 0))
+        json_object_set_new(updates, key,
+                            json_sprintf("%.*s%s%s", (int)(at - uri), uri, password, at + len));
+}
+
+/* The parts of a connection URI, percent-encoded. */
+struct login {
+    const char *port, *user, *password, *database;
+};
+
+static void update_uris(json_t *updates, const json_t *data, const char *uri_key,
+                        const char *jdbc_key, const char *host, const struct login *login)
+{
+    const char *uri =
+        value_or_default(updates, data, uri_key,
+                         json_sprintf("postgresql://%s:%s@%s:%s/%s", login->user, login->password,
+                                      host, login->port, login->database));
+    const char *jdbc =
+        value_or_default(updates, data, jdbc_key,
+                         json_sprintf("jdbc:postgresql://%s:%s/%s?user=%s&password=%s", host,
+                                      login->port, login->database, login->user, login->password));
+    update_uri_password(updates, uri_key, uri, login->user, login->password);
+    update_uri_password(updates, jdbc_key, jdbc, login->user, login->password);
+}
+
+static size_t count_keys(const json_t *data, const char *const *keys)
+{
+    size_t n = 0;
+    for (; *keys != NULL; keys++)
+        n += json_object_get(data, *keys) != NULL;
+    return n;
+}
+
+bool login_secret_is_recognized(const json_t *data, const char *release, const char *user)
+{
+    static const char *const login[] = { "user", "password", "dbname", "port", NULL };
+    static const char *const address[] = { "host", "uri", "jdbc-uri", NULL };
+    auto_text struct text service = text_newf(LIMIT_PATH, "%s-primary.", release);
+    size_t logins = count_keys(data, login), addresses = count_keys(data, address);
+    bool prepared = addresses == 0 && (text_equal(json_string_at(data, "user"), user) ||
+                                       (logins >= 3 && logins == json_object_size(data)));
+    /* CloudNativePG's Secret of the same name has all of these keys, and pgpass. */
+    bool complete = logins == 4 && addresses == 3 && json_object_get(data, "pgpass") == NULL;
+    return prepared || complete ||
+           (json_object_get(data, "user") != NULL &&
+            text_starts_with(json_string_or_empty(data, "host"), text_str(&service)));
+}
+
+json_t *login_secret_updates(const json_t *data, const struct login_defaults *defaults)
+{
+    json_t *updates = json_object();
+    const char *host = value_or_default(
+        updates, data, "host", json_sprintf("%s-primary.%s.svc", defaults->release, defaults->ns));
+    const char *port = value_or_default(updates, data, "port", json_sprintf("%d", defaults->port));
+    auto_text struct text user = text_new(LIMIT_PATH);
+    auto_text struct text database = text_new(LIMIT_PATH);
+    kube_append_url_encoded(&user,
+                            value_or_default(updates, data, "user", json_string(defaults->user)));
+    kube_append_url_encoded(
+        &database, value_or_default(updates, data, "dbname", json_string(defaults->dbname)));
+    const char *given = defaults->password;
+    if (given == NULL)
+        given = value_or_default(updates, data, "password", login_secret_generate_password());
+    else if (!text_equal(given, json_string_at(data, "password")))
+        json_object_set_new(updates, "password", json_string(given));
+    auto_free char *clean = NULL;
+    if (password_trim_and_validate(given, &clean, NULL) != ERR_OK)
+        return updates; /* the role keeps its password, so the URIs do too */
+    auto_text struct text password = text_new(ENCODED_MAX);
+    kube_append_url_encoded(&password, clean);
+    const struct login login = { port, text_str(&user), text_str(&password), text_str(&database) };
+    update_uris(updates, data, "uri", "jdbc-uri", host, &login);
+    if (!defaults->pooler)
+        return updates;
+    host = value_or_default(updates, data, "pooler-host",
+                            json_sprintf("%s-pooler.%s.svc", defaults->release, defaults->ns));
+    update_uris(updates, data, "pooler-uri", "pooler-jdbc-uri", host, &login);
+    return updates;
+}

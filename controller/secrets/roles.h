@@ -1,0 +1,31 @@
+#pragma once
+/* Declared roles and databases (docs/configure/roles.md). Watches the ConfigMap <release>-roles,
+ * reads or generates the Secrets that it names, and writes the result to the Secret
+ * <release>-roles, which the data pods mount. Entries and passwords thus arrive together, and the
+ * pod template never changes. */
+#include "controller/config/options.h"
+#include "controller/core/view.h"
+#include "controller/dcs/dcs.h"
+#include "controller/kube/kube.h"
+#include "controller/status/warnings.h"
+
+struct roles;
+
+struct roles_spec { /* everything is borrowed */
+    struct loop *loop;
+    struct kube *kube;
+    const char *ns;
+    const struct options *options;
+    struct warnings *warnings;
+    const struct pods *pods;
+};
+
+struct roles *roles_new(const struct roles_spec *spec);
+struct roles *roles_free(struct roles *roles);
+/* Sets whether this controller holds the Lease. Secrets are read and written only while it does.
+ * `roles` may be NULL. */
+void roles_set_active(struct roles *roles, bool active);
+/* Returns why the rollout of `revision` is not complete, or NULL if it is. The text is valid until
+ * the next call. `roles` may be NULL. */
+const char *roles_wait_reason(struct roles *roles, const char *revision, const struct dcs *dcs,
+                              const char *leader);

@@ -1,0 +1,439 @@
+#include "sidecar/core/election/candidate.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "sidecar/core/election/vote.h"
+#include "sidecar/core/health/replay_stall.h"
+#include "sidecar/core/health/stall.h"
+#include "sidecar/core/lease/failsafe.h"
+#include "sidecar/core/operations/pause.h"
+#include "sidecar/core/plan/gate.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+enum { VOTES_TIMEOUT_MS = 2000, READ_FILES_MS = 3000 };
+
+static int compare_u64(uint64_t a, uint64_t b)
+{
+    return a < b ? -1 : a > b;
+}
+
+int candidate_cmp(const struct candidate *a, const struct candidate *b)
+{
+    int order = timeline_cmp(a->timeline, b->timeline); /* 1. timeline history, by content */
+    if (order == 0)
+        order = compare_u64(a->position, b->position); /* 2. most WAL */
+    if (order == 0)
+        /* 3. failover_priority */
+        order = a->priority < b->priority ? -1 : a->priority > b->priority;
+    if (order == 0)
+        order = -strcmp(a->name, b->name); /* 4. name, to break ties */
+    return order;
+}
+
+static bool reject_with_reason(char why[LIMIT_REASON], const char *text)
+{
+    (void)snprintf(why, LIMIT_REASON, "%s", text);
+    return false;
+}
+
+/* A /failover request is due and names this member. It comes from an administrator or from a leader
+ * that is handing over. */
+static bool is_requested_candidate(const struct view *view)
+{
+    return view_failover_due(view) && strcmp(view->dcs.failover.candidate, view->self) == 0;
+}
+
+/* A request that is younger than ttl asks for a failover to this member, not for a switchover. As
+ * in Patroni, that overrides maximum_lag_on_failover. */
+static bool is_failover_candidate(const struct view *view)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    return is_requested_candidate(view) && request->leader[0] == '\0' &&
+           request->age_ms < view->policy.ttl_ms;
+}
+
+/* Has an administrator accepted a loss of commits? That takes a /failover request that was written
+ * after the leader was lost and is younger than ttl (the one exception to S1). */
+static bool loss_accepted(const struct view *view)
+{
+    return is_failover_candidate(view) && view->dcs.failover.after_leader_loss;
+}
+
+static bool is_missing_from_sync_key(const struct view *view)
+{
+    return sync_mode_is_active(&view->dcs.sync) && !sync_lists_member(&view->dcs.sync, view->self);
+}
+
+bool candidate_is_eligible(const struct view *view, char ret_why[LIMIT_REASON])
+{
+    const struct dcs_view *dcs = &view->dcs;
+    bool requested = dcs->failover.exists && strcmp(dcs->failover.candidate, view->self) == 0;
+    if (view->tags.nofailover && !requested)
+        return reject_with_reason(ret_why, "this member is tagged nofailover");
+    if (view->guard.watchdog_failed)
+        return reject_with_reason(ret_why, "the required watchdog does not work");
+    struct gate gate = gate_for_leading(view);
+    if (gate.verdict == GATE_CLOSED)
+        return reject_with_reason(ret_why, gate.why);
+    if (stall_blocks_promotion(view))
+        return reject_with_reason(ret_why, stall_cause_text(stall_find(view).cause));
+    if (view_pre_promote_failed(view))
+        return reject_with_reason(ret_why,
+                                  "pre_promote failed; this member tries again after one ttl");
+    if (dcs->recording)
+        return reject_with_reason(
+            ret_why, "waiting for the latest /sync revision to be saved to the state file");
+    if (view_distrusts_dcs(view))
+        return reject_with_reason(
+            ret_why,
+            "etcd may have been replaced or restored, or this member's state file is "
+            "unusable (see the log); if etcd has changed, run \"pgvigilctl accept MEMBER\" "
+            "for the member with the newest data");
+    if (is_missing_from_sync_key(view) && !loss_accepted(view))
+        return reject_with_reason(
+            ret_why,
+            "/sync does not name this member, so it may lack acknowledged commits; start a "
+            "member named there, or accept the loss with \"pgvigilctl failover\"");
+    if (!view_has_confirmed_wal(view) && !loss_accepted(view))
+        return reject_with_reason(
+            ret_why,
+            "this member lacks WAL that the cluster has confirmed; start a member that has "
+            "it, or accept the loss with \"pgvigilctl failover\"");
+    if (view_archive_blocks_promotion(view))
+        return reject_with_reason(
+            ret_why,
+            "restore_command makes the server exit, and the archive may have commits that this member lacks; repair it, or accept the loss with \"pgvigilctl failover\"");
+    if (replay_blocks_promotion(view) && !loss_accepted(view))
+        return reject_with_reason(
+            ret_why, "replay on this member is stalled (see its alarm); start another member, "
+                     "or accept the loss with \"pgvigilctl failover\"");
+    return true;
+}
+
+/* Returns another member that /failover names, or NULL. It has priority for one ttl. */
+static const struct peer *requested_other_candidate(const struct view *view)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    if (!view_failover_due(view) || request->candidate[0] == '\0' ||
+        strcmp(request->candidate, view->self) == 0 || request->age_ms > view->policy.ttl_ms)
+        return NULL;
+    const struct peer *peer = view_peer(view, request->candidate);
+    if (peer == NULL || !peer->has_key || !view_peer_is_running(peer))
+        return NULL;
+    if (sync_mode_is_active(&view->dcs.sync) &&
+        !sync_lists_member(&view->dcs.sync, request->candidate))
+        return NULL;
+    return peer;
+}
+
+/* May this peer also compete for the leader key, so that its WAL position matters? With two data
+ * members in synchronous mode no peer may: the former leader is down, or will find that the key has
+ * a new owner. */
+static bool is_rival_candidate(const struct view *view, const struct peer *peer)
+{
+    if (!peer->has_key || peer->member.tags.nofailover)
+        return false;
+    if (failsafe_excludes_member(view, peer->member.name))
+        return false; /* it may not acquire the leader key, so do not wait for it (L6) */
+    if (sync_mode_is_active(&view->dcs.sync))
+        return names_has(&view->dcs.sync.standbys, peer->member.name);
+    return true;
+}
+
+/* Returns the timeline by which a peer is ranked. A peer reports only the number of its timeline.
+ * If its history is unknown, an equal number is treated as the same timeline. Otherwise each of two
+ * such members would consider itself the better candidate, whatever its position. */
+static const struct timeline *peer_timeline(const struct view *view, const struct peer *peer)
+{
+    bool number_only = peer->timeline.n == 0 && peer->timeline.tli == view->pg.timeline.tli;
+    return number_only ? &view->pg.timeline : &peer->timeline;
+}
+
+static bool peer_is_better_candidate(const struct view *view, const struct peer *peer)
+{
+    const struct candidate self = { &view->pg.timeline, view->pg.position,
+                                    view->tags.failover_priority, view->self };
+    const struct candidate other = { peer_timeline(view, peer), peer->position,
+                                     peer->member.tags.failover_priority, peer->member.name };
+    return candidate_cmp(&self, &other) < 0;
+}
+
+/* Without /sync, a starting standby may be the only one with the last commits. It is about to
+ * report them if it already sends WAL here, or if it reads its files as this member did (V1). */
+static bool may_still_report_position(const struct view *view, const struct peer *peer)
+{
+    const struct pg_standby_view *standby = &view->pg.standby;
+    if (sync_mode_is_active(&view->dcs.sync) || peer->answered ||
+        peer->member.state != MEMBER_STARTING)
+        return false;
+    int64_t for_ms = mono_diff(view->now, view->memory.rival_starts_since);
+    if (standby->streaming && strcmp(standby->upstream, peer->member.name) == 0)
+        return for_ms < view->policy.ttl_ms;
+    return view_standby_is_closed(view) && for_ms < READ_FILES_MS;
+}
+
+void candidate_update_memory(struct view *view)
+{
+    bool starts = false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        starts |= view->dcs.peers[i].has_key && view->dcs.peers[i].member.state == MEMBER_STARTING;
+    if (!starts || view->dcs.leader_exists || !view_standby_is_running(view))
+        view->memory.rival_starts_since = (struct mono){ 0 };
+    else if (view->memory.rival_starts_since.ms == 0)
+        view->memory.rival_starts_since = view->now;
+}
+
+static bool decide_wait_for_rivals(const struct view *view, struct decision *decision)
+{
+    const struct peer *last = view_peer(view, view->dcs.holder.name);
+    if (last != NULL && last->has_key && last->member.resumes)
+        return set_decision(decision, ACT_WAIT, "no leader: %s is about to start as primary again",
+                            last->member.name);
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        if (!is_rival_candidate(view, peer))
+            continue;
+        if (!peer->asked || may_still_report_position(view, peer)) {
+            decision->poll_peers = true;
+            return set_decision(decision, ACT_WAIT, "no leader: asking %s for its WAL position",
+                                peer->member.name);
+        }
+        if (!peer->answered)
+            continue; /* unreachable peers do not block */
+        if (!peer->in_recovery)
+            return set_decision(decision, ACT_WAIT, "no leader, but %s is still running as primary",
+                                peer->member.name);
+        if (peer_is_better_candidate(view, peer)) {
+            decision->poll_peers = true;
+            return set_decision(decision, ACT_WAIT, "no leader: %s is the better candidate",
+                                peer->member.name);
+        }
+    }
+    return false;
+}
+
+/* In asynchronous mode, does this member lag more than maximum_lag_on_failover? WAL past the point
+ * where the cluster left this member's timeline does not count. */
+static bool too_far_behind(const struct view *view)
+{
+    const struct timeline_entry *fork = &view->dcs.history_end;
+    lsn_t position = view->pg.position;
+    if (fork->tli >= view->pg.timeline.tli && fork->tli != 0 && fork->switch_at < position)
+        position = fork->switch_at;
+    return !sync_mode_is_active(&view->dcs.sync) &&
+           position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
+}
+
+/* Does check_timeline exclude this member? A member of /sync has every commit, whichever timeline
+ * its replay has reached (S1), and a standby leader catches up with its remote. */
+static bool is_on_former_timeline(const struct view *view)
+{
+    return view->policy.check_timeline && !sync_mode_is_active(&view->dcs.sync) &&
+           cluster_kind(view)->leader_is_primary && !history_is_latest(view);
+}
+
+/* May the last leader still be running unfenced because of a pause? No other member then acquires
+ * the leader key, except on a /failover request written after the leader was lost (L8). */
+static bool blocked_by_fencing_suspension(const struct view *view)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    if (!view->dcs.holder.fencing_suspended || view->dcs.holder.released)
+        return false;
+    return !is_requested_candidate(view) || request->leader[0] != '\0' ||
+           !request->after_leader_loss;
+}
+
+/* Returns why this member cannot try to acquire the leader key yet, whatever the other candidates
+ * are, or NULL if it can. The result may point to the buffer `text`. */
+static const char *reason_to_delay_acquiring_key(const struct view *view, char text[LIMIT_REASON])
+{
+    if (view->lease.id == 0)
+        return "this member has no etcd lease yet";
+    if (view->dcs.initialize == 0 && view->dcs.initialize_exists)
+        return "another member is bootstrapping the cluster";
+    if (!lease_may_acquire(&view->dcs.holder, view->lease.id))
+        return "the previous leader's lease may not have expired yet";
+    if (failsafe_blocks_race(view, text))
+        return text;
+    return NULL;
+}
+
+/* Was this member restored from a backup without a leader, and is it missing from /failsafe? Other
+ * unlisted members may acquire a released leader key, because they have followed the leader
+ * (L6). */
+static bool is_restored_and_not_in_failsafe(const struct view *view)
+{
+    return view->policy.clone_without_leader && view->memory.clone_unproven &&
+           view->dcs.failsafe.n > 0 && !names_has(&view->dcs.failsafe, view->self) &&
+           !is_requested_candidate(view);
+}
+
+/* Returns a reason not to acquire the leader key that waiting alone cannot remove, or NULL. */
+static const char *reason_not_to_acquire_key(const struct view *view)
+{
+    if (view->dcs.initialize == 0)
+        return "the cluster is not initialized in etcd; start the member that was primary "
+               "last or, if it is permanently lost, run \"pgvigilctl accept MEMBER\" for this "
+               "member";
+    if (blocked_by_fencing_suspension(view))
+        return "the previous leader has not seen the pause end and may still be running "
+               "without fencing; make sure that it is down, then run "
+               "\"pgvigilctl failover --candidate MEMBER\"";
+    if (pause_last_leader_runs_unmanaged(view) && !is_requested_candidate(view))
+        return "the previous leader's server is running without its sidecar; start that sidecar, "
+               "or stop the server";
+    if (is_restored_and_not_in_failsafe(view))
+        return "this member was restored without a leader and /failsafe does not list it; start "
+               "the previous leader, or run \"pgvigilctl failover --candidate MEMBER\"";
+    if (is_on_former_timeline(view) && !is_failover_candidate(view))
+        return "this member is not on the cluster's latest timeline (check_timeline); start the previous leader, or accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
+    if (too_far_behind(view) && !is_failover_candidate(view))
+        return "this member lags more than maximum_lag_on_failover; start the previous leader, or "
+               "accept the loss with \"pgvigilctl failover --candidate MEMBER\"";
+    return NULL;
+}
+
+/* Returns a member of /sync that has reported more WAL than this member has, or NULL. */
+static const struct peer *find_voter_with_more_wal(const struct view *view)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++) {
+        const struct peer *peer = &view->dcs.peers[i];
+        lsn_t position = peer->vote.position != LSN_NONE ? peer->vote.position : peer->position;
+        if (peer->answered && sync_lists_member(&view->dcs.sync, peer->member.name) &&
+            position > view->pg.position)
+            return peer;
+    }
+    return NULL;
+}
+
+/* May a manual failover proceed without the other quorum standbys' final WAL positions? Only if
+ * they have had time to report them, and none is known to have more WAL. */
+static bool failover_may_skip_votes(const struct view *view)
+{
+    int64_t age_ms = view->dcs.failover.age_ms;
+    if (!loss_accepted(view) || (age_ms < VOTES_TIMEOUT_MS && age_ms < view->policy.ttl_ms / 2))
+        return false;
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (!view->dcs.peers[i].asked)
+            return false;
+    return find_voter_with_more_wal(view) == NULL;
+}
+
+/* Decides to wait for the other quorum standbys. One with more WAL normally takes over, but not
+ * during a pause or if it may not lead, so the reason tells the administrator what to do. */
+static bool decide_wait_for_votes(const struct view *view, struct decision *decision)
+{
+    const struct peer *ahead = find_voter_with_more_wal(view);
+    decision->poll_peers = true;
+    decision->race_blocked = ahead != NULL || vote_too_few_voters_respond(view);
+    if (ahead != NULL)
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: %s has more WAL, so this member may lack acknowledged commits; if "
+            "it does not take over, run \"pgvigilctl failover --candidate %s\"",
+            ahead->member.name, ahead->member.name);
+    if (!decision->race_blocked)
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: waiting for other voters in /sync to report that they have no more "
+            "WAL than this member");
+    return set_decision(
+        decision, ACT_WAIT,
+        "no leader: too few voters in /sync respond, so this member may lack acknowledged "
+        "commits; start them or %s, or accept the loss with \"pgvigilctl failover\"",
+        view->dcs.sync.leader);
+}
+
+bool candidate_decide_leader_race(const struct view *view, struct decision *decision)
+{
+    char why[LIMIT_REASON];
+    bool reclaims = view->memory.pause.reclaims;
+    if (view->policy.pause && !reclaims &&
+        !is_requested_candidate(view)) /* in pause, only a requested candidate races (L8) */
+        return set_decision(
+            decision, ACT_WAIT,
+            "no leader: the cluster is paused; run \"pgvigilctl failover --candidate "
+            "MEMBER\", or \"pgvigilctl resume\" to enable automatic failover");
+    if (!candidate_is_eligible(view, why)) {
+        decision->race_blocked = !view->dcs.recording;
+        return set_decision(decision, ACT_WAIT, "no leader: %s", why);
+    }
+    char text[LIMIT_REASON];
+    const char *wait_reason = reason_to_delay_acquiring_key(view, text);
+    if (wait_reason != NULL)
+        return set_decision(decision, ACT_WAIT, "no leader: %s", wait_reason);
+    const char *refused = reason_not_to_acquire_key(view);
+    decision->race_blocked = refused != NULL;
+    if (refused != NULL)
+        return set_decision(decision, ACT_WAIT, "no leader: %s", refused);
+    bool named = is_requested_candidate(view);
+    const struct peer *other = requested_other_candidate(view);
+    if (other != NULL)
+        return set_decision(decision, ACT_WAIT,
+                            "no leader: waiting for %s, the requested candidate",
+                            other->member.name);
+    if (!named && !reclaims && decide_wait_for_rivals(view, decision))
+        return true;
+    bool lacks_votes = vote_count_missing(view) > 0;
+    if (lacks_votes && !failover_may_skip_votes(view))
+        return decide_wait_for_votes(view, decision);
+    struct gate gate = gate_for_leading(view);
+    if (gate.verdict == GATE_PENDING)
+        return set_decision(decision, ACT_WAIT, "no leader: %s", gate.why);
+    decision->accepts_loss =
+        named && (is_missing_from_sync_key(view) || !view_has_confirmed_wal(view) || lacks_votes);
+    if (decision->accepts_loss)
+        return set_decision(
+            decision, ACT_ACQUIRE,
+            "no leader and a manual failover to this member was requested; accepting the "
+            "loss of any commits that it lacks");
+    return set_decision(decision, ACT_ACQUIRE, "no leader and %s",
+                        named ? "this member is the requested candidate"
+                              : "no better candidate is known");
+}
+
+bool candidate_decide_resumption(const struct view *view, struct decision *decision)
+{
+    char text[LIMIT_REASON];
+    bool wanted =
+        !view->policy.pause || view->memory.pause.reclaims || is_requested_candidate(view);
+    if (!wanted || requested_other_candidate(view) != NULL ||
+        reason_not_to_acquire_key(view) != NULL)
+        return false;
+    if (!candidate_is_eligible(view, text)) {
+        if (!view->dcs.recording)
+            return false;
+        return set_decision(decision, ACT_WAIT, "no leader: %s", text);
+    }
+    const char *delay = view->dcs.leader_exists ? "its previous leader key has not expired yet"
+                                                : reason_to_delay_acquiring_key(view, text);
+    decision->resumes = decision->poll_peers = true;
+    for (size_t i = 0; i < view->dcs.n_peers && delay == NULL; i++)
+        if (view->dcs.peers[i].has_key && !view->dcs.peers[i].asked)
+            delay = "asking the other members for their WAL positions";
+    if (delay != NULL)
+        return set_decision(decision, ACT_WAIT, "this member will start as primary again: %s",
+                            delay);
+    return set_decision(decision, ACT_ACQUIRE,
+                        "this member was shut down as the primary, and no other has led since");
+}
+
+/* Does not disconnect while the last leader may still be serving, because that leader's commits
+ * would stall (L6, L7, L8). */
+void candidate_disconnect_to_vote(const struct view *view, struct decision *decision)
+{
+    char text[LIMIT_REASON];
+    if (decision->action != ACT_WAIT || !vote_is_quorum_voter(view) ||
+        view->pg.standby.upstream[0] == '\0')
+        return;
+    if ((view->policy.pause && !view_failover_due(view)) ||
+        reason_to_delay_acquiring_key(view, text) != NULL || blocked_by_fencing_suspension(view) ||
+        pause_last_leader_runs_unmanaged(view))
+        return;
+    decision->race_blocked = false;
+    (void)set_decision(decision, ACT_FOLLOW, "no leader: disconnecting from %s in order to vote",
+                       view->pg.standby.upstream);
+}

@@ -1,0 +1,21 @@
+#pragma once
+/* The leader race when /sync has a quorum above 0 (S9). No single voter is then known to have every
+ * acknowledged commit, so a candidate needs votes: the final WAL positions of other voters. */
+#include <stdbool.h>
+
+#include "sidecar/core/view/view.h"
+
+/* /sync has a quorum above 0 and names this member, whose vote may therefore be needed. */
+bool vote_is_quorum_voter(const struct view *view);
+
+/* This member's vote; its position is LSN_NONE if it has none to give. */
+struct vote vote_own_final_position(const struct view *view);
+
+/* How many more votes this member needs before it may acquire the leader key. */
+int vote_count_missing(const struct view *view);
+
+/* So many voters did not answer that this member cannot get its votes. */
+bool vote_too_few_voters_respond(const struct view *view);
+
+/* For a leader that cannot serve: are enough voters running to elect one of them? */
+bool vote_enough_voters_running(const struct view *view);

@@ -1,0 +1,64 @@
+#include "sidecar/core/health/alarms.h"
+
+#include "base/text.h"
+#include "sidecar/core/election/no_primary.h"
+#include "sidecar/core/health/damage.h"
+#include "sidecar/core/health/replay_stall.h"
+#include "sidecar/core/health/stall.h"
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/sync/sync.h"
+
+enum { DEBOUNCE_MS = 3000 };
+
+void alarms_from_view(struct alarms *alarms, const struct view *view,
+                      const struct decision *decision)
+{
+    const struct peer *stalled = view->pg.state == PG_UP ? sync_find_stalled_standby(view) : NULL;
+    promotion_raise_alarm(alarms, view);
+    damage_raise_alarm(alarms, view, decision);
+    stall_raise_alarm(alarms, view);
+    if (decision->needs_reinit)
+        alarm_raise(alarms, ALARM_REINIT_REQUIRED, "%s", decision->reason);
+    replay_raise_alarm(alarms, view, decision);
+    no_primary_raise_alarm(alarms, view, decision);
+    if (stalled == NULL)
+        return;
+    if (stalled->replay_owed)
+        alarm_raise(
+            alarms, ALARM_SYNC_STALLED,
+            "standby %s is not replaying WAL that remote_apply commits wait for, so it cannot serve as a "
+            "synchronous standby; resume its replay or cancel the query that blocks it",
+            stalled->member.name);
+    else
+        alarm_raise(
+            alarms, ALARM_SYNC_STALLED,
+            "commits are waiting for standby %s, which is not confirming WAL; check its node, disk and network",
+            stalled->member.name);
+}
+
+bool alarm_is_superseded(const struct alarms *alarms, enum alarm_code code)
+{
+    if (alarm_active(alarms, ALARM_MANUAL_RESTORE))
+        return code == ALARM_OPERATION_FAILED || code == ALARM_REINIT_REQUIRED;
+    return code == ALARM_OPERATION_FAILED &&
+           text_starts_with(alarms->message[code], ALARM_NOT_STREAMING) &&
+           (alarm_active(alarms, ALARM_REINIT_REQUIRED) ||
+            alarm_active(alarms, ALARM_REPLAY_STALLED));
+}
+
+enum alarm_change alarm_change(struct alarm_history *history, const struct alarms *alarms,
+                               enum alarm_code code, struct mono now)
+{
+    bool active = alarm_active(alarms, code);
+    if (active != history->active[code])
+        history->changed_at[code] = now;
+    history->active[code] = active;
+    if (text_equal_ignoring_numbers(history->announced.message[code], alarms->message[code]))
+        return ALARM_CHANGE_NONE;
+    /* A failed operation usually succeeds on the next attempt, and a cleared alarm may return. */
+    bool transient = !active || code == ALARM_OPERATION_FAILED;
+    if (transient && mono_diff(now, history->changed_at[code]) < DEBOUNCE_MS)
+        return ALARM_CHANGE_NONE;
+    (void)text_copy(history->announced.message[code], ALARM_TEXT_MAX, alarms->message[code]);
+    return active ? ALARM_CHANGE_RAISED : ALARM_CHANGE_CLEARED;
+}

@@ -1,0 +1,61 @@
+#pragma once
+/* Finds out whether a WAL archive has WAL beyond a position, using only restore_command (I2).
+ *
+ * That command reports a missing file and a failure in the same way. The end of the archive is
+ * therefore accepted only if all of these hold: the next segment and the one after it are missing,
+ * with the same exit status; the next timeline's history file is missing; an earlier segment can be
+ * fetched; and the next segment is still missing after that. */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cluster/archive.h"
+#include "cluster/lsn.h"
+#include "cluster/timeline.h"
+#include "sidecar/core/view/view_drain.h"
+
+enum fetch_outcome {
+    FETCH_BROKEN,  /* the command timed out, was killed or could not be executed */
+    FETCH_NOTHING, /* the command delivered no file */
+    FETCH_SAME,    /* the file equals the one in pg_wal */
+    FETCH_NEW,
+};
+
+struct fetch {
+    enum fetch_outcome outcome;
+    int status;                 /* FETCH_NOTHING: the command's exit status */
+    struct timeline_entry fork; /* the last entry of a fetched history file; tli 0: not parsed */
+};
+
+enum archive_stage {
+    STAGE_CURRENT,
+    STAGE_NEXT,
+    STAGE_AFTER_NEXT,
+    STAGE_HISTORY,
+    STAGE_CHILD_TIMELINE,
+    STAGE_EARLIER_SEGMENT,
+    STAGE_RECHECK,
+};
+
+struct archive_end {
+    struct timeline timeline;
+    lsn_t position;
+    uint64_t segment_size;
+    /* The remote server has confirmed the position, so it is acceptable that the archive delivers
+     * no earlier segment. */
+    bool remote_confirmed;
+    /* This standby streams, so the unused end of its current segment may differ from the archived
+     * file. */
+    bool streams;
+
+    enum archive_stage stage;
+    uint64_t missing; /* the first segment that the archive lacks */
+    int status;       /* the exit status of restore_command for that segment */
+    unsigned tried;   /* the number of files tried in this stage */
+};
+
+/* Returns the name of the file to fetch next. To begin a search, set the first five fields of
+ * `search` and zero the others. */
+const char *archive_end_next_file(const struct archive_end *search, char ret_name[WAL_NAME_MAX]);
+/* Advances the search by one result of restore_command. ARCHIVE_UNCHECKED: fetch another file. */
+enum archive_verdict archive_end_handle_fetch(struct archive_end *search,
+                                              const struct fetch *fetch);

@@ -1,0 +1,207 @@
+#include "sidecar/core/operations/promotion.h"
+
+#include <string.h>
+
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rules/rules.h"
+
+enum {
+    BLOCKED_MS = 20000, /* the time without progress after which the alarm is raised */
+    /* A streaming member's published position may be newer than this member's own, until the latter
+     * has been unchanged for this long. */
+    POSITION_STABLE_MS = 3000,
+};
+
+/* --- a standby cluster --- */
+
+static bool remote_has_answered(const struct view *view)
+{
+    return view->drain.remote == REMOTE_IS_PRIMARY || view->drain.remote == REMOTE_IS_STANDBY;
+}
+
+bool promotion_has_remote_wal(const struct view *view)
+{
+    if (remote_has_answered(view))
+        return view->pg.position >= view->drain.remote_end;
+    return !view->policy.remote_streams ||
+           (view->drain.remote == REMOTE_UNREACHABLE && !view->pg.standby.streaming);
+}
+
+static const char *remote_obstacle(const struct view *view)
+{
+    if (promotion_has_remote_wal(view))
+        return NULL;
+    if (remote_has_answered(view))
+        return view->pg.standby.streaming
+                   ? "the remote has WAL that has not arrived yet"
+                   : "the remote has more WAL, and this member is not streaming it";
+    if (view->drain.remote == REMOTE_REFUSES)
+        return "the remote is running but refuses to report its WAL position";
+    return "the remote has not reported its WAL position yet";
+}
+
+/* Returns why the archive may have more WAL, or NULL. It is not checked if the remote is a primary,
+ * which has all WAL that its archive has. */
+static const char *archive_obstacle(const struct view *view)
+{
+    static const char *const obstacles[] = {
+        [ARCHIVE_UNCHECKED] = "restore_command has not shown the end of the archive yet",
+        [ARCHIVE_HAS_MORE] = "the archive has WAL that has not been replayed yet",
+        [ARCHIVE_HAS_GAP] = "restore_command delivers a later WAL segment, but not the next one",
+        [ARCHIVE_FAILS] = "restore_command fails or hangs",
+        [ARCHIVE_UNPROVEN] = "restore_command does not even deliver WAL that was already replayed",
+        [ARCHIVE_ENDS] = NULL,
+    };
+    if (!view->policy.remote_archive || view->drain.remote == REMOTE_IS_PRIMARY)
+        return NULL;
+    return obstacles[view->drain.archive];
+}
+
+static bool has_more_wal(const struct view *view, const struct peer *peer)
+{
+    const struct member *member = &peer->member;
+    lsn_t end =
+        member->receive_lsn > member->xlog_location ? member->receive_lsn : member->xlog_location;
+    return peer->has_key && member->timeline == view->pg.timeline.tli && end > view->pg.position &&
+           (!member->streaming || view->drain.idle_ms > POSITION_STABLE_MS);
+}
+
+static const struct member *member_ahead(const struct view *view)
+{
+    for (size_t i = 0; i < view->dcs.n_peers; i++)
+        if (has_more_wal(view, &view->dcs.peers[i]))
+            return &view->dcs.peers[i].member;
+    return NULL;
+}
+
+static const char *source_obstacle(const struct view *view)
+{
+    const char *obstacle = remote_obstacle(view);
+    return obstacle != NULL ? obstacle : archive_obstacle(view);
+}
+
+static bool promotion_is_waiting_for_wal(const struct view *view)
+{
+    return view->policy.promoting && is_running_standby_leader(view);
+}
+
+bool promotion_waits_for_member(const struct view *view, const char *name)
+{
+    const struct peer *peer = view_peer(view, name);
+    return promotion_is_waiting_for_wal(view) && peer != NULL && has_more_wal(view, peer);
+}
+
+bool promotion_decide_wait(const struct view *view, struct decision *decision)
+{
+    const char *obstacle = source_obstacle(view);
+    const struct member *ahead = member_ahead(view);
+    if (obstacle != NULL)
+        return set_decision(decision, ACT_WAIT, "standby leader; the promotion waits: %s",
+                            obstacle);
+    if (ahead != NULL)
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; the promotion waits: %s has more WAL", ahead->name);
+    return set_decision(decision, ACT_WAIT,
+                        "standby leader; all WAL has arrived for the promotion");
+}
+
+bool promotion_wait_is_over(const struct view *view)
+{
+    return view->memory.promotion.cleared_for != 0;
+}
+
+bool promotion_is_done(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    if (view_leader_is_primary(view))
+        return leader->member.role == MEMBER_ROLE_PRIMARY;
+    return view_self_leads(view) && view->pg.state == PG_UP && !view->pg.in_recovery;
+}
+
+bool promotion_is_pending(const struct view *view)
+{
+    return view->lease.owns_key && !promotion_is_done(view) &&
+           (view->policy.promoting || !view->policy.standby_cluster);
+}
+
+/* --- an ordinary cluster --- */
+
+/* Does /sync guarantee that this member has every acknowledged commit (S1)? It does not if a manual
+ * failover promotes a member that lacks the confirmed position (S7). */
+static bool sync_guarantees_commits(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    bool overrules = dcs->failover.exists && dcs->failover.leader[0] == '\0' &&
+                     strcmp(dcs->failover.candidate, view->self) == 0;
+    return sync_mode_is_active(&dcs->sync) && sync_lists_member(&dcs->sync, view->self) &&
+           (!overrules || view_has_confirmed_wal(view));
+}
+
+bool promotion_decide_enable_archive(const struct view *view, struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!view_standby_is_running(view) || !pg->standby.archive_skipped ||
+        !view_needs_archive(view) || (pg->standby.archive_fatal && !pg->pending_reload))
+        return false;
+    return set_decision(
+        decision, view->pg.pending_reload ? ACT_RELOAD : ACT_WAIT,
+        "enabling restore_command, because the archive may have commits that this member "
+        "lacks");
+}
+
+/* --- both kinds of cluster --- */
+
+bool promotion_update_memory(struct view *view)
+{
+    struct promotion_memory *memory = &view->memory.promotion;
+    view->requests.accept_loss &= promotion_is_pending(view);
+    memory->last_primary =
+        strcmp(view->dcs.holder.name, view->self) == 0 && !view_other_leads(view) &&
+        (memory->last_primary || (view->pg.down.was_primary && history_is_latest(view)));
+    if (!view->dcs.leader_exists && !view->lease.owns_key) {
+        /* Save these facts now: the promotion rewrites /sync and the holder record. */
+        const struct lease_holder *holder = &view->dcs.holder;
+        memory->outside_sync = !sync_guarantees_commits(view);
+        memory->no_handover =
+            !holder->released || holder->mod_revision != view->dcs.failover.mod_revision;
+    }
+    if (!view->lease.owns_key || memory->cleared_for != view->lease.create_revision ||
+        (view->policy.standby_cluster && !view->policy.promoting))
+        memory->cleared_for = 0;
+    if (!promotion_is_waiting_for_wal(view) || !view->no_time_jump || promotion_wait_is_over(view))
+        return false;
+    if (!view->requests.accept_loss &&
+        (source_obstacle(view) != NULL || member_ahead(view) != NULL))
+        return false;
+    memory->cleared_for = view->lease.create_revision;
+    memory->complete = view->policy.remote_archive || remote_has_answered(view);
+    return true;
+}
+
+void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
+{
+    static const char *const give_up = "run \"pgvigilctl promote-cluster --accept-loss\"";
+    if (view->lease.owns_key && view_needs_archive(view) &&
+        view->pg.standby.restore_stalled_ms > BLOCKED_MS)
+        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
+                    "restore_command does not return, and the archive may have commits that this "
+                    "member lacks, so the cluster has no primary. Repair the archive or, to give "
+                    "up its WAL, %s",
+                    give_up);
+    if (!promotion_is_waiting_for_wal(view) || view->drain.stalled_ms <= BLOCKED_MS)
+        return;
+    const char *obstacle = source_obstacle(view);
+    const struct member *ahead = member_ahead(view);
+    if (obstacle != NULL)
+        alarm_raise(alarms, ALARM_PROMOTION_BLOCKED,
+                    "the standby cluster is not promoted, because %s. See the server log, and "
+                    "check that replay is not paused; to give up the missing WAL, %s",
+                    obstacle, give_up);
+    else if (ahead != NULL)
+        alarm_raise(
+            alarms, ALARM_PROMOTION_BLOCKED,
+            "the standby cluster is not promoted, because %s has more WAL. Run \"pgvigilctl "
+            "switchover --candidate %s\" or, to give up that WAL, %s",
+            ahead->name, ahead->name, give_up);
+}

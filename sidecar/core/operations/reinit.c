@@ -1,0 +1,100 @@
+#include "sidecar/core/operations/reinit.h"
+
+#include "base/text.h"
+#include "sidecar/core/rejoin/remote.h"
+
+static const char *objection_to_copying_remote(const struct view *view, bool basebackup)
+{
+    if (view->policy.promoting)
+        return "the standby cluster is being promoted; set standby_cluster again to copy the remote";
+    if (remote_can_be_copied(view, basebackup)) /* a standby leader deletes /sync by itself */
+        return view->dcs.leader_exists && !view_distrusts_dcs(view) ? NULL
+                                                                    : remote_repair_objection(view);
+    if (view->policy.remote_streams)
+        return "this member's file has no section for any method in "
+               "standby_cluster.create_replica_methods; add one, or use from_leader";
+    return "standby_cluster has no host to copy the data from; set its host, or "
+           "its create_replica_methods to a method with no_leader and omit from_leader";
+}
+
+static const char *objection_to_copying_leader(const struct view *view)
+{
+    const struct peer *leader = view_peer(view, view->dcs.leader);
+    return view_other_leads(view) && leader != NULL && leader->member.damaged
+               ? "the leader's data is damaged; see its alarm data-damaged"
+               : NULL;
+}
+
+const char *reinit_objection(const struct view *view, bool from_remote, bool basebackup)
+{
+    return from_remote ? objection_to_copying_remote(view, basebackup)
+                       : objection_to_copying_leader(view);
+}
+
+void reinit_request(struct view *view, bool from_leader)
+{
+    struct admin_requests *requests = &view->requests;
+    requests->reinit_was_up =
+        view->guard.tree_alive || (requests->reinit && requests->reinit_was_up);
+    requests->reinit = true;
+    requests->reinit_canceled[0] = '\0';
+    requests->from_leader = from_leader;
+    requests->from_remote = remote_is_wal_source(view);
+    requests->reinit_trusted = !view_distrusts_dcs(view);
+    requests->reinit_emptied = false;
+}
+
+/* In a pause, nothing else would start the server that the request has stopped. */
+static void cancel(struct view *view, const char *why, struct effects *effects)
+{
+    struct admin_requests *requests = &view->requests;
+    requests->reinit = false;
+    requests->restart |= view->policy.pause && requests->reinit_was_up && !view->guard.tree_alive &&
+                         !requests->reinit_emptied;
+    (void)text_copy(requests->reinit_canceled, sizeof(requests->reinit_canceled), why);
+    effects->reinit_canceled = true;
+}
+
+static const char *reason_to_cancel(const struct view *view)
+{
+    const struct admin_requests *requests = &view->requests;
+    if (requests->reinit_trusted && view_distrusts_dcs(view))
+        return "etcd has been replaced or restored";
+    if (requests->reinit_emptied &&
+        (view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_BROKEN))
+        return "the data directory has been filled in another way";
+    if (view_other_leads(view))
+        return objection_to_copying_leader(view);
+    if (remote_reinit_is_due(view))
+        return NULL;
+    if (requests->from_remote)
+        return "standby_cluster no longer has a source to copy";
+    return view->lease.owns_key ? "this member is now the leader" : NULL;
+}
+
+/* A running plan passes the gate before it removes anything. */
+void reinit_update(struct view *view, enum action running, struct effects *effects)
+{
+    if (!view->requests.reinit)
+        return;
+    view->requests.reinit_emptied |= view->pg.dir == DATA_DIR_EMPTY;
+    bool copies = running == ACT_RECLONE || running == ACT_CLONE || running == ACT_BOOTSTRAP;
+    const char *why = copies ? NULL : reason_to_cancel(view);
+    if (why != NULL)
+        cancel(view, why, effects);
+}
+
+/* Any new copy fulfills the request. A remote that does not respond may be permanently lost, and a
+ * pending request would keep the member from starting or from being restored in another way. */
+void reinit_note_step(struct view *view, const struct step *last, struct effects *effects)
+{
+    const struct ended *end = &effects->ended;
+    if (end->kind == STEP_BASE_BACKUP && end->step == OUTCOME_COMPLETED)
+        view->requests.reinit = false;
+    if (end->plan == OUTCOME_FAILED && end->kind == STEP_REACH_LEADER &&
+        is_remote_primary_name(last->name) && remote_is_wal_source(view) &&
+        remote_reinit_is_due(view))
+        cancel(view,
+               "the connection to the remote primary failed; see this member's log for the cause",
+               effects);
+}

@@ -1,0 +1,13 @@
+#pragma once
+/* The life of a "pgvigilctl reinit" request. It consents to the loss of the data that the member has
+ * now, for the source that it has now, and is canceled when either changes (I2). */
+#include "sidecar/core/effects.h"
+#include "sidecar/core/plan/plan.h"
+
+/* Returns why the request is refused, or NULL. `from_remote`: no other member leads. */
+const char *reinit_objection(const struct view *view, bool from_remote, bool basebackup);
+void reinit_request(struct view *view, bool from_leader);
+/* Call in every cycle. `running` is the action of the running plan. */
+void reinit_update(struct view *view, enum action running, struct effects *effects);
+/* Call when a step has ended. `last` is the step at which the plan stands. */
+void reinit_note_step(struct view *view, const struct step *last, struct effects *effects);

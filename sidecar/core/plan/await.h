@@ -1,0 +1,37 @@
+#pragma once
+/* The completion conditions of plan steps. A condition is a pure function of the latest view. It is
+ * evaluated in every cycle until it holds after the step's operation has ended, until it fails, or
+ * until the step's deadline passes. A step without a condition returns AWAIT_YES. The sidecar and
+ * the simulation share this code. */
+#include "sidecar/core/plan/plan.h"
+#include "sidecar/core/view/view.h"
+
+enum await {
+    AWAIT_NOT_YET,
+    AWAIT_YES,
+    /* The condition can no longer be met. The step fails, even if its operation is still
+     * running. */
+    AWAIT_FAILED,
+};
+
+/* State that a running plan passes from one step to the next. */
+struct plan_memory {
+    /* The primary's flush LSN, which STEP_READ_FLUSH read after commits were seen to wait (S2). */
+    lsn_t flush;
+    int64_t sync_mod_revision; /* of this plan's last write of /sync; 0: none */
+    /* The revision of /config when the plan began (L8). Acquiring the leader key compares it. */
+    int64_t config_mod_revision;
+    int64_t pause;              /* ID of this plan's request to pause the poolers; 0: none */
+    uint32_t archived_timeline; /* the highest that STEP_LIST_TIMELINES found; 0: not known */
+    bool wal_appended;          /* STEP_FETCH_WAL has added WAL that the standby does not report */
+};
+
+enum await step_check_condition(const struct view *view, const struct step *step,
+                                const struct plan_memory *memory);
+
+/* Has this standby of the running primary received much more WAL than it has replayed? */
+bool standby_replay_lags(const struct view *view, const char *name);
+
+/* Returns the standbys in /sync that have received this primary's shutdown checkpoint record, and
+ * therefore all of its WAL. */
+struct names standbys_with_shutdown_record(const struct view *view);

@@ -1,0 +1,175 @@
+#include "sidecar/core/plan/gate.h"
+
+#include <string.h>
+
+#include "sidecar/core/election/vote.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rules/rules.h"
+
+/* Numbers that are left out if the archive cannot tell which are in use. The amount varies, so that
+ * two returns to one snapshot are unlikely to choose the same. */
+enum { SKIP_MIN = 16, SKIP_RANGE = 16 };
+
+static const struct gate open_gate = { GATE_OPEN, NULL };
+
+static struct gate closed(const char *why)
+{
+    return (struct gate){ GATE_CLOSED, why };
+}
+
+/* --- which copy survives (H2) --- */
+
+static bool was_last_primary(const struct view *view)
+{
+    return sync_mode_is_active(&view->dcs.sync) ? strcmp(view->dcs.sync.leader, view->self) == 0
+                                                : view->memory.promotion.last_primary;
+}
+
+/* A request from before the leader was lost chose a successor, and accepted no damage. */
+static bool damage_is_accepted(const struct view *view)
+{
+    const struct failover_request *request = &view->dcs.failover;
+    return view_failover_due(view) && request->leader[0] == '\0' &&
+           strcmp(request->candidate, view->self) == 0 &&
+           (view->lease.owns_key ||
+            (request->after_leader_loss && request->age_ms < view->policy.ttl_ms));
+}
+
+/* The last primary's copy is the cluster's already, and yields only to one with all its commits. */
+struct gate gate_for_leading(const struct view *view)
+{
+    if (view->pg.damage[0] == '\0')
+        return view->pg.checking
+                   ? (struct gate){ GATE_PENDING, "checking this member's databases for damage" }
+                   : open_gate;
+    bool yields = sync_mode_is_active(&view->dcs.sync) && view_ready_successor(view) != NULL &&
+                  vote_enough_voters_running(view);
+    if (damage_is_accepted(view) || (was_last_primary(view) && !yields))
+        return open_gate;
+    return closed("this member's data is damaged; start a member with a sound copy or, if all "
+                  "are lost, accept the damage with \"pgvigilctl failover\"");
+}
+
+struct gate gate_for_survivor(const struct view *view, const char *name)
+{
+    const struct peer *peer = view_peer(view, name);
+    if (peer == NULL || !peer->has_key)
+        return closed("the other member is gone");
+    if (peer->member.damaged)
+        return closed("the other member's data is damaged");
+    if (peer->member.checking)
+        return (struct gate){ GATE_PENDING, "the other member is checking its databases" };
+    return open_gate;
+}
+
+void gate_review(const struct view *view, struct decision *decision)
+{
+    enum action action = decision->action;
+    const struct peer *source = view_peer(view, decision->peer);
+    bool copies = action == ACT_REWIND || action == ACT_CLONE || action == ACT_RECLONE ||
+                  action == ACT_TRIM_WAL;
+    if (!copies || source == NULL || !source->member.damaged)
+        return;
+    decision->source_damaged = true;
+    (void)set_decision(decision, ACT_WAIT,
+                       "the data of leader %s is damaged, so this member does not copy it",
+                       source->member.name);
+}
+
+/* --- steps --- */
+
+static struct gate gate_for_remote(const struct view *view, const struct step *step)
+{
+    bool rewinds = step->kind == STEP_REWIND || step->kind == STEP_RECOVER;
+    bool usable = rewinds
+                      ? remote_is_usable(view, true)
+                      : remote_is_usable(view, view->requests.reinit && view->requests.from_leader);
+    return usable ? open_gate : closed("standby_cluster has changed, so the data is kept");
+}
+
+static struct gate gate_for_giving_up_data(const struct view *view, const struct step *step)
+{
+    if (view_distrusts_dcs(view) && (!view->requests.reinit || view->requests.reinit_trusted))
+        return closed("etcd has been replaced or restored, so the data is kept");
+    if (is_remote_primary_name(step->name))
+        return gate_for_remote(view, step);
+    if (!view_leader_is_primary(view) || strcmp(view->dcs.leader, step->name) != 0)
+        return closed("the leader has stopped or changed, so the data is kept");
+    return gate_for_survivor(view, step->name);
+}
+
+/* A node that is told to stop does so with or without a successor (G2). */
+static bool replaces_running_leader(const struct view *view, const struct plan *plan,
+                                    enum step_kind kind)
+{
+    return (kind == STEP_PAUSE_POOLERS || kind == STEP_STOP_FAST || kind == STEP_KILL_TREE) &&
+           plan->successor[0] != '\0' && view->pg.state == PG_UP && view_is_primary(view) &&
+           !view->guard.stop_requested && (kind != STEP_KILL_TREE || plan->action == ACT_RELEASE);
+}
+
+/* Once /sync is reset, no other member may lead (S4). */
+static bool commits_to_promotion(const struct view *view, const struct plan *plan,
+                                 enum step_kind kind, const struct plan_memory *memory)
+{
+    return (plan->action == ACT_ACQUIRE || plan->action == ACT_PROMOTE) &&
+           view_needs_promotion(view) && memory->sync_mod_revision == 0 &&
+           (kind == STEP_DROP_CONFIRMED || kind == STEP_WRITE_SYNC || kind == STEP_PROMOTE);
+}
+
+struct gate gate_for_step(const struct view *view, const struct plan *plan, size_t at,
+                          const struct plan_memory *memory)
+{
+    const struct step *step = &plan->steps[at];
+    enum step_kind kind = step->kind;
+    if (kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
+        kind == STEP_RECOVER || kind == STEP_TRIM_WAL)
+        return gate_for_giving_up_data(view, step);
+    if (kind == STEP_BASE_BACKUP && view_peer(view, step->name) != NULL)
+        return gate_for_survivor(view, step->name);
+    if (replaces_running_leader(view, plan, kind))
+        return gate_for_survivor(view, plan->successor);
+    return commits_to_promotion(view, plan, kind, memory) ? gate_for_leading(view) : open_gate;
+}
+
+/* --- timelines --- */
+
+bool gate_continues_timeline(const struct view *view, enum err_code code)
+{
+    return code == ERR_OK || (code != ERR_CONFLICT && !view->pg.has_archived);
+}
+
+/* With any other restore_command, PostgreSQL asks the archive itself. */
+bool gate_asks_archive(const struct view *view)
+{
+    return view->pg.repository && !view->memory.saw_primary;
+}
+
+static uint32_t later(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
+uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *memory)
+{
+    uint32_t used = later(later(view->pg.timeline.tli, history_latest_timeline(&view->dcs)),
+                          later(view->pg.foreign_timeline, memory->archived_timeline));
+    if (gate_asks_archive(view) && view->pg.has_archived && memory->archived_timeline == 0)
+        used += SKIP_MIN + (uint32_t)(view->now.ms % SKIP_RANGE);
+    return used;
+}
+
+/* A restored etcd has a primary's keys too, but nobody writes them. */
+void gate_update_memory(struct view *view)
+{
+    struct memory *memory = &view->memory;
+    const struct dcs_view *dcs = &view->dcs;
+    int64_t revision = dcs->renewed_mod_revision > dcs->sync.mod_revision
+                           ? dcs->renewed_mod_revision
+                           : dcs->sync.mod_revision;
+    bool written = memory->primary_revision != 0 && revision > memory->primary_revision;
+    memory->primary_revision = revision;
+    memory->saw_primary |= (view->pg.state == PG_UP && view_is_primary(view)) ||
+                           (written && view_leader_is_primary(view));
+    memory->saw_primary &= !view_distrusts_dcs(view) && cluster_kind(view)->leader_is_primary;
+}

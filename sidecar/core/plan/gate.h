@@ -1,0 +1,45 @@
+#pragma once
+/* The gate of I2. A plan passes it, on the newest view, before each step that replaces a running
+ * leader, resets /sync, gives up data or chooses a timeline. The rules ask the same questions in
+ * advance, so that they wait with a reason instead of starting a plan that would be refused.
+ * Fencing and the demotion of L2 are never held. */
+#include "sidecar/core/plan/await.h"
+
+enum gate_verdict {
+    GATE_OPEN,
+    GATE_PENDING, /* evidence is being gathered, for a bounded time */
+    GATE_CLOSED,
+};
+
+struct gate {
+    enum gate_verdict verdict;
+    const char *why; /* static; NULL with GATE_OPEN */
+};
+
+/* May step `at` of the plan begin? `memory` has what its earlier steps have found. */
+struct gate gate_for_step(const struct view *view, const struct plan *plan, size_t at,
+                          const struct plan_memory *memory);
+
+/* May this member's copy become the cluster's? */
+struct gate gate_for_leading(const struct view *view);
+/* May the copy of member `name` replace this member's, or take over from it? */
+struct gate gate_for_survivor(const struct view *view, const char *name);
+/* Replaces a decision to copy a damaged leader by a wait. */
+void gate_review(const struct view *view, struct decision *decision);
+
+/* May this stopped primary follow a timeline that forked at `fork` without pg_rewind (W3)? */
+static inline bool gate_skips_rewind(const struct view *view, lsn_t fork)
+{
+    const struct pg_down_view *down = &view->pg.down;
+    return down->clean_stop ||
+           (down->ends_by != LSN_NONE && down->ends_by <= fork && down->leftovers == FACT_FALSE);
+}
+
+/* May a timeline be continued after STEP_CHECK_ARCHIVE has ended with `code` (V2)? */
+bool gate_continues_timeline(const struct view *view, enum err_code code);
+/* Must a promotion ask the archive for its timelines, because etcd may have been set back (V3)? */
+bool gate_asks_archive(const struct view *view);
+/* Returns the highest timeline that a promotion must not use (V3). */
+uint32_t gate_used_timeline(const struct view *view, const struct plan_memory *memory);
+
+void gate_update_memory(struct view *view);

@@ -1,0 +1,64 @@
+#include "sidecar/core/rejoin/rejoin.h"
+
+#include <string.h>
+
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+/* For about as long, the former primary's slot keeps segments from being recycled anyway. */
+enum { RETURN_MS = 30 * 60 * 1000 };
+
+bool rejoin_follows_crash(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    bool clean = pg->down.clean_stop || pg->primary.shutdown_at != LSN_NONE ||
+                 (pg->dir == DATA_DIR_UNKNOWN && pg->down.stopped_as_asked);
+    return cluster_kind(view)->leader_is_primary && !pg->in_recovery && !clean;
+}
+
+/* In a pause, an administrator may start the server at any moment. After a failed start or recovery, the unsent
+ * WAL may be the cause, and would keep the successor down too. */
+bool rejoin_offers_wal(const struct view *view)
+{
+    bool intact = view->pg.dir == DATA_DIR_VALID || view->pg.dir == DATA_DIR_UNKNOWN;
+    return rejoin_follows_crash(view) && !view->policy.pause && intact &&
+           view->pg.start_failures == 0 && !view->pg.recovery_failed;
+}
+
+bool rejoin_fetches_wal(const struct view *view)
+{
+    const struct lease_holder *former = &view->dcs.holder;
+    return cluster_kind(view)->leader_is_primary && former->released &&
+           former->wal_token[0] != '\0' && view_peer(view, former->name) != NULL &&
+           view->pg.state == PG_UP && view->pg.in_recovery && !view->policy.pause;
+}
+
+/* A standby that is cascading or reads only the archive has no WAL sender here. */
+static bool has_rejoined(const struct view *view, const char *name)
+{
+    const struct walsender *sender = view_walsender(view, name);
+    const struct peer *peer = view_peer(view, name);
+    if (sender != NULL && sender->streaming)
+        return true;
+    return view_is_primary(view) && peer != NULL && peer->member.role == MEMBER_ROLE_REPLICA &&
+           view_peer_is_running(peer) && peer->member.timeline == view->pg.timeline.tli;
+}
+
+void rejoin_update_memory(struct view *view)
+{
+    const struct lease_holder *former = &view->dcs.holder;
+    char *rewinder = view->memory.rewinder;
+    if (view_other_leads(view) || has_rejoined(view, rewinder)) {
+        rewinder[0] = '\0';
+    } else if (!view->dcs.leader_exists && !view->lease.owns_key &&
+               strcmp(former->name, view->self) != 0) {
+        copy_member_name(rewinder, !former->released || former->crashed ? former->name : "");
+    }
+}
+
+bool rejoin_suspends_recycling(const struct view *view)
+{
+    return view->memory.rewinder[0] != '\0' && view->policy.use_rewind && view_is_primary(view) &&
+           view->memory.promoted_at.ms != 0 &&
+           mono_diff(view->now, view->memory.promoted_at) < RETURN_MS;
+}

@@ -1,0 +1,100 @@
+#include "sidecar/core/rejoin/remote.h"
+
+#include <string.h>
+
+bool is_remote_primary_name(const char *name)
+{
+    return strcmp(name, REMOTE_NAME) == 0;
+}
+
+bool remote_is_wal_source(const struct view *view)
+{
+    return view->policy.standby_cluster && !view_other_leads(view);
+}
+
+bool is_running_standby_leader(const struct view *view)
+{
+    return view->policy.standby_cluster && view_standby_is_running(view) && view_self_leads(view);
+}
+
+/* Once the guard has a fencing deadline, it lasts until the server exits and must be renewed. */
+bool standby_cluster_needs_no_deadline(const struct view *view)
+{
+    return view->policy.standby_cluster && !view->guard.has_deadline &&
+           !view->guard.fencing_suspended && !view_is_primary(view);
+}
+
+bool standby_leader_is_unfenced(const struct view *view)
+{
+    return standby_cluster_needs_no_deadline(view) && view->guard.connected &&
+           view_standby_is_running(view);
+}
+
+/* Until the stopped directory is inspected, in_recovery may miss a promotion that no probe saw. */
+bool cluster_demotion_in_progress(const struct view *view)
+{
+    return view->policy.standby_cluster && view->lease.owns_key &&
+           (!view->pg.in_recovery || view->pg.dir == DATA_DIR_UNKNOWN);
+}
+
+bool remote_history_is_needed(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!remote_is_wal_source(view) || !view->policy.remote_streams)
+        return false;
+    if (pg->state == PG_DOWN)
+        return pg->start_failures > 0;
+    return pg->standby.follow_stuck && is_remote_primary_name(pg->standby.upstream);
+}
+
+bool remote_can_be_copied(const struct view *view, bool basebackup)
+{
+    const struct policy *policy = &view->policy;
+    if (basebackup)
+        return policy->remote_streams;
+    return policy->remote_restores || (policy->remote_streams && !policy->remote_methods_unknown);
+}
+
+const char *remote_repair_objection(const struct view *view)
+{
+    if (view_distrusts_dcs(view))
+        return "etcd has been replaced or restored; see \"pgvigilctl doctor\"";
+    if (sync_lists_member(&view->dcs.sync, view->self))
+        return "/sync still names this member, so it may have commits that the remote lacks; "
+               "start another member of /sync, or run \"pgvigilctl failover\" for one outside it. "
+               "If no member has data, see docs/replication/standby-clusters.md";
+    return NULL;
+}
+
+bool remote_is_usable(const struct view *view, bool basebackup)
+{
+    return view->policy.standby_cluster && !view->policy.promoting &&
+           remote_can_be_copied(view, basebackup);
+}
+
+bool remote_reinit_is_due(const struct view *view)
+{
+    const struct admin_requests *requests = &view->requests;
+    return requests->reinit && requests->from_remote &&
+           remote_is_usable(view, requests->from_leader);
+}
+
+bool has_diverged_from_remote(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    const struct remote_view *remote = &view->remote;
+    if (!remote_history_is_needed(view) || remote->timeline.tli == 0 || pg->timeline.tli == 0 ||
+        remote->system_id != pg->system_id ||
+        !timeline_comparable(&remote->timeline, &pg->timeline))
+        return false;
+    /* A stopped primary's last record begins at its position, and must lie before the fork. */
+    lsn_t end = pg->position + (pg->down.was_primary ? 1 : 0);
+    return !timeline_contains(&remote->timeline, &pg->timeline, end);
+}
+
+bool initializes_standby_cluster(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    return view->policy.standby_cluster && dcs->reachable && !dcs->initialize_exists &&
+           !dcs->config_exists && view->pg.state == PG_DOWN && view->pg.dir == DATA_DIR_VALID;
+}

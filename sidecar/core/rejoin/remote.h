@@ -1,0 +1,43 @@
+#pragma once
+/*
+ * Standby clusters (docs/replication/standby-clusters.md): the leader stays in recovery and follows
+ * a server or an archive outside the cluster, called the remote.
+ */
+#include <stdbool.h>
+
+#include "sidecar/core/view/cluster_kind.h"
+#include "sidecar/core/view/view.h"
+
+/* The shutdown of a demoted primary waits this long for its WAL senders and its archiver (R1). */
+enum { REMOTE_DEMOTION_MS = 300000 };
+
+bool is_remote_primary_name(const char *name);
+/*
+ * This member gets its WAL and its data from the remote: no other member leads the standby cluster.
+ */
+bool remote_is_wal_source(const struct view *view);
+/* This member is the standby leader, and its server answers. */
+bool is_running_standby_leader(const struct view *view);
+/* Can this standby cluster member do without a fencing deadline? It can while its server is no
+ * primary and has no deadline yet, because a promotion requires one (R2). */
+bool standby_cluster_needs_no_deadline(const struct view *view);
+/* May this standby leader's server keep running when it gives up the leader key (R2)? */
+bool standby_leader_is_unfenced(const struct view *view);
+/* A primary is shutting down because the cluster was demoted. */
+bool cluster_demotion_in_progress(const struct view *view);
+/* The server cannot start or stream, so the remote must be asked for its timeline history. */
+bool remote_history_is_needed(const struct view *view);
+/* The local WAL has records that the remote primary lacks. False while that is not known. */
+bool has_diverged_from_remote(const struct view *view);
+/* Is there a host or a replica method to copy the remote from? `basebackup`: use no other method. */
+bool remote_can_be_copied(const struct view *view, bool basebackup);
+/* The same, and the cluster is not being promoted. */
+bool remote_is_usable(const struct view *view, bool basebackup);
+/* Why this member's data must not be rewound or replaced from the remote, or NULL (I2). */
+const char *remote_repair_objection(const struct view *view);
+/* Is a reinit pending that may copy the remote? One that was requested under another leader asked
+ * for that leader's data, and this member may by now have the last copy (I2). */
+bool remote_reinit_is_due(const struct view *view);
+/* A new standby cluster is being initialized from this member's existing data. Nothing is promoted,
+ * so the check for a replaced etcd does not apply (S6). */
+bool initializes_standby_cluster(const struct view *view);

@@ -1,0 +1,175 @@
+/* Rules for a standby cluster: its demotion, and the member that follows the remote. */
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/rules/rules.h"
+
+enum { STARTING_MS = 1000 }; /* a younger postmaster may not handle a reload yet */
+
+/* Stops the primary once standby_cluster is set, except during a pause (R1). */
+bool rule_demote_cluster(const struct view *view, struct decision *decision)
+{
+    if (!view->policy.standby_cluster || view->policy.promoting || view->policy.pause ||
+        !view_is_primary(view))
+        return false;
+    return set_decision(decision, ACT_DEMOTE_CLUSTER, "standby_cluster is set");
+}
+
+/* --- rewinding and cloning --- */
+
+static bool remote_lacks_needed_wal(const struct view *view)
+{
+    return view->pg.standby.wal_missing && is_remote_primary_name(view->pg.standby.upstream);
+}
+
+static bool repair_divergence(const struct view *view, struct decision *decision)
+{
+    const struct policy *policy = &view->policy;
+    bool failed = history_rewind_failed(view);
+    if (!failed && policy->use_rewind)
+        return set_decision(decision, ACT_REWIND,
+                            "the local timeline has diverged from that of the remote primary");
+    bool removes = failed ? policy->clone_on_rewind_failure : policy->clone_on_divergence;
+    if (!remote_can_be_copied(view, false) ||
+        (!removes && !(failed && history_may_move_data_aside(view))))
+        return false;
+    decision->keeps_data = !removes;
+    return set_decision(
+        decision, ACT_RECLONE,
+        "the local timeline has diverged from that of the remote primary and cannot be "
+        "rewound; the configuration allows a clone");
+}
+
+static bool repair_missing_wal(const struct view *view, struct decision *decision)
+{
+    const struct policy *policy = &view->policy;
+    bool removes = (policy->clone_on_divergence || policy->clone_on_rewind_failure) &&
+                   !view->pg.standby.archive && !view->memory.clone_unproven;
+    if (!remote_can_be_copied(view, false) || (!removes && !history_may_move_data_aside(view)))
+        return false;
+    decision->keeps_data = !removes;
+    return set_decision(decision, ACT_RECLONE,
+                        "the remote primary no longer has the WAL that this member needs, and the "
+                        "configuration allows a clone");
+}
+
+/* May this member be rewound or cloned from the remote? The standby leader may. Without a leader,
+ * so may a member that is not up, because it could never become the leader. */
+static bool may_rewind_or_clone(const struct view *view)
+{
+    bool stranded = !view->dcs.leader_exists && view->pg.state != PG_UP;
+    return (stranded || view_self_leads(view)) && !view_is_primary(view) &&
+           remote_repair_objection(view) == NULL;
+}
+
+static bool decide_repair(const struct view *view, struct decision *decision)
+{
+    if (!may_rewind_or_clone(view))
+        return false;
+    if (remote_reinit_is_due(view))
+        return set_decision(decision, ACT_RECLONE, "reinitialization was requested");
+    if (view->policy.pause || view->policy.promoting || !view->policy.remote_streams)
+        return false;
+    if (view->pg.down.rewinding || has_diverged_from_remote(view))
+        return repair_divergence(view, decision);
+    return remote_lacks_needed_wal(view) && repair_missing_wal(view, decision);
+}
+
+static bool no_member_has_data(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    if (view->pg.dir != DATA_DIR_EMPTY || dcs->leader_exists || dcs->initialize == 0 ||
+        view->policy.pause || sync_mode_is_active(&dcs->sync))
+        return false;
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (dcs->peers[i].has_key && dcs->peers[i].member.role != MEMBER_ROLE_UNINITIALIZED)
+            return false;
+    return true;
+}
+
+/* --- following --- */
+
+/* Should this member connect to the remote primary? Normally only the standby leader connects to
+ * the remote and uses its slot. A member that is too far behind to race, or is not consistent yet,
+ * has no other way to catch up. */
+static bool should_stream_from_remote(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    if (pg->state == PG_STARTING)
+        return mono_diff(view->now, pg->state_since) > STARTING_MS;
+    if (view_self_leads(view))
+        return true;
+    return !sync_mode_is_active(&view->dcs.sync) &&
+           pg->position + (lsn_t)view->policy.max_lag_on_failover < view->dcs.optime;
+}
+
+bool rule_follow_remote(const struct view *view, struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!remote_is_wal_source(view))
+        return false;
+    bool runs = view->guard.tree_alive && pg->in_recovery;
+    bool applies = decide_repair(view, decision);
+    if (!applies && no_member_has_data(view))
+        applies = set_decision(decision, ACT_CLONE, "no member of the standby cluster has data");
+    if (!applies && runs && !is_remote_primary_name(pg->standby.upstream) &&
+        should_stream_from_remote(view))
+        applies = set_decision(decision, ACT_FOLLOW, "%s",
+                               view_self_leads(view) ? "this member is the standby leader"
+                                                     : "the standby cluster has no leader");
+    if (applies)
+        copy_member_name(decision->peer, REMOTE_NAME);
+    return applies;
+}
+
+/* --- the standby leader --- */
+
+static const char *maintenance_reason(const struct view *view)
+{
+    if (view->dcs.sync.exists || view->dcs.confirmed_exists)
+        return "a standby cluster has no synchronous replication";
+    if (!view->dcs.config_exists)
+        return "the /config key does not exist in etcd yet";
+    if (view->pg.slots_differ)
+        return "replication slots need updating";
+    return history_key_is_outdated(view) ? "the timeline has changed" : NULL;
+}
+
+static bool decide_needs_reinit(const struct view *view, struct decision *decision,
+                                const char *what)
+{
+    decision->needs_reinit = true;
+    return set_decision(decision, ACT_WAIT, "standby leader; %s%s; run \"pgvigilctl reinit %s\"",
+                        what, history_no_space_text(view), view->self);
+}
+
+bool rule_standby_leader(const struct view *view, struct decision *decision)
+{
+    if (!is_running_standby_leader(view))
+        return false;
+    const char *due = maintenance_reason(view);
+    if (due != NULL)
+        return set_decision(decision, ACT_POST_PROMOTION, "%s", due);
+    if (view->policy.promoting)
+        return promotion_decide_wait(view, decision);
+    if (view->pg.standby.streaming)
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; streaming from the remote primary");
+    if (has_diverged_from_remote(view))
+        return decide_needs_reinit(
+            view, decision,
+            "the local timeline has diverged from that of the remote primary and "
+            "cannot be rewound");
+    if (remote_lacks_needed_wal(view))
+        return decide_needs_reinit(
+            view, decision, "the remote primary no longer has the WAL that this member needs");
+    if (view->remote.system_id != 0 && view->remote.system_id != view->pg.system_id)
+        return set_decision(decision, ACT_WAIT,
+                            "standby leader; the remote primary belongs to another cluster (system "
+                            "identifier %llu, expected %llu); correct standby_cluster.host",
+                            (unsigned long long)view->remote.system_id,
+                            (unsigned long long)view->pg.system_id);
+    return set_decision(decision, ACT_WAIT, "standby leader; %s",
+                        view->policy.remote_streams ? "not streaming from the remote primary"
+                                                    : "recovering from the archive");
+}

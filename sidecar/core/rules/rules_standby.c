@@ -1,0 +1,149 @@
+/* Rules for a running standby. */
+#include <string.h>
+
+#include "sidecar/core/election/candidate.h"
+#include "sidecar/core/operations/promotion.h"
+#include "sidecar/core/rejoin/cascade.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+static bool standby_up(const struct view *view)
+{
+    return view->pg.state == PG_UP && view->pg.in_recovery;
+}
+
+/* Resumes an interrupted promotion if this member holds the leader key and is still eligible. After
+ * its write of /sync only this member may lead; before it, giving up needs no repair (S4). */
+bool rule_promote(const struct view *view, struct decision *decision)
+{
+    char why[LIMIT_REASON];
+    if (!view_standby_is_running(view) || !view_needs_promotion(view) || !view_self_leads(view) ||
+        !candidate_is_eligible(view, why))
+        return false;
+    return set_decision(decision, ACT_PROMOTE,
+                        "this member holds the leader key and is still a standby");
+}
+
+bool rule_release_if_not_eligible(const struct view *view, struct decision *decision)
+{
+    char why[LIMIT_REASON];
+    /* A standby leader must be eligible only while the former primary's /sync or confirmed position
+     * is still in etcd. */
+    bool exempt = !cluster_kind(view)->leader_is_primary && !view->dcs.sync.exists &&
+                  !view->dcs.confirmed_exists;
+    if (!view_standby_is_running(view) || !view->lease.owns_key || exempt ||
+        candidate_is_eligible(view, why))
+        return false;
+    return set_decision(decision, ACT_RELEASE,
+                        "this member holds the leader key but cannot be promoted: %s", why);
+}
+
+/* Reloads a changed configuration on a standby that keeps failing to stream. Its upstream may have
+ * a new address, and can have WAL for it even without a leader or etcd. Requiring follow_stuck
+ * avoids a reload during an ordinary failover. */
+bool decide_upstream_reload(const struct view *view, struct decision *decision)
+{
+    const struct pg_view *pg = &view->pg;
+    if (!pg->standby.follow_stuck || !pg->pending_reload || pg->standby.upstream[0] == '\0')
+        return false;
+    return set_decision(decision, ACT_RELOAD,
+                        "not streaming from %s, and the configuration has changed",
+                        pg->standby.upstream);
+}
+
+/* Competes for the vacant leader key, unless replay is paused until a restart (replay_held). */
+bool rule_leader_race(const struct view *view, struct decision *decision)
+{
+    if (!view_standby_is_running(view) || view->pg.standby.replay_held || view->dcs.leader_exists ||
+        view->lease.owns_key)
+        return false;
+    (void)candidate_decide_leader_race(view, decision);
+    candidate_disconnect_to_vote(view, decision);
+    if (decision->action == ACT_WAIT)
+        (void)decide_upstream_reload(view, decision);
+    return true;
+}
+
+bool rule_rewind_running_standby(const struct view *view, struct decision *decision)
+{
+    if (!standby_up(view) || !view_other_leads(view) || view->policy.pause)
+        return false;
+    enum history_verdict verdict = history_compare_with_leader(view);
+    if (verdict == HISTORY_DIVERGED || verdict == HISTORY_DIVERGED_UNREPLAYED)
+        return history_decide_repair(view, decision, verdict);
+    if (history_decide_wal_missing(view, decision))
+        return true;
+    /* A refusal by another standby is no evidence about the leader's history. */
+    bool cascades = view->tags.replicatefrom[0] != '\0' &&
+                    strcmp(view->pg.standby.upstream, view->dcs.leader) != 0;
+    bool refused = view->pg.standby.starved && view->pg.standby.upstream_check == UPSTREAM_SERVES;
+    if (verdict == HISTORY_UNKNOWN && refused && !cascades)
+        return history_decide_repair(view, decision, verdict);
+    return false;
+}
+
+/* A standby changes its upstream by reloading primary_conninfo, without a restart. */
+bool rule_follow(const struct view *view, struct decision *decision)
+{
+    const char *upstream = cascade_own_upstream(view), *leader = view->dcs.leader;
+    if (!standby_up(view) || !view_other_leads(view) ||
+        strcmp(view->pg.standby.upstream, upstream) == 0)
+        return false;
+    if (upstream[0] == '\0')
+        return set_decision(decision, ACT_FOLLOW, "this member is tagged nostream");
+    if (view_peer(view, upstream) == NULL)
+        return set_decision(decision, ACT_WAIT,
+                            "%s is the leader, but its member key does not exist yet", leader);
+    copy_member_name(decision->peer, upstream);
+    if (strcmp(upstream, leader) != 0)
+        return set_decision(decision, ACT_FOLLOW, "the tag replicatefrom names %s", upstream);
+    if (strcmp(view->pg.standby.upstream, view->tags.replicatefrom) == 0 &&
+        view->pg.standby.upstream[0] != '\0')
+        return set_decision(decision, ACT_FOLLOW, "cannot stream from %s now, and %s is the leader",
+                            view->pg.standby.upstream, leader);
+    return set_decision(decision, ACT_FOLLOW, "%s is the leader", leader);
+}
+
+/*
+ * Restarts on request, to load copied replication slots, or because recovery is paused by
+ * parameters that are lower than on the primary.
+ */
+bool rule_restart(const struct view *view, struct decision *decision)
+{
+    bool held = standby_up(view) && view->pg.standby.replay_held && !view->policy.pause;
+    bool slots = view->pg.standby.slot_files_due && view_other_leads(view) && !view->policy.pause;
+    if (!(view->requests.restart || held || slots) || view->pg.state != PG_UP)
+        return false;
+    copy_member_name(decision->peer, cascade_own_upstream(view));
+    if (slots)
+        return set_decision(decision, ACT_RESTART,
+                            "PostgreSQL reads copied replication slots only at start");
+    if (!view->requests.restart)
+        return set_decision(
+            decision, ACT_RESTART,
+            "recovery is paused because parameter settings are lower than on the primary");
+    return set_decision(decision, ACT_RESTART, "a restart of PostgreSQL was requested");
+}
+
+bool rule_reload(const struct view *view, struct decision *decision)
+{
+    bool pending = view->pg.pending_reload && !view_just_promoted(view);
+    if (view->pg.state != PG_UP || !(view->requests.reload || pending))
+        return false;
+    return set_decision(decision, ACT_RELOAD, "%s",
+                        view->requests.reload
+                            ? "a reload was requested"
+                            : "the configuration files do not match the current settings and role");
+}
+
+/* Stops a standby whose restore_command hangs. Other rules start it again without that command, and
+ * its WAL is checked against the confirmed position before a promotion (S7). */
+bool rule_restore_stalled(const struct view *view, struct decision *decision)
+{
+    if (!view_restore_stalled(view))
+        return promotion_decide_enable_archive(view, decision);
+    return set_decision(decision, ACT_BYPASS_ARCHIVE,
+                        "restore_command has blocked recovery for %d ms",
+                        (int)view->pg.standby.restore_stalled_ms);
+}

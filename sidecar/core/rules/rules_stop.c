@@ -1,0 +1,60 @@
+/* Rules for a stop that the guard reported, or SIGTERM to a sidecar with its own guards (G2). */
+#include "sidecar/core/rules/rules.h"
+
+enum { EXIT_DELAY_MS = 2000 }; /* how long a stopped former primary delays its exit */
+
+/* Stopping the primary's container or pod causes a switchover. */
+bool rule_stop_primary(const struct view *view, struct decision *decision)
+{
+    if (!view->guard.stop_requested || !view_is_primary(view) || !view_holds_lease(view))
+        return false;
+    /* Release waiting commits before and during the checkpoint, too (S5). No standby is removed
+     * here, because that could leave no successor. */
+    if (rule_sync_wake(view, decision))
+        return true;
+    const struct peer *successor = view_ready_successor(view);
+    return set_decision(decision, ACT_HANDOVER, "shutdown was requested; %s%s",
+                        successor != NULL ? "ready to take over: "
+                                          : "no standby is ready to take over",
+                        successor != NULL ? successor->member.name : "");
+}
+
+/* A synchronous standby asks to be removed from /sync before a clean shutdown (S5). */
+bool rule_stop_standby(const struct view *view, struct decision *decision)
+{
+    if (!view->guard.stop_requested || !view->guard.tree_alive)
+        return false;
+    return set_decision(decision, ACT_LEAVE, "shutdown was requested");
+}
+
+bool rule_release_key_on_shutdown(const struct view *view, struct decision *decision)
+{
+    if (!view->guard.stop_requested || !view->lease.owns_key)
+        return false;
+    return set_decision(decision, ACT_RELEASE, "shutdown was requested and PostgreSQL is down");
+}
+
+/* Should a former primary still delay its exit? It does so for two reasons. The successor writes to
+ * etcd before its promotion, and losing the raft leader at that moment would delay it by an
+ * election. Also, kube-proxy routes clients here for about another second. While this node has its
+ * address, they are refused at once and can retry; afterwards their connections would hang. */
+static bool takeover_is_recent(const struct view *view)
+{
+    bool may_have_led = view->pg.down.was_primary || view->pg.dir == DATA_DIR_UNKNOWN;
+    return may_have_led && mono_diff(view->now, view->pg.state_since) < EXIT_DELAY_MS &&
+           (view->dcs.leader_exists || view_ready_successor(view) != NULL);
+}
+
+bool rule_shutdown_complete(const struct view *view, struct decision *decision)
+{
+    if (!view->guard.stop_requested)
+        return false;
+    if (view->memory.handed_over)
+        return set_decision(decision, ACT_WAIT, "stopped");
+    if (takeover_is_recent(view))
+        return set_decision(
+            decision, ACT_WAIT,
+            "PostgreSQL is down; delaying exit while clients may still be routed here");
+    return set_decision(decision, ACT_STOPPED,
+                        "PostgreSQL is down and this member does not hold the leader key");
+}

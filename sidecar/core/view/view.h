@@ -1,0 +1,316 @@
+#pragma once
+/*
+ * The input of decide(): one observation of the member and the cluster, taken at `now`. It is plain
+ * data, without pointers to live objects or access to a clock. Unless noted otherwise, the
+ * positions of other members are the last ones read from etcd. view_struct.h explains the lists of
+ * fields.
+ */
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "base/instant.h"
+#include "base/limits.h"
+#include "cluster/lease.h"
+#include "cluster/tags.h"
+#include "sidecar/core/view/view_dcs.h"
+#include "sidecar/core/view/view_drain.h"
+#include "sidecar/core/view/view_pg.h"
+#include "sidecar/core/view/view_struct.h"
+
+#define GUARD_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
+    FIELD(bool, connected)                                                                         \
+    FIELD(bool, dead) /* the guard process has died, so the sidecar must kill its process tree */  \
+    /* A PostgreSQL process runs or may run; false only once the guard reports none (G1). */       \
+    FIELD(bool, tree_alive)                                                                        \
+    /* all of those processes are exiting and cannot run code any more (G1) */                     \
+    FIELD(bool, exiting)                                                                           \
+    /* not connected: the guard and all its processes exited with their container */               \
+    FIELD(bool, gone)                                                                              \
+    FIELD(bool, has_deadline)                                                                      \
+    FIELD(struct mono, deadline)                                                                   \
+    /* the deadline is suspended until the sidecar sets a new one (L8) */                          \
+    FIELD(bool, fencing_suspended, "lifted")                                                       \
+    /* with create_revision, identifies the leader key that the guard runs under (L7); 0: none */  \
+    FIELD(int64_t, lease_id)                                                                       \
+    FIELD(int64_t, create_revision)                                                                \
+    FIELD(bool, stop_requested)   /* G2, or SIGTERM to a sidecar that started its own guards */    \
+    FIELD(bool, watchdog_failed)  /* the watchdog is required and does not work (G4) */            \
+    FIELD(bool, watchdog_unarmed) /* the watchdog is required and is not armed now (G4) */
+struct guard_view {
+    VIEW_MEMBERS(GUARD_VIEW_FIELDS)
+};
+
+/* The settings that decisions depend on. */
+#define POLICY_FIELDS(FIELD, TEXT, LIST)                                                                   \
+    FIELD(int64_t, ttl_ms)                                                                                 \
+    FIELD(bool, cpu_limited)                                                                               \
+    FIELD(bool, sync_on)     /* synchronous_mode: on or quorum */                                          \
+    FIELD(bool, sync_quorum) /* synchronous_mode: quorum */                                                \
+    FIELD(bool, sync_strict)                                                                               \
+    FIELD(int, sync_count) /* synchronous_node_count */                                                    \
+    FIELD(int64_t, max_lag_on_failover)                                                                    \
+    FIELD(bool, check_timeline)                                                                            \
+    FIELD(int64_t, max_lag_on_syncnode) /* <= 0: off */                                                    \
+    FIELD(bool, remote_apply)           /* synchronous_commit is configured as remote_apply */             \
+    FIELD(bool, pause)                                                                                     \
+    FIELD(bool, failsafe)                                                                                  \
+    FIELD(bool, use_rewind)                                                                                \
+    FIELD(bool, clone_on_divergence) /* remove_data_directory_on_diverged_timelines */                     \
+    FIELD(bool, clone_on_rewind_failure)                                                                   \
+    FIELD(bool, auto_reclone) /* otherwise, move unusable data aside and clone */                          \
+    FIELD(int64_t, primary_start_timeout_ms)                                                               \
+    FIELD(int64_t, primary_stop_timeout_ms) /* 0: not set */                                               \
+    /* primary_stall_timeout; 0: a stalled leader is not replaced */                                       \
+    FIELD(int64_t, stall_timeout_ms)                                                                       \
+    FIELD(bool, pre_promote)        /* the script is configured */                                         \
+    FIELD(bool, before_stop)        /* the script is configured */                                         \
+    FIELD(int64_t, pooler_pause_ms) /* 0: this member accepts no poolers */                                \
+    FIELD(bool, standby_cluster)    /* set in /config; rules use core/view/cluster_kind.h */               \
+    FIELD(bool, remote_streams)     /* standby_cluster has a host to stream from */                        \
+    FIELD(bool, remote_archive)     /* standby_cluster has a restore_command */                            \
+    FIELD(bool, remote_restores)    /* standby_cluster has a replica method with no_leader */              \
+    /* This member's file defines none of standby_cluster's replica methods. */                            \
+    FIELD(bool, remote_methods_unknown)                                                                    \
+    /* standby_cluster was removed, and applies only until the promotion (core/operations/promotion.h). */ \
+    FIELD(bool, promoting)                                                                                 \
+    FIELD(bool, may_bootstrap) /* the configuration has a bootstrap section, or default initdb */          \
+    FIELD(bool, clone_without_leader) /* a replica method has no_leader */
+struct policy {
+    VIEW_MEMBERS(POLICY_FIELDS)
+};
+
+/* The response of a standby cluster's remote primary; all zero if there is none. */
+#define REMOTE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                      \
+    FIELD(uint64_t, system_id)                                                                     \
+    FIELD(struct timeline, timeline)
+struct remote_view {
+    VIEW_MEMBERS(REMOTE_VIEW_FIELDS)
+};
+
+#define POOLERS_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(unsigned, registered)                                                                    \
+    FIELD(int64_t, paused) /* ID of the pause that all poolers have acknowledged; 0: none */
+struct poolers_view {
+    VIEW_MEMBERS(POOLERS_VIEW_FIELDS)
+};
+
+/* Requests that an administrator made through the REST API. Each is kept until it is done. */
+#define ADMIN_REQUESTS_FIELDS(FIELD, TEXT, LIST)                                                   \
+    FIELD(bool, restart) /* also starts PostgreSQL if it is down */                                \
+    /* Time allowed for that start before a failover; 0: use primary_start_timeout. */             \
+    FIELD(int64_t, start_timeout_ms)                                                               \
+    FIELD(bool, reload)                                                                            \
+    FIELD(bool, reinit)                                                                            \
+    FIELD(bool, from_leader)    /* the reinit ignores members tagged clonefrom */                  \
+    FIELD(bool, from_remote)    /* the reinit was requested to copy a standby cluster's remote */  \
+    FIELD(bool, reinit_trusted) /* etcd was trusted when the reinit was requested (S6) */          \
+    FIELD(bool, reinit_was_up)  /* the server was running then */                                  \
+    FIELD(bool, reinit_emptied) /* the data that it was meant to replace is gone */                \
+    TEXT(reinit_canceled, 128)  /* why the last reinit was dropped; "": it was not */              \
+    FIELD(bool, accept_loss)    /* promote this member without waiting for further WAL */          \
+    /* "pgvigilctl accept" was run on an empty etcd: initialize it from this member's data. */     \
+    FIELD(bool, claim)
+struct admin_requests {
+    VIEW_MEMBERS(ADMIN_REQUESTS_FIELDS)
+};
+
+/*
+ * Retry backoff for a standby that did not confirm WAL in time while it was joining /sync, or that
+ * failed as a member of /sync. Commits wait during each attempt to add it.
+ */
+#define SYNC_BACKOFF_FIELDS(FIELD, TEXT, LIST)                                                     \
+    TEXT(name, LIMIT_NAME)                                                                         \
+    FIELD(unsigned, times)       /* consecutive failures */                                        \
+    FIELD(lsn_t, goal)           /* retry at once when the standby has flushed this position */    \
+    FIELD(struct mono, retry_at) /* otherwise retry no earlier than this */
+struct sync_backoff {
+    VIEW_MEMBERS(SYNC_BACKOFF_FIELDS)
+};
+
+/* State of cascading replication from the member named by `replicatefrom` (core/rejoin/cascade.h). */
+#define CASCADE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                   \
+    /* Keep streaming from that member until this time, even if it receives no WAL itself. */      \
+    FIELD(struct mono, grace_until)                                                                \
+    /* The replicatefrom member did not supply WAL; follow the leader until this time. */          \
+    FIELD(struct mono, detour_until)
+struct cascade_memory {
+    VIEW_MEMBERS(CASCADE_MEMORY_FIELDS)
+};
+
+/* State of manual operations while the cluster is paused (core/operations/pause.h). */
+#define PAUSE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                     \
+    /* PostgreSQL was not up during a pause, so an unmanaged server may be running */              \
+    FIELD(bool, exposed)                                                                           \
+    /* An unmanaged server was stopped or ruled out at a time when no new one could start. */      \
+    FIELD(bool, checked)                                                                           \
+    FIELD(bool, leaderless) /* no member has held the leader key since the cluster was paused */   \
+    FIELD(bool, stays_down) /* the key was released for a server that was already down */          \
+    /* the last leader was asked to restart, and may acquire the key in pause */                   \
+    FIELD(bool, reclaims)                                                                          \
+    /* An unmanaged primary is not replaced by a standby before this time. */                      \
+    FIELD(struct mono, restart_until)
+struct pause_memory {
+    VIEW_MEMBERS(PAUSE_MEMORY_FIELDS)
+};
+
+enum replay_stall {
+    REPLAY_STALL_NONE,
+    REPLAY_STALL_HELD,   /* paused, or blocked by a query; a promotion would resume it */
+    REPLAY_STALL_HUNG,   /* the next record has arrived but is not replayed */
+    REPLAY_STALL_NO_WAL, /* the next record does not arrive although the leader is alive */
+    REPLAY_STALL_DIVERGED,
+};
+
+/* Tracks the progress of WAL replay (core/health/replay_stall.h). */
+#define REPLAY_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                    \
+    FIELD(enum replay_stall, stall)                                                                \
+    FIELD(lsn_t, stalled_at)                                                                       \
+    FIELD(bool, left_behind) /* REPLAY_STALL_NO_WAL, although WAL is available to replay */        \
+    FIELD(lsn_t, seen)       /* the last observed replay position */                               \
+    FIELD(struct mono, since)                                                                      \
+    FIELD(bool, has_record) /* a complete record follows the replay position */                    \
+    /* WAL is overdue; `renewal` and `optime` hold the leader's progress at that moment. */        \
+    FIELD(bool, overdue)                                                                           \
+    FIELD(int64_t, renewal)                                                                        \
+    FIELD(lsn_t, optime)
+struct replay_memory {
+    VIEW_MEMBERS(REPLAY_MEMORY_FIELDS)
+};
+
+/* State that this process keeps between cycles, mostly the results of its own actions. */
+#define MEMORY_FIELDS(FIELD, TEXT, LIST)                                                           \
+    FIELD(struct replay_memory, replay)                                                            \
+    FIELD(unsigned, rewinds) /* rewinds since the leader changed or this member last streamed */   \
+    FIELD(struct pause_memory, pause)                                                              \
+    FIELD(struct promotion_memory, promotion)                                                      \
+    FIELD(struct cascade_memory, cascade)                                                          \
+    FIELD(bool, rewind_failed) /* pg_rewind has failed since the leader changed */                 \
+    /* pg_rewind succeeded or found nothing to do, with the current leader */                      \
+    FIELD(bool, rewind_checked)                                                                    \
+    FIELD(bool, clone_unproven)    /* this member was cloned and has not streamed since */         \
+    FIELD(bool, handed_over)       /* the guard was told that the requested stop may go on */      \
+    FIELD(struct mono, started_at) /* start time of this process */                                \
+    /* after a failsafe acknowledgement, do not acquire the leader key until then (L6) */          \
+    FIELD(struct mono, failsafe_ack_until, "promised_until")                                       \
+    TEXT(failsafe_ack_to, LIMIT_NAME, "promised_to")                                               \
+    /* V2, until the next start. True: the archive has no later WAL. False: it has, or the */      \
+    /* start as primary has failed. */                                                             \
+    FIELD(enum fact, may_resume)                                                                   \
+    /* since when a peer has been starting while this standby races; 0: none is */                 \
+    FIELD(struct mono, rival_starts_since)                                                         \
+    /* V3: a primary has written to etcd since this process first read it, at that revision */     \
+    FIELD(bool, saw_primary)                                                                       \
+    FIELD(int64_t, primary_revision)                                                               \
+    TEXT(former_stall, MEMBER_STALL_MAX) /* the cause of the last stall of another leader (H1) */  \
+    FIELD(struct mono, former_stall_at)  /* when it was last reported */                           \
+    FIELD(struct mono, own_stall_at)     /* this member last was a stalled leader; 0: never */     \
+    FIELD(bool, stalled_in_turn)         /* the other leader's stall came soon after that */       \
+    FIELD(struct mono, no_primary_since) /* 0: the cluster has a primary */                        \
+    FIELD(struct mono, promoted_at)      /* this member's last promotion; 0: none */               \
+    TEXT(rewinder, LIMIT_NAME)           /* the former primary, while it may need a rewind (W2) */ \
+    FIELD(struct mono, wal_searched_at)  /* the end of the last ACT_READ_WAL; 0: none */           \
+    FIELD(struct mono, pre_promote_failed_at) /* 0: never */                                       \
+    /* when adding a synchronous standby last failed */                                            \
+    FIELD(struct mono, sync_add_failed_at, "grow_failed_at")                                       \
+    LIST(struct sync_backoff, backoffs, LIMIT_MEMBERS, n_backoffs, "late")                         \
+    /* standbys that failed in /sync, and replace no other until retry_at */                       \
+    LIST(struct sync_backoff, failed, LIMIT_MEMBERS, n_failed)
+struct memory {
+    VIEW_MEMBERS(MEMORY_FIELDS)
+};
+
+#define VIEW_FIELDS(FIELD, TEXT, LIST)                                                             \
+    FIELD(struct mono, now)                                                                        \
+    FIELD(bool, no_time_jump, "clear_head") /* the event loop ran on time and no clock jumped */   \
+    TEXT(self, LIMIT_NAME)                                                                         \
+    FIELD(struct tags, tags)                                                                       \
+    FIELD(bool, accept_restored) /* an administrator accepted a replaced or restored etcd (S6) */  \
+    FIELD(struct pg_view, pg)                                                                      \
+    FIELD(struct guard_view, guard)                                                                \
+    FIELD(struct lease, lease)                                                                     \
+    FIELD(struct dcs_view, dcs, "store")                                                           \
+    FIELD(struct poolers_view, poolers)                                                            \
+    FIELD(struct remote_view, remote)                                                              \
+    FIELD(struct drain_view, drain)                                                                \
+    FIELD(struct policy, policy)                                                                   \
+    FIELD(struct admin_requests, requests, "orders")                                               \
+    FIELD(struct memory, memory)
+struct view {
+    VIEW_MEMBERS(VIEW_FIELDS)
+};
+
+/* Discards the state that applies only to the previous leader. */
+void memory_forget_leader(struct memory *memory);
+
+/* This process owns the leader key, and its lease is valid now. */
+bool view_holds_lease(const struct view *view);
+bool view_is_primary(const struct view *view); /* PostgreSQL may accept writes */
+/* The server is a standby that gives no session, but whose WAL is known from its files (V1). */
+bool view_standby_is_closed(const struct view *view);
+/* The server is a running standby whose WAL is known, with or without a session. */
+bool view_standby_is_running(const struct view *view);
+/* The server is a standby, and this cluster's leader must be a primary. */
+bool view_needs_promotion(const struct view *view);
+/* The leader key exists in etcd, and this process owns it. */
+bool view_self_leads(const struct view *view);
+/* The leader key exists and names another member. */
+bool view_other_leads(const struct view *view);
+/* Processes remain, but none can ever commit again: all are exiting, or the shutdown checkpoint is
+ * written (G1). That is enough to release the key, and not enough to touch the data directory. */
+bool view_cannot_commit(const struct view *view);
+/*
+ * A /failover request exists and is due. As in Patroni, a scheduled request is not carried out
+ * while the cluster is paused.
+ */
+bool view_failover_due(const struct view *view);
+/*
+ * This primary's leader key is gone, but no other member may acquire it. Either every member of
+ * /failsafe has acknowledged this primary (L6), or fencing is suspended and the holder record
+ * belongs to that suspension (L8).
+ */
+bool view_may_reacquire_key(const struct view *view);
+const struct peer *view_peer(const struct view *view, const char *name); /* NULL when unknown */
+/* Another member holds the leader key and runs as primary or standby leader. */
+bool view_leader_is_primary(const struct view *view);
+/* A Patroni member runs as primary, and the last pgvigil leader's records are still in etcd. */
+bool view_has_stale_leader_records(const struct view *view);
+/*
+ * Returns the member to take a base backup from. Members tagged `clonefrom` that stream on the
+ * leader's timeline are preferred: the one named by `replicatefrom`, or else the most advanced. If
+ * there is none, the source is the leader.
+ */
+const char *view_clone_source(const struct view *view);
+const struct walsender *view_walsender(const struct view *view, const char *name);
+/* etcd does not match the state file, or that file cannot be read (S6). This member must not lead
+ * until an administrator has accepted the etcd cluster. */
+bool view_distrusts_dcs(const struct view *view);
+/* The local timeline history contains the confirmed position, and local WAL reaches it (S7). */
+bool view_has_confirmed_wal(const struct view *view);
+/*
+ * The local history contains the confirmed position, but the last checkpoint of this stopped
+ * primary lies before it. The WAL after the checkpoint has not been read yet, and may reach the
+ * position.
+ */
+bool view_may_have_confirmed_wal(const struct view *view);
+/* pre_promote failed within the last ttl. Meanwhile the leader key is left to the other
+ * candidates. */
+bool view_pre_promote_failed(const struct view *view);
+/*
+ * This member was just promoted. Work that is not urgent must not compete with the first commits
+ * for the disk.
+ */
+bool view_just_promoted(const struct view *view);
+/* Milliseconds until view_just_promoted() turns false; 0 if it is false already. */
+int64_t view_just_promoted_left_ms(const struct view *view);
+/* The peer's server accepts sessions, or is a standby that has published its WAL without (V1). */
+bool view_peer_is_running(const struct peer *peer);
+/* Is the peer a running, eligible standby that is in /sync or, without /sync, has little lag? */
+bool view_peer_can_take_over(const struct view *view, const struct peer *peer);
+const struct peer *view_ready_successor(const struct view *view);
+/* This member may be promoted next, and the archive may have commits that it lacks (I2). */
+bool view_needs_archive(const struct view *view);
+/* This member needs the archive, and restore_command makes its server exit. */
+bool view_archive_blocks_promotion(const struct view *view);
+/* restore_command has blocked recovery for so long that a restart without it is due. */
+bool view_restore_stalled(const struct view *view);

@@ -1,0 +1,52 @@
+#pragma once
+/*
+ * Part of the view (core/view/view.h): the WAL that a standby leader may still lack before its promotion
+ * (core/operations/promotion.h). The zero values mean "not observed".
+ */
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "cluster/lsn.h"
+#include "sidecar/core/view/view_struct.h"
+
+/* If the remote has several hosts, the highest value among them is used. */
+enum remote_answer {
+    REMOTE_UNASKED,
+    REMOTE_UNREACHABLE, /* unreachable, or it shares no history with this cluster */
+    REMOTE_IS_STANDBY,
+    REMOTE_REFUSES, /* it is running, but its position is unknown */
+    REMOTE_IS_PRIMARY,
+};
+
+enum archive_verdict {
+    ARCHIVE_UNCHECKED,
+    ARCHIVE_HAS_MORE,
+    ARCHIVE_HAS_GAP,
+    ARCHIVE_FAILS,
+    ARCHIVE_UNPROVEN, /* the archive delivers no file at all */
+    ARCHIVE_ENDS,
+};
+
+#define DRAIN_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
+    FIELD(enum remote_answer, remote)                                                              \
+    FIELD(lsn_t, remote_end) /* the remote's position when it first answered */                    \
+    FIELD(enum archive_verdict, archive)                                                           \
+    FIELD(int64_t, idle_ms)    /* time since this member's position last changed */                \
+    FIELD(int64_t, stalled_ms) /* time since the position changed or a check made progress */
+struct drain_view {
+    VIEW_MEMBERS(DRAIN_VIEW_FIELDS)
+};
+
+#define PROMOTION_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                 \
+    /* create_revision of the leader key under which the wait for WAL ended; 0: none */            \
+    FIELD(int64_t, cleared_for)                                                                    \
+    FIELD(bool, complete) /* the wait ended with proof that no archive has more WAL */             \
+    /* At the last leader race, /sync did not guarantee that this member had all commits. */       \
+    FIELD(bool, outside_sync)                                                                      \
+    /* This data ran as the primary, and no other member has held the leader key since. */         \
+    FIELD(bool, last_primary)                                                                      \
+    /* At the last leader race, /failover had not been written together with a release. */         \
+    FIELD(bool, no_handover)
+struct promotion_memory {
+    VIEW_MEMBERS(PROMOTION_MEMORY_FIELDS)
+};

@@ -1,0 +1,167 @@
+/* The search for the end of an archive, against archives that are described by their file names. */
+#include "sidecar/core/operations/archive_end.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "tests/unit/support/suite.h"
+
+enum { SEGMENT = 16 << 20, POSITION = 5 * SEGMENT + 4096 };
+
+#define FILE_4 "000000010000000000000004"
+#define FILE_5 "000000010000000000000005"
+#define FILE_6 "000000010000000000000006"
+#define FILE_7 "000000010000000000000007"
+
+static const struct archive {
+    const char *same, *new; /* files that equal the local ones, and others */
+    const char *failing;    /* exits with another status than a missing file */
+    const char *hanging;
+    lsn_t fork;
+    bool vouched, streams;
+    enum archive_verdict verdict;
+} archives[] = {
+    { .same = FILE_4, .verdict = ARCHIVE_ENDS },
+    { .same = FILE_5, .verdict = ARCHIVE_ENDS },
+    { .same = "000000010000000000000002", .verdict = ARCHIVE_ENDS },
+    { .verdict = ARCHIVE_UNPROVEN },
+    { .vouched = true, .verdict = ARCHIVE_ENDS },
+    { .same = FILE_4, .new = FILE_5, .verdict = ARCHIVE_HAS_MORE },
+    { .new = FILE_5, .streams = true, .verdict = ARCHIVE_ENDS },
+    { .same = FILE_5, .new = FILE_6, .verdict = ARCHIVE_HAS_MORE },
+    { .same = FILE_5, .new = FILE_7, .verdict = ARCHIVE_HAS_GAP },
+    { .same = FILE_5, .failing = FILE_6, .verdict = ARCHIVE_FAILS },
+    { .same = FILE_5, .hanging = FILE_6, .vouched = true, .verdict = ARCHIVE_FAILS },
+    { .same = FILE_4,
+      .new = "00000002.history",
+      .fork = POSITION + 8,
+      .verdict = ARCHIVE_HAS_MORE },
+    { .same = FILE_4, .new = "00000002.history", .fork = POSITION - 8, .verdict = ARCHIVE_ENDS },
+    { .same = FILE_4, .new = "00000002.history", .fork = POSITION, .verdict = ARCHIVE_ENDS },
+    { .same = FILE_4,
+      .new = "00000002.history 000000020000000000000005",
+      .fork = POSITION,
+      .verdict = ARCHIVE_HAS_MORE },
+    { .same = FILE_4, .new = "00000002.history", .verdict = ARCHIVE_FAILS },
+};
+
+static bool lists(const char *names, const char *name)
+{
+    return names != NULL && strstr(names, name) != NULL;
+}
+
+static struct fetch fetch_from(const struct archive *archive, const struct archive_end *search)
+{
+    char name[WAL_NAME_MAX];
+    archive_end_next_file(search, name);
+    if (lists(archive->hanging, name))
+        return (struct fetch){ .outcome = FETCH_BROKEN };
+    if (lists(archive->same, name))
+        return (struct fetch){ .outcome = FETCH_SAME };
+    if (lists(archive->new, name))
+        return (struct fetch){ FETCH_NEW, .fork = { .tli = archive->fork != LSN_NONE,
+                                                    .switch_at = archive->fork } };
+    return (struct fetch){ FETCH_NOTHING, .status = lists(archive->failing, name) ? 2 : 1 };
+}
+
+static struct archive_end new_search(const struct archive *archive)
+{
+    return (struct archive_end){ .timeline = { .tli = 1 },
+                                 .position = POSITION,
+                                 .segment_size = SEGMENT,
+                                 .remote_confirmed = archive->vouched,
+                                 .streams = archive->streams };
+}
+
+/* The first `outage` fetches fail like those of missing files. */
+static enum archive_verdict search_in(const struct archive *archive, int outage)
+{
+    struct archive_end search = new_search(archive);
+    enum archive_verdict verdict = ARCHIVE_UNCHECKED;
+    for (int fetches = 0; verdict == ARCHIVE_UNCHECKED; fetches++) {
+        const struct fetch fetch =
+            fetch_from(fetches < outage ? &(struct archive){ .same = NULL } : archive, &search);
+        verdict = archive_end_handle_fetch(&search, &fetch);
+    }
+    return verdict;
+}
+
+START_TEST(verdicts)
+{
+    ck_assert_int_eq(search_in(&archives[_i], 0), archives[_i].verdict);
+}
+END_TEST
+
+START_TEST(an_outage_is_not_the_end)
+{
+    const struct archive archive = { .same = FILE_4, .new = FILE_5 };
+    ck_assert_int_ne(search_in(&archive, _i), ARCHIVE_ENDS);
+}
+END_TEST
+
+START_TEST(earlier_segments_belong_to_earlier_timelines)
+{
+    char name[WAL_NAME_MAX];
+    struct archive_end search = new_search(&archives[0]);
+    search.timeline = (struct timeline){ .tli = 2, .n = 1 };
+    search.timeline.entries[0] = (struct timeline_entry){ .tli = 1, .switch_at = POSITION - 8 };
+    ck_assert_str_eq(archive_end_next_file(&search, name), "000000020000000000000005");
+    search.stage = STAGE_EARLIER_SEGMENT;
+    search.missing = 5;
+    ck_assert_str_eq(archive_end_next_file(&search, name), FILE_4);
+}
+END_TEST
+
+/* Every later timeline descends from another one than ours, so recovery can follow none. */
+START_TEST(skips_a_bounded_number_of_unrelated_timelines)
+{
+    const struct fetch unrelated = { FETCH_NEW, .fork = { .tli = 2, .switch_at = POSITION + 8 } };
+    char name[WAL_NAME_MAX];
+    struct archive_end search = new_search(&archives[0]);
+    search.timeline.tli = 3;
+    search.stage = STAGE_HISTORY;
+    for (int i = 1; i < 64; i++)
+        ck_assert_int_eq(archive_end_handle_fetch(&search, &unrelated), ARCHIVE_UNCHECKED);
+    ck_assert_str_eq(archive_end_next_file(&search, name), "00000043.history");
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &unrelated), ARCHIVE_UNPROVEN);
+}
+END_TEST
+
+START_TEST(tries_a_bounded_number_of_earlier_segments)
+{
+    const struct fetch nothing = { FETCH_NOTHING, .status = 1 };
+    struct archive_end search = new_search(&archives[0]);
+    search.stage = STAGE_EARLIER_SEGMENT;
+    search.missing = 100;
+    search.position = search.missing * SEGMENT;
+    for (int i = 1; i < 16; i++)
+        ck_assert_int_eq(archive_end_handle_fetch(&search, &nothing), ARCHIVE_UNCHECKED);
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &nothing), ARCHIVE_UNPROVEN);
+}
+END_TEST
+
+START_TEST(another_exit_status_in_the_recheck_is_a_failure)
+{
+    struct archive_end search = new_search(&archives[0]);
+    while (search.stage != STAGE_RECHECK) {
+        const struct fetch fetch = fetch_from(&archives[0], &search);
+        ck_assert_int_eq(archive_end_handle_fetch(&search, &fetch), ARCHIVE_UNCHECKED);
+    }
+    const struct fetch failure = fetch_from(&(struct archive){ .failing = FILE_5 }, &search);
+    ck_assert_int_eq(archive_end_handle_fetch(&search, &failure), ARCHIVE_FAILS);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/archive_end");
+    TCase *tests = tcase_create("archive_end");
+    tcase_add_loop_test(tests, verdicts, 0, sizeof(archives) / sizeof(archives[0]));
+    tcase_add_loop_test(tests, an_outage_is_not_the_end, 0, 10);
+    tcase_add_test(tests, earlier_segments_belong_to_earlier_timelines);
+    tcase_add_test(tests, skips_a_bounded_number_of_unrelated_timelines);
+    tcase_add_test(tests, tries_a_bounded_number_of_earlier_segments);
+    tcase_add_test(tests, another_exit_status_in_the_recheck_is_a_failure);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}

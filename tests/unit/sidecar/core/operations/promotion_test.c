@@ -1,0 +1,314 @@
+/* A promotion gives up no WAL without evidence or an administrator's consent. */
+#include "sidecar/core/operations/promotion.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "../../support/view_stub.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rejoin/remote.h"
+
+#include "tests/unit/support/suite.h"
+
+static struct view view;
+
+static void leads_as_standby(void)
+{
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    view.pg.n_walsenders = 0;
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view.dcs.confirmed_exists = false;
+}
+
+static void promoting(bool streams, bool archive)
+{
+    leads_as_standby();
+    copy_member_name(view.pg.standby.upstream, REMOTE_NAME);
+    view.policy.standby_cluster = view.policy.promoting = true;
+    view.policy.remote_streams = streams;
+    view.policy.remote_archive = archive;
+}
+
+static bool is_blocked(void)
+{
+    struct alarms alarms = { 0 };
+    promotion_raise_alarm(&alarms, &view);
+    return alarm_active(&alarms, ALARM_PROMOTION_BLOCKED);
+}
+
+START_TEST(only_the_end_of_the_archive_counts)
+{
+    promoting(false, true);
+    view.drain.archive = (enum archive_verdict)_i;
+    ck_assert(!is_blocked());
+    view.drain.stalled_ms = 60000;
+    DECIDES(&view, "standby-leader", ACT_WAIT);
+    ck_assert(is_blocked() == (_i != ARCHIVE_ENDS));
+    ck_assert(promotion_update_memory(&view) == (_i == ARCHIVE_ENDS));
+    view.requests.accept_loss = true;
+    (void)promotion_update_memory(&view);
+    ck_assert(promotion_wait_is_over(&view));
+}
+END_TEST
+
+START_TEST(waits_for_what_the_remote_has)
+{
+    promoting(true, false);
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_REFUSES;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_UNREACHABLE;
+    view.pg.standby.streaming = true;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_IS_STANDBY;
+    view.drain.remote_end = view.pg.position + 1;
+    ck_assert(!promotion_update_memory(&view));
+    view.pg.position++;
+    view.policy.remote_archive = true;
+    ck_assert(!promotion_update_memory(&view));
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+/* Nothing is known of an archive that the cluster's own restore_command reads. */
+START_TEST(a_lost_remote_is_not_waited_for)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_UNREACHABLE;
+    ck_assert(promotion_update_memory(&view));
+    view.policy.standby_cluster = view.policy.promoting = false;
+    ck_assert(view_needs_archive(&view));
+}
+END_TEST
+
+START_TEST(waits_for_a_member_with_more_wal)
+{
+    promoting(false, true);
+    view.drain.archive = ARCHIVE_ENDS;
+    struct member *other = &view_edit_peer(&view, "b")->member;
+    other->receive_lsn = view.pg.position + 1;
+    other->streaming = false;
+    ck_assert(!promotion_update_memory(&view));
+    struct decision decision = DECIDES(&view, "standby-leader", ACT_WAIT);
+    SAYS(decision, "b has more WAL");
+    view.pg.n_walsenders = 0;
+    view_ask_failover(&view, "a", "b"); /* as the alarm says */
+    DECIDES(&view, "switchover", ACT_HANDOVER);
+    view.dcs.failover.exists = false;
+    view.pg.position++;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(consent_and_evidence_end_with_the_key_or_a_demotion)
+{
+    promoting(false, true);
+    view.requests.accept_loss = true;
+    ck_assert(promotion_update_memory(&view));
+    if (_i == 0)
+        view.lease.owns_key = false;
+    else
+        view.policy.promoting = false;
+    ck_assert(!promotion_update_memory(&view));
+    ck_assert(!promotion_wait_is_over(&view) && !view.requests.accept_loss);
+}
+END_TEST
+
+START_TEST(a_primary_is_not_demoted_for_a_leftover_copy)
+{
+    view_of_leader(&view);
+    view.policy.standby_cluster = view.policy.promoting = true;
+    ck_assert(promotion_is_done(&view));
+    ck_assert_int_ne(decide(&view).action, ACT_DEMOTE_CLUSTER);
+    view.pg.state = PG_STARTING; /* its role is not known yet */
+    ck_assert(!promotion_is_done(&view));
+}
+END_TEST
+
+START_TEST(an_asynchronous_failover_keeps_restore_command)
+{
+    leads_as_standby();
+    view.pg.standby.restore_stalled_ms = 60000;
+    DECIDES(&view, "promote", ACT_PROMOTE);
+    ck_assert(is_blocked());
+    view.pg.standby.archive_skipped = view.pg.pending_reload = true;
+    DECIDES(&view, "restore-stalled", ACT_RELOAD);
+    if (_i == 0)
+        view.requests.accept_loss = true;
+    else
+        view_ask_failover(&view, "b", "a");
+    DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
+    ck_assert(!is_blocked());
+}
+END_TEST
+
+START_TEST(a_standby_may_become_consistent_without_the_archive)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    ck_assert(view_needs_archive(&view));
+    view.pg.state = PG_STARTING;
+    view.pg.standby.restore_stalled_ms = 60000;
+    DECIDES(&view, "restore-stalled", ACT_BYPASS_ARCHIVE);
+}
+END_TEST
+
+START_TEST(a_demoted_primary_keeps_the_key_until_its_data_is_inspected)
+{
+    view_of_lost_postmaster(&view);
+    view.policy.standby_cluster = view.pg.in_recovery = true;
+    view.pg.dir = DATA_DIR_UNKNOWN;
+    view.pg.state_since = view.now;
+    DECIDES(&view, "data-unknown", ACT_WAIT);
+}
+END_TEST
+
+START_TEST(sync_vouches_only_for_those_that_it_named_in_the_race)
+{
+    view_of_leaderless(&view);
+    if (_i == 1)
+        view.dcs.sync.standbys.n = 0;
+    (void)promotion_update_memory(&view);
+    const struct memory memory = view.memory;
+    view_of_leader(&view);
+    view.pg.in_recovery = true;
+    view.memory = memory;
+    (void)promotion_update_memory(&view);
+    ck_assert(view_needs_archive(&view) == (_i == 1));
+}
+END_TEST
+
+/* The leader hands over (0), or is lost with a switchover that is due (1) or scheduled (2), or
+ * releases the key for another reason (3). */
+START_TEST(only_a_completed_handover_skips_the_archive)
+{
+    view_of_leaderless(&view);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    view_ask_failover(&view, "b", "a");
+    view.dcs.failover.scheduled = _i == 2;
+    view.dcs.failover.due = _i != 2;
+    view.dcs.holder.released = _i == 0 || _i == 3;
+    view.dcs.holder.mod_revision = view.dcs.failover.mod_revision + (_i == 3);
+    (void)promotion_update_memory(&view);
+    ck_assert(view_needs_archive(&view) == (_i != 0));
+
+    view.lease.owns_key = view.dcs.leader_exists = true;
+    view.dcs.holder.released = false;
+    (void)promotion_update_memory(&view);
+    ck_assert(view_needs_archive(&view) == (_i != 0));
+}
+END_TEST
+
+START_TEST(says_whether_the_missing_wal_is_being_streamed)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    view.drain.remote_end = view.pg.position + 1;
+    view.pg.standby.streaming = _i == 1;
+    struct decision decision = { .action = ACT_PROMOTE };
+    ck_assert(promotion_decide_wait(&view, &decision) && decision.action == ACT_WAIT);
+    SAYS(decision, _i == 1 ? "has not arrived yet" : "is not streaming it");
+}
+END_TEST
+
+START_TEST(which_members_count_as_ahead)
+{
+    promoting(false, true);
+    struct peer *b = view_edit_peer(&view, "b");
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    b->member.receive_lsn = view.pg.position + 1;
+    b->member.streaming = true; /* our own position may just be older than the one it published */
+    view.drain.idle_ms = 3000;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    view.drain.idle_ms++;
+    ck_assert(promotion_waits_for_member(&view, "b"));
+    b->member.timeline = 2;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+    b->member.timeline = 1;
+    b->has_key = false;
+    ck_assert(!promotion_waits_for_member(&view, "b"));
+}
+END_TEST
+
+START_TEST(the_alarm_names_the_member_with_more_wal)
+{
+    struct alarms alarms = { 0 };
+    promoting(false, true);
+    view.drain.archive = ARCHIVE_ENDS;
+    view.drain.stalled_ms = 60000;
+    view_edit_peer(&view, "b")->member.receive_lsn = view.pg.position + 1;
+    promotion_raise_alarm(&alarms, &view);
+    ck_assert(alarm_active(&alarms, ALARM_PROMOTION_BLOCKED));
+    ck_assert_ptr_nonnull(
+        strstr(alarm_most_urgent_message(&alarms), "pgvigilctl switchover --candidate b"));
+}
+END_TEST
+
+START_TEST(the_wait_does_not_end_across_a_time_jump)
+{
+    promoting(false, true);
+    view.drain.archive = ARCHIVE_ENDS;
+    view.no_time_jump = false;
+    ck_assert(!promotion_update_memory(&view) && !promotion_wait_is_over(&view));
+    view.no_time_jump = true;
+    ck_assert(promotion_update_memory(&view));
+}
+END_TEST
+
+START_TEST(all_wal_of_the_remote_makes_the_archive_unnecessary)
+{
+    promoting(true, false);
+    view.drain.remote = REMOTE_IS_PRIMARY;
+    view.drain.remote_end = view.pg.position;
+    ck_assert(promotion_update_memory(&view));
+    view.policy.standby_cluster = view.policy.promoting = false;
+    ck_assert(!view_needs_archive(&view));
+}
+END_TEST
+
+START_TEST(a_short_wait_for_restore_command_raises_no_alarm)
+{
+    leads_as_standby();
+    view.pg.standby.restore_stalled_ms = 20000;
+    ck_assert(!is_blocked());
+    view.pg.standby.restore_stalled_ms++;
+    ck_assert(is_blocked());
+}
+END_TEST
+
+START_TEST(no_promotion_until_restore_command_is_in_effect)
+{
+    leads_as_standby();
+    view.pg.standby.archive_skipped = true;
+    struct decision decision = DECIDES(&view, "restore-stalled", ACT_WAIT);
+    SAYS(decision, "enabling restore_command");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/promotion");
+    TCase *tests = tcase_create("promotion");
+    tcase_add_loop_test(tests, only_the_end_of_the_archive_counts, 0, ARCHIVE_ENDS + 1);
+    tcase_add_test(tests, waits_for_what_the_remote_has);
+    tcase_add_test(tests, a_lost_remote_is_not_waited_for);
+    tcase_add_test(tests, waits_for_a_member_with_more_wal);
+    tcase_add_loop_test(tests, consent_and_evidence_end_with_the_key_or_a_demotion, 0, 2);
+    tcase_add_test(tests, a_primary_is_not_demoted_for_a_leftover_copy);
+    tcase_add_loop_test(tests, an_asynchronous_failover_keeps_restore_command, 0, 2);
+    tcase_add_loop_test(tests, sync_vouches_only_for_those_that_it_named_in_the_race, 0, 2);
+    tcase_add_loop_test(tests, only_a_completed_handover_skips_the_archive, 0, 4);
+    tcase_add_test(tests, a_standby_may_become_consistent_without_the_archive);
+    tcase_add_test(tests, a_demoted_primary_keeps_the_key_until_its_data_is_inspected);
+    tcase_add_loop_test(tests, says_whether_the_missing_wal_is_being_streamed, 0, 2);
+    tcase_add_test(tests, which_members_count_as_ahead);
+    tcase_add_test(tests, the_alarm_names_the_member_with_more_wal);
+    tcase_add_test(tests, the_wait_does_not_end_across_a_time_jump);
+    tcase_add_test(tests, all_wal_of_the_remote_makes_the_archive_unnecessary);
+    tcase_add_test(tests, a_short_wait_for_restore_command_raises_no_alarm);
+    tcase_add_test(tests, no_promotion_until_restore_command_is_in_effect);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}

@@ -1,0 +1,283 @@
+/* I2, H2, V3: the evidence that an irreversible step needs. */
+#include "sidecar/core/plan/gate.h"
+
+#include <check.h>
+#include <string.h>
+
+#include "base/text.h"
+#include "sidecar/core/health/damage.h"
+#include "sidecar/core/health/stall.h"
+#include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/run.h"
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+static struct view view;
+static const struct plan_memory nothing;
+
+static struct member *other(void)
+{
+    return &view_edit_peer(&view, "b")->member;
+}
+
+static void damage(void)
+{
+    text_copy(view.pg.damage, sizeof(view.pg.damage), "a file is missing");
+}
+
+static enum gate_verdict verdict(enum action action, enum step_kind kind)
+{
+    const struct plan plan = { action, 1, { { .kind = kind, .name = "b" } }, "b" };
+    return gate_for_step(&view, &plan, 0, &nothing).verdict;
+}
+
+static bool alarm_has(const char *words)
+{
+    static struct alarms alarms;
+    const struct decision decision = decide(&view);
+    alarm_clear(&alarms, ALARM_DATA_DAMAGED);
+    damage_raise_alarm(&alarms, &view, &decision);
+    return strstr(alarms.message[ALARM_DATA_DAMAGED], words) != NULL;
+}
+
+START_TEST(a_damaged_standby_leads_only_by_a_failover_after_the_loss)
+{
+    struct member member = { .damaged = false };
+    view_of_leaderless(&view);
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.pg.checking = true;
+    ck_assert(!DECIDES(&view, "race", ACT_WAIT).race_blocked);
+    damage();
+    ck_assert(DECIDES(&view, "race", ACT_WAIT).race_blocked && alarm_has("reinit a"));
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), GATE_CLOSED);
+    damage_fill_member(&view, &member);
+    ck_assert(member.damaged && member.tags.nofailover && !member.checking);
+    view_ask_failover(&view, "b", "a");
+    DECIDES(&view, "race", ACT_WAIT);
+    view_ask_failover(&view, "", "c");
+    DECIDES(&view, "race", ACT_WAIT);
+    view_ask_failover(&view, "", "a");
+    view.dcs.failover.after_leader_loss = false;
+    DECIDES(&view, "race", ACT_WAIT);
+    view.dcs.failover.after_leader_loss = true;
+    DECIDES(&view, "race", ACT_ACQUIRE);
+    view.dcs.failover.age_ms = VIEW_TTL_MS;
+    DECIDES(&view, "race", ACT_WAIT);
+    view.lease.owns_key = true;
+    ck_assert_int_eq(verdict(ACT_ACQUIRE, STEP_WRITE_SYNC), GATE_OPEN);
+}
+END_TEST
+
+START_TEST(a_damaged_last_primary_yields_only_to_a_complete_copy)
+{
+    struct member member = { .damaged = false };
+    view_of_leader(&view);
+    damage();
+    damage_fill_member(&view, &member);
+    ck_assert(alarm_has("switchover") && member.damaged && !member.tags.nofailover);
+    ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_CLOSED);
+    other()->tags.nofailover = true;
+    ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_OPEN);
+    view.dcs.sync = (struct sync_state){ .exists = false };
+    ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_CLOSED);
+    view.memory.promotion.last_primary = true;
+    ck_assert_int_eq(gate_for_leading(&view).verdict, GATE_OPEN);
+}
+END_TEST
+
+START_TEST(data_is_given_up_only_for_a_sound_running_leader)
+{
+    static const enum step_kind kinds[] = { STEP_REMOVE_DATA, STEP_SET_ASIDE, STEP_REWIND,
+                                            STEP_RECOVER, STEP_TRIM_WAL };
+    view_of_stopped(&view);
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_OPEN);
+    other()->checking = true;
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_PENDING);
+    other()->damaged = true;
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
+    view_of_stopped(&view);
+    other()->state = MEMBER_STOPPING;
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
+    view_of_stopped(&view);
+    view.dcs.same_cluster = false;
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
+    reinit_request(&view, false);
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_OPEN);
+    view.requests.reinit_trusted = true;
+    ck_assert_int_eq(verdict(ACT_RECLONE, kinds[_i]), GATE_CLOSED);
+}
+END_TEST
+
+START_TEST(a_plan_waits_for_the_evidence_and_ends_without_it)
+{
+    static struct run run;
+    struct effects effects = { .cycle_now = false };
+    view_of_stopped(&view);
+    run.plan = (struct plan){
+        ACT_REWIND, 2, { { .kind = STEP_WRITE_DATA_ID }, { .kind = STEP_REWIND, .name = "b" } }
+    };
+    run_begin(&run, &view, &effects);
+    run_operation_ended(&run, ERR_OK, NULL, &effects);
+    other()->checking = true;
+    run_advance(&run, &view, &effects);
+    ck_assert(run.running && run.at == 0);
+    other()->damaged = true;
+    run_advance(&run, &view, &effects);
+    ck_assert(effects.ended.plan == OUTCOME_FAILED && effects.ended.kind == STEP_WRITE_DATA_ID);
+}
+END_TEST
+
+START_TEST(a_damaged_leader_is_not_copied)
+{
+    view_of_stopped(&view);
+    view.requests.reinit = other()->damaged = true;
+    DECIDES(&view, "reinit", ACT_WAIT);
+    ck_assert(alarm_has("failover --candidate a") && reinit_objection(&view, false, false) != NULL);
+    view.pg.down.rewinding = true;
+    ck_assert(!alarm_has("failover"));
+    damage();
+    ck_assert(!alarm_has("failover"));
+    view.requests.reinit = false;
+    view.pg.dir = DATA_DIR_EMPTY;
+    DECIDES(&view, "clone", ACT_WAIT);
+    ck_assert(alarm_has("Repair") && verdict(ACT_CLONE, STEP_BASE_BACKUP) == GATE_CLOSED);
+}
+END_TEST
+
+START_TEST(a_handover_needs_its_successor_and_fencing_nothing)
+{
+    view_of_leader(&view);
+    ck_assert_int_eq(verdict(ACT_HANDOVER, STEP_STOP_FAST), GATE_OPEN);
+    other()->damaged = true;
+    ck_assert_int_eq(verdict(ACT_HANDOVER, STEP_STOP_FAST), GATE_CLOSED);
+    ck_assert_int_eq(verdict(ACT_RELEASE, STEP_KILL_TREE), GATE_CLOSED);
+    ck_assert_int_eq(verdict(ACT_FENCE, STEP_KILL_TREE), GATE_OPEN);
+    view_ask_failover(&view, "a", "b");
+    struct decision refusal = DECIDES(&view, "switchover", ACT_CLEAR_FAILOVER);
+    SAYS(refusal, "damaged");
+    view.dcs.n_peers = 0;
+    ck_assert_int_eq(verdict(ACT_HANDOVER, STEP_PAUSE_POOLERS), GATE_CLOSED);
+    view.guard.stop_requested = true;
+    ck_assert_int_eq(verdict(ACT_HANDOVER, STEP_STOP_FAST), GATE_OPEN);
+}
+END_TEST
+
+START_TEST(each_sign_of_a_takeover_or_copy_calls_for_a_search)
+{
+    struct member member = { .checking = false };
+    (_i == 4 ? view_of_leader : view_of_standby)(&view);
+    uint32_t before = damage_occasions(&view);
+    view.pg.standby.streaming &= _i != 0;
+    view.dcs.leader_exists = _i != 1;
+    other()->stalled = _i == 2;
+    if (_i == 3)
+        view_ask_failover(&view, "b", "a");
+    if (_i == 4)
+        view_edit_peer(&view, "b")->data_id_revision = 999;
+    ck_assert((damage_occasions(&view) & ~before) != 0 || damage_last_copy_revision(&view) == 999);
+    view.pg.checking = true;
+    damage_fill_member(&view, &member);
+    ck_assert(member.checking == (_i >= 2));
+    ck_assert((damage_patience_ms(&view, 100) < damage_patience_ms(&view, 2)) == (_i != 4));
+}
+END_TEST
+
+START_TEST(the_end_of_wal_alone_skips_no_rewind)
+{
+    view_of_lost_postmaster(&view);
+    view.pg.down.clean_stop = false;
+    view.pg.down.ends_by = VIEW_LSN;
+    ck_assert(!gate_skips_rewind(&view, VIEW_LSN));
+    view.pg.down.leftovers = FACT_TRUE;
+    ck_assert(!gate_skips_rewind(&view, VIEW_LSN));
+    view.pg.down.leftovers = FACT_FALSE;
+    ck_assert(gate_skips_rewind(&view, VIEW_LSN) && !gate_skips_rewind(&view, VIEW_LSN - 8));
+}
+END_TEST
+
+START_TEST(only_a_cold_start_asks_the_archive_for_timelines)
+{
+    view_of_standby(&view);
+    view.pg.repository = true;
+    view.dcs.renewed_mod_revision = 1000;
+    gate_update_memory(&view);
+    gate_update_memory(&view);
+    uint32_t own = view.pg.timeline.tli;
+    ck_assert(gate_used_timeline(&view, &nothing) == own &&
+              gate_continues_timeline(&view, ERR_TIMEOUT));
+    view.pg.has_archived = true;
+    ck_assert(gate_used_timeline(&view, &nothing) >= own + 16 &&
+              !gate_continues_timeline(&view, ERR_TIMEOUT));
+    ck_assert_uint_eq(gate_used_timeline(&view, &(struct plan_memory){ .archived_timeline = 9 }),
+                      9);
+    const struct plan plan = plan_for_decision(&view, &(struct decision){ .action = ACT_PROMOTE });
+    ck_assert(plan.steps[0].kind == STEP_LIST_TIMELINES && plan.steps[0].optional);
+    view.dcs.renewed_mod_revision++;
+    gate_update_memory(&view);
+    ck_assert(!gate_asks_archive(&view) && gate_used_timeline(&view, &nothing) == own);
+}
+END_TEST
+
+START_TEST(a_stall_that_follows_the_clients_is_not_handed_back)
+{
+    struct member stalled = { .stalled = false };
+    view_of_leader(&view);
+    view.policy.stall_timeout_ms = 3 * VIEW_TTL_MS;
+    view.pg.stall.login_since = mono_add(view.now, -3 * VIEW_TTL_MS);
+    other()->verified = view_edit_peer(&view, "b")->answered = true;
+    stall_fill_member(&view, &stalled);
+    static struct view standby;
+    view_of_standby(&standby);
+    memcpy(view_edit_peer(&standby, "b")->member.stall, stalled.stall, MEMBER_STALL_MAX);
+    stall_update_memory(&standby);
+    ck_assert(stall_find_successor(&view) != NULL && stall_stops_clients(&view));
+    view.memory = standby.memory;
+    ck_assert_ptr_null(stall_find_successor(&view));
+    view.memory.former_stall_at = mono_add(view.now, -700000);
+    ck_assert_ptr_nonnull(stall_find_successor(&view));
+    view.memory = standby.memory;
+    damage();
+    view.pg.stall.one_database = true;
+    ck_assert(stall_find_successor(&view) != NULL && !stall_stops_clients(&view) &&
+              !stall_is_suspected(&view));
+}
+END_TEST
+
+START_TEST(a_reinit_ends_when_its_data_or_source_changes)
+{
+    struct effects effects = { .cycle_now = false };
+    view_of_standby(&view);
+    view.policy.pause = true;
+    reinit_request(&view, false);
+    view.guard.tree_alive = false;
+    view.pg.dir = _i < 2 ? DATA_DIR_EMPTY : DATA_DIR_VALID;
+    reinit_update(&view, ACT_WAIT, &effects);
+    ck_assert(view.requests.reinit);
+    view.pg.dir = _i == 0 ? DATA_DIR_BROKEN : DATA_DIR_VALID;
+    view.dcs.same_cluster = _i != 2;
+    other()->damaged = _i == 3;
+    reinit_update(&view, ACT_WAIT, &effects);
+    ck_assert(!view.requests.reinit && effects.reinit_canceled &&
+              view.requests.restart == (_i >= 2));
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/gate");
+    TCase *tests = tcase_create("rules");
+    tcase_add_test(tests, a_damaged_standby_leads_only_by_a_failover_after_the_loss);
+    tcase_add_test(tests, a_damaged_last_primary_yields_only_to_a_complete_copy);
+    tcase_add_loop_test(tests, data_is_given_up_only_for_a_sound_running_leader, 0, 5);
+    tcase_add_test(tests, a_plan_waits_for_the_evidence_and_ends_without_it);
+    tcase_add_test(tests, a_damaged_leader_is_not_copied);
+    tcase_add_test(tests, a_handover_needs_its_successor_and_fencing_nothing);
+    tcase_add_loop_test(tests, each_sign_of_a_takeover_or_copy_calls_for_a_search, 0, 5);
+    tcase_add_test(tests, the_end_of_wal_alone_skips_no_rewind);
+    tcase_add_test(tests, only_a_cold_start_asks_the_archive_for_timelines);
+    tcase_add_test(tests, a_stall_that_follows_the_clients_is_not_handed_back);
+    tcase_add_loop_test(tests, a_reinit_ends_when_its_data_or_source_changes, 0, 4);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
