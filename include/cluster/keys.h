@@ -22,6 +22,8 @@
 #define KEY_DATA "pgvigil/data/"          /* + member name: identity of its data directory */
 #define KEY_WITNESS "pgvigil/witness/"    /* + witness name */
 #define KEY_EVENTS "pgvigil/events/"      /* + position in the ring of events */
+#define KEY_UPGRADE "pgvigil/upgrade"     /* the last major upgrade */
+#define KEY_UPGRADE_SURVEY "pgvigil/upgrade-survey" /* asks each member about this major version */
 #define ARCHIVE_LEDGER_KEY "pgvigil/archive"
 #define ARCHIVE_REPORT_PREFIX "pgvigil/archived/" /* + member name */
 

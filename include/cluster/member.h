@@ -7,6 +7,7 @@
 #include "base/limits.h"
 #include "cluster/lsn.h"
 #include "cluster/tags.h"
+#include "cluster/upgrade.h"
 
 /* The published states of PostgreSQL. Their names and metric numbers are Patroni's. */
 #define MEMBER_STATES(X)                                                                           \
@@ -65,6 +66,7 @@ struct member {
     lsn_t receive_lsn;
     lsn_t replay_lsn;
     uint32_t timeline; /* 0 when not known */
+    struct upgrade_report upgrade;
     struct tags tags;
 };
 

@@ -196,6 +196,7 @@ struct config {
     char *etcd_socket;     /* pgvigil.guard.etcd_socket */
     char *state_dir;       /* a default is provisional until state_dir_claim has run */
     char *roles_file;      /* pgvigil.roles_file; NULL: none */
+    char *upgrade_program; /* pgvigil.upgrade_program; NULL: search PATH */
     bool check_addresses;  /* pgvigil.check_addresses: wait if this member's address changed (E7) */
     bool cpu_limited;      /* pgvigil.cpu_limited: fence 1 s before the lease ends (L3) */
     json_t *tree;          /* everything as read, secrets included: never print it */

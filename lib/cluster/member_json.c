@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "cluster/keys.h"
 #include "cluster/tags_json.h"
+#include "cluster/upgrade_json.h"
 #include "json/json.h"
 
 static const char streaming[] = "streaming";
@@ -107,6 +108,7 @@ static enum err_code read_flags(struct json_reader reader, struct member *member
     if (code != ERR_OK)
         return code;
     member->checkpoint_pending = !checkpoint_done; /* as in Patroni, an absent key means done */
+    member->upgrade = upgrade_report_from_json(reader.object);
     code = tags_from_json(json_object_get(reader.object, "tags"), &member->tags, err);
     return code == ERR_OK ? code : err_wrap(err, "%s", reader.name);
 }
@@ -205,6 +207,7 @@ json_t *member_to_json(const struct member *member, const json_t *extras)
     put_flag_if_true(object, "pgvigil_verified", member->verified);
     put_flag_if_true(object, "pgvigil_resumes", member->resumes);
     put_flag_if_true(object, "pgvigil_closed", member->closed);
+    upgrade_report_to_json(&member->upgrade, object);
     if (extras != NULL)
         json_object_update(object, (json_t *)(uintptr_t)extras);
     return object;

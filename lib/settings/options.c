@@ -181,6 +181,8 @@ static const struct option rows[] = {
             .help = "directory for pgvigil's state, one per instance; default: "
                     "`<data_dir>.pgvigil`, or `<parent of data_dir>/pgvigil` if this "
                     "instance already uses it or has an external guard"),
+    ENV_ROW("pgvigil.upgrade_program", OPTION_TEXT, upgrade_program, "UPGRADE_PROGRAM",
+            .help = "path of pgvigil-upgrade where PostgreSQL runs; default: search PATH"),
     ENV_ROW("pgvigil.roles_file", OPTION_TEXT, roles_file, "ROLES_FILE",
             .help = "file of [roles and databases](../configure/roles.md) that the primary "
                     "keeps in place"),

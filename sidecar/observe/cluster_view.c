@@ -15,6 +15,7 @@
 #include "cluster/member_json.h"
 #include "cluster/status.h"
 #include "cluster/sync_state_json.h"
+#include "cluster/upgrade_json.h"
 #include "json/json.h"
 
 static void warn_unparsable_key(struct etcd_entry *entry, const struct err *err)
@@ -295,6 +296,22 @@ static void read_timeline(const struct etcd_table *table, struct dcs_view *view)
     view->timeline = timeline > 0 && timeline <= UINT32_MAX ? (uint32_t)timeline : 0;
 }
 
+/* A record that is older than /initialize describes another cluster. */
+static void read_upgrade(const struct etcd_table *table, struct dcs_view *view)
+{
+    const struct etcd_entry *entry = etcd_table_find(table, KEY_UPGRADE);
+    const struct etcd_entry *initialize = etcd_table_find(table, KEY_INITIALIZE);
+    const struct etcd_entry *survey = etcd_table_find(table, KEY_UPGRADE_SURVEY);
+    if (entry != NULL) {
+        bool applies = initialize != NULL && initialize->mod_revision <= entry->mod_revision;
+        view->upgrade = upgrade_from_json(applies ? entry->value : NULL, entry->mod_revision);
+    }
+    if (survey != NULL) {
+        view->survey_revision = survey->mod_revision;
+        view->survey_major = (int)strtol(survey->value, NULL, 10);
+    }
+}
+
 void cluster_view_read(struct etcd_table *table, const char *self, struct parsed_cluster_keys *ret)
 {
     *ret = (struct parsed_cluster_keys){ 0 };
@@ -311,6 +328,7 @@ void cluster_view_read(struct etcd_table *table, const char *self, struct parsed
     read_failsafe(table, view);
     read_history(table, view);
     read_timeline(table, view);
+    read_upgrade(table, view);
 
     const struct etcd_entry *config = etcd_table_find(table, KEY_CONFIG);
     view->config_exists = config != NULL;

@@ -68,6 +68,10 @@ DESCRIBE_ENUM(archive_verdict, [ARCHIVE_UNCHECKED] = "unchecked", [ARCHIVE_HAS_M
 DESCRIBE_ENUM(member_role, [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
               [MEMBER_ROLE_REPLICA] = "replica", [MEMBER_ROLE_PRIMARY] = "primary",
               [MEMBER_ROLE_DEMOTED] = "demoted", [MEMBER_ROLE_STANDBY_LEADER] = "standby_leader");
+#define PHASE_TEXT(name, text) [UPGRADE_##name] = (text),
+DESCRIBE_ENUM(upgrade_phase, UPGRADE_PHASES(PHASE_TEXT));
+#define FINDING_TEXT(name, text) [UPGRADE_FOUND_##name] = (text),
+DESCRIBE_ENUM(upgrade_finding, UPGRADE_FINDINGS(FINDING_TEXT));
 #define STATE_TEXT(name, text) [MEMBER_##name] = (text),
 DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "unknown");
 
@@ -118,6 +122,7 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(lsn_t, receive_lsn)                                                                      \
     FIELD(lsn_t, replay_lsn)                                                                       \
     FIELD(uint32_t, timeline)                                                                      \
+    FIELD(struct upgrade_report, upgrade)                                                          \
     FIELD(struct tags, tags)
 #define LEASE_HOLDER_FIELDS(FIELD, TEXT, LIST)                                                     \
     FIELD(bool, exists)                                                                            \
@@ -133,6 +138,26 @@ DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "u
     FIELD(struct names, standbys)                                                                  \
     FIELD(int, quorum)                                                                             \
     FIELD(int64_t, mod_revision)
+#define UPGRADE_FIELDS(FIELD, TEXT, LIST)                                                          \
+    FIELD(enum upgrade_phase, phase)                                                               \
+    TEXT(id, LIMIT_NAME)                                                                           \
+    TEXT(reason, LIMIT_REASON)                                                                     \
+    FIELD(int, from)                                                                               \
+    FIELD(int, to)                                                                                 \
+    FIELD(int64_t, requested_ms)                                                                   \
+    FIELD(int64_t, max_pause_ms)                                                                   \
+    FIELD(bool, accepts_slots)                                                                     \
+    FIELD(bool, accepts_space)                                                                     \
+    TEXT(leader, LIMIT_NAME)                                                                       \
+    FIELD(uint64_t, old_system_id)                                                                 \
+    FIELD(uint64_t, new_system_id)                                                                 \
+    FIELD(struct sync_state, sync)                                                                 \
+    FIELD(int64_t, mod_revision)
+#define UPGRADE_REPORT_FIELDS(FIELD, TEXT, LIST)                                                   \
+    FIELD(int64_t, survey)                                                                         \
+    FIELD(enum upgrade_finding, finding)                                                           \
+    FIELD(bool, superseded)                                                                        \
+    FIELD(bool, unfinished)
 #define LEASE_FIELDS(FIELD, TEXT, LIST)                                                            \
     FIELD(int64_t, id)                                                                             \
     FIELD(int64_t, ttl_ms)                                                                         \
@@ -162,6 +187,9 @@ DESCRIBE_STRUCT(TAG_FIELDS);
 #define PARENT tags
 DESCRIBE_STRUCT(TAGS_FIELDS);
 #undef PARENT
+#define PARENT upgrade_report
+DESCRIBE_STRUCT(UPGRADE_REPORT_FIELDS);
+#undef PARENT
 #define PARENT member
 DESCRIBE_STRUCT(MEMBER_FIELDS);
 #undef PARENT
@@ -170,6 +198,9 @@ DESCRIBE_STRUCT(LEASE_HOLDER_FIELDS);
 #undef PARENT
 #define PARENT sync_state
 DESCRIBE_STRUCT(SYNC_STATE_FIELDS);
+#undef PARENT
+#define PARENT upgrade
+DESCRIBE_STRUCT(UPGRADE_FIELDS);
 #undef PARENT
 #define PARENT lease
 DESCRIBE_STRUCT(LEASE_FIELDS);

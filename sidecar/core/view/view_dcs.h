@@ -10,6 +10,7 @@
 #include "cluster/member.h"
 #include "cluster/sync_state.h"
 #include "cluster/timeline.h"
+#include "cluster/upgrade.h"
 #include "sidecar/core/view/view_struct.h"
 
 /* A quorum standby's final WAL position in a failover. It has confirmed nothing beyond `position`,
@@ -97,6 +98,9 @@ struct failover_request {
     FIELD(bool, confirmed_exists) /* pgvigil/confirmed exists (S7) */                              \
     FIELD(struct timeline, confirmed)                                                              \
     FIELD(lsn_t, confirmed_lsn)                                                                    \
+    FIELD(struct upgrade, upgrade)                                                                 \
+    FIELD(int64_t, survey_revision) /* of pgvigil/upgrade-survey; 0: absent */                     \
+    FIELD(int, survey_major)                                                                       \
     /* --- the other members --- */                                                                \
     /* With managed etcd, from the reports of the configured members' sidecars: a member that */   \
     /* has a data directory, and a member that has not reported. "" if there is none. */           \
