@@ -27,9 +27,15 @@
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
 #define REST_MEMBERS REST_PGVIGIL "/members/" /* + member name */
+#define REST_OPERATIONS REST_PGVIGIL "/operations" /* + "/" and an ID, for one record */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"
 #define REST_POOLER REST_PGVIGIL "/pooler"
 #define REST_POOLER_RECONNECT REST_POOLER "/reconnect"
 #define REST_RELOCATE REST_PGVIGIL "/relocate"
 #define REST_VIEWS REST_PGVIGIL "/views"
 #define REST_WAL REST_PGVIGIL "/wal"
+
+/* After the path of a request that begins an operation: reply at once, with 202 and its record. */
+#define REST_ASYNC "?async=1"
+/* Otherwise, this header of the reply has the operation's ID. */
+#define REST_OPERATION_HEADER "Pgvigil-Operation"

@@ -1,0 +1,20 @@
+#pragma once
+/* Waits for an operation (cluster/operation.h), and prints its progress to standard error. */
+#include "cluster/operation.h"
+#include "ctl/ctl.h"
+
+/* True if the response is a record. A member before 0.5.0 ignores REST_ASYNC and replies as Patroni
+ * does. */
+bool ctl_operation_from_answer(const struct ctl_answer *answer, struct operation *ret_operation);
+
+struct ctl_wait {
+    const char *api_url;               /* the member to ask first */
+    const struct ctl_cluster *cluster; /* whose members are asked next; may be NULL */
+    int64_t timeout_ms;
+    int64_t phase_timeout_ms; /* the limit for one phase; 0: none */
+};
+
+/* Updates `operation` until it has an outcome, and returns true if it has succeeded. An ID that no
+ * member knows becomes OPERATION_LOST. If the wait ends first, the outcome stays OPERATION_PENDING
+ * and the reason says how to follow the operation. */
+bool ctl_operation_wait(struct ctl *ctl, const struct ctl_wait *wait, struct operation *operation);
