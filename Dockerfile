@@ -151,7 +151,8 @@ RUN make -j"$(nproc)" all && make install DESTDIR=/install PREFIX=/usr/local
 FROM tools AS sidecar
 COPY --from=build /install/usr/local/bin/pgvigil-guard /install/usr/local/bin/pgvigil-sidecar \
      /install/usr/local/bin/pgvigilctl /install/usr/local/bin/pgvigil-backup \
-     /install/usr/local/bin/pgvigil-restore /install/usr/local/bin/pgvigil-pooler /usr/local/bin/
+     /install/usr/local/bin/pgvigil-restore /install/usr/local/bin/pgvigil-pooler \
+     /install/usr/local/bin/pgvigil-upgrade /usr/local/bin/
 USER postgres
 EXPOSE 8008
 ENTRYPOINT ["pgvigil-sidecar"]

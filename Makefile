@@ -113,7 +113,7 @@ objects = $(patsubst %.c,$(BUILD)/obj/%.o,$(1))
 library = $(patsubst %,$(BUILD)/lib%.a,$(1))
 
 # Each of these folders is a program: its main.c, and a library of the rest, which the tests link too.
-PROGRAM_DIRS := guard restore sidecar controller backup pooler ctl
+PROGRAM_DIRS := guard restore upgrade sidecar controller backup pooler ctl
 PROGRAMS     := $(patsubst %/pgvigil-ctl,%/pgvigilctl,$(addprefix $(BUILD)/pgvigil-,$(PROGRAM_DIRS)))
 
 GUARD_OBJ := $(patsubst %.c,$(BUILD)/musl/%.o,$(call sources,guard))
@@ -157,8 +157,8 @@ endef
 $(addprefix $(BUILD)/pgvigil-,sidecar controller backup pooler): $(BUILD)/pgvigil-%: $(BUILD)/obj/%/main.o $(call library,% pgvigil)
 	$(call LINK)
 
-# Static, because it runs in PostgreSQL's image. Sanitizers need dynamic linking.
-$(BUILD)/pgvigil-restore: $(call objects,restore/main.c) $(call library,restore pgvigil)
+# Static, because they run in PostgreSQL's image. Sanitizers need dynamic linking.
+$(addprefix $(BUILD)/pgvigil-,restore upgrade): $(BUILD)/pgvigil-%: $(BUILD)/obj/%/main.o $(call library,% pgvigil)
 	$(if $(V),,@echo '  LINK    $@')
 	$(Q)$(CC) $(if $(SANITIZE_LIBS),$(LINK_FLAGS),-static $(LDFLAGS)) -o $@ $^ $(filter -L% -ljansson,$(PACKAGE_LIBS)) -lm
 

@@ -6,7 +6,7 @@
 #include "base/file.h"
 #include "base/limits.h"
 #include "postgres/files.h"
-#include "restore/progress.h"
+#include "program/progress.h"
 
 static enum err_code write_filtered_conf(const char *data, const char *name, const char *conf,
                                          struct err *err)

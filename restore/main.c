@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "restore/child.h"
+#include "program/subprocess.h"
 #include "restore/options.h"
-#include "restore/progress.h"
+#include "program/progress.h"
 #include "json/json.h"
 
 /* Clears libpq variables that would redirect the client programs to another server. */
@@ -34,7 +34,7 @@ int main(int argc, char **argv)
     }
     json_setup();
     prepare_environment();
-    restore_child_catch_signals();
+    subprocess_catch_signals();
     enum err_code code = options.command == COMMAND_VERIFY ? command_verify(&options, &err)
                                                            : command_restore(&options, &err);
     if (code != ERR_OK)

@@ -12,7 +12,7 @@
 #include "restore/inherited.h"
 #include "restore/lineage.h"
 #include "restore/options.h"
-#include "restore/progress.h"
+#include "program/progress.h"
 #include "restore/repository.h"
 #include "json/json.h"
 

@@ -5,8 +5,8 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/mem.h"
-#include "restore/child.h"
-#include "restore/progress.h"
+#include "program/subprocess.h"
+#include "program/progress.h"
 #include "json/json.h"
 
 enum { INFO_MAX = 1 << 28 }; /* large because each incremental backup lists its references */
@@ -74,11 +74,11 @@ static enum err_code run_pgbackrest(struct command_line *command, struct text *o
                                     struct err *err)
 {
     struct output_state output_state = { .last_progress_at = clock_mono() };
-    const struct child_spec spec = { command, NULL, output, on_line, &output_state };
+    const struct subprocess_spec spec = { command, NULL, output, on_line, &output_state };
     int status;
     command_add(command, "--log-level-console=%s", output != NULL ? "off" : "detail");
     command_add(command, "--log-level-stderr=%s", output != NULL ? "error" : "off");
-    enum err_code code = restore_child_run(&spec, &status, err);
+    enum err_code code = subprocess_run(&spec, &status, err);
     if (code != ERR_OK || status == 0)
         return code;
     /* An error in the configuration precedes the log options and goes to standard output. */
@@ -141,7 +141,7 @@ enum err_code repository_read_history(const struct repository *repository,
 {
     auto_command struct command_line command = { .n = 0 };
     struct output_state output_state = { .error = "" };
-    const struct child_spec spec = { &command, NULL, to, on_line, &output_state };
+    const struct subprocess_spec spec = { &command, NULL, to, on_line, &output_state };
     int status = 1;
     begin_command(repository, "repo-get", &command);
     command_add(&command, "--ignore-missing"); /* a missing file gives exit status 1 */
@@ -149,7 +149,7 @@ enum err_code repository_read_history(const struct repository *repository,
     command_add(&command, "--log-level-stderr=error");
     command_add(&command, "archive/%s/%s/%08X.history", repository->stanza, catalog->archive_id,
                 tli);
-    enum err_code code = tli > 1 ? restore_child_run(&spec, &status, err) : ERR_OK;
+    enum err_code code = tli > 1 ? subprocess_run(&spec, &status, err) : ERR_OK;
     if (code == ERR_OK && status > 1)
         return err_set(err, ERR_SYSTEM, "could not read the history of timeline %u: %s", tli,
                        output_state.error);

@@ -9,7 +9,7 @@
 #include "restore/history_file.h"
 #include "restore/inherited.h"
 #include "restore/options.h"
-#include "restore/progress.h"
+#include "program/progress.h"
 #include "restore/recovery.h"
 
 /* ---- preliminary checks ---------------------------------------------------------------------- */
@@ -79,10 +79,10 @@ static enum err_code set_password(const struct server *server, struct err *err)
     command_add(&command, "--set=ON_ERROR_STOP=1");
     command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
     command_add(&command, "--dbname=postgres");
-    const struct child_spec spec = { &command,    text_str(&sql),
+    const struct subprocess_spec spec = { &command,    text_str(&sql),
                                      NULL,        keep_first_line,
                                      &first_line, .background_child = server->postmaster };
-    code = restore_child_run(&spec, &status, err);
+    code = subprocess_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM,
                        "could not set the password of \"%s\", which must be a superuser of the "

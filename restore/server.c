@@ -10,7 +10,7 @@
 #include "base/file.h"
 #include "postgres/controldata.h"
 #include "postgres/session_settings.h"
-#include "restore/progress.h"
+#include "program/progress.h"
 
 enum { SPARE_PREPARED = 100 }; /* the source may have raised max_prepared_transactions since */
 
@@ -25,11 +25,11 @@ static enum err_code capture_output(const struct server *server, const char *pro
                                     const char *argument, struct text *output, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    const struct child_spec spec = { &command, NULL, output, print_line };
+    const struct subprocess_spec spec = { &command, NULL, output, print_line };
     int status;
     command_add(&command, "%s%s", server->bin_dir, program);
     command_add(&command, "%s", argument);
-    enum err_code code = restore_child_run(&spec, &status, err);
+    enum err_code code = subprocess_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM, "%s exited with status %d", program, status);
     return code;
@@ -207,9 +207,9 @@ static enum err_code run_callback_and_stop(struct server *server, struct err *er
 {
     int status = 0;
     enum err_code code = server->use(server, err);
-    restore_child_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
+    subprocess_signal(server->postmaster, code == ERR_OK ? SIGINT : SIGQUIT);
     enum err_code stopped =
-        restore_child_wait(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
+        subprocess_wait(server->postmaster, NULL, &status, code == ERR_OK ? err : NULL);
     if (code == ERR_OK && stopped == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM, "PostgreSQL did not shut down cleanly (status %d)", status);
     return code != ERR_OK ? code : stopped;
@@ -220,7 +220,7 @@ enum err_code server_recover_and_stop(struct server *server, struct err *err)
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
     struct run run = { .server = server, .last_progress_at = clock_mono() };
-    const struct child_spec spec = { &command, NULL, NULL, on_line, &run, .stop_signal = SIGQUIT };
+    const struct subprocess_spec spec = { &command, NULL, NULL, on_line, &run, .stop_signal = SIGQUIT };
     int status = 0;
     server->log = (struct server_log){ .ready = false };
     session_settings(SESSION_SUPERUSER, server->version * 10000, &settings);
@@ -229,13 +229,13 @@ enum err_code server_recover_and_stop(struct server *server, struct err *err)
     command_add(&command, "-D%s", server->destination->work);
     enum err_code code = write_server_config(server, err);
     if (code == ERR_OK)
-        code = restore_child_start(&spec, &server->postmaster, err);
+        code = subprocess_start(&spec, &server->postmaster, err);
     if (code != ERR_OK)
         return code;
-    code = restore_child_wait(server->postmaster, &server->log.ready, &status, err);
+    code = subprocess_wait(server->postmaster, &server->log.ready, &status, err);
     if (code == ERR_OK)
         code = status < 0 ? run_callback_and_stop(server, err) : report_failure(&run, status, err);
-    server->postmaster = restore_child_free(server->postmaster);
+    server->postmaster = subprocess_free(server->postmaster);
     return code;
 }
 

@@ -2,7 +2,7 @@
 /* A private PostgreSQL server on restored data. It ignores the configuration in the backup, has no
  * network listener, does not archive, and runs no subscriptions, background workers or
  * autovacuum. */
-#include "restore/child.h"
+#include "program/subprocess.h"
 #include "restore/options.h"
 #include "restore/repository.h"
 #include "restore/server_log.h"
@@ -22,11 +22,11 @@ struct server {
         give_up_after;
     server_use_fn *use; /* called once recovery has ended */
     void *arg;
-    struct child *postmaster; /* passed as child_spec.background_child to client programs */
+    struct subprocess *postmaster; /* passed as subprocess_spec.background_child to client programs */
     struct server_log log;
 };
 
-/* Finds the programs of a major version. Errors: ERR_INVALID, and those of restore_child_run(). */
+/* Finds the programs of a major version. Errors: ERR_INVALID, and those of subprocess_run(). */
 enum err_code server_find_programs(struct server *server, const char *version, struct err *err);
 
 /* Recovers to the target, calls `use` and shuts down. After a failure, `log` has the details. */

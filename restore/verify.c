@@ -9,9 +9,9 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "cluster/backup.h"
-#include "restore/child.h"
+#include "program/subprocess.h"
 #include "restore/options.h"
-#include "restore/progress.h"
+#include "program/progress.h"
 #include "restore/recovery.h"
 #include "restore/repository.h"
 #include "json/json.h"
@@ -43,7 +43,7 @@ static enum err_code run_amcheck(const struct server *server, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     struct scan_result findings = { .first = text_new(LIMIT_REASON) };
-    const struct child_spec spec = { &command,  NULL,
+    const struct subprocess_spec spec = { &command,  NULL,
                                      NULL,      on_amcheck_line,
                                      &findings, .background_child = server->postmaster };
     int status = 0;
@@ -53,7 +53,7 @@ static enum err_code run_amcheck(const struct server *server, struct err *err)
     command_add(&command, "--install-missing");
     command_add(&command, "--heapallindexed");
     command_add(&command, "--jobs=%s", server->options->jobs);
-    enum err_code code = restore_child_run(&spec, &status, err);
+    enum err_code code = subprocess_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         code = err_set(err, ERR_INVALID, "pg_amcheck exited with status %d: %s", status,
                        text_str(&findings.first));
@@ -127,11 +127,11 @@ static int ignore_line(void *arg, const char *line)
 static enum err_code pause_briefly(struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    const struct child_spec spec = { &command, NULL, NULL, ignore_line };
+    const struct subprocess_spec spec = { &command, NULL, NULL, ignore_line };
     int status;
     command_add(&command, "sleep");
     command_add(&command, PAUSE_S);
-    return restore_child_run(&spec, &status, err);
+    return subprocess_run(&spec, &status, err);
 }
 
 /* Stores the verification result as an annotation of the latest backup. Repeats that after a

@@ -20,6 +20,7 @@ SUMMARIES = {
     "pgvigil-pooler": "run PgBouncer and point it at the primary",
     "pgvigil-restore": "restore or verify a pgBackRest backup",
     "pgvigil-sidecar": "manage a PostgreSQL server as a member of a pgvigil cluster",
+    "pgvigil-upgrade": "rehearse a major upgrade of PostgreSQL",
     "pgvigilctl": "inspect and control a pgvigil cluster",
 }
 # kubectl completes its plugins through an interface of its own.

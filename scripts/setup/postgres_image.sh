@@ -1,20 +1,21 @@
 #!/bin/sh
-# postgres_image.sh MAJOR IMAGE [BASE]: builds IMAGE with conda-forge's PostgreSQL MAJOR in /usr/lib/postgresql/MAJOR.
+# postgres_image.sh MAJOR[.MINOR] IMAGE [BASE]: builds IMAGE with conda-forge's PostgreSQL in /usr/lib/postgresql/MAJOR.
 # With BASE it is added to that image, first in PATH. Without, IMAGE stands in for the official postgres image.
 set -eu
 # shellcheck source=common.sh
 . "$(dirname -- "$0")/common.sh"
 
 export DOCKER_BUILDKIT=0
-major=$1
+major=${1%%.*}
 image=$2
 base=${3:-debian:trixie-slim}
 target=/usr/lib/postgresql/$major
-prefix=$("$repo/scripts/setup/conda.sh" "postgresql=$major")
+prefix=$("$repo/scripts/setup/conda.sh" "postgresql=$1")
 
 # The programs find their libraries by relative paths, but the time zones by the path of the prefix.
 recipe="FROM $base
 USER root
+RUN rm -rf $target
 COPY . $target
 RUN mkdir -p '${prefix%/*}' && ln -s $target '$prefix' && chmod -R a+rX $target \\
     && dir='$prefix' && while dir=\${dir%/*} && [ -n \"\$dir\" ]; do chmod a+x \"\$dir\"; done"

@@ -1,4 +1,4 @@
-#include "restore/child.h"
+#include "program/subprocess.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -40,19 +40,20 @@ static sigset_t handled_signals(void)
     sigemptyset(&set);
     sigaddset(&set, SIGTERM);
     sigaddset(&set, SIGINT);
+    sigaddset(&set, SIGALRM);
     sigaddset(&set, SIGCHLD);
     return set;
 }
 
-void restore_child_catch_signals(void)
+void subprocess_catch_signals(void)
 {
     sigset_t set = handled_signals();
     (void)signal(SIGCHLD, SIG_DFL);
     (void)sigprocmask(SIG_BLOCK, &set, NULL);
 }
 
-struct child {
-    const struct child_spec *spec;
+struct subprocess {
+    const struct subprocess_spec *spec;
     int input, output, errors[2], signals;
     pid_t pid; /* 0: it has exited */
     int status;
@@ -60,7 +61,7 @@ struct child {
     struct text line;
 };
 
-struct child *restore_child_free(struct child *child)
+struct subprocess *subprocess_free(struct subprocess *child)
 {
     clean_close(&child->input);
     clean_close(&child->output);
@@ -72,23 +73,25 @@ struct child *restore_child_free(struct child *child)
     return NULL;
 }
 
-void restore_child_signal(const struct child *child, int signum)
+void subprocess_signal(const struct subprocess *child, int signum)
 {
     if (child->pid > 0)
-        (void)kill(child->pid, signum);
+        (void)kill(child->spec->own_group ? -child->pid : child->pid, signum);
 }
 
-static int stop_signal(const struct child_spec *spec)
+static int stop_signal(const struct subprocess_spec *spec)
 {
     return spec->stop_signal != 0 ? spec->stop_signal : SIGTERM;
 }
 
-static _Noreturn void exec_child(const struct child *child, pid_t parent)
+static _Noreturn void exec_child(const struct subprocess *child, pid_t parent)
 {
-    const struct child_spec *spec = child->spec;
+    const struct subprocess_spec *spec = child->spec;
     sigset_t none;
     sigemptyset(&none);
     (void)sigprocmask(SIG_SETMASK, &none, NULL);
+    if (spec->own_group)
+        (void)setpgid(0, 0);
     if (prctl(PR_SET_PDEATHSIG, stop_signal(spec)) == 0 && getppid() == parent &&
         dup2(child->input, STDIN_FILENO) >= 0 &&
         dup2(spec->output != NULL ? child->output : child->errors[1], STDOUT_FILENO) >= 0 &&
@@ -97,7 +100,7 @@ static _Noreturn void exec_child(const struct child *child, pid_t parent)
     _exit(NOT_EXECUTED);
 }
 
-static bool spawn_child(struct child *child)
+static bool spawn_child(struct subprocess *child)
 {
     const char *input = child->spec->input != NULL ? child->spec->input : "";
     pid_t parent = getpid();
@@ -114,33 +117,35 @@ static bool spawn_child(struct child *child)
     child->pid = fork();
     if (child->pid == 0)
         exec_child(child, parent);
+    if (child->pid > 0 && child->spec->own_group) /* whichever process runs first */
+        (void)setpgid(child->pid, child->pid);
     return child->pid > 0;
 }
 
-enum err_code restore_child_start(const struct child_spec *spec, struct child **ret_child,
+enum err_code subprocess_start(const struct subprocess_spec *spec, struct subprocess **ret_child,
                                   struct err *err)
 {
-    struct child *child = mem_struct(struct child);
-    *child = (struct child){ spec, -1, -1, { -1, -1 }, -1, .line = text_new(LIMIT_LOG_LINE) };
+    struct subprocess *child = mem_struct(struct subprocess);
+    *child = (struct subprocess){ spec, -1, -1, { -1, -1 }, -1, .line = text_new(LIMIT_LOG_LINE) };
     if (spawn_child(child)) {
         *ret_child = child;
         return ERR_OK;
     }
     enum err_code code = err_errno(err, errno, "could not start %s", spec->command->args[0]);
-    restore_child_free(child);
+    subprocess_free(child);
     return code;
 }
 
-static void deliver_line(struct child *child)
+static void deliver_line(struct subprocess *child)
 {
-    const struct child_spec *spec = child->spec;
+    const struct subprocess_spec *spec = child->spec;
     int signum = child->line.len > 0 ? spec->line(spec->arg, text_str(&child->line)) : 0;
     if (signum != 0)
-        restore_child_signal(child, signum);
+        subprocess_signal(child, signum);
     text_clear(&child->line);
 }
 
-static bool read_lines(struct child *child)
+static bool read_lines(struct subprocess *child)
 {
     char bytes[4096];
     ssize_t got = read(child->errors[0], bytes, sizeof(bytes));
@@ -153,20 +158,20 @@ static bool read_lines(struct child *child)
 }
 
 /* Reaps all exited children, including the orphans that process 1 of a container inherits. */
-static void reap_children(struct child *child)
+static void reap_children(struct subprocess *child)
 {
     int status;
     for (pid_t pid; (pid = waitpid(-1, &status, WNOHANG)) > 0;)
-        for (struct child *one = child; one != NULL; one = one->spec->background_child)
+        for (struct subprocess *one = child; one != NULL; one = one->spec->background_child)
             if (pid == one->pid) {
                 one->pid = 0;
                 one->status = WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
             }
 }
 
-static void poll_child(struct child *child)
+static void poll_child(struct subprocess *child)
 {
-    struct child *background = child->spec->background_child;
+    struct subprocess *background = child->spec->background_child;
     struct signalfd_siginfo info;
     struct pollfd ready[] = { { child->errors[0], POLLIN },
                               { child->signals, POLLIN },
@@ -181,11 +186,11 @@ static void poll_child(struct child *child)
         reap_children(child);
         return;
     }
-    restore_child_signal(child, child->cancelled ? SIGKILL : stop_signal(child->spec));
+    subprocess_signal(child, child->cancelled ? SIGKILL : stop_signal(child->spec));
     child->cancelled = true;
 }
 
-static void collect_output(const struct child *child)
+static void collect_output(const struct subprocess *child)
 {
     char bytes[4096];
     struct text *output = child->spec->output;
@@ -195,10 +200,10 @@ static void collect_output(const struct child *child)
         text_add_bytes(output, bytes, (size_t)got);
 }
 
-enum err_code restore_child_wait(struct child *child, const bool *until, int *ret_status,
+enum err_code subprocess_wait(struct subprocess *child, const bool *until, int *ret_status,
                                  struct err *err)
 {
-    const struct child_spec *spec = child->spec;
+    const struct subprocess_spec *spec = child->spec;
     const char *program = spec->command->args[0];
     /* Wait for the exit and not for EOF: pgBackRest may leave a process that prefetches WAL. */
     while (child->pid != 0 && (until == NULL || !*until || child->cancelled))
@@ -224,13 +229,13 @@ enum err_code restore_child_wait(struct child *child, const bool *until, int *re
     return ERR_OK;
 }
 
-enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, struct err *err)
+enum err_code subprocess_run(const struct subprocess_spec *spec, int *ret_status, struct err *err)
 {
-    struct child *child = NULL;
-    enum err_code code = restore_child_start(spec, &child, err);
+    struct subprocess *child = NULL;
+    enum err_code code = subprocess_start(spec, &child, err);
     if (child == NULL)
         return code;
-    code = restore_child_wait(child, NULL, ret_status, err);
-    restore_child_free(child);
+    code = subprocess_wait(child, NULL, ret_status, err);
+    subprocess_free(child);
     return code;
 }

@@ -1,4 +1,4 @@
-#include "restore/progress.h"
+#include "program/progress.h"
 
 #include <stdarg.h>
 #include <stdio.h>

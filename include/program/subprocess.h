@@ -1,5 +1,5 @@
 #pragma once
-/* Runs programs and waits for them. A child does not outlive this process. */
+/* Runs programs and waits for them, without an event loop. A child does not outlive this process. */
 #include <stdbool.h>
 
 #include "base/err.h"
@@ -16,36 +16,37 @@ void command_add(struct command_line *command, const char *format, ...)
 void command_done(struct command_line *command);
 #define auto_command __attribute__((cleanup(command_done)))
 
-struct child;
+struct subprocess;
 
 /* Handles a line of the child's output. Returns a signal to send to the child, or 0. */
-typedef int restore_child_line_fn(void *arg, const char *line);
+typedef int subprocess_line_fn(void *arg, const char *line);
 
-struct child_spec {
+struct subprocess_spec {
     const struct command_line *command; /* the program is looked up in PATH */
     const char *input;                  /* standard input, or NULL */
     struct text *output;                /* receives standard output; if NULL, `line` receives it */
-    restore_child_line_fn *line;        /* called for each line of standard error */
+    subprocess_line_fn *line;        /* called for each line of standard error */
     void *arg;
     int stop_signal; /* signal that stops the child at once; 0 for SIGTERM */
     /* a running child whose output must be read meanwhile; may be NULL */
-    struct child *background_child;
+    struct subprocess *background_child;
+    bool own_group; /* signals also reach the programs that the child has started */
 };
 
-/* From now on SIGTERM and SIGINT stop the running child and make restore_child_run() return
+/* From now on SIGTERM, SIGINT and SIGALRM stop the running child and make subprocess_run() return
  * ERR_CANCELLED. */
-void restore_child_catch_signals(void);
+void subprocess_catch_signals(void);
 
 /* Runs a program and waits for it. `ret_status` is the exit status, or 128 plus the signal. Errors:
  * ERR_SYSTEM, ERR_NOT_FOUND (no such program), ERR_CANCELLED, ERR_LIMIT (of `output`). */
-enum err_code restore_child_run(const struct child_spec *spec, int *ret_status, struct err *err);
+enum err_code subprocess_run(const struct subprocess_spec *spec, int *ret_status, struct err *err);
 
-/* The steps of restore_child_run() as separate calls. `spec` is borrowed. restore_child_wait()
+/* The steps of subprocess_run() as separate calls. `spec` is borrowed. subprocess_wait()
  * also returns once `*until` is true, with a status of -1; `until` may be NULL. */
-enum err_code restore_child_start(const struct child_spec *spec, struct child **ret_child,
+enum err_code subprocess_start(const struct subprocess_spec *spec, struct subprocess **ret_child,
                                   struct err *err);
-enum err_code restore_child_wait(struct child *child, const bool *until, int *ret_status,
+enum err_code subprocess_wait(struct subprocess *child, const bool *until, int *ret_status,
                                  struct err *err);
-void restore_child_signal(const struct child *child, int signum);
+void subprocess_signal(const struct subprocess *child, int signum);
 /* Frees a child that has exited. Returns NULL. */
-struct child *restore_child_free(struct child *child);
+struct subprocess *subprocess_free(struct subprocess *child);

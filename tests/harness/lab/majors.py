@@ -1,0 +1,64 @@
+"""Nodes with two major versions of PostgreSQL, each in /usr/lib/postgresql/MAJOR as on a Debian machine.
+
+    cluster = context.up(**majors.V17_TO_18.options())
+"""
+import fcntl
+import tempfile
+from collections.abc import Callable
+from pathlib import Path
+from typing import Any, NamedTuple
+
+import pytest
+
+from .cluster import IMAGE
+from .docker import CommandFailed, docker, run
+
+SETUP = Path(__file__).resolve().parents[3] / "scripts/setup"
+Edit = Callable[[Any, dict[str, Any]], None]
+
+
+def bin_dir(major: int) -> str:
+    return f"/usr/lib/postgresql/{major}/bin"
+
+
+class Pair(NamedTuple):
+    old: int
+    new: int
+    packages: tuple[str, ...]  # conda-forge's versions; without one of 17, that is Debian's
+
+    def _base(self) -> str:
+        """The large layers, which do not change with our programs."""
+        base = "pgvigil/node-base"
+        for count, version in enumerate(self.packages, 1):
+            try:
+                run(str(SETUP / "conda.sh"), f"postgresql={version}", timeout=600)
+            except CommandFailed as error:
+                pytest.skip(f"needs PostgreSQL from conda-forge: {error.said}")
+            image = f"pgvigil/node-base:with-{'-'.join(self.packages[:count])}"
+            run(str(SETUP / "postgres_image.sh"), version, image, base, timeout=600)
+            base = image
+        return base
+
+    def image(self) -> str:
+        """The node image with both versions. The old one is in PATH, so a new cluster gets it."""
+        image = f"{IMAGE}{'-' if ':' in IMAGE else ':'}with-{'-'.join(self.packages)}"
+        with open(Path(tempfile.gettempdir()) / "pgvigil-majors.lock", "w", encoding="ascii") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            recipe = (f"FROM {self._base()}\nCOPY --from={IMAGE} /usr/local/bin/pgvigil* /usr/local/bin/\n"
+                      f"ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:{bin_dir(self.old)}\n")
+            docker("build", "-q", "-t", image, "-", stdin=recipe, timeout=600)
+        return image
+
+    def options(self, edit: Edit | None = None) -> dict[str, Any]:
+        """Arguments for a Cluster. As in the manual, bin_dir is not set, unless `edit` does so."""
+        def without_bin_dir(node: Any, config: dict[str, Any]) -> None:
+            config.get("postgresql", {}).pop("bin_dir", None)
+            if edit:
+                edit(node, config)
+        return {"image": self.image(), "edit": without_bin_dir}
+
+
+V16_TO_17 = Pair(16, 17, ("16.14",))
+V17_TO_18 = Pair(17, 18, ("18.6", "17.10"))
+# 17.12 gives columns an option that 18.6 does not know. "pg_upgrade --check" does not notice.
+DEBIAN_17_TO_18 = Pair(17, 18, ("18.6",))

@@ -1,0 +1,62 @@
+#include "upgrade/servers.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <sys/prctl.h>
+#include <sys/wait.h>
+
+#include "base/clean.h"
+#include "base/clock.h"
+#include "base/file.h"
+
+enum { CLEAN_STOP_MS = 20000, IMMEDIATE_STOP_MS = 27000, GIVE_UP_MS = 30000, POLL_NS = 20000000 };
+
+enum err_code servers_begin(char ret_directory[LIMIT_PATH], struct err *err)
+{
+    auto_text struct text hba = text_newf(LIMIT_PATH, "local all all trust\n");
+    /* A socket's path is short, and pg_upgrade passes this one through two shells. */
+    (void)text_copy(ret_directory, LIMIT_PATH, "/tmp/pgvigil-upgrade.XXXXXX");
+    if (prctl(PR_SET_CHILD_SUBREAPER, 1) != 0)
+        return err_errno(err, errno, "could not become a subreaper");
+    if (mkdtemp(ret_directory) == NULL || chdir(ret_directory) != 0)
+        return err_errno(err, errno, "could not create a directory in /tmp");
+    return file_replace_in_directory(ret_directory, "pg_hba.conf", &hba, err);
+}
+
+static void signal_if_adopted(const char *data, int signum)
+{
+    char path[LIMIT_PATH];
+    auto_text struct text content = text_new(LIMIT_FILE);
+    (void)file_read(path_join(path, data, "postmaster.pid"), &content, NULL);
+    pid_t pid = (pid_t)strtol(text_str(&content), NULL, 10);
+    if (pid > 0 && waitpid(pid, NULL, WNOHANG) == 0)
+        (void)kill(pid, signum);
+}
+
+static bool has_children(void)
+{
+    pid_t pid;
+    while ((pid = waitpid(-1, NULL, WNOHANG)) > 0)
+        ;
+    return pid == 0;
+}
+
+enum err_code servers_stop(const char *old_data, const char *new_data, struct err *err)
+{
+    struct mono began = clock_mono();
+    sigset_t exited;
+    sigemptyset(&exited);
+    sigaddset(&exited, SIGCHLD);
+    /* The signal is repeated, because a server that is starting has no postmaster.pid yet. */
+    while (has_children()) {
+        int64_t waited_ms = mono_diff(clock_mono(), began);
+        if (waited_ms > GIVE_UP_MS)
+            return err_set(err, ERR_TIMEOUT, "a process of the upgrade did not exit within %d s", GIVE_UP_MS / 1000);
+        /* Crash recovery would empty the unlogged tables. */
+        int signum = waited_ms < CLEAN_STOP_MS ? SIGINT : waited_ms < IMMEDIATE_STOP_MS ? SIGQUIT : SIGKILL;
+        signal_if_adopted(old_data, signum);
+        signal_if_adopted(new_data, signum);
+        (void)sigtimedwait(&exited, NULL, &(struct timespec){ .tv_nsec = POLL_NS });
+    }
+    return ERR_OK;
+}

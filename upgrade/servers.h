@@ -1,0 +1,12 @@
+#pragma once
+/* Servers that pg_ctl starts for this program or for pg_upgrade. They detach from their parent, so
+ * this process adopts them. They trust a socket in a private directory. */
+#include "base/err.h"
+#include "base/limits.h"
+
+/* Begins to adopt servers. Makes the private directory, with a pg_hba.conf, and enters it. */
+enum err_code servers_begin(char ret_directory[LIMIT_PATH], struct err *err);
+
+/* Shuts down the adopted servers of these data directories, cleanly if they respond, and waits
+ * until no child process is left. It never signals another process. Errors: ERR_TIMEOUT. */
+enum err_code servers_stop(const char *old_data, const char *new_data, struct err *err);

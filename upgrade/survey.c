@@ -1,0 +1,174 @@
+#include "upgrade/survey.h"
+
+#include "base/clean.h"
+#include "upgrade/tool.h"
+
+#define BOUNDED "SET statement_timeout = '5min'; SET default_transaction_read_only = on;"
+#define CONF_LINE                                                                                  \
+    "format(E'%s = ''%s''\\n', name,"                                                              \
+    " replace(replace(replace(setting, '\\', '\\\\'), '''', ''''''), E'\\n', '\\n'))"
+#define BEFORE_17 "current_setting('server_version_num')::int < 170000"
+
+static const char server_sql[] = BOUNDED
+    "SELECT split_part(current_setting('server_version'), ' ', 1),"
+    " current_setting('data_checksums'), pg_size_bytes(current_setting('wal_segment_size')) >> 20,"
+    " pg_encoding_to_char(encoding), datcollate, datctype,"
+    " (SELECT string_agg(" CONF_LINE ", '' ORDER BY seqno) FROM pg_file_settings"
+    "  WHERE setting IS NOT NULL AND lower(name) NOT IN ('data_directory', 'primary_conninfo')),"
+    " (SELECT string_agg(" CONF_LINE ", '') FROM pg_settings WHERE name IN"
+    "  ('shared_preload_libraries', 'dynamic_library_path', 'extension_control_path', 'wal_level',"
+    "   'max_connections', 'max_locks_per_transaction', 'max_prepared_transactions',"
+    "   'max_wal_senders', 'track_commit_timestamp')),"
+    " encode(pg_read_binary_file(current_setting('hba_file')), 'escape')"
+    " FROM pg_database WHERE datname = current_database()";
+
+static const char cluster_findings_sql[] = BOUNDED
+    "SELECT 'obstacle', 'This server is a standby. If it leads a standby cluster, upgrade the primary"
+    " cluster and clone this one again, or run \"pgvigilctl promote-cluster\" first.'"
+    " WHERE pg_is_in_recovery();"
+
+    "SELECT 'obstacle', format('pg_upgrade needs the role that initdb created. Make %I the"
+    " superuser in postgresql.authentication.', rolname)"
+    " FROM pg_roles WHERE oid = 10 AND rolname <> session_user;"
+
+    "SELECT 'obstacle', format('Database %I has a prepared transaction. Run COMMIT PREPARED %L or"
+    " ROLLBACK PREPARED there, and prepare none during the upgrade.', database, gid)"
+    " FROM pg_prepared_xacts;"
+
+    "SELECT 'obstacle', format('Tablespace %1$I cannot be upgraded in place. Move its contents with"
+    " ALTER TABLE ALL IN TABLESPACE %1$I SET TABLESPACE pg_default (likewise indexes and databases)"
+    " and drop it, or move to a new cluster by logical replication.', spcname)"
+    " FROM pg_tablespace WHERE oid >= 16384;"
+
+    "SELECT 'obstacle', format(CASE WHEN datconnlimit = -2"
+    " THEN 'Database %1$I is invalid. Run DROP DATABASE %1$I.'"
+    " ELSE 'pg_upgrade refuses database %1$I. Run ALTER DATABASE %1$I ALLOW_CONNECTIONS %2$s.' END,"
+    " datname, (NOT datallowconn)::text)"
+    " FROM pg_database WHERE datconnlimit = -2 OR datallowconn = (datname = 'template0');"
+
+    "SELECT 'slots', format('Logical slot %I will be lost, because %s.', slot_name,"
+    " CASE WHEN " BEFORE_17 " THEN 'pg_upgrade keeps slots only from PostgreSQL 17 on'"
+    " ELSE 'it has no consumer; start that, or drop the slot' END)"
+    " FROM pg_replication_slots"
+    " WHERE slot_type = 'logical' AND NOT temporary AND (" BEFORE_17 " OR NOT active);"
+
+    "SELECT CASE WHEN subenabled THEN 'obstacle' ELSE 'afterwards' END, format(CASE WHEN subenabled"
+    " THEN 'pg_upgrade keeps the position of subscription %1$I in database %2$I only from PostgreSQL"
+    " 17 on. Stop writes on the publisher, let it catch up, and run ALTER SUBSCRIPTION %1$I DISABLE.'"
+    " ELSE 'in database %2$I, before the publisher takes writes, run: ALTER SUBSCRIPTION %1$I ENABLE;"
+    " ALTER SUBSCRIPTION %1$I REFRESH PUBLICATION WITH (copy_data = false);' END, subname, datname)"
+    " FROM pg_subscription JOIN pg_database d ON d.oid = subdbid WHERE " BEFORE_17;
+
+static const char subscription_findings_sql[] = BOUNDED
+    "SELECT 'obstacle', format('A subscription is still copying table %s in database %I. Wait until"
+    " it has finished.', srrelid::regclass, current_database())"
+    " FROM pg_subscription_rel WHERE srsubstate NOT IN ('i', 'r');";
+
+/* From version 18 on, text search and pg_trgm fold case with the database's provider, not libc. */
+static const char index_findings_sql[] =
+    "SELECT 'afterwards', format('in database %I, run: REINDEX INDEX CONCURRENTLY %s;',"
+    " datname, indexrelid::regclass)"
+    " FROM pg_index JOIN pg_class c ON c.oid = indexrelid, pg_database"
+    " WHERE datname = current_database() AND datlocprovider <> 'c' AND relkind = 'i'"
+    " AND relpersistence <> 't' AND EXISTS (SELECT FROM pg_opclass o WHERE o.oid = ANY (indclass)"
+    "  AND (opcintype = 'tsvector'::regtype OR opcname LIKE '%trgm_ops')) ORDER BY 2;";
+
+/* The number of tables, then the inventory. The columns for an ICU locale were renamed in 17. */
+static const char inventory_sql[] = BOUNDED
+    "SELECT count(*) FROM pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384;"
+
+    "SELECT format('INSERT INTO used_extension VALUES (%L, %L, %L);',"
+    " current_database(), extname, extversion) FROM pg_extension;"
+
+    "SELECT format('INSERT INTO used_collation VALUES (%L, %L, %L);', provider, locale, version) FROM ("
+    " SELECT datlocprovider, coalesce(j->>'datlocale', j->>'daticulocale', datcollate),"
+    "  pg_database_collation_actual_version(oid)"
+    " FROM pg_database d, to_jsonb(d) j WHERE datname = current_database()"
+    " UNION SELECT collprovider, coalesce(j->>'colllocale', j->>'colliculocale', collcollate),"
+    "  pg_collation_actual_version(oid)"
+    " FROM pg_collation c, to_jsonb(c) j WHERE collprovider <> 'd' AND oid IN"
+    "  (SELECT unnest(indcollation) FROM pg_index"
+    "   UNION SELECT unnest(partcollation) FROM pg_partitioned_table)"
+    ") used (provider, locale, version) WHERE version IS NOT NULL";
+
+enum err_code survey_server(struct survey *survey, const char *bin, struct err *err)
+{
+    const char *checksums = "", *segment_mb = "", *value = NULL;
+    const char **columns[] = { &survey->version, &checksums, &segment_mb, &survey->encoding,
+                               &survey->collate, &survey->ctype, &survey->parameters,
+                               &survey->twin_parameters, &survey->hba };
+    survey->values = text_new(CONF_FILE_MAX);
+    survey->inventory = text_new(CONF_FILE_MAX);
+    tool_set_session(0);
+    if (tool_query(bin, server_sql, &survey->values, err) != ERR_OK)
+        return err_wrap(err, "could not query the primary as the superuser");
+    for (size_t i = 0; i < sizeof(columns) / sizeof(columns[0]); i++) {
+        value = tool_next_value(&survey->values, value);
+        if (value == NULL)
+            return err_set(err, ERR_PROTOCOL, "psql printed an incomplete row");
+        *columns[i] = value;
+    }
+    survey->major = (int)strtol(survey->version, NULL, 10);
+    survey->format = (struct storage_format){ text_equal(checksums, "on"), (int)strtol(segment_mb, NULL, 10) };
+    tool_set_session(survey->major);
+    return ERR_OK;
+}
+
+static enum err_code survey_database(struct survey *survey, const char *bin, int to,
+                                     struct findings *findings, struct err *err)
+{
+    auto_text struct text values = text_new(CONF_FILE_MAX);
+    auto_text struct text sql = text_newf(LIMIT_FILE, "%s%s", subscription_findings_sql,
+                                          survey->major < 18 && to >= 18 ? index_findings_sql : "");
+    enum err_code code = tool_query(bin, inventory_sql, &values, err);
+    if (code != ERR_OK)
+        return code;
+    const char *value = text_str(&values);
+    survey->databases++;
+    survey->tables += strtol(value, NULL, 10);
+    while ((value = tool_next_value(&values, value)) != NULL)
+        text_addf(&survey->inventory, "%s\n", value);
+    if (survey->inventory.overflow)
+        return err_set(err, ERR_LIMIT, "the list of extensions exceeds %d bytes", CONF_FILE_MAX);
+    return findings_query(findings, bin, text_str(&sql), err);
+}
+
+enum err_code survey_databases(struct survey *survey, const char *bin, int to,
+                               struct findings *findings, struct err *err)
+{
+    auto_text struct text names = text_new(CONF_FILE_MAX);
+    enum err_code code = findings_query(findings, bin, cluster_findings_sql, err);
+    if (code == ERR_OK)
+        code = tool_query(bin, BOUNDED "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1", &names, err);
+    for (const char *name = NULL; code == ERR_OK && (name = tool_next_value(&names, name)) != NULL;) {
+        /* Unlike --dbname, the variable is never read as a connection string. */
+        (void)setenv("PGDATABASE", name, 1);
+        if (survey_database(survey, bin, to, findings, err) != ERR_OK)
+            code = err_wrap(err, "could not examine database %s", name);
+    }
+    return code;
+}
+
+enum err_code survey_dump_schema(const char *bin, const char *path, struct err *err)
+{
+    auto_command struct command_line command = { .n = 0 };
+    command_add(&command, "%s/pg_dumpall", bin);
+    command_add(&command, "--schema-only");
+    /* This keeps the installed version of each extension, and the number of large objects. */
+    command_add(&command, "--binary-upgrade");
+    /* These would reach outside the copy. */
+    command_add(&command, "--no-subscriptions");
+    command_add(&command, "--no-tablespaces");
+    command_add(&command, "--no-role-passwords");
+    command_add(&command, "--lock-wait-timeout=30000");
+    command_add(&command, "--no-password");
+    command_add(&command, "--no-sync");
+    command_add(&command, "--file=%s", path);
+    return tool_run(&command, NULL, NULL, err) == ERR_OK ? ERR_OK : err_wrap(err, "could not dump the schema");
+}
+
+void survey_done(struct survey *survey)
+{
+    text_done(&survey->values);
+    text_done(&survey->inventory);
+}

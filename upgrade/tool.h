@@ -1,0 +1,24 @@
+#pragma once
+/* Finds and runs PostgreSQL's programs. */
+#include "program/subprocess.h"
+
+/* Runs a program. `input` and `output` may be NULL. If it exits with an error, the result is
+ * ERR_REFUSED with its messages; other errors are those of subprocess_run(). */
+enum err_code tool_run(const struct command_line *command, const char *input, struct text *output,
+                       struct err *err);
+
+/* Runs SQL with psql where libpq's environment points, and appends each value of the results to
+ * `values` with a terminating NUL. */
+enum err_code tool_query(const char *bin, const char *sql, struct text *values, struct err *err);
+/* The value after `previous`, or the first if that is NULL. Returns NULL after the last. */
+const char *tool_next_value(const struct text *values, const char *previous);
+
+/* Makes later sessions independent of the settings of roles and databases. `major` may be 0. */
+void tool_set_session(int major);
+/* Removes libpq's variables, so that later sessions cannot reach the server that they name. */
+void tool_forget_connection(void);
+
+enum err_code tool_read_major(const char *bin, int *ret_major, struct err *err);
+/* Searches PATH and the usual directories, unless a directory is `given`. Errors: ERR_NOT_FOUND. */
+enum err_code tool_find_programs(int major, const char *given, char ret_bin[LIMIT_PATH],
+                                 struct err *err);
