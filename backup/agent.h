@@ -34,5 +34,5 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err);
 /* Updates the result of the last backup verification in the status. If it cannot be read, the
  * previous result is kept. */
 void agent_read_verification(struct agent *agent);
-/* Also applies the retention, unless that could cost the last backup without damaged pages. */
+/* Also applies the retention, unless output_must_keep_backups() objects. */
 enum err_code agent_take_backup(struct agent *agent, const char *type, struct err *err);

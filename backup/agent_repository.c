@@ -11,9 +11,11 @@
 #include "base/log.h"
 #include "cluster/backup.h"
 #include "cluster/timeline.h"
+#include "pgbackrest/command.h"
+#include "pgbackrest/messages.h"
 #include "json/json.h"
 
-enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, INFO_MAX = 1 << 26, WORDS_MAX = 4 };
+enum { READ_MS = 120000, ROLE_CHANGE_WAIT_MS = 2000, WORDS_MAX = 4 };
 /* With its retries, pgBackRest gives up on an unreachable repository after about 45 s. */
 #define IO_TIMEOUT "--io-timeout=5"
 
@@ -45,7 +47,7 @@ static enum err_code pgbackrest_query_text(struct agent *agent, const char *cons
 static enum err_code pgbackrest_query_json(struct agent *agent, const char *const *args,
                                            json_t **ret_json, struct err *err)
 {
-    auto_text struct text result = text_new(INFO_MAX);
+    auto_text struct text result = text_new(PGBACKREST_RESULT_MAX);
     enum err_code code = pgbackrest_query_text(agent, args, &result, err);
     return code == ERR_OK ? json_parse(text_str(&result), result.len, args[0], ret_json, err)
                           : code;
@@ -54,7 +56,7 @@ static enum err_code pgbackrest_query_json(struct agent *agent, const char *cons
 static void on_log_line(void *arg, const char *line)
 {
     struct agent *agent = arg;
-    int percent = output_parse_percent(line);
+    int percent = pgbackrest_parse_percent(line);
     const char *warning = strstr(line, "WARN: "), *info = strstr(line, "INFO: ");
     if (percent >= 0)
         json_object_set_new(json_at_path(agent->status, "running"), "percent",
@@ -125,7 +127,8 @@ static enum err_code store_backup(struct agent *agent, const char *type, bool ma
     return may_continue(agent) ? code : ERR_CANCELLED;
 }
 
-static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
+/* `owner` is the path of a system identifier in the instructions. */
+static enum err_code read_catalog_of(struct agent *agent, const char *owner, json_t **ret_catalog, struct err *err)
 {
     static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
     auto_json json_t *info = NULL;
@@ -133,16 +136,37 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
     if (code != ERR_OK)
         return code;
     return output_parse_catalog(
-        info, strtoull(json_text_at_path(agent->instructions, "role.system_id"), NULL, 10),
+        info, strtoull(json_text_at_path(agent->instructions, owner), NULL, 10),
         (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
         json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
-/* pgBackRest counts backups with damaged pages toward the retention. */
-static bool must_keep_sound_backup(const json_t *catalog)
+static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
 {
-    return json_object_get(catalog, "damaged") != NULL &&
-           json_object_get(catalog, "last_sound") != NULL;
+    return read_catalog_of(agent, "role.system_id", ret_catalog, err);
+}
+
+/* After stanza-upgrade, the repository refuses its former owner's WAL. So that owner must be this
+ * cluster, before an upgrade that etcd has recorded. Otherwise `err` keeps the conflict. */
+static enum err_code follow_major_upgrade(struct agent *agent, bool primary, json_t **ret_catalog, struct err *err)
+{
+    static const char *const words[WORDS_MAX] = { "stanza-upgrade", IO_TIMEOUT };
+    auto_json json_t *former = NULL;
+    struct err why;
+    enum err_code code = read_catalog_of(agent, "predecessor", &former, &why);
+    if (code != ERR_OK && code != ERR_CONFLICT)
+        *err = why;
+    if (code != ERR_OK)
+        return code;
+    if (output_is_of_other_cluster(former, json_at_path(agent->status, "catalog"), json_string_at(agent->instructions, "cluster")))
+        return ERR_CONFLICT;
+    if (!primary) {
+        *ret_catalog = take(former);
+        return ERR_OK;
+    }
+    log_info("backup: upgrading the stanza, because the cluster's major version has changed");
+    code = run_with_connection(agent, words, READ_MS, err);
+    return code == ERR_OK ? read_catalog(agent, ret_catalog, err) : code;
 }
 
 static bool can_expire_separately(struct agent *agent)
@@ -161,12 +185,12 @@ enum err_code agent_take_backup(struct agent *agent, const char *type, struct er
     static const char *const expire[] = { "expire", NULL };
     if (!can_expire_separately(agent))
         return store_backup(agent, type,
-                            !must_keep_sound_backup(json_at_path(agent->status, "catalog")), err);
+                            !output_must_keep_backups(json_at_path(agent->status, "catalog")), err);
     auto_json json_t *catalog = NULL;
     enum err_code code = store_backup(agent, type, false, err);
     if (code == ERR_OK)
         code = read_catalog(agent, &catalog, err);
-    if (code != ERR_OK || must_keep_sound_backup(catalog))
+    if (code != ERR_OK || output_must_keep_backups(catalog))
         return code;
     return pgbackrest_run(&(struct pgbackrest_call){ .loop = agent->loop,
                                                      .config = &agent->config->backup,
@@ -282,6 +306,8 @@ enum err_code agent_read_repository(struct agent *agent, struct err *err)
     bool primary = json_true_at_path(agent->instructions, "role.primary");
     auto_json json_t *catalog = NULL;
     enum err_code code = read_catalog(agent, &catalog, err);
+    if (code == ERR_CONFLICT && json_object_get(agent->instructions, "predecessor") != NULL)
+        code = follow_major_upgrade(agent, primary, &catalog, err);
     if (code == ERR_NOT_FOUND || code == ERR_CONFLICT)
         json_object_del(agent->status, "catalog");
     if (code == ERR_NOT_FOUND && primary) {

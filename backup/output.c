@@ -9,23 +9,9 @@
 #include "base/limits.h"
 #include "cluster/archive.h"
 #include "cluster/backup.h"
+#include "pgbackrest/messages.h"
+#include "pgbackrest/stanza.h"
 #include "json/json.h"
-
-enum { CAUSE_MAX = 300 };
-/* status.code of `pgbackrest info` */
-enum { INFO_OK, INFO_NO_STANZA, INFO_NO_BACKUP, INFO_NO_STANZA_DATA };
-
-int output_parse_percent(const char *line)
-{
-    const char *end = strstr(line, "%)");
-    if (end == NULL || strstr(line, "DETAIL: ") == NULL)
-        return -1;
-    const char *begin = end;
-    while (begin > line && strchr("0123456789.", begin[-1]) != NULL)
-        begin--;
-    long percent = strtol(begin, NULL, 10);
-    return begin < end && percent <= 100 ? (int)percent : -1;
-}
 
 /* Appends the help of the options that begin with `prefix`, without its layout. */
 static void add_options(struct text *to, const char *help, const char *prefix)
@@ -50,44 +36,6 @@ bool output_expire_is_equivalent(const char *backup_help, const char *expire_hel
            strstr(text_str(&automatic), "current=n") == NULL && of_backup.len > 0 &&
            strstr(text_str(&of_backup), "<multi>") == NULL &&
            text_equal(text_str(&of_backup), text_str(&of_expire));
-}
-
-static bool is_end_of_message(const char *line)
-{
-    return line[0] == '\0' || text_starts_with(line, "***") || text_starts_with(line, "HINT:") ||
-           text_starts_with(line, "P0") || line[0] == '[' || text_starts_with(line, "---");
-}
-
-/* Removes a configuration line that pgBackRest quotes in its error; it may hold a credential. */
-static void cut_quoted_line(struct text *cause)
-{
-    const char *location = strstr(text_str(cause), " at line ");
-    if (location == NULL)
-        return;
-    cause->len = (size_t)(location - cause->data) + strcspn(location, ":");
-    cause->data[cause->len] = '\0';
-}
-
-enum err_code output_parse_error(const char *output, struct err *err)
-{
-    auto_text struct text cause = text_new(LIMIT_PROCESS_OUTPUT);
-    const char *line = strstr(output, "ERROR: ");
-    line = line != NULL ? line + strlen("ERROR: ") : output;
-    const char *code = strstr(line, "<Code>");
-    do {
-        size_t len = strcspn(line, "\n");
-        text_addf(&cause, "%s%.*s", cause.len > 0 ? " " : "", (int)len, line);
-        line += len + strspn(line + len, "\n ");
-    } while (!is_end_of_message(line) && cause.len < CAUSE_MAX);
-    cut_quoted_line(&cause);
-    while (cause.len > 0 && strchr(":. ", cause.data[cause.len - 1]) != NULL)
-        cause.data[--cause.len] = '\0';
-    code = code != NULL ? code + strlen("<Code>") : "";
-    int len = (int)strcspn(code, "<\n");
-    err_set(err, ERR_REFUSED, "%.*s%s%.*s", CAUSE_MAX, text_str(&cause), len > 0 ? ": " : "",
-            len < LIMIT_NAME ? len : LIMIT_NAME, code);
-    text_make_printable(err->text);
-    return ERR_REFUSED;
 }
 
 static json_t *truncated_string(const char *value, size_t max)
@@ -141,7 +89,7 @@ static bool starts_recovery_window(const json_t *backup, const json_t *archive,
 static void keep_newest_verification(json_t *catalog, const json_t *backup)
 {
     const char *text =
-        json_string_or_empty(json_object_get(backup, "annotation"), BACKUP_VERIFY_ANNOTATION);
+        stanza_annotation(backup, BACKUP_VERIFY_ANNOTATION);
     auto_json json_t *stored = json_loads(text, 0, NULL);
     auto_json json_t *result = output_parse_verification(stored);
     if (strcmp(text, "off") == 0)
@@ -154,7 +102,7 @@ static void keep_newest_verification(json_t *catalog, const json_t *backup)
 static json_t *latest_backup_facts(const json_t *backup)
 {
     const char *promotions =
-        json_string_or_empty(json_object_get(backup, "annotation"), BACKUP_PROMOTIONS_ANNOTATION);
+        stanza_annotation(backup, BACKUP_PROMOTIONS_ANNOTATION);
     return json_pack(
         "{s:o,s:o,s:o*}", "label",
         truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "timeline",
@@ -175,64 +123,70 @@ static void note_damage(json_t *catalog, const json_t *entry)
         json_object_set(catalog, "last_sound", label);
 }
 
-static json_t *build_catalog(const json_t *stanza, const json_t *database, lsn_t archived_since,
-                             json_t *history)
+/* Lists every backup. The other keys describe only the current generation. */
+static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, json_t *history)
 {
-    const json_t *id = json_object_get(database, "id"), *archive = NULL;
     json_t *list = json_array(), *newest = json_object(), *item;
     json_t *catalog = json_pack("{s:o,s:o}", "backups", list, "newest", newest);
-    json_int_t count = 0;
-    size_t i;
-    json_array_foreach (json_object_get(stanza, "archive"), i, item)
-        if (archive == NULL && json_equal(json_at_path(item, "database.id"), id))
-            archive = item;
-    json_array_foreach (json_object_get(stanza, "backup"), i, item) {
-        if (!json_equal(json_at_path(item, "database.id"), id))
-            continue; /* from before a major upgrade */
+    size_t i, earlier = 0, full = 0;
+    json_array_foreach (stanza->backups, i, item) {
+        struct generation generation = stanza_generation_of(stanza, item);
+        json_t *entry = catalog_entry(item);
+        json_object_set_new(entry, "version", json_integer(strtol(generation.version, NULL, 10)));
+        json_array_append_new(list, entry);
+        if (i >= BACKUP_LISTED_MAX)
+            json_array_remove(list, 0);
+        earlier += !generation.current;
+        if (!generation.current)
+            continue;
+        full += backup_type_parse(json_string_or_empty(entry, "type")) == BACKUP_FULL;
         keep_newest_verification(catalog, item);
         json_object_set_new(catalog, "latest", latest_backup_facts(item));
-        json_t *entry = catalog_entry(item);
         note_damage(catalog, entry);
         json_object_set(newest, json_string_or_empty(entry, "type"), entry);
         if (json_object_get(catalog, "recoverable_from") == NULL &&
-            starts_recovery_window(item, archive, archived_since, history))
+            starts_recovery_window(item, generation.archive, archived_since, history))
             json_object_set(catalog, "recoverable_from", json_object_get(entry, "stop"));
-        json_array_append_new(list, entry);
-        if (++count > BACKUP_LISTED_MAX)
-            json_array_remove(list, 0);
     }
+    const json_t *archive = stanza_current_generation(stanza).archive;
     json_object_set_new(catalog, "archive_id",
                         truncated_string(json_string_or_empty(archive, "id"), LIMIT_NAME));
-    json_object_set_new(catalog, "count", json_integer(count));
+    json_object_set_new(catalog, "count", json_integer((json_int_t)json_array_size(stanza->backups)));
+    json_object_set_new(catalog, "just_upgraded", json_boolean(earlier > 0 && full <= 1));
     return catalog;
 }
 
 enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
                                    json_t *history, json_t **ret_catalog, struct err *err)
 {
-    const json_t *stanza = json_array_get(info, 0), *repo;
-    size_t i;
-    if (stanza == NULL)
+    const struct stanza stanza = stanza_from_info(info);
+    uint64_t theirs = stanza_current_generation(&stanza).system_id;
+    if (theirs == 0 && stanza.unreadable != NULL)
+        return pgbackrest_parse_error(stanza.unreadable, err);
+    if (stanza.json == NULL || stanza.missing > 0)
         return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
-    json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
-        json_int_t code = json_integer_value(json_at_path(repo, "status.code"));
-        if (code == INFO_NO_STANZA || code == INFO_NO_STANZA_DATA)
-            return err_set(err, ERR_NOT_FOUND, "the stanza does not exist");
-        if (code != INFO_OK && code != INFO_NO_BACKUP &&
-            json_array_size(json_object_get(stanza, "db")) == 0)
-            return output_parse_error(json_text_at_path(repo, "status.message"), err);
-    }
-    const json_t *databases = json_object_get(stanza, "db");
-    const json_t *database = json_array_get(databases, json_array_size(databases) - 1);
-    uint64_t theirs = (uint64_t)json_integer_value(json_object_get(database, "system-id"));
     if (theirs != system_id)
         return err_set(err, ERR_CONFLICT,
                        "it belongs to another cluster (system identifier %" PRIu64 ", not %" PRIu64
                        ") and is left unchanged. Choose another path (the chart's backup.path, or "
                        "repo1-path), or restore from it",
                        theirs, system_id);
-    *ret_catalog = build_catalog(stanza, database, archived_since, history);
+    *ret_catalog = build_catalog(&stanza, archived_since, history);
     return ERR_OK;
+}
+
+bool output_must_keep_backups(const json_t *catalog)
+{
+    return json_true_at(catalog, "just_upgraded") || (json_object_get(catalog, "damaged") != NULL &&
+           json_object_get(catalog, "last_sound") != NULL);
+}
+
+bool output_is_of_other_cluster(const json_t *catalog, const json_t *known, const char *cluster)
+{
+    const char *owner = json_string_value(json_at_path(catalog, "latest.promotions.cluster"));
+    /* A cluster whose etcd was rebuilt has another name than in its last backup. */
+    return owner != NULL && !text_equal(owner, cluster) &&
+           !json_equal(json_at_path(catalog, "latest.label"), json_at_path(known, "latest.label"));
 }
 
 json_t *output_updated_promotions(const json_t *catalog, const char *cluster, json_t *history)

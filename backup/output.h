@@ -1,5 +1,5 @@
 #pragma once
-/* Parses the output of pgBackRest. */
+/* Turns the output of pgBackRest into the status and decisions of pgvigil-backup. */
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -7,14 +7,9 @@
 #include "base/err.h"
 #include "cluster/lsn.h"
 
-/* Returns the progress percentage in a line of pgBackRest's log, or -1. */
-int output_parse_percent(const char *line);
 /* True if `pgbackrest help` of both commands shows that expire removes what backup would. A
  * configuration can turn expire-auto off, or set the retention for one command only. */
 bool output_expire_is_equivalent(const char *backup_help, const char *expire_help);
-/* Sets `err` to the cause given in a log or an error message. HTTP headers and bodies are omitted,
- * because they can contain credentials and the text appears in unauthenticated REST replies. */
-enum err_code output_parse_error(const char *output, struct err *err);
 
 /* Summarizes the JSON of `pgbackrest info` as the key "catalog" of the status. `archived_since` is
  * where uninterrupted archiving began. `history` maps the primary's timelines, oldest first and
@@ -22,6 +17,12 @@ enum err_code output_parse_error(const char *output, struct err *err);
  * stanza), ERR_CONFLICT (the repository is another cluster's), ERR_REFUSED. */
 enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t archived_since,
                                    json_t *history, json_t **ret_catalog, struct err *err);
+/* True if the retention must wait, because it could remove the last backup without damaged pages,
+ * or because the only full backup of this version is the extra one after a major upgrade. */
+bool output_must_keep_backups(const json_t *catalog);
+/* True if the catalog's latest backup is known to be of another cluster than `cluster`, such as the
+ * one that it was restored from. `known` is the catalog that this member read last, or NULL. */
+bool output_is_of_other_cluster(const json_t *catalog, const json_t *known, const char *cluster);
 /* The highest timeline that has a history file in the JSON of `pgbackrest repo-ls`; 0: none. */
 uint32_t output_newest_timeline(json_t *listing);
 /* True if the history file `text` of timeline `tli` has another fork point than the primary's

@@ -3,10 +3,11 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "backup/output.h"
 #include "base/clean.h"
 #include "base/clock.h"
 #include "base/file.h"
+#include "pgbackrest/command.h"
+#include "pgbackrest/messages.h"
 
 enum { TICK_MS = 500 };
 
@@ -36,7 +37,7 @@ static void on_done(void *arg, const struct process_result *result)
     else if (result->exit_code == 1 && result->output[0] == '\0')
         err_set(&running->err, ERR_NOT_FOUND, "pgbackrest %s found nothing", command);
     else if (result->exit_code != 0)
-        output_parse_error(result->output, &running->err);
+        pgbackrest_parse_error(result->output, &running->err);
     running->ended = true;
     loop_stop(running->call->loop);
 }
@@ -79,31 +80,27 @@ static enum err_code run_and_wait(const struct pgbackrest_call *call, const char
 
 enum err_code pgbackrest_run(const struct pgbackrest_call *call, struct err *err)
 {
-    char stanza[2 * LIMIT_NAME], config_path[2 * LIMIT_PATH], file[] = "/tmp/pgvigil-backup-XXXXXX";
+    const struct config_backup *config = call->config;
+    const struct repository repository = { config->bin, config->config_path, config->stanza };
+    auto_command struct command_line command = { .n = 0 };
+    char file[] = "/tmp/pgvigil-backup-XXXXXX";
     /* Only the tail of a child's output is captured, so a result is redirected to a file. */
-    const char *argv[LIMIT_ARGV] = { "/bin/sh", "-c", "exec \"$@\" >\"$0\"", file };
-    size_t n = call->result != NULL ? 4 : 0;
-    (void)snprintf(stanza, sizeof(stanza), "--stanza=%s", call->config->stanza);
-    argv[n++] = call->config->bin;
-    argv[n++] = stanza;
-    argv[n++] = "--no-log-timestamp";
-    argv[n++] = call->result != NULL ? "--log-level-console=off" : "--log-level-console=detail";
-    argv[n++] = call->result != NULL ? "--log-level-stderr=error" : "--log-level-stderr=off";
-    if (call->config->config_path != NULL) {
-        (void)snprintf(config_path, sizeof(config_path), "--config-path=%s",
-                       call->config->config_path);
-        argv[n++] = config_path;
+    auto_close int fd = call->result != NULL ? mkstemp(file) : -1;
+    if (call->result != NULL) {
+        if (fd < 0)
+            return err_errno(err, errno, "could not create a file in /tmp");
+        command_add(&command, "/bin/sh");
+        command_add(&command, "-c");
+        command_add(&command, "exec \"$@\" >\"$0\"");
+        command_add(&command, "%s", file);
     }
-    for (size_t i = 0; call->args[i] != NULL && n < LIMIT_ARGV - 1; i++)
-        argv[n++] = call->args[i];
-    argv[n] = NULL;
+    pgbackrest_begin_command(&repository, call->args[0], &command);
+    for (size_t i = 1; call->args[i] != NULL; i++)
+        command_add(&command, "%s", call->args[i]);
+    pgbackrest_add_logging(call->result != NULL, &command);
+    enum err_code code = run_and_wait(call, (const char *const *)command.args, err);
     if (call->result == NULL)
-        return run_and_wait(call, argv, err);
-
-    auto_close int fd = mkstemp(file);
-    if (fd < 0)
-        return err_errno(err, errno, "could not create a file in /tmp");
-    enum err_code code = run_and_wait(call, argv, err);
+        return code;
     if (code == ERR_OK)
         code = file_read(file, call->result, err);
     (void)unlink(file);

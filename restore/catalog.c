@@ -7,14 +7,12 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "cluster/backup.h"
+#include "pgbackrest/messages.h"
+#include "pgbackrest/stanza.h"
 #include "json/json.h"
 
 enum {
     SEGMENT_DIGITS = 24,
-    /* pgBackRest's status codes */
-    NO_STANZA_PATH = 1,
-    NO_STANZA_DATA = 3,
-    UNREADABLE = 99,
     CLOCK_SKEW_MS = 900000, /* the largest clock skew that S3 accepts */
 };
 
@@ -56,81 +54,87 @@ static bool parse_backup(const json_t *json, struct backup *backup)
            lsn_parse(json_string_or_empty(json_object_get(json, "lsn"), "stop"), &backup->end);
 }
 
-static void add_promotions(const json_t *backup, struct catalog *catalog)
+static bool ends_before_target(const struct backup *backup, const struct target *target)
 {
-    const char *text =
-        json_string_or_empty(json_object_get(backup, "annotation"), BACKUP_PROMOTIONS_ANNOTATION);
-    auto_json json_t *record = json_loads(text, 0, NULL);
-    json_object_update(catalog->promotions, json_object_get(record, "timelines"));
+    if (target->kind == TARGET_TIME)
+        return backup->ended.ms <= target->time.ms;
+    return target->kind != TARGET_LSN || backup->end <= target->lsn;
 }
 
-static void parse_stanza(const json_t *stanza, struct catalog *catalog)
+static bool fits_wish(const struct backup *backup, const struct generation *generation,
+                      const struct generation_wish *wish)
+{
+    const struct target *target = wish->target;
+    if (target->backup != NULL)
+        return text_equal(backup->label, target->backup);
+    if (target->kind == TARGET_NAME)
+        return strtol(generation->version, NULL, 10) == wish->major;
+    return (target->kind == TARGET_TIME || target->kind == TARGET_LSN) && ends_before_target(backup, target);
+}
+
+static struct generation choose_generation(const struct stanza *stanza, const struct generation_wish *wish)
+{
+    for (size_t i = json_array_size(stanza->backups); wish != NULL && i-- > 0;) {
+        const json_t *item = json_array_get(stanza->backups, i);
+        struct generation generation = stanza_generation_of(stanza, item);
+        struct backup backup;
+        if (parse_backup(item, &backup) && fits_wish(&backup, &generation, wish))
+            return generation;
+    }
+    return stanza_current_generation(stanza);
+}
+
+static void read_generation(const struct stanza *stanza, struct generation chosen, struct catalog *catalog)
 {
     size_t i;
     const json_t *item;
-    json_int_t id = 0;
-    json_array_foreach (json_object_get(stanza, "db"), i, item) {
-        if (json_int_at(item, "id") < id)
-            continue;
-        id = json_int_at(item, "id");
-        (void)text_copy(catalog->version, sizeof(catalog->version),
-                        json_string_or_empty(item, "version"));
-    }
-    json_array_foreach (json_object_get(stanza, "archive"), i, item) {
-        if (nested_int(item, "database", "id") != id)
-            continue;
-        (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id),
-                        json_string_or_empty(item, "id"));
-        (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment),
-                        json_string_or_empty(item, "max"));
-    }
-    const json_t *backups = json_object_get(stanza, "backup");
-    catalog->backups = mem_array(json_array_size(backups) + 1, sizeof(struct backup));
+    (void)text_copy(catalog->version, sizeof(catalog->version), chosen.version);
+    (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id), json_string_or_empty(chosen.archive, "id"));
+    (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment), json_string_or_empty(chosen.archive, "max"));
+    catalog->backups = mem_array(json_array_size(stanza->backups) + 1, sizeof(struct backup));
     catalog->promotions = json_object();
-    json_array_foreach (backups, i, item) {
-        if (nested_int(item, "database", "id") != id)
+    json_array_foreach (stanza->backups, i, item) {
+        struct generation generation = stanza_generation_of(stanza, item);
+        if (generation.id < chosen.id) {
+            (void)text_copy(catalog->earlier_label, sizeof(catalog->earlier_label), json_string_or_empty(item, "label"));
+            (void)text_copy(catalog->earlier_version, sizeof(catalog->earlier_version), generation.version);
+        }
+        if (generation.id != chosen.id)
             continue;
-        add_promotions(item, catalog);
+        auto_json json_t *record = json_loads(stanza_annotation(item, BACKUP_PROMOTIONS_ANNOTATION), 0, NULL);
+        json_object_update(catalog->promotions, json_object_get(record, "timelines"));
         if (parse_backup(item, &catalog->backups[catalog->n]))
             catalog->n++;
     }
 }
 
-/* Sets `err` to one line of pgBackRest's message; the later ones list HTTP headers and hints. */
-static enum err_code report_unreadable_repo(const json_t *repo, struct err *err)
+static enum err_code report_unreadable_repo(const char *message, struct err *err)
 {
-    const char *message = json_string_or_empty(json_object_get(repo, "status"), "message");
-    const char *cause = strstr(message, "CryptoError");
-    if (cause != NULL || strstr(message, "FormatError") != NULL)
+    struct err cause;
+    if (strstr(message, "CryptoError") != NULL || strstr(message, "FormatError") != NULL)
         return err_set(err, ERR_UNREACHABLE,
                        "backup.info cannot be decrypted or parsed; check the encryption "
                        "passphrase");
-    cause = strstr(message, ":\n");
-    if (cause != NULL && strstr(message, "unable to load info file") != NULL)
-        message = cause + 2;
-    return err_set(err, ERR_UNREACHABLE, "%.*s", (int)strcspn(message, "\n"), message);
+    const char *inner = strstr(message, ":\n");
+    if (inner != NULL && strstr(message, "unable to load info file") != NULL)
+        message = inner + 2;
+    (void)pgbackrest_parse_error(message, &cause);
+    return err_set(err, ERR_UNREACHABLE, "%s", cause.text);
 }
 
-enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struct err *err)
+enum err_code catalog_parse(const char *json, const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err)
 {
-    auto_json json_t *all = NULL;
-    enum err_code code = json_parse(json, strlen(json), "pgbackrest info", &all, err);
+    auto_json json_t *info = NULL;
+    enum err_code code = json_parse(json, strlen(json), "pgbackrest info", &info, err);
     if (code != ERR_OK)
         return code;
-    size_t i;
-    const json_t *repo;
-    const json_t *stanza = json_array_get(all, 0);
-    struct catalog catalog = { .exists = false };
-    if (json_array_size(json_object_get(stanza, "repo")) == 0)
+    const struct stanza stanza = stanza_from_info(info);
+    if (stanza.repositories == 0)
         return err_set(err, ERR_PROTOCOL, "pgbackrest info did not report a repository");
-    json_array_foreach (json_object_get(stanza, "repo"), i, repo) {
-        json_int_t status = nested_int(repo, "status", "code");
-        if (status == UNREADABLE)
-            return report_unreadable_repo(repo, err);
-        catalog.exists |= status != NO_STANZA_PATH && status != NO_STANZA_DATA;
-    }
-    parse_stanza(stanza, &catalog);
-    *ret_catalog = catalog;
+    if (stanza.unreadable != NULL)
+        return report_unreadable_repo(stanza.unreadable, err);
+    *ret_catalog = (struct catalog){ .exists = stanza.missing < stanza.repositories };
+    read_generation(&stanza, choose_generation(&stanza, wish), ret_catalog);
     return ERR_OK;
 }
 
@@ -190,13 +194,6 @@ void catalog_filter_by_timeline(struct catalog *catalog, const struct timeline *
         if (backup_leads_to_timeline(&catalog->backups[i], timeline))
             catalog->backups[kept++] = catalog->backups[i];
     catalog->n = kept;
-}
-
-static bool ends_before_target(const struct backup *backup, const struct target *target)
-{
-    if (target->kind == TARGET_TIME)
-        return backup->ended.ms <= target->time.ms;
-    return target->kind != TARGET_LSN || backup->end <= target->lsn;
 }
 
 static enum err_code find_backup_by_label(const struct catalog *catalog,

@@ -18,10 +18,12 @@ struct backup {
     bool damaged;      /* pgBackRest saw page checksum errors while it took the backup */
 };
 
-/* The backups and WAL of a stanza's newest database; each major upgrade adds a database. */
+/* The backups and WAL of one generation of a stanza (pgbackrest/stanza.h). */
 struct catalog {
     bool exists; /* the stanza exists */
     char version[16];
+    /* The newest backup of an earlier generation, and its version; "": none. */
+    char earlier_label[LIMIT_NAME], earlier_version[16];
     char archive_id[32];
     char last_segment
         /* The last archived WAL file of the timeline to follow, initially the highest timeline; ""
@@ -33,9 +35,17 @@ struct catalog {
     json_t *promotions;     /* the "timelines" of all BACKUP_PROMOTIONS_ANNOTATIONs; may be NULL */
 };
 
+/* A backup's label, a time or an LSN selects the generation. For a restore point, the programs'
+ * version does. The target "latest" always means the current one: outdated programs must not bring
+ * back the data from before an upgrade unnoticed. */
+struct generation_wish {
+    const struct target *target;
+    int major; /* of the programs; 0: any */
+};
+
 /* Reads `pgbackrest info --output=json` of one stanza. Errors: ERR_PROTOCOL; ERR_UNREACHABLE if
- * pgBackRest could not read the repository. */
-enum err_code catalog_parse(const char *json, struct catalog *ret_catalog, struct err *err);
+ * pgBackRest could not read the repository. Without `wish`, reads the current generation. */
+enum err_code catalog_parse(const char *json, const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err);
 void catalog_done(struct catalog *catalog);
 
 /* Infers the WAL segment size from the backups' end LSNs and WAL file names. */

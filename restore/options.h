@@ -4,17 +4,10 @@
 #include <stdint.h>
 
 #include "base/err.h"
+#include "pgbackrest/command.h"
 #include "restore/target.h"
 
 enum command { COMMAND_RESTORE, COMMAND_VERIFY };
-
-/* How pgBackRest finds a repository. */
-struct repository {
-    const char *program;
-    const char *config_path;
-    const char *stanza;
-    const char *number; /* the repository's number in that configuration */
-};
 
 struct options {
     enum command command;

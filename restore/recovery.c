@@ -204,11 +204,17 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
 {
     const struct options *options = recovery->options;
     struct catalog *catalog = &recovery->catalog;
-    enum err_code code = repository_read_catalog(&options->source, catalog, err);
+    struct generation_wish wish = { .target = &options->target };
+    if (options->target.kind == TARGET_NAME && options->bin_dir != NULL &&
+        server_read_major(&recovery->server, &wish.major, err) != ERR_OK)
+        return err->code;
+    enum err_code code = repository_read_catalog(&options->source, &wish, catalog, err);
     if (code != ERR_OK) {
         (void)err_wrap(err, "could not read the repository");
         return err->code = ERR_UNREACHABLE;
     }
+    if (catalog->n == 0 && catalog->earlier_label[0] != '\0')
+        return err_set(err, ERR_NOT_FOUND, "no backup has been taken since the upgrade to PostgreSQL %s", catalog->version);
     if (catalog->n == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "the repository has no %s \"%s\"; check its bucket, path and stanza",
@@ -232,6 +238,15 @@ static enum err_code make_work_dir(struct recovery *recovery, struct err *err)
     return ERR_OK;
 }
 
+static void mention_earlier_generation(const struct catalog *catalog, struct err *err)
+{
+    const struct err cause = *err;
+    if (catalog->earlier_label[0] != '\0' && (cause.code == ERR_INVALID || cause.code == ERR_NOT_FOUND))
+        err_set(err, cause.code,
+                "%s. For the data from before the upgrade, set the target's backup to %s and use PostgreSQL %s",
+                cause.text, catalog->earlier_label, catalog->earlier_version);
+}
+
 enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,
                                struct err *err)
 {
@@ -244,6 +259,8 @@ enum err_code recovery_prepare(struct recovery *recovery, const struct options *
     enum err_code code = choose_backup(recovery, err);
     if (code == ERR_OK)
         code = server_find_programs(&recovery->server, recovery->catalog.version, err);
+    if (code != ERR_OK && options->command == COMMAND_RESTORE)
+        mention_earlier_generation(&recovery->catalog, err);
     return code == ERR_OK ? make_work_dir(recovery, err) : code;
 }
 

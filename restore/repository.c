@@ -4,110 +4,76 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
-#include "base/mem.h"
+#include "pgbackrest/messages.h"
 #include "program/subprocess.h"
 #include "program/progress.h"
 #include "json/json.h"
 
-enum { INFO_MAX = 1 << 28 }; /* large because each incremental backup lists its references */
-
-static void begin_command(const struct repository *repository, const char *subcommand,
-                          struct command_line *command)
-{
-    command_add(command, "%s", repository->program);
-    if (repository->config_path != NULL)
-        command_add(command, "--config-path=%s", repository->config_path);
-    if (repository->number != NULL)
-        command_add(command, "--repo=%s", repository->number);
-    command_add(command, "--stanza=%s", repository->stanza);
-    command_add(command, "--no-log-timestamp");
-    command_add(command, "%s", subcommand);
-}
-
 struct output_state {
-    char error[ERR_TEXT_MAX];
-    char last[ERR_TEXT_MAX];
+    struct text error; /* from the first error on; until then the last line */
     struct mono last_progress_at;
 };
 
-/* Prints the progress from a line such as "P01 DETAIL: restore file /data/base/5/1259 (bundle
- * 1/8192, 112KB, 45.31%) checksum 1f…". */
-static void print_percent(struct output_state *output_state, const char *line)
+static int on_line(void *arg, const char *line)
 {
-    const char *end = strstr(line, "%)");
-    const char *begin = end;
-    if (end == NULL || !progress_is_due(&output_state->last_progress_at))
-        return;
-    while (begin > line && begin[-1] != ' ')
-        begin--;
-    progress_print("restoring files (%.*s%%)", (int)strcspn(begin, ".%"), begin);
-}
-
-/* Removes a configuration line that pgBackRest quotes in its error; it may hold a credential. */
-static void cut_quoted_line(char *line)
-{
-    char *at_line = strstr(line, " at line ");
-    if (at_line != NULL)
-        at_line[strcspn(at_line, ":")] = '\0';
-}
-
-static int on_line(void *arg, const char *printed)
-{
-    struct output_state *output_state = arg;
-    char line[LIMIT_LOG_LINE];
-    (void)text_copy(line, sizeof(line), printed);
-    cut_quoted_line(line);
-    const char *error = strstr(line, "ERROR: ");
-    if (strstr(line, "DETAIL: ") != NULL)
-        print_percent(output_state, line);
-    else if (error != NULL && output_state->error[0] == '\0')
-        (void)text_copy(output_state->error, sizeof(output_state->error),
-                        error + strlen("ERROR: "));
-    else if (strstr(line, "WARN: ") != NULL)
-        progress_print("pgbackrest: %s", strstr(line, "WARN: "));
-    else
-        (void)text_copy(output_state->last, sizeof(output_state->last), line);
+    struct output_state *state = arg;
+    int percent = pgbackrest_parse_percent(line);
+    const char *warning = strstr(line, "WARN: ");
+    if (percent >= 0 && progress_is_due(&state->last_progress_at))
+        progress_print("restoring files (%d%%)", percent);
+    if (warning != NULL) {
+        struct err cleaned;
+        (void)pgbackrest_parse_error(warning, &cleaned);
+        progress_print("pgbackrest: %s", cleaned.text);
+    }
+    if (strstr(text_str(&state->error), "ERROR: ") == NULL)
+        text_clear(&state->error);
+    text_addf(&state->error, "%s\n", line);
     return 0;
 }
 
-static enum err_code run_pgbackrest(struct command_line *command, struct text *output,
+/* Exit statuses up to `tolerated` count as success. */
+static enum err_code run_tolerating(int tolerated, struct command_line *command, struct text *output,
                                     struct err *err)
 {
-    struct output_state output_state = { .last_progress_at = clock_mono() };
-    const struct subprocess_spec spec = { command, NULL, output, on_line, &output_state };
+    struct output_state state = { text_new(LIMIT_PROCESS_OUTPUT), clock_mono() };
+    const struct subprocess_spec spec = { command, NULL, output, on_line, &state };
     int status;
-    command_add(command, "--log-level-console=%s", output != NULL ? "off" : "detail");
-    command_add(command, "--log-level-stderr=%s", output != NULL ? "error" : "off");
+    pgbackrest_add_logging(output != NULL, command);
     enum err_code code = subprocess_run(&spec, &status, err);
-    if (code != ERR_OK || status == 0)
-        return code;
-    /* An error in the configuration precedes the log options and goes to standard output. */
-    const char *early = output != NULL ? strstr(text_str(output), "ERROR: ") : NULL;
-    if (early != NULL) {
-        auto_free char *line = mem_strndup(early, strcspn(early, "\n"));
-        (void)on_line(&output_state, line);
+    if (code == ERR_OK && status > tolerated) {
+        struct err cause;
+        /* An error in the configuration precedes the log options and goes to standard output. */
+        const char *early = output != NULL ? strstr(text_str(output), "ERROR: ") : NULL;
+        (void)pgbackrest_parse_error(early != NULL ? early : text_str(&state.error), &cause);
+        code = err_set(err, ERR_SYSTEM, "pgbackrest exited with status %d: %s", status, cause.text);
     }
-    return err_set(err, ERR_SYSTEM, "pgbackrest exited with status %d: %s", status,
-                   output_state.error[0] != '\0' ? output_state.error : output_state.last);
+    text_done(&state.error);
+    return code;
+}
+
+static enum err_code run_pgbackrest(struct command_line *command, struct text *output, struct err *err)
+{
+    return run_tolerating(0, command, output, err);
 }
 
 enum err_code repository_read_catalog(const struct repository *repository,
-                                      struct catalog *ret_catalog, struct err *err)
+                                      const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text output = text_new(INFO_MAX);
-    begin_command(repository, "info", &command);
+    auto_text struct text output = text_new(PGBACKREST_RESULT_MAX);
+    pgbackrest_begin_command(repository, "info", &command);
     command_add(&command, "--output=json");
     enum err_code code = run_pgbackrest(&command, &output, err);
-    return code == ERR_OK ? catalog_parse(text_str(&output), ret_catalog, err) : code;
+    return code == ERR_OK ? catalog_parse(text_str(&output), wish, ret_catalog, err) : code;
 }
 
 static enum err_code list_path(const struct repository *repository, const char *path,
                                const char *filter, json_t **ret_files, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    auto_text struct text output = text_new(INFO_MAX);
-    begin_command(repository, "repo-ls", &command);
+    auto_text struct text output = text_new(PGBACKREST_RESULT_MAX);
+    pgbackrest_begin_command(repository, "repo-ls", &command);
     command_add(&command, "--output=json");
     if (filter != NULL)
         command_add(&command, "--filter=%s", filter);
@@ -140,20 +106,13 @@ enum err_code repository_read_history(const struct repository *repository,
                                       struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    struct output_state output_state = { .error = "" };
-    const struct subprocess_spec spec = { &command, NULL, to, on_line, &output_state };
-    int status = 1;
-    begin_command(repository, "repo-get", &command);
+    pgbackrest_begin_command(repository, "repo-get", &command);
     command_add(&command, "--ignore-missing"); /* a missing file gives exit status 1 */
-    command_add(&command, "--log-level-console=off");
-    command_add(&command, "--log-level-stderr=error");
     command_add(&command, "archive/%s/%s/%08X.history", repository->stanza, catalog->archive_id,
                 tli);
-    enum err_code code = tli > 1 ? subprocess_run(&spec, &status, err) : ERR_OK;
-    if (code == ERR_OK && status > 1)
-        return err_set(err, ERR_SYSTEM, "could not read the history of timeline %u: %s", tli,
-                       output_state.error);
-    return code;
+    if (tli > 1 && run_tolerating(1, &command, to, err) != ERR_OK)
+        return err_wrap(err, "could not read the history of timeline %u", tli);
+    return ERR_OK;
 }
 
 static void add_destination(const struct destination *destination, struct command_line *command)
@@ -167,7 +126,7 @@ enum err_code repository_restore(const struct repository *repository, const char
                                  const struct destination *destination, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    begin_command(repository, "restore", &command);
+    pgbackrest_begin_command(repository, "restore", &command);
     add_destination(destination, &command);
     command_add(&command, "--set=%s", label);
     /* With this type, pgBackRest does not compare the backup with the newest timeline, which need
@@ -190,7 +149,7 @@ void repository_build_restore_command(const struct repository *repository,
                                       const struct destination *destination, struct text *to)
 {
     auto_command struct command_line command = { .n = 0 };
-    begin_command(repository, "archive-get", &command);
+    pgbackrest_begin_command(repository, "archive-get", &command);
     add_destination(destination, &command);
     command_add(&command, "--no-archive-async"); /* before 2.59 it can hang at a timeline switch */
     command_add(&command, "--log-level-console=warn");
@@ -212,7 +171,7 @@ enum err_code repository_annotate(const struct repository *repository, const cha
                                   const char *key, const char *value, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
-    begin_command(repository, "annotate", &command);
+    pgbackrest_begin_command(repository, "annotate", &command);
     command_add(&command, "--log-level-file=off");
     command_add(&command, "--set=%s", label);
     command_add(&command, "--annotation=%s=%s", key, value);

@@ -32,7 +32,7 @@ static enum err_code check_new_stanza_unused(const struct repository *own, struc
     struct catalog catalog;
     if (own->stanza == NULL)
         return ERR_OK;
-    if (repository_read_catalog(own, &catalog, err) != ERR_OK)
+    if (repository_read_catalog(own, NULL, &catalog, err) != ERR_OK)
         return err_wrap(err, "could not check that the new cluster's backup repository is unused");
     bool used = catalog.exists;
     catalog_done(&catalog);

@@ -50,18 +50,26 @@ static void choose_bin_dir(struct server *server)
         dir[0] = '\0';
 }
 
-enum err_code server_find_programs(struct server *server, const char *version, struct err *err)
+enum err_code server_read_major(struct server *server, int *ret_major, struct err *err)
 {
     auto_text struct text output = text_new(LIMIT_PATH);
-    server->version = (int)strtol(version, NULL, 10);
     choose_bin_dir(server);
     enum err_code code = capture_output(server, "postgres", "--version", &output, err);
     const char *printed = text_str(&output);
-    long found = strtol(printed + strcspn(printed, "0123456789"), NULL, 10);
+    if (code == ERR_OK)
+        *ret_major = (int)strtol(printed + strcspn(printed, "0123456789"), NULL, 10);
+    return code;
+}
+
+enum err_code server_find_programs(struct server *server, const char *version, struct err *err)
+{
+    int found = 0;
+    server->version = (int)strtol(version, NULL, 10);
+    enum err_code code = server_read_major(server, &found, err);
     if (code == ERR_OK && found != server->version)
         return err_set(err, ERR_INVALID,
-                       "the backups are of PostgreSQL %s, but the programs are version %ld; use "
-                       "the same major version (Helm: postgres.image)",
+                       "the backups are of PostgreSQL %s, but the programs are version %d; use "
+                       "the same major version (postgresql.bin_dir; Helm: postgres.image)",
                        version, found);
     return code;
 }

@@ -26,6 +26,8 @@ struct server {
     struct server_log log;
 };
 
+/* Reads the version of the programs in --bin-dir, or else of those for server.version. */
+enum err_code server_read_major(struct server *server, int *ret_major, struct err *err);
 /* Finds the programs of a major version. Errors: ERR_INVALID, and those of subprocess_run(). */
 enum err_code server_find_programs(struct server *server, const char *version, struct err *err);
 

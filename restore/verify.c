@@ -92,7 +92,7 @@ static enum err_code find_latest_backup(const struct repository *repository,
                                         char ret_label[LIMIT_NAME], struct err *err)
 {
     struct catalog catalog;
-    enum err_code code = repository_read_catalog(repository, &catalog, err);
+    enum err_code code = repository_read_catalog(repository, NULL, &catalog, err);
     if (code != ERR_OK)
         return code;
     if (catalog.n > 0)

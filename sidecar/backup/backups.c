@@ -244,6 +244,12 @@ static json_t *identity_json(const struct backups *backups)
     return json_sprintf("%" PRIx64 "%s", id, backups->server->config->prefix);
 }
 
+static json_t *predecessor_json(const struct backups *backups)
+{
+    uint64_t id = upgrade_predecessor(&backups->view->dcs.upgrade);
+    return id != 0 ? json_sprintf("%" PRIu64, id) : NULL;
+}
+
 static void send_instructions(struct backups *backups)
 {
     const struct pg_paths *paths = &backups->server->paths;
@@ -251,13 +257,13 @@ static void send_instructions(struct backups *backups)
         return;
     mailbox_set_instructions(
         backups->mailbox,
-        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*}", "archive_stuck",
+        json_pack("{s:b,s:O,s:I,s:s,s:s,s:i,s:s,s:s,s:O*,s:o*,s:o*,s:o*}", "archive_stuck",
                   archiver_lag_s(postgres_archiver(backups->pg)) >= STUCK_S, "role", backups->role,
                   "archived_since", (json_int_t)backups->archived_since, "data_dir", paths->data,
                   "host", paths->local_host, "port", paths->port, "pgpass", paths->pgpass, "user",
                   backups->server->config->postgresql.superuser.username, "request",
                   backups->request, "history", timeline_history_json(backups), "cluster",
-                  identity_json(backups)));
+                  identity_json(backups), "predecessor", predecessor_json(backups)));
 }
 
 static void on_status_polled(void *arg)

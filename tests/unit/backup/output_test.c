@@ -1,21 +1,22 @@
 #include "backup/output.h"
 
 #include "cluster/backup.h"
+#include "pgbackrest/messages.h"
 #include "tests/unit/support/suite.h"
 #include "json/json.h"
 
 START_TEST(reads_progress)
 {
     ck_assert_int_eq(
-        output_parse_percent("P01 DETAIL: backup file /a (bundle 1/0, 8KB, 12.34%) sum"), 12);
-    ck_assert_int_eq(output_parse_percent("P00   INFO: backup start archive = 0001"), -1);
+        pgbackrest_parse_percent("P01 DETAIL: backup file /a (bundle 1/0, 8KB, 12.34%) sum"), 12);
+    ck_assert_int_eq(pgbackrest_parse_percent("P00   INFO: backup start archive = 0001"), -1);
 }
 END_TEST
 
 START_TEST(errors_omit_headers_and_bodies)
 {
     struct err err;
-    output_parse_error(
+    pgbackrest_parse_error(
         "P00   INFO: begin\nP00  ERROR: [039]: HTTP request failed with 403 (Forbidden):\n"
         "    *** Path/Query ***:\n    GET /?sig=hidden\n    *** Response Content ***:\n"
         "    <Error><Code>InvalidAccessKeyId</Code><AWSAccessKeyId>hidden<\n",
@@ -23,7 +24,7 @@ START_TEST(errors_omit_headers_and_bodies)
     ck_assert_ptr_nonnull(strstr(err.text, "403"));
     ck_assert_ptr_nonnull(strstr(err.text, "InvalidAccessKeyId"));
     ck_assert_ptr_null(strstr(err.text, "hidden"));
-    output_parse_error(
+    pgbackrest_parse_error(
         "ERROR: [029]: missing '=' in key/value at line 7: repo1-cipher-pass hidden\n", &err);
     ck_assert_ptr_nonnull(strstr(err.text, "line 7"));
     ck_assert_ptr_null(strstr(err.text, "hidden"));
@@ -104,6 +105,32 @@ START_TEST(a_long_list_is_cut_but_keeps_the_full_backup)
 }
 END_TEST
 
+START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
+{
+    auto_json json_t *info = info_of(3, "0001");
+    json_t *stanza = json_array_get(info, 0);
+    json_array_append_new(json_object_get(stanza, "db"), json_pack("{s:i,s:i}", "id", 2, "system-id", 43));
+    for (size_t full = 0; full <= 2; full++) {
+        auto_json json_t *catalog = NULL;
+        ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_CONFLICT);
+        ck_assert_int_eq(output_parse_catalog(info, 43, 0, NULL, &catalog, NULL), ERR_OK);
+        ck_assert_uint_eq(json_array_size(json_object_get(catalog, "backups")), 3 + full);
+        ck_assert((json_at_path(catalog, "newest.full") != NULL) == (full > 0));
+        ck_assert(output_must_keep_backups(catalog) == (full < 2));
+        json_array_append_new(json_object_get(stanza, "backup"), json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
+    }
+}
+END_TEST
+
+START_TEST(a_copy_does_not_take_over_its_sources_stanza)
+{
+    auto_json json_t *catalog = json_pack("{s:{s:s,s:{s:s}}}", "latest", "label", "a", "promotions", "cluster", "source");
+    ck_assert(output_is_of_other_cluster(catalog, NULL, "copy"));
+    ck_assert(!output_is_of_other_cluster(catalog, NULL, "source"));
+    ck_assert(!output_is_of_other_cluster(catalog, catalog, "source with a new etcd"));
+}
+END_TEST
+
 static json_int_t verified_at(const char *const annotations[3])
 {
     auto_json json_t *info = info_of(3, "0001");
@@ -140,6 +167,8 @@ int main(void)
     Suite *suite = suite_create("backup/output");
     TCase *tests = tcase_create("output");
     tcase_add_test(tests, reads_progress);
+    tcase_add_test(tests, an_upgrade_keeps_the_earlier_backups_until_the_second_full_one);
+    tcase_add_test(tests, a_copy_does_not_take_over_its_sources_stanza);
     tcase_add_test(tests, errors_omit_headers_and_bodies);
     tcase_add_test(tests, the_window_needs_continuous_wal);
     tcase_add_test(tests, the_window_skips_abandoned_branches);

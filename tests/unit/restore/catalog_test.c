@@ -51,7 +51,7 @@ START_TEST(chooses_the_newest_backup_that_leads_to_the_target)
     struct catalog catalog;
     struct target target;
     size_t index = 99;
-    ck_assert_int_eq(catalog_parse(info, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(catalog_parse(info, NULL, &catalog, NULL), ERR_OK);
     ck_assert_str_eq(catalog.version, "17");
     ck_assert_uint_eq(segment_timeline(catalog.last_segment), 3);
     catalog.last_archived.ms = 600000;
@@ -70,7 +70,7 @@ START_TEST(the_window_names_both_ends)
 {
     auto_text struct text text = text_new(LIMIT_REASON);
     struct catalog catalog;
-    ck_assert_int_eq(catalog_parse(info, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(catalog_parse(info, NULL, &catalog, NULL), ERR_OK);
     catalog.last_archived.ms = 600000;
     catalog_describe_window(&catalog, NULL, &text);
     ck_assert_ptr_nonnull(strstr(text_str(&text), "1970-01-01T00:01:41Z (LSN 0/2000100)"));
@@ -91,17 +91,39 @@ START_TEST(the_search_for_a_restore_point_ends_at_the_oldest_backup)
 }
 END_TEST
 
+static bool selects_old_generation(struct target target, int major)
+{
+    struct catalog catalog;
+    ck_assert_int_eq(catalog_parse(info, &(struct generation_wish){ &target, major }, &catalog, NULL), ERR_OK);
+    bool old = text_equal(catalog.archive_id, "16-1");
+    ck_assert_uint_eq(catalog.n, old ? 1 : 5);
+    catalog_done(&catalog);
+    return old;
+}
+
+START_TEST(the_target_selects_the_generation)
+{
+    ck_assert(!selects_old_generation((struct target){ .kind = TARGET_LATEST }, 16));
+    ck_assert(selects_old_generation((struct target){ .kind = TARGET_LATEST, .backup = "old" }, 0));
+    ck_assert(selects_old_generation((struct target){ .kind = TARGET_TIME, .time = { 70000 } }, 0));
+    ck_assert(!selects_old_generation((struct target){ .kind = TARGET_TIME, .time = { 150000 } }, 16));
+    ck_assert(selects_old_generation((struct target){ .kind = TARGET_LSN, .lsn = 0x1800000 }, 0));
+    ck_assert(selects_old_generation((struct target){ .kind = TARGET_NAME }, 16));
+    ck_assert(!selects_old_generation((struct target){ .kind = TARGET_NAME }, 0));
+}
+END_TEST
+
 START_TEST(an_unreadable_repository_is_not_an_unused_one)
 {
     struct catalog catalog;
-    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":99}}]}]", &catalog, NULL),
+    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":99}}]}]", NULL, &catalog, NULL),
                      ERR_UNREACHABLE);
-    ck_assert_int_eq(catalog_parse("[]", &catalog, NULL), ERR_PROTOCOL);
-    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":1}}]}]", &catalog, NULL),
+    ck_assert_int_eq(catalog_parse("[]", NULL, &catalog, NULL), ERR_PROTOCOL);
+    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":1}}]}]", NULL, &catalog, NULL),
                      ERR_OK);
     ck_assert(!catalog.exists);
     catalog_done(&catalog);
-    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":2}}]}]", &catalog, NULL),
+    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":2}}]}]", NULL, &catalog, NULL),
                      ERR_OK);
     ck_assert(catalog.exists);
     catalog_done(&catalog);
@@ -116,6 +138,7 @@ int main(void)
                         sizeof(choices) / sizeof(choices[0]));
     tcase_add_test(tc, the_window_names_both_ends);
     tcase_add_test(tc, the_search_for_a_restore_point_ends_at_the_oldest_backup);
+    tcase_add_test(tc, the_target_selects_the_generation);
     tcase_add_test(tc, an_unreadable_repository_is_not_an_unused_one);
     suite_add_tcase(suite, tc);
     return suite_run(suite);

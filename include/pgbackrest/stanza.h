@@ -1,0 +1,31 @@
+#pragma once
+/* The JSON of `pgbackrest info` for one stanza, from which all pointers are borrowed.
+ *
+ * Each stanza-upgrade begins a generation, which pgBackRest calls a database. It has its own
+ * backups, WAL archive and timelines, and recovery never leads from one to the next. */
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+struct stanza {
+    const json_t *json;
+    const json_t *backups; /* of all generations, oldest first */
+    size_t repositories;
+    size_t missing;         /* repositories that do not have the stanza */
+    const char *unreadable; /* the error of a repository that could not be read; NULL: none */
+};
+
+struct generation {
+    int64_t id; /* ascends within a repository; 0: there is no such generation */
+    uint64_t system_id;
+    const char *version;   /* PostgreSQL's major version */
+    const json_t *archive; /* with "id", "min" and "max"; may be NULL */
+    bool current;          /* the one that takes new backups and WAL */
+};
+
+struct stanza stanza_from_info(const json_t *info);
+/* Of several repositories the last one counts, which stanza-upgrade changes last. */
+struct generation stanza_current_generation(const struct stanza *stanza);
+struct generation stanza_generation_of(const struct stanza *stanza, const json_t *backup);
+/* A backup's annotation, or "". */
+const char *stanza_annotation(const json_t *backup, const char *key);

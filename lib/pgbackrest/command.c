@@ -1,0 +1,20 @@
+#include "pgbackrest/command.h"
+
+void pgbackrest_begin_command(const struct repository *repository, const char *subcommand,
+                          struct command_line *command)
+{
+    command_add(command, "%s", repository->program);
+    if (repository->config_path != NULL)
+        command_add(command, "--config-path=%s", repository->config_path);
+    if (repository->number != NULL)
+        command_add(command, "--repo=%s", repository->number);
+    command_add(command, "--stanza=%s", repository->stanza);
+    command_add(command, "--no-log-timestamp");
+    command_add(command, "%s", subcommand);
+}
+
+void pgbackrest_add_logging(bool has_result, struct command_line *command)
+{
+    command_add(command, "--log-level-console=%s", has_result ? "off" : "detail");
+    command_add(command, "--log-level-stderr=%s", has_result ? "error" : "off");
+}
