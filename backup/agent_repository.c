@@ -128,17 +128,18 @@ static enum err_code store_backup(struct agent *agent, const char *type, bool ma
 }
 
 /* `owner` is the path of a system identifier in the instructions. */
-static enum err_code read_catalog_of(struct agent *agent, const char *owner, json_t **ret_catalog, struct err *err)
+static enum err_code read_catalog_of(struct agent *agent, const char *owner, json_t **ret_catalog,
+                                     struct err *err)
 {
     static const char *const args[] = { "info", "--output=json", IO_TIMEOUT, NULL };
     auto_json json_t *info = NULL;
     enum err_code code = pgbackrest_query_json(agent, args, &info, err);
     if (code != ERR_OK)
         return code;
-    return output_parse_catalog(
-        info, strtoull(json_text_at_path(agent->instructions, owner), NULL, 10),
-        (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
-        json_at_path(agent->instructions, "history"), ret_catalog, err);
+    return output_parse_catalog(info,
+                                strtoull(json_text_at_path(agent->instructions, owner), NULL, 10),
+                                (lsn_t)json_int_at_path(agent->instructions, "archived_since"),
+                                json_at_path(agent->instructions, "history"), ret_catalog, err);
 }
 
 static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, struct err *err)
@@ -148,7 +149,8 @@ static enum err_code read_catalog(struct agent *agent, json_t **ret_catalog, str
 
 /* After stanza-upgrade, the repository refuses its former owner's WAL. So that owner must be this
  * cluster, before an upgrade that etcd has recorded. Otherwise `err` keeps the conflict. */
-static enum err_code follow_major_upgrade(struct agent *agent, bool primary, json_t **ret_catalog, struct err *err)
+static enum err_code follow_major_upgrade(struct agent *agent, bool primary, json_t **ret_catalog,
+                                          struct err *err)
 {
     static const char *const words[WORDS_MAX] = { "stanza-upgrade", IO_TIMEOUT };
     auto_json json_t *former = NULL;
@@ -158,7 +160,8 @@ static enum err_code follow_major_upgrade(struct agent *agent, bool primary, jso
         *err = why;
     if (code != ERR_OK)
         return code;
-    if (output_is_of_other_cluster(former, json_at_path(agent->status, "catalog"), json_string_at(agent->instructions, "cluster")))
+    if (output_is_of_other_cluster(former, json_at_path(agent->status, "catalog"),
+                                   json_string_at(agent->instructions, "cluster")))
         return ERR_CONFLICT;
     if (!primary) {
         *ret_catalog = take(former);

@@ -88,8 +88,7 @@ static bool starts_recovery_window(const json_t *backup, const json_t *archive,
  * backup may carry a copy of an earlier result. */
 static void keep_newest_verification(json_t *catalog, const json_t *backup)
 {
-    const char *text =
-        stanza_annotation(backup, BACKUP_VERIFY_ANNOTATION);
+    const char *text = stanza_annotation(backup, BACKUP_VERIFY_ANNOTATION);
     auto_json json_t *stored = json_loads(text, 0, NULL);
     auto_json json_t *result = output_parse_verification(stored);
     if (strcmp(text, "off") == 0)
@@ -101,8 +100,7 @@ static void keep_newest_verification(json_t *catalog, const json_t *backup)
 
 static json_t *latest_backup_facts(const json_t *backup)
 {
-    const char *promotions =
-        stanza_annotation(backup, BACKUP_PROMOTIONS_ANNOTATION);
+    const char *promotions = stanza_annotation(backup, BACKUP_PROMOTIONS_ANNOTATION);
     return json_pack(
         "{s:o,s:o,s:o*}", "label",
         truncated_string(json_string_or_empty(backup, "label"), LIMIT_NAME), "timeline",
@@ -151,7 +149,8 @@ static json_t *build_catalog(const struct stanza *stanza, lsn_t archived_since, 
     const json_t *archive = stanza_current_generation(stanza).archive;
     json_object_set_new(catalog, "archive_id",
                         truncated_string(json_string_or_empty(archive, "id"), LIMIT_NAME));
-    json_object_set_new(catalog, "count", json_integer((json_int_t)json_array_size(stanza->backups)));
+    json_object_set_new(catalog, "count",
+                        json_integer((json_int_t)json_array_size(stanza->backups)));
     json_object_set_new(catalog, "just_upgraded", json_boolean(earlier > 0 && full <= 1));
     return catalog;
 }
@@ -177,8 +176,9 @@ enum err_code output_parse_catalog(const json_t *info, uint64_t system_id, lsn_t
 
 bool output_must_keep_backups(const json_t *catalog)
 {
-    return json_true_at(catalog, "just_upgraded") || (json_object_get(catalog, "damaged") != NULL &&
-           json_object_get(catalog, "last_sound") != NULL);
+    return json_true_at(catalog, "just_upgraded") ||
+           (json_object_get(catalog, "damaged") != NULL &&
+            json_object_get(catalog, "last_sound") != NULL);
 }
 
 bool output_is_of_other_cluster(const json_t *catalog, const json_t *known, const char *cluster)

@@ -69,10 +69,12 @@ static bool fits_wish(const struct backup *backup, const struct generation *gene
         return text_equal(backup->label, target->backup);
     if (target->kind == TARGET_NAME)
         return strtol(generation->version, NULL, 10) == wish->major;
-    return (target->kind == TARGET_TIME || target->kind == TARGET_LSN) && ends_before_target(backup, target);
+    return (target->kind == TARGET_TIME || target->kind == TARGET_LSN) &&
+           ends_before_target(backup, target);
 }
 
-static struct generation choose_generation(const struct stanza *stanza, const struct generation_wish *wish)
+static struct generation choose_generation(const struct stanza *stanza,
+                                           const struct generation_wish *wish)
 {
     for (size_t i = json_array_size(stanza->backups); wish != NULL && i-- > 0;) {
         const json_t *item = json_array_get(stanza->backups, i);
@@ -84,24 +86,30 @@ static struct generation choose_generation(const struct stanza *stanza, const st
     return stanza_current_generation(stanza);
 }
 
-static void read_generation(const struct stanza *stanza, struct generation chosen, struct catalog *catalog)
+static void read_generation(const struct stanza *stanza, struct generation chosen,
+                            struct catalog *catalog)
 {
     size_t i;
     const json_t *item;
     (void)text_copy(catalog->version, sizeof(catalog->version), chosen.version);
-    (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id), json_string_or_empty(chosen.archive, "id"));
-    (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment), json_string_or_empty(chosen.archive, "max"));
+    (void)text_copy(catalog->archive_id, sizeof(catalog->archive_id),
+                    json_string_or_empty(chosen.archive, "id"));
+    (void)text_copy(catalog->last_segment, sizeof(catalog->last_segment),
+                    json_string_or_empty(chosen.archive, "max"));
     catalog->backups = mem_array(json_array_size(stanza->backups) + 1, sizeof(struct backup));
     catalog->promotions = json_object();
     json_array_foreach (stanza->backups, i, item) {
         struct generation generation = stanza_generation_of(stanza, item);
         if (generation.id < chosen.id) {
-            (void)text_copy(catalog->earlier_label, sizeof(catalog->earlier_label), json_string_or_empty(item, "label"));
-            (void)text_copy(catalog->earlier_version, sizeof(catalog->earlier_version), generation.version);
+            (void)text_copy(catalog->earlier_label, sizeof(catalog->earlier_label),
+                            json_string_or_empty(item, "label"));
+            (void)text_copy(catalog->earlier_version, sizeof(catalog->earlier_version),
+                            generation.version);
         }
         if (generation.id != chosen.id)
             continue;
-        auto_json json_t *record = json_loads(stanza_annotation(item, BACKUP_PROMOTIONS_ANNOTATION), 0, NULL);
+        auto_json json_t *record =
+            json_loads(stanza_annotation(item, BACKUP_PROMOTIONS_ANNOTATION), 0, NULL);
         json_object_update(catalog->promotions, json_object_get(record, "timelines"));
         if (parse_backup(item, &catalog->backups[catalog->n]))
             catalog->n++;
@@ -122,7 +130,8 @@ static enum err_code report_unreadable_repo(const char *message, struct err *err
     return err_set(err, ERR_UNREACHABLE, "%s", cause.text);
 }
 
-enum err_code catalog_parse(const char *json, const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err)
+enum err_code catalog_parse(const char *json, const struct generation_wish *wish,
+                            struct catalog *ret_catalog, struct err *err)
 {
     auto_json json_t *info = NULL;
     enum err_code code = json_parse(json, strlen(json), "pgbackrest info", &info, err);

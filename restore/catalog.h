@@ -45,7 +45,8 @@ struct generation_wish {
 
 /* Reads `pgbackrest info --output=json` of one stanza. Errors: ERR_PROTOCOL; ERR_UNREACHABLE if
  * pgBackRest could not read the repository. Without `wish`, reads the current generation. */
-enum err_code catalog_parse(const char *json, const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err);
+enum err_code catalog_parse(const char *json, const struct generation_wish *wish,
+                            struct catalog *ret_catalog, struct err *err);
 void catalog_done(struct catalog *catalog);
 
 /* Infers the WAL segment size from the backups' end LSNs and WAL file names. */

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "program/progress.h"
 #include "program/subprocess.h"
 #include "restore/options.h"
-#include "program/progress.h"
 #include "json/json.h"
 
 /* Clears libpq variables that would redirect the client programs to another server. */

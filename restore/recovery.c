@@ -9,10 +9,10 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "base/mem.h"
+#include "program/progress.h"
 #include "restore/inherited.h"
 #include "restore/lineage.h"
 #include "restore/options.h"
-#include "program/progress.h"
 #include "restore/repository.h"
 #include "json/json.h"
 
@@ -214,7 +214,9 @@ static enum err_code choose_backup(struct recovery *recovery, struct err *err)
         return err->code = ERR_UNREACHABLE;
     }
     if (catalog->n == 0 && catalog->earlier_label[0] != '\0')
-        return err_set(err, ERR_NOT_FOUND, "no backup has been taken since the upgrade to PostgreSQL %s", catalog->version);
+        return err_set(err, ERR_NOT_FOUND,
+                       "no backup has been taken since the upgrade to PostgreSQL %s",
+                       catalog->version);
     if (catalog->n == 0)
         return err_set(err, ERR_NOT_FOUND,
                        "the repository has no %s \"%s\"; check its bucket, path and stanza",
@@ -241,10 +243,12 @@ static enum err_code make_work_dir(struct recovery *recovery, struct err *err)
 static void mention_earlier_generation(const struct catalog *catalog, struct err *err)
 {
     const struct err cause = *err;
-    if (catalog->earlier_label[0] != '\0' && (cause.code == ERR_INVALID || cause.code == ERR_NOT_FOUND))
-        err_set(err, cause.code,
-                "%s. For the data from before the upgrade, set the target's backup to %s and use PostgreSQL %s",
-                cause.text, catalog->earlier_label, catalog->earlier_version);
+    if (catalog->earlier_label[0] != '\0' &&
+        (cause.code == ERR_INVALID || cause.code == ERR_NOT_FOUND))
+        err_set(
+            err, cause.code,
+            "%s. For the data from before the upgrade, set the target's backup to %s and use PostgreSQL %s",
+            cause.text, catalog->earlier_label, catalog->earlier_version);
 }
 
 enum err_code recovery_prepare(struct recovery *recovery, const struct options *options,

@@ -5,8 +5,8 @@
 #include "base/clean.h"
 #include "base/clock.h"
 #include "pgbackrest/messages.h"
-#include "program/subprocess.h"
 #include "program/progress.h"
+#include "program/subprocess.h"
 #include "json/json.h"
 
 struct output_state {
@@ -33,8 +33,8 @@ static int on_line(void *arg, const char *line)
 }
 
 /* Exit statuses up to `tolerated` count as success. */
-static enum err_code run_tolerating(int tolerated, struct command_line *command, struct text *output,
-                                    struct err *err)
+static enum err_code run_tolerating(int tolerated, struct command_line *command,
+                                    struct text *output, struct err *err)
 {
     struct output_state state = { text_new(LIMIT_PROCESS_OUTPUT), clock_mono() };
     const struct subprocess_spec spec = { command, NULL, output, on_line, &state };
@@ -52,13 +52,15 @@ static enum err_code run_tolerating(int tolerated, struct command_line *command,
     return code;
 }
 
-static enum err_code run_pgbackrest(struct command_line *command, struct text *output, struct err *err)
+static enum err_code run_pgbackrest(struct command_line *command, struct text *output,
+                                    struct err *err)
 {
     return run_tolerating(0, command, output, err);
 }
 
 enum err_code repository_read_catalog(const struct repository *repository,
-                                      const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err)
+                                      const struct generation_wish *wish,
+                                      struct catalog *ret_catalog, struct err *err)
 {
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text output = text_new(PGBACKREST_RESULT_MAX);

@@ -7,7 +7,8 @@
 #include "restore/options.h"
 
 enum err_code repository_read_catalog(const struct repository *repository,
-                                      const struct generation_wish *wish, struct catalog *ret_catalog, struct err *err);
+                                      const struct generation_wish *wish,
+                                      struct catalog *ret_catalog, struct err *err);
 /* Lists the names in the WAL archive, or in one of its directories, that match a regular expression
  * (NULL for all). The result is an object keyed by name, in which each file has a "time". */
 enum err_code repository_list_archive(const struct repository *repository,

@@ -6,10 +6,10 @@
 #include "base/clean.h"
 #include "base/file.h"
 #include "cluster/restored.h"
+#include "program/progress.h"
 #include "restore/history_file.h"
 #include "restore/inherited.h"
 #include "restore/options.h"
-#include "program/progress.h"
 #include "restore/recovery.h"
 
 /* ---- preliminary checks ---------------------------------------------------------------------- */
@@ -80,8 +80,8 @@ static enum err_code set_password(const struct server *server, struct err *err)
     command_add(&command, "--set=VERBOSITY=sqlstate"); /* a message may quote the statement */
     command_add(&command, "--dbname=postgres");
     const struct subprocess_spec spec = { &command,    text_str(&sql),
-                                     NULL,        keep_first_line,
-                                     &first_line, .background_child = server->postmaster };
+                                          NULL,        keep_first_line,
+                                          &first_line, .background_child = server->postmaster };
     code = subprocess_run(&spec, &status, err);
     if (code == ERR_OK && status != 0)
         return err_set(err, ERR_SYSTEM,

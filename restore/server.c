@@ -228,7 +228,8 @@ enum err_code server_recover_and_stop(struct server *server, struct err *err)
     auto_command struct command_line command = { .n = 0 };
     auto_text struct text settings = text_new(SESSION_SETTINGS_MAX);
     struct run run = { .server = server, .last_progress_at = clock_mono() };
-    const struct subprocess_spec spec = { &command, NULL, NULL, on_line, &run, .stop_signal = SIGQUIT };
+    const struct subprocess_spec spec = { &command, NULL, NULL,
+                                          on_line,  &run, .stop_signal = SIGQUIT };
     int status = 0;
     server->log = (struct server_log){ .ready = false };
     session_settings(SESSION_SUPERUSER, server->version * 10000, &settings);

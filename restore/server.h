@@ -22,7 +22,8 @@ struct server {
         give_up_after;
     server_use_fn *use; /* called once recovery has ended */
     void *arg;
-    struct subprocess *postmaster; /* passed as subprocess_spec.background_child to client programs */
+    struct subprocess
+        *postmaster; /* passed as subprocess_spec.background_child to client programs */
     struct server_log log;
 };
 

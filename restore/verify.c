@@ -9,9 +9,9 @@
 #include "base/clock.h"
 #include "base/file.h"
 #include "cluster/backup.h"
+#include "program/progress.h"
 #include "program/subprocess.h"
 #include "restore/options.h"
-#include "program/progress.h"
 #include "restore/recovery.h"
 #include "restore/repository.h"
 #include "json/json.h"
@@ -44,8 +44,8 @@ static enum err_code run_amcheck(const struct server *server, struct err *err)
     auto_command struct command_line command = { .n = 0 };
     struct scan_result findings = { .first = text_new(LIMIT_REASON) };
     const struct subprocess_spec spec = { &command,  NULL,
-                                     NULL,      on_amcheck_line,
-                                     &findings, .background_child = server->postmaster };
+                                          NULL,      on_amcheck_line,
+                                          &findings, .background_child = server->postmaster };
     int status = 0;
     progress_print("running pg_amcheck");
     server_begin_client_command(server, "pg_amcheck", &command);

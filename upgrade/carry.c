@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <fnmatch.h>
 #include <fts.h>
+#include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
 
@@ -13,11 +14,34 @@
 
 /* Entries that are valid only for the old database system. */
 static const char *const left_behind[] = {
-    "PG_VERSION", "base", "global", "pg_commit_ts", "pg_dynshmem", "pg_logical", "pg_multixact",
-    "pg_notify", "pg_replslot", "pg_serial", "pg_snapshots", "pg_stat", "pg_stat_tmp",
-    "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal", "pg_xact", "pg_upgrade_output.d",
-    "postmaster.*", "*.signal", "backup_label*", "backup_manifest", "tablespace_map*",
-    "current_logfiles", "pgsql_tmp*", "lost+found", NULL,
+    "PG_VERSION",
+    "base",
+    "global",
+    "pg_commit_ts",
+    "pg_dynshmem",
+    "pg_logical",
+    "pg_multixact",
+    "pg_notify",
+    "pg_replslot",
+    "pg_serial",
+    "pg_snapshots",
+    "pg_stat",
+    "pg_stat_tmp",
+    "pg_subtrans",
+    "pg_tblspc",
+    "pg_twophase",
+    "pg_wal",
+    "pg_xact",
+    "pg_upgrade_output.d",
+    "postmaster.*",
+    "*.signal",
+    "backup_label*",
+    "backup_manifest",
+    "tablespace_map*",
+    "current_logfiles",
+    "pgsql_tmp*",
+    "lost+found",
+    NULL,
 };
 
 static bool is_left_behind(const FTSENT *entry, const char *new_data)
@@ -43,7 +67,8 @@ static enum err_code copy_entry(const FTSENT *entry, const char *to, struct err 
     enum err_code code = file_read(entry->fts_path, &content, err);
     /* PostgreSQL refuses a private key of its own user that the group can read. */
     mode_t mode = 0600 | (entry->fts_statp->st_mode & S_IXUSR);
-    return code == ERR_OK ? file_replace_unsynced(to, text_str(&content), content.len, mode, err) : code;
+    return code == ERR_OK ? file_replace_unsynced(to, text_str(&content), content.len, mode, err)
+                          : code;
 }
 
 static enum err_code carry_entry(const FTSENT *entry, const char *to, struct err *err)

@@ -12,9 +12,10 @@
 /* The message in a log line, or NULL. Statements are left out, because they can hold passwords. */
 static const char *find_error(const char *line)
 {
-    static const char *const marks[] = { "ERROR:  ", "FATAL:  ", "PANIC:  ", "HINT:  ", ": error: ", NULL };
-    if (strstr(line, "due to administrator command") != NULL || strstr(line, "max_worker_processes") != NULL)
-        return NULL; /* the shutdown, and the background workers that are not started */
+    static const char *const marks[] = { "ERROR:  ", "FATAL:  ",  "PANIC:  ",
+                                         ": error: ", NULL };
+    if (strstr(line, "due to administrator command") != NULL)
+        return NULL; /* the shutdown */
     for (const char *const *mark = marks; *mark != NULL; mark++) {
         const char *found = strstr(line, *mark);
         if (found != NULL)

@@ -92,7 +92,8 @@ int main(int argc, char **argv)
     (void)alarm((unsigned)options.timeout_s);
     enum err_code code = run_command(&options, &err);
     if (code == ERR_CANCELLED && options.timeout_s > 0 && alarm(0) == 0)
-        progress_print("error: %s did not finish within %d s", options.command == COMMAND_RUN ? "pg_upgrade" : argv[1], options.timeout_s);
+        progress_print("error: %s did not finish within %d s",
+                       options.command == COMMAND_RUN ? "pg_upgrade" : argv[1], options.timeout_s);
     else if (code != ERR_OK)
         progress_print("error: %s", err.text);
     return code != ERR_OK;

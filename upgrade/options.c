@@ -81,13 +81,14 @@ static enum err_code store_value(const struct row *row, const char *value,
         return err_set(err, ERR_INVALID, "%s needs a value", row->name);
     if (row->kind == VALUE_NUMBER) {
         if (strlen(value) > DIGITS_MAX || value[strspn(value, "0123456789")] != '\0')
-            return err_set(err, ERR_INVALID, "%s must be a whole number of at most %d digits", row->name, DIGITS_MAX);
+            return err_set(err, ERR_INVALID, "%s must be a whole number of at most %d digits",
+                           row->name, DIGITS_MAX);
         *(int *)field = (int)strtol(value, NULL, 10);
         return ERR_OK;
     }
     /* pg_upgrade puts paths between double quotes in shell commands. */
-    if (row->kind == VALUE_PATH && (value[0] != '/' || strlen(value) > LIMIT_PATH / 2 ||
-                                    strpbrk(value, "\"$`\\\n") != NULL))
+    if (row->kind == VALUE_PATH &&
+        (value[0] != '/' || strlen(value) > LIMIT_PATH / 2 || strpbrk(value, "\"$`\\\n") != NULL))
         return err_set(err, ERR_INVALID,
                        "%s must be an absolute path of at most %d bytes, without any of \" $ ` \\",
                        row->name, LIMIT_PATH / 2);
@@ -125,7 +126,8 @@ static enum err_code validate_options(const struct upgrade_options *options, str
                    : err_set(err, ERR_INVALID, "--to or --new-bin is required");
     if (options->old_data == NULL || options->new_data == NULL || options->old_bin == NULL ||
         options->new_bin == NULL)
-        return err_set(err, ERR_INVALID, "--old-data, --new-data, --old-bin and --new-bin are required");
+        return err_set(err, ERR_INVALID,
+                       "--old-data, --new-data, --old-bin and --new-bin are required");
     return ERR_OK;
 }
 
@@ -139,7 +141,8 @@ enum err_code upgrade_options_parse(int argc, const char *const *argv,
     else if (text_equal(command, "run"))
         options.command = COMMAND_RUN;
     else if (!text_equal(command, "check"))
-        return err_set(err, ERR_INVALID, "expected check, prepare or run; see pgvigil-upgrade --help");
+        return err_set(err, ERR_INVALID,
+                       "expected check, prepare or run; see pgvigil-upgrade --help");
     for (int i = 1; i < argc; i++) {
         const struct row *row = find_row(argv[i], options.command);
         const char *value = strchr(argv[i], '=');

@@ -9,7 +9,7 @@ enum upgrade_command { COMMAND_CHECK, COMMAND_PREPARE, COMMAND_RUN };
 struct upgrade_options {
     enum upgrade_command command;
     const char *old_data, *new_data, *old_bin, *new_bin;
-    const char *new_wal;    /* NULL: inside new_data */
+    const char *new_wal; /* NULL: inside new_data */
     const char *user, *scratch, *accept;
     int to, hold_s, timeout_s; /* 0: not given */
     bool json;

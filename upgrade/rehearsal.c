@@ -15,7 +15,9 @@
 enum { OLDEST_MAJOR = 15 };
 /* What the twin does not show: the poolers' drain, the last WAL file's archiving and the commit. */
 enum { COORDINATION_MS = 500 };
-enum { UNDO_S = 3 }; /* the part of the hold that the sidecar keeps for a return to the old version */
+enum {
+    UNDO_S = 3
+}; /* the part of the hold that the sidecar keeps for a return to the old version */
 
 struct rehearsal {
     const struct upgrade_options *options;
@@ -35,7 +37,8 @@ static enum err_code connect_to_primary(struct rehearsal *rehearsal, struct err 
     (void)setenv("PGCONNECT_TIMEOUT", "10", 0);
     (void)setenv("PGAPPNAME", "pgvigil-upgrade", 1);
     (void)unsetenv("PGCLIENTENCODING");
-    enum err_code code = rehearsal->to != 0 ? ERR_OK : tool_read_major(options->new_bin, &rehearsal->to, err);
+    enum err_code code =
+        rehearsal->to != 0 ? ERR_OK : tool_read_major(options->new_bin, &rehearsal->to, err);
     if (code == ERR_OK)
         code = tool_find_programs(rehearsal->to, options->new_bin, rehearsal->new_bin, err);
     return code == ERR_OK ? survey_server(&rehearsal->survey, rehearsal->new_bin, err) : code;
@@ -47,17 +50,22 @@ static void predict_pause(struct rehearsal *rehearsal, int64_t measured_ms)
     rehearsal->pause_s = (double)(measured_ms + COORDINATION_MS) / 1000;
     progress_print("Predicted pause: %.1f s", rehearsal->pause_s);
     if (hold_s > 0 && rehearsal->pause_s + UNDO_S > hold_s)
-        findings_add(&rehearsal->findings, "pause",
-                     "The pooler holds clients for only %d s, which is not enough, so transactions may fail.", hold_s);
+        findings_add(
+            &rehearsal->findings, "pause",
+            "The pooler holds clients for only %d s, which is not enough, so transactions may fail.",
+            hold_s);
 }
 
 static enum err_code upgrade_twin(struct rehearsal *rehearsal, struct twin *twin, const char *dump,
                                   struct err *err)
 {
     if (twin_create(twin, dump, err) != ERR_OK)
-        return err->code != ERR_REFUSED ? err->code : err_wrap(err,
-            "could not copy the schema, which needs the primary's extensions and locales here, and space in %s",
-            rehearsal->options->scratch);
+        return err->code != ERR_REFUSED
+                   ? err->code
+                   : err_wrap(
+                         err,
+                         "could not copy the schema, which needs the primary's extensions and locales here, and space in %s",
+                         rehearsal->options->scratch);
     if (twin_examine_new_version(twin, err) != ERR_OK)
         return err_wrap(err, "could not examine PostgreSQL %d", rehearsal->to);
     progress_print("Upgrading the copy");
@@ -79,7 +87,8 @@ static enum err_code rehearse_in_scratch(struct rehearsal *rehearsal, struct err
     char scratch[LIMIT_PATH], old_data[LIMIT_PATH], new_data[LIMIT_PATH], dump[LIMIT_PATH];
     path_join(scratch, rehearsal->options->scratch, "pgvigil-rehearsal.XXXXXX");
     if (mkdtemp(scratch) == NULL)
-        return err_errno(err, errno, "could not create a directory in %s", rehearsal->options->scratch);
+        return err_errno(err, errno, "could not create a directory in %s",
+                         rehearsal->options->scratch);
     struct twin twin = {
         .step = { .old_data = path_join(old_data, scratch, "old"),
                   .new_data = path_join(new_data, scratch, "new"),
@@ -91,12 +100,15 @@ static enum err_code rehearse_in_scratch(struct rehearsal *rehearsal, struct err
         .survey = &rehearsal->survey,
         .findings = &rehearsal->findings,
     };
-    progress_print("Copying the schema (databases: %ld, tables: %ld)", rehearsal->survey.databases, rehearsal->survey.tables);
-    enum err_code code = survey_dump_schema(rehearsal->old_bin, path_join(dump, scratch, "schema.sql"), err);
+    progress_print("Copying the schema (databases: %ld, tables: %ld)", rehearsal->survey.databases,
+                   rehearsal->survey.tables);
+    enum err_code code =
+        survey_dump_schema(rehearsal->old_bin, path_join(dump, scratch, "schema.sql"), err);
     if (code == ERR_OK)
         code = upgrade_twin(rehearsal, &twin, dump, err);
     struct err cleanup;
-    if (servers_stop(old_data, new_data, &cleanup) != ERR_OK || dir_remove(scratch, &cleanup) != ERR_OK)
+    if (servers_stop(old_data, new_data, &cleanup) != ERR_OK ||
+        dir_remove(scratch, &cleanup) != ERR_OK)
         progress_print("warning: %s was not removed: %s", scratch, cleanup.text);
     return code;
 }
@@ -111,25 +123,30 @@ static enum err_code rehearse(struct rehearsal *rehearsal, struct err *err)
     if (survey->major > rehearsal->to || survey->major < OLDEST_MAJOR)
         return err_set(err, ERR_INVALID,
                        "PostgreSQL %d cannot be changed to %d in place; move to a new cluster with "
-                       "pg_dump or logical replication", survey->major, rehearsal->to);
-    enum err_code code = tool_find_programs(survey->major, rehearsal->options->old_bin, rehearsal->old_bin, err);
+                       "pg_dump or logical replication",
+                       survey->major, rehearsal->to);
+    enum err_code code =
+        tool_find_programs(survey->major, rehearsal->options->old_bin, rehearsal->old_bin, err);
     if (code != ERR_OK)
         return code;
-    progress_print("Rehearsing the upgrade from PostgreSQL %s to %d", survey->version, rehearsal->to);
+    progress_print("Rehearsing the upgrade from PostgreSQL %s to %d", survey->version,
+                   rehearsal->to);
     code = survey_databases(survey, rehearsal->old_bin, rehearsal->to, &rehearsal->findings, err);
     if (code == ERR_OK)
         code = rehearse_in_scratch(rehearsal, err);
     if (rehearsal->pause_s > 0)
-        progress_print("After the pause there is one copy of the data, and no automatic failover, until a standby is cloned.");
+        progress_print(
+            "After the pause there is one copy of the data, and no automatic failover, until a standby is cloned.");
     findings_print(&rehearsal->findings);
     return code;
 }
 
 static enum err_code write_result(const struct rehearsal *rehearsal, int fd, struct err *err)
 {
-    auto_json json_t *result = json_pack("{s:i, s:i, s:f, s:O, s:O}", "from", rehearsal->survey.major,
-        "to", rehearsal->to, "pause", rehearsal->pause_s, "obstacles", rehearsal->findings.obstacles,
-        "afterwards", rehearsal->findings.afterwards);
+    auto_json json_t *result =
+        json_pack("{s:i, s:i, s:f, s:O, s:O}", "from", rehearsal->survey.major, "to", rehearsal->to,
+                  "pause", rehearsal->pause_s, "obstacles", rehearsal->findings.obstacles,
+                  "afterwards", rehearsal->findings.afterwards);
     if (json_dumpfd(result, fd, JSON_REAL_PRECISION(6)) != 0)
         return err_errno(err, errno, "could not write the result");
     return ERR_OK;
@@ -141,7 +158,8 @@ enum err_code rehearsal_run(const struct upgrade_options *options, const char *p
     auto_close int result = options->json ? fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0) : -1;
     if (options->json && dup2(STDERR_FILENO, STDOUT_FILENO) < 0)
         return err_errno(err, errno, "could not redirect the report");
-    struct rehearsal rehearsal = { options, private_dir, .to = options->to, .findings = findings_new(options) };
+    struct rehearsal rehearsal = { options, private_dir, .to = options->to,
+                                   .findings = findings_new(options) };
     enum err_code code = connect_to_primary(&rehearsal, err);
     if (code == ERR_OK)
         code = rehearse(&rehearsal, err);
@@ -149,7 +167,8 @@ enum err_code rehearsal_run(const struct upgrade_options *options, const char *p
         code = write_result(&rehearsal, result, err);
     size_t obstacles = json_array_size(rehearsal.findings.obstacles);
     if (code == ERR_OK && obstacles > 0)
-        code = err_set(err, ERR_REFUSED, "the rehearsal found %zu obstacle%s; nothing was changed", obstacles, obstacles > 1 ? "s" : "");
+        code = err_set(err, ERR_REFUSED, "the rehearsal found %zu obstacle%s; nothing was changed",
+                       obstacles, obstacles > 1 ? "s" : "");
     findings_done(&rehearsal.findings);
     survey_done(&rehearsal.survey);
     return code;

@@ -51,9 +51,12 @@ enum err_code servers_stop(const char *old_data, const char *new_data, struct er
     while (has_children()) {
         int64_t waited_ms = mono_diff(clock_mono(), began);
         if (waited_ms > GIVE_UP_MS)
-            return err_set(err, ERR_TIMEOUT, "a process of the upgrade did not exit within %d s", GIVE_UP_MS / 1000);
+            return err_set(err, ERR_TIMEOUT, "a process of the upgrade did not exit within %d s",
+                           GIVE_UP_MS / 1000);
         /* Crash recovery would empty the unlogged tables. */
-        int signum = waited_ms < CLEAN_STOP_MS ? SIGINT : waited_ms < IMMEDIATE_STOP_MS ? SIGQUIT : SIGKILL;
+        int signum = waited_ms < CLEAN_STOP_MS       ? SIGINT
+                     : waited_ms < IMMEDIATE_STOP_MS ? SIGQUIT
+                                                     : SIGKILL;
         signal_if_adopted(old_data, signum);
         signal_if_adopted(new_data, signum);
         (void)sigtimedwait(&exited, NULL, &(struct timespec){ .tv_nsec = POLL_NS });

@@ -45,7 +45,8 @@ static enum err_code read_format(const struct upgrade_options *options,
     long checksums = control_number(&output, "Data page checksum version:");
     long segment_bytes = control_number(&output, "Bytes per WAL segment:");
     if (checksums < 0 || segment_bytes <= 0)
-        return err_set(err, ERR_PROTOCOL, "pg_controldata shows no checksum version or segment size");
+        return err_set(err, ERR_PROTOCOL,
+                       "pg_controldata shows no checksum version or segment size");
     *ret_format = (struct storage_format){ checksums != 0, (int)(segment_bytes >> 20) };
     return ERR_OK;
 }
@@ -109,7 +110,8 @@ static enum err_code read_data_major(struct side *side, struct err *err)
     char path[LIMIT_PATH];
     auto_text struct text version = text_new(LIMIT_NAME);
     if (!file_is_absent(path_join(path, side->data, "postmaster.pid")))
-        return err_set(err, ERR_CONFLICT, "the server in %s has not been shut down cleanly", side->data);
+        return err_set(err, ERR_CONFLICT, "the server in %s has not been shut down cleanly",
+                       side->data);
     enum err_code code = file_read(path_join(path, side->data, "PG_VERSION"), &version, err);
     side->major = (int)strtol(text_str(&version), NULL, 10);
     return code;
@@ -126,8 +128,8 @@ static void add_path(struct text *conf, const char *name, const char *path)
 /* Both servers get the real parameters, so that one that the new version rejects fails before the
  * commit. Those files may name the old data_directory. A background worker could write to linked
  * files (U1). */
-static enum err_code add_side(const struct side *side,
-                              const char *private_dir, struct command_line *command, struct err *err)
+static enum err_code add_side(const struct side *side, const char *private_dir,
+                              struct command_line *command, struct err *err)
 {
     char path[LIMIT_PATH];
     auto_text struct text conf = text_new(LIMIT_FILE);
@@ -157,7 +159,8 @@ static int keep_last_step(void *arg, const char *line)
 {
     struct text *step = arg;
     size_t len = strlen(line);
-    if (text_starts_with(line, "---") || (len >= 3 && strcmp(line + len - 3, " ok") == 0) || text_equal(line, "ok")) {
+    if (text_starts_with(line, "---") || (len >= 3 && strcmp(line + len - 3, " ok") == 0) ||
+        text_equal(line, "ok")) {
         text_clear(step);
         return 0;
     }
@@ -168,7 +171,8 @@ static int keep_last_step(void *arg, const char *line)
     return 0;
 }
 
-static enum err_code report_failure(const char *new_data, const char *step, int status, struct err *err)
+static enum err_code report_failure(const char *new_data, const char *step, int status,
+                                    struct err *err)
 {
     static const char *const pointers[] = { " *failure*", " A list of", " Failure, exiting", NULL };
     auto_text struct text cause = text_new(LIMIT_LOG_LINE);
@@ -180,13 +184,15 @@ static enum err_code report_failure(const char *new_data, const char *step, int 
             len = (int)(found - step);
     }
     if (cause.len == 0)
-        return err_set(err, ERR_REFUSED, "pg_upgrade exited with status %d: %.*s", status, len, step);
+        return err_set(err, ERR_REFUSED, "pg_upgrade exited with status %d: %.*s", status, len,
+                       step);
     progress_print("pg_upgrade: %.*s", len, step);
     if (cause.len > LIMIT_REASON)
         progress_print("pg_upgrade: %s", text_str(&cause));
     const char *fatal = strstr(step, " fatal ");
-    return err_set(err, ERR_REFUSED, "pg_upgrade failed: %.*s%s (%.*s)", LIMIT_REASON, text_str(&cause),
-                   cause.len > LIMIT_REASON ? "..." : "", fatal != NULL ? (int)(fatal - step) : len, step);
+    return err_set(err, ERR_REFUSED, "pg_upgrade failed: %.*s%s (%.*s)", LIMIT_REASON,
+                   text_str(&cause), cause.len > LIMIT_REASON ? "..." : "",
+                   fatal != NULL ? (int)(fatal - step) : len, step);
 }
 
 static enum err_code run_pg_upgrade(const struct upgrade_options *options,
@@ -194,8 +200,9 @@ static enum err_code run_pg_upgrade(const struct upgrade_options *options,
 {
     auto_text struct text step = text_new(LIMIT_LOG_LINE);
     /* pg_upgrade handles no signal. Its servers are in other process groups. */
-    const struct subprocess_spec spec = { command, NULL, NULL, keep_last_step, &step,
-                                          .stop_signal = SIGKILL, .own_group = true };
+    const struct subprocess_spec spec = { command,          NULL,  NULL,
+                                          keep_last_step,   &step, .stop_signal = SIGKILL,
+                                          .own_group = true };
     int status = 0;
     enum err_code code = subprocess_run(&spec, &status, err);
     if (servers_stop(options->old_data, options->new_data, err) != ERR_OK)
@@ -216,7 +223,8 @@ enum err_code steps_run(const struct upgrade_options *options, const char *priva
     if (code == ERR_OK)
         code = read_data_major(&new, err);
     if (code == ERR_OK && new.major <= old.major)
-        return err_set(err, ERR_INVALID, "%s has version %d, which is not newer than %d", new.data, new.major, old.major);
+        return err_set(err, ERR_INVALID, "%s has version %d, which is not newer than %d", new.data,
+                       new.major, old.major);
     command_add(&command, "%s/pg_upgrade", new.bin);
     command_add(&command, "--link");
     command_add(&command, "--no-sync");

@@ -94,9 +94,11 @@ static const char inventory_sql[] = BOUNDED
 enum err_code survey_server(struct survey *survey, const char *bin, struct err *err)
 {
     const char *checksums = "", *segment_mb = "", *value = NULL;
-    const char **columns[] = { &survey->version, &checksums, &segment_mb, &survey->encoding,
-                               &survey->collate, &survey->ctype, &survey->parameters,
-                               &survey->twin_parameters, &survey->hba };
+    const char **columns[] = { &survey->version,    &checksums,
+                               &segment_mb,         &survey->encoding,
+                               &survey->collate,    &survey->ctype,
+                               &survey->parameters, &survey->twin_parameters,
+                               &survey->hba };
     survey->values = text_new(CONF_FILE_MAX);
     survey->inventory = text_new(CONF_FILE_MAX);
     tool_set_session(0);
@@ -109,7 +111,8 @@ enum err_code survey_server(struct survey *survey, const char *bin, struct err *
         *columns[i] = value;
     }
     survey->major = (int)strtol(survey->version, NULL, 10);
-    survey->format = (struct storage_format){ text_equal(checksums, "on"), (int)strtol(segment_mb, NULL, 10) };
+    survey->format =
+        (struct storage_format){ text_equal(checksums, "on"), (int)strtol(segment_mb, NULL, 10) };
     tool_set_session(survey->major);
     return ERR_OK;
 }
@@ -139,8 +142,13 @@ enum err_code survey_databases(struct survey *survey, const char *bin, int to,
     auto_text struct text names = text_new(CONF_FILE_MAX);
     enum err_code code = findings_query(findings, bin, cluster_findings_sql, err);
     if (code == ERR_OK)
-        code = tool_query(bin, BOUNDED "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1", &names, err);
-    for (const char *name = NULL; code == ERR_OK && (name = tool_next_value(&names, name)) != NULL;) {
+        code = tool_query(
+            bin,
+            BOUNDED
+            "SELECT datname FROM pg_database WHERE datallowconn AND datconnlimit <> -2 ORDER BY 1",
+            &names, err);
+    for (const char *name = NULL;
+         code == ERR_OK && (name = tool_next_value(&names, name)) != NULL;) {
         /* Unlike --dbname, the variable is never read as a connection string. */
         (void)setenv("PGDATABASE", name, 1);
         if (survey_database(survey, bin, to, findings, err) != ERR_OK)
@@ -164,7 +172,9 @@ enum err_code survey_dump_schema(const char *bin, const char *path, struct err *
     command_add(&command, "--no-password");
     command_add(&command, "--no-sync");
     command_add(&command, "--file=%s", path);
-    return tool_run(&command, NULL, NULL, err) == ERR_OK ? ERR_OK : err_wrap(err, "could not dump the schema");
+    return tool_run(&command, NULL, NULL, err) == ERR_OK
+               ? ERR_OK
+               : err_wrap(err, "could not dump the schema");
 }
 
 void survey_done(struct survey *survey)

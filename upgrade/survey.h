@@ -9,7 +9,7 @@ struct survey {
     int major;
     struct storage_format format;
     const char *version, *encoding, *collate, *ctype; /* these strings point into `values` */
-    const char *parameters;      /* all configuration files as one */
+    const char *parameters;                           /* all configuration files as one */
     const char *twin_parameters; /* the part of them that a schema can depend on */
     const char *hba;
     struct text values;

@@ -19,8 +19,10 @@ enum err_code tool_run(const struct command_line *command, const char *input, st
 {
     auto_text struct text messages = text_new(LIMIT_LOG_LINE);
     auto_text struct text unused = text_new(LIMIT_FILE);
-    const struct subprocess_spec spec = { command, input, output != NULL ? output : &unused,
-                                          collect_message, &messages, .own_group = true };
+    const struct subprocess_spec spec = {
+        command,         input,     output != NULL ? output : &unused,
+        collect_message, &messages, .own_group = true
+    };
     int status = 0;
     enum err_code code = subprocess_run(&spec, &status, err);
     if (code != ERR_OK || status == 0)
@@ -57,7 +59,8 @@ void tool_forget_connection(void)
     for (size_t i = 0; environ[i] != NULL;) {
         auto_free char *name = mem_strndup(environ[i], strcspn(environ[i], "="));
         /* Extensions have variables such as PG_NAME. */
-        bool of_libpq = text_starts_with(name, "PG") && !text_starts_with(name, "PG_") && getenv(name) != NULL;
+        bool of_libpq =
+            text_starts_with(name, "PG") && !text_starts_with(name, "PG_") && getenv(name) != NULL;
         if (!of_libpq || unsetenv(name) != 0)
             i++;
     }
@@ -105,8 +108,9 @@ enum err_code tool_find_programs(int major, const char *given, char ret_bin[LIMI
         if (found == major && text_copy(ret_bin, LIMIT_PATH, bin))
             return ERR_OK;
     }
-    return err_set(err, ERR_NOT_FOUND,
-                   "found no server programs of PostgreSQL %d in %s; install both versions on every "
-                   "data member, and run this on one of them (Helm: use the upgrade values instead)",
-                   major, given != NULL ? given : "PATH or the usual directories");
+    return err_set(
+        err, ERR_NOT_FOUND,
+        "found no server programs of PostgreSQL %d in %s; install both versions on every "
+        "data member, and run this on one of them (Helm: use the upgrade values instead)",
+        major, given != NULL ? given : "PATH or the usual directories");
 }

@@ -13,13 +13,15 @@ static enum err_code write_file(const char *directory, const char *name, const c
                                 struct err *err)
 {
     char path[LIMIT_PATH];
-    return file_replace_unsynced(path_join(path, directory, name), content, strlen(content), 0600, err);
+    return file_replace_unsynced(path_join(path, directory, name), content, strlen(content), 0600,
+                                 err);
 }
 
 static enum err_code configure(const struct twin *twin, const char *data, struct err *err)
 {
     int segment_mb = twin->survey->format.segment_mb;
-    auto_text struct text conf = text_newf(LIMIT_FILE,
+    auto_text struct text conf = text_newf(
+        LIMIT_FILE,
         "%slisten_addresses = ''\nunix_socket_directories = '%s'\n"
         "max_worker_processes = 0\nautovacuum = off\nhuge_pages = off\nshared_buffers = 64MB\n"
         "min_wal_size = %d\nmax_wal_size = %d\n",
@@ -105,7 +107,8 @@ static enum err_code check_parameters(const struct twin *twin, struct err *err)
         return code;
     findings_add(twin->findings, "obstacle",
                  "PostgreSQL %d rejects a parameter: %s. Remove or correct it; pg_file_settings "
-                 "shows where it is set.", twin->step.to, err->text);
+                 "shows where it is set.",
+                 twin->step.to, err->text);
     return ERR_OK;
 }
 
@@ -145,13 +148,15 @@ static const char comparison_sql[] =
 enum err_code twin_examine_new_version(struct twin *twin, struct err *err)
 {
     const struct upgrade_options *step = &twin->step;
-    auto_text struct text sql = text_newf(CONF_FILE_MAX + LIMIT_FILE, "%s%s%s", inventory_tables_sql,
-                                          text_str(&twin->survey->inventory), comparison_sql);
+    auto_text struct text sql =
+        text_newf(CONF_FILE_MAX + LIMIT_FILE, "%s%s%s", inventory_tables_sql,
+                  text_str(&twin->survey->inventory), comparison_sql);
     enum err_code code = check_parameters(twin, err);
     struct mono began = clock_mono();
     /* A missing library is left to pg_upgrade, so that the other obstacles are found too. */
     if (code == ERR_OK)
-        code = start_server(twin, step->new_bin, step->new_data, "-c shared_preload_libraries=", err);
+        code =
+            start_server(twin, step->new_bin, step->new_data, "-c shared_preload_libraries=", err);
     /* pg_hba_file_rules parses the file, whereas the server keeps the rules that it has loaded. */
     if (code == ERR_OK)
         code = write_file(step->new_data, "pg_hba.conf", twin->survey->hba, err);

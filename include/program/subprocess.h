@@ -25,7 +25,7 @@ struct subprocess_spec {
     const struct command_line *command; /* the program is looked up in PATH */
     const char *input;                  /* standard input, or NULL */
     struct text *output;                /* receives standard output; if NULL, `line` receives it */
-    subprocess_line_fn *line;        /* called for each line of standard error */
+    subprocess_line_fn *line;           /* called for each line of standard error */
     void *arg;
     int stop_signal; /* signal that stops the child at once; 0 for SIGTERM */
     /* a running child whose output must be read meanwhile; may be NULL */
@@ -44,9 +44,9 @@ enum err_code subprocess_run(const struct subprocess_spec *spec, int *ret_status
 /* The steps of subprocess_run() as separate calls. `spec` is borrowed. subprocess_wait()
  * also returns once `*until` is true, with a status of -1; `until` may be NULL. */
 enum err_code subprocess_start(const struct subprocess_spec *spec, struct subprocess **ret_child,
-                                  struct err *err);
+                               struct err *err);
 enum err_code subprocess_wait(struct subprocess *child, const bool *until, int *ret_status,
-                                 struct err *err);
+                              struct err *err);
 void subprocess_signal(const struct subprocess *child, int signum);
 /* Frees a child that has exited. Returns NULL. */
 struct subprocess *subprocess_free(struct subprocess *child);

@@ -1,7 +1,7 @@
 #include "pgbackrest/command.h"
 
 void pgbackrest_begin_command(const struct repository *repository, const char *subcommand,
-                          struct command_line *command)
+                              struct command_line *command)
 {
     command_add(command, "%s", repository->program);
     if (repository->config_path != NULL)

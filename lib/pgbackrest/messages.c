@@ -56,4 +56,3 @@ enum err_code pgbackrest_parse_error(const char *output, struct err *err)
     text_make_printable(err->text);
     return ERR_REFUSED;
 }
-

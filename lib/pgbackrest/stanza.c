@@ -38,7 +38,8 @@ static struct generation find_generation(const struct stanza *stanza, const json
                                               json_string_or_empty(item, "version") };
     }
     json_array_foreach (json_object_get(stanza->json, "archive"), i, item)
-        if (json_int_at_path(item, "database.id") == id && json_int_at_path(item, "database.repo-key") == repo)
+        if (json_int_at_path(item, "database.id") == id &&
+            json_int_at_path(item, "database.repo-key") == repo)
             generation.archive = item;
     generation.current = id == newest;
     return generation;

@@ -123,7 +123,7 @@ static bool spawn_child(struct subprocess *child)
 }
 
 enum err_code subprocess_start(const struct subprocess_spec *spec, struct subprocess **ret_child,
-                                  struct err *err)
+                               struct err *err)
 {
     struct subprocess *child = mem_struct(struct subprocess);
     *child = (struct subprocess){ spec, -1, -1, { -1, -1 }, -1, .line = text_new(LIMIT_LOG_LINE) };
@@ -201,7 +201,7 @@ static void collect_output(const struct subprocess *child)
 }
 
 enum err_code subprocess_wait(struct subprocess *child, const bool *until, int *ret_status,
-                                 struct err *err)
+                              struct err *err)
 {
     const struct subprocess_spec *spec = child->spec;
     const char *program = spec->command->args[0];

@@ -109,7 +109,8 @@ START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
 {
     auto_json json_t *info = info_of(3, "0001");
     json_t *stanza = json_array_get(info, 0);
-    json_array_append_new(json_object_get(stanza, "db"), json_pack("{s:i,s:i}", "id", 2, "system-id", 43));
+    json_array_append_new(json_object_get(stanza, "db"),
+                          json_pack("{s:i,s:i}", "id", 2, "system-id", 43));
     for (size_t full = 0; full <= 2; full++) {
         auto_json json_t *catalog = NULL;
         ck_assert_int_eq(output_parse_catalog(info, 42, 0, NULL, &catalog, NULL), ERR_CONFLICT);
@@ -117,14 +118,16 @@ START_TEST(an_upgrade_keeps_the_earlier_backups_until_the_second_full_one)
         ck_assert_uint_eq(json_array_size(json_object_get(catalog, "backups")), 3 + full);
         ck_assert((json_at_path(catalog, "newest.full") != NULL) == (full > 0));
         ck_assert(output_must_keep_backups(catalog) == (full < 2));
-        json_array_append_new(json_object_get(stanza, "backup"), json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
+        json_array_append_new(json_object_get(stanza, "backup"),
+                              json_pack("{s:s,s:{s:i}}", "type", "full", "database", "id", 2));
     }
 }
 END_TEST
 
 START_TEST(a_copy_does_not_take_over_its_sources_stanza)
 {
-    auto_json json_t *catalog = json_pack("{s:{s:s,s:{s:s}}}", "latest", "label", "a", "promotions", "cluster", "source");
+    auto_json json_t *catalog =
+        json_pack("{s:{s:s,s:{s:s}}}", "latest", "label", "a", "promotions", "cluster", "source");
     ck_assert(output_is_of_other_cluster(catalog, NULL, "copy"));
     ck_assert(!output_is_of_other_cluster(catalog, NULL, "source"));
     ck_assert(!output_is_of_other_cluster(catalog, catalog, "source with a new etcd"));

@@ -94,7 +94,8 @@ END_TEST
 static bool selects_old_generation(struct target target, int major)
 {
     struct catalog catalog;
-    ck_assert_int_eq(catalog_parse(info, &(struct generation_wish){ &target, major }, &catalog, NULL), ERR_OK);
+    ck_assert_int_eq(
+        catalog_parse(info, &(struct generation_wish){ &target, major }, &catalog, NULL), ERR_OK);
     bool old = text_equal(catalog.archive_id, "16-1");
     ck_assert_uint_eq(catalog.n, old ? 1 : 5);
     catalog_done(&catalog);
@@ -106,7 +107,8 @@ START_TEST(the_target_selects_the_generation)
     ck_assert(!selects_old_generation((struct target){ .kind = TARGET_LATEST }, 16));
     ck_assert(selects_old_generation((struct target){ .kind = TARGET_LATEST, .backup = "old" }, 0));
     ck_assert(selects_old_generation((struct target){ .kind = TARGET_TIME, .time = { 70000 } }, 0));
-    ck_assert(!selects_old_generation((struct target){ .kind = TARGET_TIME, .time = { 150000 } }, 16));
+    ck_assert(
+        !selects_old_generation((struct target){ .kind = TARGET_TIME, .time = { 150000 } }, 16));
     ck_assert(selects_old_generation((struct target){ .kind = TARGET_LSN, .lsn = 0x1800000 }, 0));
     ck_assert(selects_old_generation((struct target){ .kind = TARGET_NAME }, 16));
     ck_assert(!selects_old_generation((struct target){ .kind = TARGET_NAME }, 0));
@@ -116,15 +118,16 @@ END_TEST
 START_TEST(an_unreadable_repository_is_not_an_unused_one)
 {
     struct catalog catalog;
-    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":99}}]}]", NULL, &catalog, NULL),
-                     ERR_UNREACHABLE);
+    ck_assert_int_eq(
+        catalog_parse("[{\"repo\":[{\"status\":{\"code\":99}}]}]", NULL, &catalog, NULL),
+        ERR_UNREACHABLE);
     ck_assert_int_eq(catalog_parse("[]", NULL, &catalog, NULL), ERR_PROTOCOL);
-    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":1}}]}]", NULL, &catalog, NULL),
-                     ERR_OK);
+    ck_assert_int_eq(
+        catalog_parse("[{\"repo\":[{\"status\":{\"code\":1}}]}]", NULL, &catalog, NULL), ERR_OK);
     ck_assert(!catalog.exists);
     catalog_done(&catalog);
-    ck_assert_int_eq(catalog_parse("[{\"repo\":[{\"status\":{\"code\":2}}]}]", NULL, &catalog, NULL),
-                     ERR_OK);
+    ck_assert_int_eq(
+        catalog_parse("[{\"repo\":[{\"status\":{\"code\":2}}]}]", NULL, &catalog, NULL), ERR_OK);
     ck_assert(catalog.exists);
     catalog_done(&catalog);
 }
