@@ -44,6 +44,8 @@ struct ctl_args {
     bool quiet, version;
     const char *command, *file, *dbname, *username, *delimiter; /* options of "query" */
     bool ask_password;
+    const char *to, *accept, *hold; /* options of "upgrade" */
+    bool check, cluster_only;
     double watch_s; /* repeat interval; 0 to run once */
     uint64_t given; /* one bit for each option in the table of usage.c */
 };
@@ -223,6 +225,7 @@ ctl_cmd_fn ctl_cmd_relocate;
 ctl_cmd_fn ctl_cmd_get;
 ctl_cmd_fn ctl_cmd_reconnect;
 ctl_cmd_fn ctl_cmd_rollout;
+ctl_cmd_fn ctl_cmd_upgrade;
 ctl_cmd_fn ctl_cmd_version;
 
 /* Prints "Error: …" as patronictl does, and returns CTL_FAILED. */
