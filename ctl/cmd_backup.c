@@ -79,7 +79,7 @@ static void print_summary(json_t *report)
                (long long)json_int_at_path(verification, "duration_seconds"));
 }
 
-/* Adds the last column, if any backup is damaged. */
+/* Adds a column, if any backup is damaged. */
 static void mark_damaged_backups(struct ctl_table *table, const json_t *backups)
 {
     bool any = false;
@@ -93,6 +93,23 @@ static void mark_damaged_backups(struct ctl_table *table, const json_t *backups)
     json_array_foreach (backups, i, backup)
         json_array_append_new(json_array_get(table->rows, i),
                               json_string(json_true_at(backup, "damaged") ? "DAMAGED" : "sound"));
+}
+
+/* Adds a column, if the list spans a major upgrade. */
+static void show_versions(struct ctl_table *table, const json_t *backups)
+{
+    json_int_t oldest = json_int_at(json_array_get(backups, 0), "version");
+    bool mixed = false;
+    size_t i;
+    json_t *backup;
+    json_array_foreach (backups, i, backup)
+        mixed |= json_int_at(backup, "version") != oldest;
+    if (!mixed)
+        return;
+    table->columns[table->n_columns++] = "Version";
+    json_array_foreach (backups, i, backup)
+        json_array_append_new(json_array_get(table->rows, i),
+                              json_integer(json_int_at(backup, "version")));
 }
 
 static void print_backup_list(json_t *report, enum ctl_format format)
@@ -116,6 +133,7 @@ static void print_backup_list(json_t *report, enum ctl_format format)
                                   size_cell(json_int_at_path(backup, "size"), format),
                                   size_cell(json_int_at_path(backup, "repository_size"), format)));
     mark_damaged_backups(&table, json_object_get(report, "backups"));
+    show_versions(&table, json_object_get(report, "backups"));
     ctl_table_print(&table, format, false);
     json_decref(table.rows);
     if (format == CTL_PRETTY)

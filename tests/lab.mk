@@ -17,7 +17,7 @@
 PORTABLE += check check-all check-features check-kube unit fuzz sim mutations mutation-seeds lint format coverage
 PORTABLE += integration demo results
 INNER += soak cross bench bench-backups node-image kube-check bench-kube kube-cluster-up kube-cluster-down
-OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres s3-server release-tools
+OUTER += dev-shell demo-down kube-programs kube-programs-here kube-helm etcd-next other-postgres upgrade-postgres s3-server release-tools
 OUTER += drivers-image kube-neighbors
 # In the dev container, these two compile what their prerequisites need.
 OUTER += $(if $(PGVIGIL_DEV),,kube-up kube-down)
@@ -69,6 +69,7 @@ ifeq ($(filter 1,$(PGVIGIL_NATIVE)),)
 check-all $(if $(CASE),$(if $(filter postgres-1% major-change%,$(CASE)),kube-check),kube-check): other-postgres
 endif
 ifeq ($(filter 1,$(PGVIGIL_NATIVE) $(PGVIGIL_DEV)),)
+check-all check-features bench $(if $(CASE),$(if $(filter rehearsal-% major-upgrade% backup-major-upgrade,$(CASE)),integration kube-check),integration kube-check): upgrade-postgres
 check-all bench-backups $(if $(CASE),$(if $(filter backup-% restore-% production network-policy,$(CASE)),integration kube-check),integration kube-check): s3-server
 check-all $(if $(CASE),$(if $(filter drivers-% alerts-quiet production,$(CASE)),integration kube-check),integration kube-check): drivers-image
 endif
@@ -82,6 +83,8 @@ drivers-image:
 	@tests/drivers/build || true
 s3-server:
 	@scripts/setup/conda.sh seaweedfs=4.18 >/dev/null || true
+upgrade-postgres:
+	@for version in 16.14 17.10 18.6; do scripts/setup/conda.sh postgresql=$$version >/dev/null || true; done
 other-postgres:
 	@for major in 16 18; do scripts/setup/conda.sh postgresql=$$major >/dev/null || true; done
 
@@ -111,7 +114,7 @@ lint:
 	@tests/lint/run $(CHECKS)
 
 format:
-	clang-format -i $(shell find include lib guard sidecar controller ctl backup restore pooler tests -name '*.[ch]' 2>/dev/null)
+	clang-format -i $(shell find include lib guard sidecar controller ctl backup restore upgrade pooler tests -name '*.[ch]' 2>/dev/null)
 
 # Branches of the pure part that unit tests and simulation take.
 ifeq ($(COVERAGE),)

@@ -17,7 +17,7 @@ from . import case, now, unharmed
 REPOSITORY = pathlib.Path(__file__).resolve().parents[3]
 MACHINE = "pgvigil/debian-machine"
 PROGRAMS = ("pgvigilctl", "pgvigil-sidecar", "pgvigil-guard", "pgvigil-backup", "pgvigil-restore", "pgvigil-pooler",
-            "pgvigil-controller")
+            "pgvigil-upgrade", "pgvigil-controller")
 INSTALL = "apt-get install -y --no-install-recommends /root/pgvigil.deb"
 # systemd needs to mount file systems for the units' sandboxes.
 RIGHTS = ("--cap-add", "SYS_ADMIN", "--cap-add", "SYS_PTRACE", "--security-opt", "apparmor=unconfined",
