@@ -173,7 +173,7 @@ static json_t *request_body(const struct ctl_args *args, const json_t *rehearsal
         else if (word[0] != '\0')
             json_array_append_new(accept, json_string(word));
     json_int_t slow_s =
-        (json_int_t)(SLOW_FACTOR * json_number_value(json_object_get(rehearsal, "pause"))) +
+        (json_int_t)((double)SLOW_FACTOR * json_number_value(json_object_get(rehearsal, "pause"))) +
         SLOW_EXTRA_S;
     return json_pack("{s:I,s:I,s:o,s:o,s:b}", "to", (json_int_t)strtol(args->to, NULL, 10),
                      "max_pause", held ? (json_int_t)hold_s : slow_s, "accept", accept, "id",

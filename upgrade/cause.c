@@ -12,8 +12,7 @@
 /* The message in a log line, or NULL. Statements are left out, because they can hold passwords. */
 static const char *find_error(const char *line)
 {
-    static const char *const marks[] = { "ERROR:  ", "FATAL:  ",  "PANIC:  ",
-                                         ": error: ", NULL };
+    static const char *const marks[] = { "ERROR:  ", "FATAL:  ", "PANIC:  ", ": error: ", NULL };
     if (strstr(line, "due to administrator command") != NULL)
         return NULL; /* the shutdown */
     for (const char *const *mark = marks; *mark != NULL; mark++) {

@@ -49,7 +49,7 @@ static void predict_pause(struct rehearsal *rehearsal, int64_t measured_ms)
     int hold_s = rehearsal->options->hold_s;
     rehearsal->pause_s = (double)(measured_ms + COORDINATION_MS) / 1000;
     progress_print("Predicted pause: %.1f s", rehearsal->pause_s);
-    if (hold_s > 0 && rehearsal->pause_s + UNDO_S > hold_s)
+    if (hold_s > 0 && rehearsal->pause_s > hold_s - UNDO_S)
         findings_add(
             &rehearsal->findings, "pause",
             "The pooler holds clients for only %d s, which is not enough, so transactions may fail.",

@@ -73,6 +73,12 @@ static const char index_findings_sql[] =
     " AND relpersistence <> 't' AND EXISTS (SELECT FROM pg_opclass o WHERE o.oid = ANY (indclass)"
     "  AND (opcintype = 'tsvector'::regtype OR opcname LIKE '%trgm_ops')) ORDER BY 2;";
 
+/* Version 18 limits them with max_active_replication_origins, which cannot be set beforehand. */
+static const char origin_findings_sql[] = BOUNDED
+    "SELECT 'obstacle', format('There are %s subscriptions, and the new version starts with room for"
+    " 10. Drop the others, and create them again after the upgrade.', count(*))"
+    " FROM pg_subscription HAVING count(*) > 10 AND NOT " BEFORE_17;
+
 /* The number of tables, then the inventory. The columns for an ICU locale were renamed in 17. */
 static const char inventory_sql[] = BOUNDED
     "SELECT count(*) FROM pg_class WHERE relkind IN ('r', 'm') AND oid >= 16384;"
@@ -141,6 +147,8 @@ enum err_code survey_databases(struct survey *survey, const char *bin, int to,
 {
     auto_text struct text names = text_new(CONF_FILE_MAX);
     enum err_code code = findings_query(findings, bin, cluster_findings_sql, err);
+    if (code == ERR_OK && survey->major < 18 && to >= 18)
+        code = findings_query(findings, bin, origin_findings_sql, err);
     if (code == ERR_OK)
         code = tool_query(
             bin,
