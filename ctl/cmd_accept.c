@@ -50,7 +50,8 @@ json_t *ctl_accept_request_body(const struct ctl_args *args)
     json_t *dead = json_array();
     for (size_t i = 0; i < args->n_dead; i++)
         json_array_append_new(dead, json_string(args->dead[i]));
-    return json_pack("{s:o}", "dead", dead);
+    return json_pack("{s:o,s:o*}", "dead", dead, "revert_upgrade",
+                     args->revert_upgrade ? json_true() : NULL);
 }
 
 int ctl_cmd_accept(struct ctl *ctl)
@@ -63,9 +64,12 @@ int ctl_cmd_accept(struct ctl *ctl)
     auto_free char *base = member_url(ctl, name);
     if (base == NULL)
         return ctl_fail("the address of %s is unknown; specify -d http://HOST:8008", name);
-    if (!ctl->args.force)
+    if (ctl->args.revert_upgrade)
+        puts("Every commit since the upgrade is lost. The standbys return to their old data.");
+    else if (!ctl->args.force)
         print_explanation(ctl, base);
-    if (!ctl_confirm(ctl, "Are you sure you want %s to accept this etcd?", name))
+    if (!ctl_confirm(ctl, "Are you sure you want %s to %s?", name,
+                     ctl->args.revert_upgrade ? "revert the upgrade" : "accept this etcd"))
         return ctl_fail("Aborted");
     auto_json json_t *body = ctl_accept_request_body(&ctl->args);
     auto_answer struct ctl_answer answer =

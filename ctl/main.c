@@ -60,7 +60,7 @@ static const struct {
       "Change the dynamic configuration" },
     { "recover-quorum", ctl_cmd_recover_quorum, "[--member NAME]",
       "Rebuild etcd after permanent loss of quorum (may lose commits; asks first)" },
-    { "accept", ctl_cmd_accept, "MEMBER [--dead OTHER]…",
+    { "accept", ctl_cmd_accept, "MEMBER [--dead OTHER]… [--revert-upgrade]",
       "Allow promotion after etcd was restored or replaced", true },
     { "relocate", ctl_cmd_relocate, "copy|moved [--dead MEMBER]… [--timeout S]",
       "Start members whose volumes were copied or moved to other addresses", true },

@@ -116,6 +116,7 @@ static const struct ctl_option {
     { "cluster-only", "upgrade", FLAG(cluster_only) },
     { "accept", "upgrade", TEXT(accept) },
     { "hold", "upgrade", TEXT(hold) },
+    { "revert-upgrade", "accept", FLAG(revert_upgrade) },
     { "leader", "switchover", TEXT(leader) },
     { "primary", "", TEXT(leader), .alias_of = "leader" },
     { "host", "demote-cluster", TEXT(host) },

@@ -67,6 +67,11 @@ static void on_etcd_cluster_accepted(void *arg)
     sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_ACCEPT });
 }
 
+static void on_upgrade_reverted(void *arg)
+{
+    sidecar_send(arg, &(struct machine_event){ .kind = MACHINE_REVERT_UPGRADE });
+}
+
 static void describe_self_to_poolers(void *arg, struct member *ret_self, int64_t *ret_connections)
 {
     const struct sidecar *sidecar = arg;
@@ -115,6 +120,7 @@ static void create_control_handlers(struct sidecar *sidecar)
         .state = get_refreshed_api_state,
         .members = list_members_for_accept,
         .accepted = on_etcd_cluster_accepted,
+        .reverts = on_upgrade_reverted,
         .arg = sidecar,
     };
     sidecar->control_accept = control_accept_new(&accept, &sidecar->control);

@@ -23,11 +23,12 @@ FLOORS = {"sidecar/core": 100, "sidecar/postgres/slots/rules": 100,
 COUNTED_WITH = {"lib/postgres": "sidecar/postgres",
                 "sidecar/guard_client": "guard", "sidecar/core/membership": "sidecar/etcd_member",
                 **{f"sidecar/core/{part}": "sidecar/core" for part in
-                   ("view", "rules", "plan", "lease", "election", "sync", "rejoin", "health", "upkeep", "operations")},
+                   ("view", "rules", "plan", "lease", "election", "sync", "rejoin", "health", "upkeep", "operations",
+                    "upgrade")},
                 **{f"controller/{part}": "controller" for part in ("config", "members", "secrets", "status")},
                 **{f"sidecar/{part}": "sidecar" for part in ("backup", "config", "replay", "report", "state")},
                 **{f"sidecar/postgres/{part}": "sidecar/postgres"
-                   for part in ("conf", "datadir", "declared", "probe", "remote", "slots", "steps")}}
+                   for part in ("conf", "datadir", "declared", "probe", "remote", "slots", "steps", "upgrade")}}
 EXCUSE = "/* coverage:"
 
 build = pathlib.Path(sys.argv[1])

@@ -4,6 +4,7 @@
 #include <stdint.h>
 
 #include "base/limits.h"
+#include "cluster/operation.h"
 #include "cluster/sync_state.h"
 
 #define UPGRADE_PHASES(X)                                                                          \
@@ -59,6 +60,7 @@ struct upgrade_report {
 };
 
 const char *upgrade_phase_name(enum upgrade_phase phase);
+struct operation upgrade_as_operation(const struct upgrade *upgrade);
 
 /* The commit is still to come. */
 static inline bool upgrade_is_pending(const struct upgrade *upgrade)

@@ -7,6 +7,7 @@
 #include "cluster/failover.h"
 #include "cluster/keys.h"
 #include "cluster/sync_state_json.h"
+#include "cluster/upgrade_json.h"
 
 static void key_name(enum txn_key key, const char *member, char ret_name[TXN_NAME_MAX])
 {
@@ -17,6 +18,8 @@ static void key_name(enum txn_key key, const char *member, char ret_name[TXN_NAM
         [TXN_DATA_ID] = KEY_DATA,          [TXN_CONFIG] = KEY_CONFIG,
         [TXN_FAILSAFE] = KEY_FAILSAFE,     [TXN_CONFIRMED] = KEY_CONFIRMED,
         [TXN_HISTORY] = KEY_HISTORY,       [TXN_TIMELINE] = KEY_TIMELINE,
+        [TXN_UPGRADE] = KEY_UPGRADE,       [TXN_STATUS] = KEY_STATUS,
+        [TXN_LEDGER] = ARCHIVE_LEDGER_KEY,
     };
     (void)snprintf(ret_name, TXN_NAME_MAX, "%s%s", names[key], key == TXN_DATA_ID ? member : "");
 }
@@ -85,6 +88,11 @@ void txn_write_value(const struct txn *txn, const struct txn_write *write, const
     case TXN_TIMELINE:
         text_addf(to, "%" PRIu32, txn->timeline);
         break;
+    case TXN_UPGRADE:
+        upgrade_write(to, &txn->upgrade);
+        break;
+    case TXN_STATUS:
+    case TXN_LEDGER:
     case TXN_CONFIG:
     case TXN_FAILSAFE:
     case TXN_CONFIRMED:

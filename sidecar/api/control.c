@@ -445,9 +445,17 @@ static struct reply validate_accept_loss(const struct api_state *state,
     return reply_text(409, "no promotion of this member is pending");
 }
 
+static struct reply for_leader(const struct api_state *state, const struct request *request,
+                               enum api_control_kind kind)
+{
+    if (state->view != NULL && api_holds_lock(state, request->now))
+        return reply_with_control_request(kind);
+    return reply_text(503, "this member is not the leader; send the request to the leader");
+}
+
 struct reply api_pgvigil_post(const struct api_state *state, const struct request *request)
 {
-    static const char *const accept[] = { "dead", "force", NULL };
+    static const char *const accept[] = { "dead", "force", "revert_upgrade", NULL };
     static const char *const recover[] = { "member", "join", "check", "force", NULL };
     struct reply refusal;
     if (strcmp(request->path, REST_ACCEPT_LOSS) == 0)
@@ -461,10 +469,9 @@ struct reply api_pgvigil_post(const struct api_state *state, const struct reques
     if (strcmp(request->path, REST_RELOCATE) == 0)
         return validate_relocate(request);
     if (strcmp(request->path, REST_POOLER_RECONNECT) == 0)
-        return state->view != NULL && api_holds_lock(state, request->now)
-                   ? reply_with_control_request(API_POOLER_RECONNECT)
-                   : reply_text(503,
-                                "this member is not the leader; send the request to the leader");
+        return for_leader(state, request, API_POOLER_RECONNECT);
+    if (strcmp(request->path, REST_UPGRADE) == 0)
+        return for_leader(state, request, API_UPGRADE);
     return reply_html(501, "Unsupported method");
 }
 

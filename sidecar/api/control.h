@@ -33,6 +33,7 @@
     X(OVERVIEW, "overview")           /* GET /pgvigil/overview */                                  \
     X(POOLER, "pooler poll")          /* GET /pgvigil/pooler */                                    \
     X(UNSENT_WAL, "unsent WAL")       /* POST /pgvigil/wal (W1) */                                 \
+    X(UPGRADE, "upgrade")                                                                          \
     X(POOLER_RECONNECT, "reconnect poolers")                                                       \
     X(MEMBER_REMOVE, "remove member") /* DELETE /pgvigil/members/<name> */
 

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "cluster/keys.h"
 #include "cluster/rest.h"
+#include "sidecar/core/upgrade/obstacles.h"
 #include "json/json.h"
 
 enum { ACCEPT_PEER_TIMEOUT_MS = 3000 };
@@ -28,6 +29,7 @@ struct control_accept {
     struct accept_answer answers[LIMIT_MEMBERS];
     struct query queries[LIMIT_MEMBERS];
     size_t n_outstanding;
+    bool reverts; /* the request is to revert an upgrade, which needs the same answers */
 };
 
 /* Lists the unreachable members that the administrator has declared dead, separated by commas. */
@@ -38,6 +40,18 @@ static void format_dead_members(const struct control_accept *accept, struct text
         if (answer->known_dead && answer->leading.by == LEADING_UNKNOWN)
             text_addf(to, "%s%s", to->len > 0 ? ", " : "", answer->name);
     }
+}
+
+static void revert_upgrade(struct control_accept *accept, const struct view *view)
+{
+    const char *objection = upgrade_revert_objection(view);
+    api_pending_reply(
+        take(accept->pending), objection != NULL ? 409 : 200,
+        objection != NULL
+            ? objection
+            : "returning to the old version; \"pgvigilctl operations\" shows the result");
+    if (objection == NULL)
+        accept->spec.reverts(accept->spec.arg);
 }
 
 static void accept_etcd_if_safe(void *arg)
@@ -55,6 +69,10 @@ static void accept_etcd_if_safe(void *arg)
     if (!etcd_accept_is_safe(state->view, accept->answers, accept->list.n, why)) {
         log_warn("accept refused: %s", why);
         api_pending_reply(take(accept->pending), 409, why);
+        return;
+    }
+    if (accept->reverts) {
+        revert_upgrade(accept, state->view);
         return;
     }
     auto_text struct text dead = text_new(LIMIT_LOG_LINE);
@@ -128,6 +146,7 @@ static void handle_accept_request(void *arg, const struct api_control_request *r
         return;
     }
     accept->pending = pending;
+    accept->reverts = json_true_at(request->body, "revert_upgrade");
     accept->list = (struct known_members){ .n = 0 };
     accept->spec.members(accept->spec.arg, &accept->list);
     accept->n_outstanding = accept->list.n;

@@ -21,7 +21,8 @@ struct control_accept_spec {
     void (*members)(void *arg,
                     struct known_members *list); /* fills an empty list with the other members */
     loop_fn *accepted;
-    void *arg; /* passed to the callbacks */
+    loop_fn *reverts; /* called instead, for a request to revert an upgrade */
+    void *arg;        /* passed to the callbacks */
 };
 
 struct control_accept *control_accept_new(const struct control_accept_spec *spec,

@@ -30,6 +30,8 @@ struct dcs_op {
     json_t *body;  /* PATCH, PUT: the request body */
     json_t *value; /* PATCH, PUT: the value to write */
 
+    int64_t upgrade_revision, survey_revision; /* of an upgrade's keys */
+
     /* switchover and failover */
     bool failover;
     char candidate[LIMIT_NAME];  /* also the member to remove */
@@ -70,3 +72,4 @@ api_op_fn control_config_put;
 api_op_fn control_member_remove;
 api_op_fn control_switchover;
 api_op_fn control_switchover_cancel;
+api_op_fn control_upgrade;

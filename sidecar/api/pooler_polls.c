@@ -89,7 +89,8 @@ static void format_poll_answer(const struct pooler_polls *polls, struct text *bo
     if (state->view != NULL)
         answer.report = poolers_build_report(state->view, &spec->machine->run);
     answer.report.share = poolers_share(&polls->roster, connections);
-    answer.report.reconnect = polls->reconnect.pending != NULL ? polls->reconnect.id : 0;
+    if (polls->reconnect.pending != NULL)
+        answer.report.reconnect = polls->reconnect.id;
     (void)text_copy(answer.scope, sizeof(answer.scope), config->scope);
     (void)text_copy(answer.name, sizeof(answer.name), self.name);
     (void)text_copy(answer.api_url, sizeof(answer.api_url), self.api_url);

@@ -30,6 +30,7 @@ static const struct {
     { "sync-wake", rule_sync_wake },
     { "store-unread", rule_dcs_not_loaded },
     { "store-away", rule_dcs_unreachable },
+    { "upgrade", rule_upgrade },
     { "release-to-successor", rule_release_to_successor },
     { "stopping", rule_stopping },
     { "follow-remote", rule_follow_remote },
@@ -70,6 +71,7 @@ static const struct {
     { "restart", rule_restart },
     { "settle", rule_post_promotion },
     { "standby-leader", rule_standby_leader },
+    { "upgrade-due", rule_upgrade_due },
     { "idle", rule_idle },
 };
 

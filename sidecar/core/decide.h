@@ -44,6 +44,11 @@
     X(RESTART, "restart") /* requested by an administrator */                                      \
     X(BYPASS_ARCHIVE, "restart without restore_command")                                           \
     X(STOP_UNMANAGED, "stop unmanaged server")                                                     \
+    X(PREPARE_UPGRADE, "prepare upgrade") /* initdb of the new version, beside the primary */      \
+    X(UPGRADE, "upgrade")                                                                          \
+    X(SETTLE_UPGRADE, "settle upgrade") /* finish or undo its change of the directories */         \
+    X(RECORD_UPGRADE, "record upgrade")                                                            \
+    X(REVERT_UPGRADE, "revert upgrade")                                                            \
     X(RELOAD, "reload")                                                                            \
     X(POST_PROMOTION, "settle") /* work after a promotion: checkpoint, slots and /history */
 
@@ -59,6 +64,7 @@ struct decision {
     int any; /* the k of "ANY k" for that set; 0: commits wait for all of its members */
     /* The source of a clone, follow or rewind, or the successor in a handover ("": any member). */
     char peer[LIMIT_NAME];
+    enum upgrade_stage stage; /* settle upgrade: the stage to bring to an end */
     bool poll_peers;     /* the leader race needs the peers' WAL positions from their REST API */
     bool accepts_loss;   /* an administrator requested a failover that may lose commits */
     bool preempts;       /* interrupt the running plan, which waits for a stalled server (H1) */

@@ -18,6 +18,7 @@
 #include "sidecar/core/rejoin/rejoin.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/sync/sync.h"
+#include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 enum {
@@ -78,6 +79,7 @@ static void update_memory(struct machine *machine)
     rejoin_update_memory(view);
     stall_update_memory(view);
     gate_update_memory(view);
+    upgrade_update_memory(view, run_current_action(&machine->run));
     if (view->guard.tree_alive)
         view->memory.may_resume = FACT_UNKNOWN;
     /* A standby cluster can diverge from its remote primary again under the same leader. */
@@ -136,6 +138,7 @@ void machine_fill_member(const struct machine *machine, struct member *member)
     stall_fill_member(view, member);
     damage_fill_member(view, member);
     replay_adjust_published_lsns(view, member);
+    upgrade_fill_member(view, member);
     /* In strict mode, the leader removes its last streaming standby from /sync only if the standby
      * publishes this state (sync_standby_needs_clone). */
     if (run_current_action(&machine->run) == ACT_RECLONE &&
@@ -231,6 +234,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(view, end);
     record_resumption_result(view, end);
+    upgrade_note_plan_end(view, end);
     if (end->action == ACT_READ_WAL)
         view->memory.wal_searched_at = view->now;
     /* ERR_REFUSED: the script was cut short because the promotion had become impossible. */
@@ -391,6 +395,10 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
     case MACHINE_ACCEPT: /* if etcd has no cluster, this member initializes it from its data */
         view->accept_restored = effects.cycle_now = true;
         view->requests.claim = view->dcs.initialize == 0;
+        break;
+    case MACHINE_REVERT_UPGRADE:
+        view->memory.upgrade.revert_until = mono_add(view->now, UPGRADE_REVERT_MS);
+        effects.cycle_now = true;
         break;
     case MACHINE_FAILSAFE_ACKED:
         failsafe_record_ack(&view->memory, event->failsafe_acked.at, event->failsafe_acked.request,

@@ -59,7 +59,8 @@ enum machine_event_kind {
     MACHINE_RELOAD,
     MACHINE_REINIT,
     MACHINE_ACCEPT_LOSS,
-    MACHINE_ACCEPT,         /* trust this etcd although it does not match the state file (S6) */
+    MACHINE_ACCEPT, /* trust this etcd although it does not match the state file (S6) */
+    MACHINE_REVERT_UPGRADE,
     MACHINE_FAILSAFE_ACKED, /* a primary's POST /failsafe was acknowledged (L6) */
     MACHINE_RECORD_LOADED,  /* the state file was read (S6) */
     MACHINE_RECORDED,       /* a write of the state file has ended (S6) */

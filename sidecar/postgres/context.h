@@ -17,6 +17,9 @@
 #include "sidecar/postgres/storage/retention.h"
 #include "sidecar/postgres/storage/wal_pin.h"
 #include "sidecar/postgres/unmanaged.h"
+#include "sidecar/postgres/upgrade/analyze.h"
+#include "sidecar/postgres/upgrade/survey.h"
+#include "sidecar/postgres/upgrade/sweep.h"
 #include "sidecar/postgres/wal_end_watch.h"
 
 /* The parts of a probe result whose change triggers a new decision. LSNs are left out. */
@@ -67,6 +70,9 @@ struct postgres {
     struct checkup *checkup;
     struct replay_watch *replay;
     struct declared *declared;
+    struct upgrade_survey survey;
+    struct upgrade_sweep sweep;
+    struct upgrade_analyze analyze;
 
     /* State that postgres.c derives from the probe's results. */
     struct probe_fingerprint fingerprint;

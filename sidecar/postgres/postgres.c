@@ -92,6 +92,9 @@ struct postgres *postgres_new(const struct postgres_parts *parts)
     postgres->restore = restore_watch_new(server, conf, upstream, postgres->archiver, found);
     postgres->retention = retention_new(server, conf, postgres->slots, postgres->archiver);
     postgres->declared = declared_new(server);
+    postgres->survey = (struct upgrade_survey){ server, conf, postgres->archiver };
+    postgres->sweep.upkeep.server = server;
+    upgrade_analyze_init(&postgres->analyze, server);
     datadir_rescan(postgres->scan);
     postgres_guard_changed(postgres);
     return postgres;
@@ -101,6 +104,9 @@ struct postgres *postgres_free(struct postgres *postgres)
 {
     if (postgres == NULL)
         return NULL;
+    upgrade_analyze_done(&postgres->analyze);
+    upkeep_done(&postgres->sweep.upkeep);
+    upgrade_survey_done(&postgres->survey);
     declared_free(postgres->declared);
     retention_free(postgres->retention);
     restore_watch_free(postgres->restore);
@@ -318,6 +324,14 @@ bool postgres_drop_slot(struct postgres *postgres, const char *member)
     return slots_expire_now(postgres->slots, slot);
 }
 
+static void fill_upgrade_view(struct postgres *postgres, struct view *view)
+{
+    view->upgrade = (struct upgrade_view){ .major = 0 };
+    upgrade_survey_update(&postgres->survey, view);
+    upgrade_sweep_update(&postgres->sweep, &datadir_scan_state(postgres->scan)->result, view);
+    upgrade_analyze_update(&postgres->analyze, view);
+}
+
 void postgres_fill_view(struct postgres *postgres, struct view *view)
 {
     /* The view may have a newer guard status than postgres_guard_changed has delivered. */
@@ -366,6 +380,7 @@ void postgres_fill_view(struct postgres *postgres, struct view *view)
     grants_update(&postgres->grants, view);
     oid_gap_update(&postgres->oid_gap, view);
     peer_logins_update(postgres->peer_logins, view);
+    fill_upgrade_view(postgres, view);
 }
 
 const struct pg_facts *postgres_facts(const struct postgres *postgres)

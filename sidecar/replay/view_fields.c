@@ -72,6 +72,8 @@ DESCRIBE_ENUM(member_role, [MEMBER_ROLE_UNINITIALIZED] = "uninitialized",
 DESCRIBE_ENUM(upgrade_phase, UPGRADE_PHASES(PHASE_TEXT));
 #define FINDING_TEXT(name, text) [UPGRADE_FOUND_##name] = (text),
 DESCRIBE_ENUM(upgrade_finding, UPGRADE_FINDINGS(FINDING_TEXT));
+#define STAGE_TEXT(name, text) [STAGE_##name] = (text),
+DESCRIBE_ENUM(upgrade_stage, UPGRADE_STAGES(STAGE_TEXT));
 #define STATE_TEXT(name, text) [MEMBER_##name] = (text),
 DESCRIBE_ENUM(member_state, MEMBER_STATES(STATE_TEXT)[MEMBER_STATE_UNKNOWN] = "unknown");
 
@@ -267,6 +269,15 @@ DESCRIBE_STRUCT(PAUSE_MEMORY_FIELDS);
 #undef PARENT
 #define PARENT replay_memory
 DESCRIBE_STRUCT(REPLAY_MEMORY_FIELDS);
+#undef PARENT
+#define PARENT upgrade_files
+DESCRIBE_STRUCT(UPGRADE_FILES_FIELDS);
+#undef PARENT
+#define PARENT upgrade_view
+DESCRIBE_STRUCT(UPGRADE_VIEW_FIELDS);
+#undef PARENT
+#define PARENT upgrade_memory
+DESCRIBE_STRUCT(UPGRADE_MEMORY_FIELDS);
 #undef PARENT
 #define PARENT memory
 DESCRIBE_STRUCT(MEMORY_FIELDS);

@@ -95,7 +95,10 @@ bool check_keeps_commits(const struct sim *sim)
 static bool has(const struct sim *sim, int node, int branch, lsn_t lsn)
 {
     const struct pg *pg = &sim->pg[node];
-    return lsn == LSN_NONE || wal_contains(sim, pg->branch, pg->flush, branch, lsn);
+    bool kept = pg->dir == DATA_DIR_EMPTY && pg->upgrade.flush != LSN_NONE &&
+                pg->upgrade.files.stage != STAGE_NONE; /* U6 */
+    return lsn == LSN_NONE || wal_contains(sim, kept ? pg->upgrade.branch : pg->branch,
+                                           kept ? pg->upgrade.flush : pg->flush, branch, lsn);
 }
 
 static node_set named(const struct kv *kv)
@@ -217,6 +220,7 @@ void check_writable(struct sim *sim, int node)
     check_owner(sim, node);
     if (begun_before(sim, node))
         return;
+    upgrade_check_start(sim, node, true);
     check_lost(sim, node);
     check_confirmed(sim, node);
     check_guarded(sim, node);

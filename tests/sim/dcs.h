@@ -9,6 +9,7 @@
 #include "cluster/lsn.h"
 #include "cluster/member.h"
 #include "tests/sim/queue.h"
+#include "tests/sim/upgrade.h"
 
 enum { DATA_MAX = 5, NODE_NONE = -1, ETCD_MEMBERS = 3, LEASES_MAX = 1024, HISTORY_MAX = 256 };
 
@@ -25,6 +26,7 @@ struct kv_member {
     bool pause;
     bool votes;
     bool stalled, verified, resumes, closed;
+    bool superseded, unfinished;
     uint32_t timeline;
     lsn_t location; /* primary */
     lsn_t received;
@@ -99,6 +101,7 @@ struct kv {
     int64_t timeline_mod;
     uint32_t timeline;
     int history_branch, history_author; /* once it was written */
+    struct kv_upgrade upgrade;
     lsn_t optime;
     struct kv_member member[DATA_MAX];
     int64_t data_id[DATA_MAX];

@@ -60,6 +60,11 @@ static struct revisions revisions_of(const struct kv *kv, enum txn_key key, cons
         return modified(true, kv->history_mod);
     case TXN_TIMELINE:
         return modified(true, kv->timeline_mod);
+    case TXN_UPGRADE:
+        return modified(true, kv->upgrade.mod);
+    case TXN_STATUS:
+    case TXN_LEDGER:
+        break;
     case TXN_DATA_ID:
         return modified(true, kv->data_id[node_index(member)]);
     }
@@ -176,6 +181,11 @@ static void put(struct kv *kv, const struct request *request, const struct txn_w
         kv->timeline_mod = kv->rev;
         kv->timeline = request->txn->timeline;
         break;
+    case TXN_UPGRADE:
+        upgrade_put(kv, &txn->upgrade);
+        break;
+    case TXN_STATUS:
+    case TXN_LEDGER:
     case TXN_HISTORY:
         kv->history_mod = kv->rev;
         kv->history_branch = given->branch;
@@ -199,7 +209,13 @@ static void delete_key(struct kv *kv, enum txn_key key)
         kv->sync.exists = false;
     else if (key == TXN_CONFIRMED)
         kv->confirmed.exists = false;
-    else
+    else if (key == TXN_HISTORY)
+        kv->history_mod = 0;
+    else if (key == TXN_TIMELINE)
+        kv->timeline_mod = kv->timeline = 0;
+    else if (key == TXN_STATUS)
+        kv->optime = LSN_NONE;
+    else if (key != TXN_LEDGER)
         abort(); /* the model cannot delete this key yet */
 }
 
@@ -264,6 +280,7 @@ enum err_code dcs_apply(struct sim *sim, const struct request *request)
         else
             put(kv, request, &txn->writes[at]);
     }
+    upgrade_check_txn(sim, request, before);
     evidence_for_txn(sim, request, before);
     for (size_t at = 0; at < txn->n_writes; at++)
         check_write(sim, request, &txn->writes[at]);

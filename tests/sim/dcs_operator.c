@@ -2,7 +2,7 @@
 #include "base/text.h"
 #include "tests/sim/sim.h"
 
-static void send(struct sim *sim, const struct txn *txn, struct given given)
+void operator_send(struct sim *sim, const struct txn *txn, struct given given)
 {
     struct request request = { .kind = REQ_TXN,
                                .node = NODE_NONE,
@@ -18,7 +18,7 @@ void operator_put(struct sim *sim, enum txn_key key, struct given given)
     struct txn txn;
     txn_init(&txn, "");
     txn_put(&txn, key, 0);
-    send(sim, &txn, given);
+    operator_send(sim, &txn, given);
 }
 
 void operator_delete(struct sim *sim, enum txn_key key)
@@ -26,7 +26,7 @@ void operator_delete(struct sim *sim, enum txn_key key)
     struct txn txn;
     txn_init(&txn, "");
     txn_delete(&txn, key);
-    send(sim, &txn, (struct given){ 0 });
+    operator_send(sim, &txn, (struct given){ 0 });
 }
 
 void operator_failover(struct sim *sim, int leader, int candidate)
@@ -35,7 +35,7 @@ void operator_failover(struct sim *sim, int leader, int candidate)
     txn_init(&txn, node_name(leader));
     (void)text_copy(txn.candidate, sizeof(txn.candidate), node_name(candidate));
     txn_put(&txn, TXN_FAILOVER, 0);
-    send(sim, &txn, (struct given){ .asks_failover = true });
+    operator_send(sim, &txn, (struct given){ .asks_failover = true });
 }
 
 void operator_revoke(struct sim *sim, int64_t lease)

@@ -66,6 +66,7 @@ void dcs_send(struct sim *sim, const struct request *request);
 int dcs_any_member(struct sim *sim);
 
 /* An operator's writes. They go to the Raft leader and are lost if there is none. */
+void operator_send(struct sim *sim, const struct txn *txn, struct given given);
 void operator_put(struct sim *sim, enum txn_key key, struct given given);
 void operator_delete(struct sim *sim, enum txn_key key);
 void operator_revoke(struct sim *sim, int64_t lease);

@@ -102,7 +102,7 @@ void evidence_for_txn(struct sim *sim, const struct request *request, const stru
         on_take(sim, request, before);
     if (kv->holder.mod == kv->rev)
         on_holder(sim, node, before);
-    if (before->confirmed.exists && !kv->confirmed.exists)
+    if (before->confirmed.exists && !kv->confirmed.exists && kv->upgrade.mod != kv->rev)
         on_confirmed_deleted(sim, node, before);
 }
 

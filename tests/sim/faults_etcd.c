@@ -244,7 +244,7 @@ static void on_restored(struct sim *sim, const struct event *event)
 
 bool fault_dcs_restored(struct sim *sim, struct fault *fault)
 {
-    if (sim->now_us < SECONDS(40) || sim->restored)
+    if (sim->now_us < SECONDS(40) || sim->restored || sim->upgraded)
         return false;
     sim->restored = true;
     sim->dcs.restoring = true;

@@ -7,6 +7,18 @@
 enum { FAULTS_PERMILLE = 750 };
 
 static const struct focus focuses[] = {
+    { .name = "upgrades",
+      .upgrades = true,
+      .faults = { "node dead and back", "sidecar killed for long",
+                  "node partitioned from etcd only" } },
+    { .name = "late-commit",
+      .upgrades = true,
+      .faults = { "sidecar killed and restarted", "node partitioned from etcd only" },
+      .late = REQ_TXN,
+      .late_purpose = FOR_STEP(STEP_COMMIT_UPGRADE),
+      .late_permille = 900,
+      .least_ms = 3000,
+      .late_ms = 20000 },
     /* A deposed Raft leader answers a keepalive, and its successor the read that follows. Only the first
      * attempt of a round can meet this, so the election has to fit between two rounds. */
     { .name = "deposed-leader",

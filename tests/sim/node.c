@@ -139,6 +139,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     keeper_after_cycle(sim, i);
     tell_decision(sim, i, decision);
     answer_stall(sim, i);
+    upgrade_after_cycle(sim, i);
     if (strcmp(decision->rule, "demote-before-expiry") == 0)
         check_demoted(sim, i);
     publish(sim, i);

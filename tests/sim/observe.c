@@ -215,6 +215,9 @@ static void fill_peer(struct sim *sim, int i, int p, struct peer *peer)
     peer->member.verified = member->verified;
     peer->member.resumes = member->resumes;
     peer->member.closed = member->closed;
+    peer->member.upgrade =
+        (struct upgrade_report){ 0, UPGRADE_FOUND_NOTHING, member->exists && member->superseded,
+                                 member->exists && member->unfinished };
     peer->member.streaming = member->streaming;
     peer->member.checkpoint_pending = member->checkpoint_pending;
     peer->member.xlog_location = member->location;
@@ -267,6 +270,7 @@ static void fill_keys(struct sim *sim, int i)
     put_name(dcs->failover.leader, kv->failover.exists ? kv->failover.leader : NODE_NONE);
     put_name(dcs->failover.candidate, kv->failover.exists ? kv->failover.candidate : NODE_NONE);
     dcs->failover.mod_revision = kv->failover.exists ? kv->failover.mod : 0;
+    upgrade_get(kv, &dcs->upgrade);
     dcs->optime = kv->optime;
     dcs->timeline = kv->timeline;
     dcs->confirmed_exists = kv->confirmed.exists;
@@ -441,6 +445,7 @@ struct machine_event observe_fill(struct sim *sim, int i)
     view->tags.nofailover = sim->no_failover[i];
     fill_dcs(sim, i);
     observe_pg(sim, i);
+    upgrade_observe(sim, i);
     view->policy.pre_promote = view->policy.before_stop = !sim->quiet && sim->seed % 8 == 3;
     view->guard.watchdog_failed =
         sim->healed_us == 0 && sim->seed % 16 == 5 && (sim->now_us / SECONDS(9) + i) % 4 == 3;

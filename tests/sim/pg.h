@@ -57,6 +57,7 @@ struct pg {
     bool torn;          /* pg_rewind was cut short */
     bool lost;          /* the volume was lost or set back by a fault since it was last whole */
     struct sync_names sync_names_disk;
+    struct upgrade_disk upgrade;
     enum start_result start;
     enum replay_pace replay;
     /* Recovery starts from a snapshot with too many subtransactions. Hot standby does not open until

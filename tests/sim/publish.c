@@ -47,7 +47,9 @@ static struct kv_member member_now(const struct sim *sim, int i)
     member.received = shown.receive_lsn;
     member.votes = shown.votes && !sim_cannot_vote(sim, i);
     member.checkpoint_pending = shown.checkpoint_pending;
-    if (pg->state != PG_UP)
+    member.superseded = shown.upgrade.superseded;
+    member.unfinished = shown.upgrade.unfinished;
+    if (pg->state != PG_UP || member.superseded)
         return member;
     member.timeline = pg->branch < 0 ? 0 : sim->branch[pg->branch].timeline.tli;
     member.streaming = pg->in_recovery && pg->connected;
@@ -64,6 +66,7 @@ static bool differs(const struct kv_member *a, const struct kv_member *b)
            a->stalled != b->stalled || a->verified != b->verified || a->pause != b->pause ||
            a->closed != b->closed || a->resumes != b->resumes || a->votes != b->votes ||
            a->timeline != b->timeline || a->streaming != b->streaming ||
+           a->superseded != b->superseded || a->unfinished != b->unfinished ||
            a->checkpoint_pending != b->checkpoint_pending;
 }
 

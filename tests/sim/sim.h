@@ -66,6 +66,7 @@ struct sim {
     int64_t longest_ms; /* and the longest that a person has set since */
     bool sync_on, quorum, strict, rewind, failsafe;
     bool restored;
+    bool upgraded;         /* an upgrade was requested */
     int long_transactions; /* open, with too many subtransactions for a snapshot */
     int64_t restored_rev;  /* what stands in the store since before that, nobody holds */
     bool tainted;          /* a fault that breaks S1 by itself: losses are not counted */

@@ -62,6 +62,7 @@ static enum outcome guard_start(struct sim *sim, int i, bool primary, struct gua
         say_line(sim, i, "guard: refuses to start: %s", deadline_verdict_text(verdict));
         return REFUSED;
     }
+    upgrade_check_start(sim, i, false);
     pg_start(sim, i, primary);
     return DONE;
 }
@@ -225,6 +226,7 @@ static enum outcome reach_leader(struct sim *sim, int i, const struct step *step
 {
     const struct pg *leader = source(sim, i, step->name);
     if (leader == NULL ||
+        (sim->upgraded && leader->system_id != sim->node[i].view.dcs.initialize) ||
         (step->timeline != 0 && sim->branch[leader->branch].timeline.tli > step->timeline))
         return AWAY;
     evidence_note_leader(sim, i, node_index(step->name));
@@ -524,6 +526,12 @@ static enum outcome slots(struct sim *sim, int i, const struct step *step)
     return sim->node[i].view.policy.standby_cluster ? DONE : needs_primary(sim, i, step);
 }
 
+static enum outcome upgrade(struct sim *sim, int i, const struct step *step)
+{
+    enum err_code code = upgrade_step(sim, i, step->kind);
+    return code == ERR_OK ? DONE : code == ERR_TIMEOUT ? AGAIN : REFUSED;
+}
+
 static enum outcome nothing(struct sim *sim, int i, const struct step *step)
 {
     (void)sim;
@@ -583,6 +591,12 @@ static const struct {
     [STEP_WRITE_CONF] = { nothing, 2, 10 },
     [STEP_RELOAD] = { reload, 1, 5 },
     [STEP_SLOTS] = { slots, 2, 20 },
+    [STEP_PREPARE_UPGRADE] = { upgrade, 500, 3000 },
+    [STEP_PG_UPGRADE] = { upgrade, 5, 100 },
+    [STEP_INSTALL_UPGRADE] = { upgrade, 5, 100 },
+    [STEP_UNDO_UPGRADE] = { upgrade, 5, 100 },
+    [STEP_KEEP_OLD_DATA] = { upgrade, 5, 100 },
+    [STEP_RETURN_OLD_DATA] = { upgrade, 5, 100 },
     [STEP_PRE_PROMOTE] = { script, 5, 6000 },
     [STEP_BEFORE_STOP] = { script, 5, 15000 },
 };

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/upgrade/upgrade.h"
 
 /* Without etcd, the leader's keys prove nothing, but a stream or a failsafe request does. */
 static bool sees_primary(const struct view *view)
@@ -24,7 +25,8 @@ static bool cluster_is_new(const struct view *view)
 void no_primary_update_memory(struct view *view)
 {
     struct mono *since = &view->memory.no_primary_since;
-    if (sees_primary(view) || cluster_is_new(view) || view->guard.stop_requested)
+    if (sees_primary(view) || cluster_is_new(view) || upgrade_holds_primary(view) ||
+        view->guard.stop_requested)
         *since = (struct mono){ 0 };
     else if (since->ms == 0)
         *since = view->now;

@@ -211,6 +211,17 @@ static enum await check_checkpoint_is_seen(const struct view *view, const struct
                    view->pg.primary.checkpointed);
 }
 
+/* pg_upgrade is given up as soon as no commit can follow it. A later step must not act on a scan
+ * from before the directories changed. */
+static enum await check_upgrade_step(const struct view *view, enum step_kind kind)
+{
+    if (kind == STEP_AWAIT_STATISTICS)
+        return done_if(view->upgrade.has_statistics);
+    if (kind == STEP_PG_UPGRADE && (view->guard.stop_requested || !view_holds_lease(view)))
+        return AWAIT_FAILED;
+    return done_if(view->pg.dir != DATA_DIR_UNKNOWN);
+}
+
 /* These steps are complete as soon as their operation succeeds. They are listed explicitly so that
  * the compiler reports a step kind that is missing from the switch. */
 #define STEPS_WITHOUT_CONDITION(X)                                                                 \
@@ -254,6 +265,11 @@ static enum await check_checkpoint_is_seen(const struct view *view, const struct
     X(SET_SYNC_NAMES)                                                                              \
     X(VERIFY_COMMIT_WAITS)                                                                         \
     X(READ_FLUSH)                                                                                  \
+    X(BEGIN_UPGRADE)                                                                               \
+    X(COMMIT_UPGRADE)                                                                              \
+    X(RECORD_UPGRADE)                                                                              \
+    X(REVERT_UPGRADE)                                                                              \
+    X(PREPARE_UPGRADE)                                                                             \
     X(WRITE_CONF)                                                                                  \
     X(RELOAD)
 #define STEP_CASE(name) case STEP_##name:
@@ -301,6 +317,13 @@ enum await step_check_condition(const struct view *view, const struct step *step
     case STEP_AWAIT_REPLAY:
     case STEP_AWAIT_RECEIVED:
         return check_successor_has_wal(view, step);
+    case STEP_PG_UPGRADE:
+    case STEP_INSTALL_UPGRADE:
+    case STEP_UNDO_UPGRADE:
+    case STEP_KEEP_OLD_DATA:
+    case STEP_RETURN_OLD_DATA:
+    case STEP_AWAIT_STATISTICS:
+        return check_upgrade_step(view, step->kind);
     case STEP_PAUSE_POOLERS:
         return check_poolers_paused(view, memory);
     case STEP_PRE_PROMOTE:

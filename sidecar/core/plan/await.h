@@ -22,6 +22,7 @@ struct plan_memory {
     /* The revision of /config when the plan began (L8). Acquiring the leader key compares it. */
     int64_t config_mod_revision;
     int64_t pause;              /* ID of this plan's request to pause the poolers; 0: none */
+    struct mono upgrade_began;  /* when the pause of an upgrade began */
     uint32_t archived_timeline; /* the highest that STEP_LIST_TIMELINES found; 0: not known */
     bool wal_appended;          /* STEP_FETCH_WAL has added WAL that the standby does not report */
 };

@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "sidecar/core/rejoin/rejoin.h"
+#include "sidecar/core/upgrade/transactions.h"
 
 enum { STEP_MS = 3000 }; /* the longest that a step may take */
 
@@ -136,6 +137,7 @@ static enum err_code acquire_key(const struct build *b)
     txn_expect(b->txn, TXN_SYNC, TXN_MOD_REVISION, expected_sync_revision(b));
     txn_expect(b->txn, TXN_CONFIG, TXN_MOD_REVISION, config);
     txn_expect(b->txn, TXN_FAILSAFE, TXN_MOD_REVISION, dcs->failsafe_mod_revision);
+    txn_expect(b->txn, TXN_UPGRADE, TXN_MOD_REVISION, dcs->upgrade.mod_revision); /* U1 */
     if (!reacquire) /* when reacquiring, the renewal record is our own */
         txn_expect(b->txn, TXN_RENEWED, TXN_MOD_REVISION, dcs->renewed_mod_revision);
     txn_put(b->txn, TXN_LEADER, b->op->lease);
@@ -366,6 +368,17 @@ static enum err_code write_history(const struct build *b)
     return ERR_OK;
 }
 
+static enum err_code write_upgrade(const struct build *b)
+{
+    return upgrade_build_txn(b->view, b->op->kind, b->txn, b->err);
+}
+
+static enum err_code write_upgrade_as_leader(const struct build *b)
+{
+    expect_own_leader_key(b);
+    return write_upgrade(b);
+}
+
 static const struct {
     enum err_code (*build)(const struct build *b);
     bool needs_key;
@@ -389,6 +402,10 @@ static const struct {
     [STEP_WRITE_DATA_ID] = { write_data_id, false },
     [STEP_REQUEST_SYNC_REMOVAL] = { request_sync_removal, false },
     [STEP_WRITE_HISTORY] = { write_history, true },
+    [STEP_BEGIN_UPGRADE] = { write_upgrade_as_leader, true },
+    [STEP_COMMIT_UPGRADE] = { write_upgrade_as_leader, true },
+    [STEP_RECORD_UPGRADE] = { write_upgrade, false },
+    [STEP_REVERT_UPGRADE] = { write_upgrade, false },
 };
 
 bool dcs_step_handles_kind(enum step_kind kind)
@@ -433,6 +450,8 @@ enum err_code dcs_step_applied(const struct dcs_step *op, struct keeper *keeper,
     }
     if (op->kind == STEP_WRITE_SYNC)
         memory->sync_mod_revision = applied->revision;
+    if (op->kind == STEP_BEGIN_UPGRADE)
+        memory->upgrade_began = applied->now;
     if (op->kind == STEP_WRITE_CONFIG)
         memory->config_mod_revision = applied->revision;
     return ERR_OK;

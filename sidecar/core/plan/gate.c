@@ -123,7 +123,8 @@ struct gate gate_for_step(const struct view *view, const struct plan *plan, size
     const struct step *step = &plan->steps[at];
     enum step_kind kind = step->kind;
     if (kind == STEP_REMOVE_DATA || kind == STEP_SET_ASIDE || kind == STEP_REWIND ||
-        kind == STEP_RECOVER || kind == STEP_TRIM_WAL)
+        kind == STEP_RECOVER || kind == STEP_TRIM_WAL ||
+        (kind == STEP_KEEP_OLD_DATA && plan->action == ACT_RECLONE))
         return gate_for_giving_up_data(view, step);
     if (kind == STEP_BASE_BACKUP && view_peer(view, step->name) != NULL)
         return gate_for_survivor(view, step->name);

@@ -12,6 +12,7 @@
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/sync/quorum.h"
 #include "sidecar/core/sync/sync.h"
+#include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/core/view/cluster_kind.h"
 
 #define STEP_NAME(name, text) [STEP_##name] = (text),
@@ -245,30 +246,6 @@ static int64_t at_most_stop_timeout(const struct view *view, int64_t deadline_ms
 {
     int64_t timeout_ms = stop_timeout_or_default(view, deadline_ms);
     return timeout_ms < deadline_ms ? timeout_ms : deadline_ms;
-}
-
-static void add_checkpoint_before_stop(struct plan_builder *plan, int64_t deadline_ms)
-{
-    add_optional_step(plan, STEP_CHECKPOINT, deadline_ms)->urgent = true;
-}
-
-static void add_before_stop_script(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    if (!view->policy.before_stop || view->pg.state != PG_UP)
-        return;
-    int64_t limit_ms = view->policy.primary_stop_timeout_ms;
-    if (limit_ms == 0 || (view->guard.stop_requested && limit_ms > BEFORE_STOP_MS))
-        limit_ms = BEFORE_STOP_MS;
-    add_optional_step(plan, STEP_BEFORE_STOP, limit_ms);
-}
-
-/* Adds a step that pauses the poolers before a planned stop. Its failure is ignored (P1). */
-static void add_pause_poolers(struct plan_builder *plan)
-{
-    const struct view *view = plan->view;
-    if (view->policy.pooler_pause_ms > 0)
-        add_optional_step(plan, STEP_PAUSE_POOLERS, view->policy.pooler_pause_ms);
 }
 
 static void add_planned_stop(struct plan_builder *plan, int64_t deadline_ms)
@@ -536,7 +513,9 @@ static void plan_reclone(struct plan_builder *plan)
     if (has_server) /* the stop and the archiving may have outlasted it */
         add_reach_leader(plan);
     if (keeps_data)
-        add_step_for_peer(plan, STEP_SET_ASIDE, UNBOUNDED);
+        add_step_for_peer(plan,
+                          upgrade_data_is_superseded(view) ? STEP_KEEP_OLD_DATA : STEP_SET_ASIDE,
+                          UNBOUNDED);
     else /* the source selects the list of replica methods, and with it keep_data */
         add_step_for_peer(plan, STEP_REMOVE_DATA, UNBOUNDED);
     add_clone(plan);
@@ -621,6 +600,9 @@ static void plan_one_step(struct plan_builder *plan)
         [ACT_STOPPED] = { STEP_HANDED_OVER, QUICK_MS },
         [ACT_FOLLOW] = { STEP_FOLLOW, QUICK_MS },
         [ACT_CLEAR_FAILOVER] = { STEP_CLEAR_FAILOVER, QUICK_MS },
+        [ACT_PREPARE_UPGRADE] = { STEP_PREPARE_UPGRADE, MEASURE_MS },
+        [ACT_RECORD_UPGRADE] = { STEP_RECORD_UPGRADE, QUICK_MS },
+        [ACT_REVERT_UPGRADE] = { STEP_REVERT_UPGRADE, QUICK_MS },
     };
     enum action action = plan->decision->action;
     add_step_for_peer(plan, steps[action].kind, steps[action].deadline_ms);
@@ -662,6 +644,11 @@ static plan_fn *const planners[] = {
     [ACT_RESTART] = plan_restart,
     [ACT_BYPASS_ARCHIVE] = plan_bypass_archive,
     [ACT_STOP_UNMANAGED] = plan_one_step,
+    [ACT_PREPARE_UPGRADE] = plan_one_step,
+    [ACT_UPGRADE] = plan_upgrade,
+    [ACT_SETTLE_UPGRADE] = plan_settle_upgrade,
+    [ACT_RECORD_UPGRADE] = plan_one_step,
+    [ACT_REVERT_UPGRADE] = plan_one_step,
     [ACT_RELOAD] = plan_reload,
     [ACT_POST_PROMOTION] = plan_post_promotion,
 };

@@ -44,6 +44,18 @@
     X(AWAIT_SYNC_REMOVAL,                                                                          \
       "await leaving /sync") /* waits until /sync no longer names this member */                   \
     X(WRITE_HISTORY, "write history")                                                              \
+    /* --- a major upgrade; the first four compare and write its record (U2) --- */                \
+    X(BEGIN_UPGRADE, "begin upgrade")                                                              \
+    X(COMMIT_UPGRADE, "commit upgrade")                                                            \
+    X(RECORD_UPGRADE, "record upgrade")                                                            \
+    X(REVERT_UPGRADE, "revert upgrade")                                                            \
+    X(PREPARE_UPGRADE, "prepare upgrade")                                                          \
+    X(PG_UPGRADE, "pg_upgrade") /* leaves the new directory complete and durable */                \
+    X(INSTALL_UPGRADE, "install upgraded data")                                                    \
+    X(UNDO_UPGRADE, "undo pg_upgrade")                                                             \
+    X(KEEP_OLD_DATA, "keep old data") /* to clone step.name; "": finishes an interrupted move */   \
+    X(RETURN_OLD_DATA, "return old data")                                                          \
+    X(AWAIT_STATISTICS, "await statistics")                                                        \
     /* --- poolers --- */                                                                          \
     X(PAUSE_POOLERS, "pause poolers") /* waits until every registered pooler has paused */         \
     /* --- the user's scripts: success is exit status 0 --- */                                     \

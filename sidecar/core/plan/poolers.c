@@ -79,5 +79,7 @@ struct pooler_report poolers_build_report(const struct view *view, const struct 
         report.leader_revision = view->lease.create_revision;
     if (report.server == POOLER_SERVER_PRIMARY && run->running)
         report.pause = run->memory.pause;
+    if (view->dcs.upgrade.phase == UPGRADE_COMMITTED) /* PgBouncer remembers server_version */
+        report.reconnect = view->dcs.upgrade.requested_ms;
     return report;
 }

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "cluster/lease.h"
 #include "cluster/sync_state.h"
+#include "cluster/upgrade.h"
 
 /* Each key, with the field of struct txn that holds the value written to it. */
 enum txn_key {
@@ -22,6 +23,9 @@ enum txn_key {
     TXN_FAILOVER,   /* /failover; value: self and candidate, or cleared without one */
     TXN_DATA_ID,    /* data_id; writes use this member's key, comparisons a standby's */
     TXN_TIMELINE,   /* pgvigil/timeline; value: timeline */
+    TXN_UPGRADE,    /* pgvigil/upgrade; value: upgrade */
+    TXN_STATUS,     /* /status, which is only deleted */
+    TXN_LEDGER,     /* pgvigil/archive, which is only deleted */
     /* The sender supplies the value of these. A transaction writes at most one of them. */
     TXN_CONFIG,
     TXN_FAILSAFE,
@@ -45,7 +49,7 @@ struct txn_write {
     int64_t lease; /* 0: none */
 };
 
-enum { TXN_COMPARES_MAX = LIMIT_MEMBERS + 8, TXN_WRITES_MAX = 4 };
+enum { TXN_COMPARES_MAX = LIMIT_MEMBERS + 8, TXN_WRITES_MAX = 8 };
 
 struct txn {
     size_t n_compares;
@@ -66,6 +70,7 @@ struct txn {
     bool as_failover; /* /failover names no leader, so it requests a failover */
     uint64_t data_id;
     uint32_t timeline;
+    struct upgrade upgrade;
 };
 
 /* Starts an empty transaction sent by the member `self`. */

@@ -107,3 +107,7 @@ rule_fn rule_sync_remove;
 rule_fn rule_sync_wake;
 rule_fn rule_sync_add;
 rule_fn rule_post_promotion;
+
+/* rules_upgrade.c */
+rule_fn rule_upgrade;
+rule_fn rule_upgrade_due;

@@ -65,6 +65,7 @@ bool rule_release_to_successor(const struct view *view, struct decision *decisio
     if (view->dcs.failover.leader[0] == '\0' && decide_failover_without_primary(view, decision))
         return true;
     if (prefers_restart_in_place(view) ||
+        mono_before(view->now, view->memory.upgrade.restart_until) ||
         (mono_before(view->now, view->memory.pause.restart_until) && view->pg.start_failures == 0))
         return false;
     const struct peer *successor = view_ready_successor(view);

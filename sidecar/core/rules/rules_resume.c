@@ -33,7 +33,7 @@ static bool timeline_ends_here(const struct view *view)
 {
     const struct dcs_view *dcs = &view->dcs;
     for (size_t i = 0; i < dcs->n_peers; i++)
-        if (peer_has_later_wal(view, &dcs->peers[i]))
+        if (!dcs->peers[i].member.upgrade.superseded && peer_has_later_wal(view, &dcs->peers[i]))
             return false;
     return dcs->optime != LSN_NONE && dcs->optime <= view->pg.position && history_is_latest(view) &&
            view_has_confirmed_wal(view) && (dcs->same_cluster || dcs->recording) &&

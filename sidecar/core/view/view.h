@@ -17,6 +17,7 @@
 #include "sidecar/core/view/view_drain.h"
 #include "sidecar/core/view/view_pg.h"
 #include "sidecar/core/view/view_struct.h"
+#include "sidecar/core/view/view_upgrade.h"
 
 #define GUARD_VIEW_FIELDS(FIELD, TEXT, LIST)                                                       \
     FIELD(bool, connected)                                                                         \
@@ -184,6 +185,7 @@ struct replay_memory {
     FIELD(unsigned, rewinds) /* rewinds since the leader changed or this member last streamed */   \
     FIELD(struct pause_memory, pause)                                                              \
     FIELD(struct promotion_memory, promotion)                                                      \
+    FIELD(struct upgrade_memory, upgrade)                                                          \
     FIELD(struct cascade_memory, cascade)                                                          \
     FIELD(bool, rewind_failed) /* pg_rewind has failed since the leader changed */                 \
     /* pg_rewind succeeded or found nothing to do, with the current leader */                      \
@@ -233,6 +235,7 @@ struct memory {
     FIELD(struct poolers_view, poolers)                                                            \
     FIELD(struct remote_view, remote)                                                              \
     FIELD(struct drain_view, drain)                                                                \
+    FIELD(struct upgrade_view, upgrade)                                                            \
     FIELD(struct policy, policy)                                                                   \
     FIELD(struct admin_requests, requests, "orders")                                               \
     FIELD(struct memory, memory)

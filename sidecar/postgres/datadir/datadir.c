@@ -17,6 +17,7 @@
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/tree.h"
 #include "sidecar/postgres/storage/wal_files.h"
+#include "sidecar/postgres/upgrade/files.h"
 
 static enum data_dir report_broken(struct datadir *dir, const char *problem, const char *path)
 {
@@ -122,8 +123,9 @@ static int read_major_version(const char *directory)
 
 void datadir_inspect(const struct pg_paths *paths, struct datadir *ret)
 {
-    struct datadir dir = { .dir = DATA_DIR_UNKNOWN };
-    dir.dir = classify_data_dir(paths, &dir);
+    struct datadir dir = { .upgrade = upgrade_files_read(paths) };
+    dir.dir = upgrade_stage_is_unsettled(dir.upgrade.stage) ? DATA_DIR_BROKEN
+                                                            : classify_data_dir(paths, &dir);
     dir.major = dir.dir == DATA_DIR_EMPTY
                     ? 0
                     : read_major_version(dir.staged ? paths->staging_data : paths->data);

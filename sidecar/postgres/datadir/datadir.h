@@ -7,6 +7,7 @@
 #include "cluster/timeline.h"
 #include "postgres/controldata.h"
 #include "sidecar/core/view/view.h"
+#include "sidecar/core/view/view_upgrade.h"
 #include "sidecar/postgres/conf/conf_state.h"
 #include "sidecar/postgres/datadir/paths.h"
 
@@ -22,7 +23,8 @@ struct datadir {
     char newest_segment[WAL_NAME_MAX]; /* the newest WAL segment marked .ready or .done */
     char error[512];                   /* with DATA_DIR_BROKEN: the problem and its remedy */
     const char *manual_restore;        /* DATA_DIR_BROKEN: see manual_restore_evidence() */
-    struct conf_state conf;            /* the state that pgvigil has recorded in postgresql.conf */
+    struct upgrade_files upgrade; /* an unsettled stage gives DATA_DIR_BROKEN, without an error */
+    struct conf_state conf;       /* the state that pgvigil has recorded in postgresql.conf */
 };
 
 /* Classifies the data directory and reads its state. Blocks: call it in the thread pool. */

@@ -303,7 +303,7 @@ static void finish_scan(struct datadir_scan *scan)
     }
     scan->state.result = scan->partial;
     update_restore_alarm(scan, dir->manual_restore);
-    if (!scan->state.dir_known && dir->dir == DATA_DIR_BROKEN)
+    if (!scan->state.dir_known && dir->dir == DATA_DIR_BROKEN && dir->error[0] != '\0')
         log_error("cannot start PostgreSQL on this data directory: %s", dir->error);
     if (!scan->scanned && dir->dir == DATA_DIR_VALID &&
         text_equal(scan->spec.server->config->bootstrap.method, "restore"))

@@ -61,7 +61,8 @@ static enum member_role member_role_of(const struct postgres *postgres,
     /* Other members may bootstrap a new cluster if this one reports "uninitialized", so a directory
      * that is unusable or not yet scanned must not be reported as such. */
     enum data_dir dir = scan->dir_known ? scan->result.dir.dir : DATA_DIR_UNKNOWN;
-    if (dir == DATA_DIR_EMPTY || dir == DATA_DIR_STAGED)
+    if ((dir == DATA_DIR_EMPTY && scan->result.dir.upgrade.stage != STAGE_KEPT) ||
+        dir == DATA_DIR_STAGED)
         return MEMBER_ROLE_UNINITIALIZED;
     return scan_result_was_primary(&scan->result) ? MEMBER_ROLE_DEMOTED : MEMBER_ROLE_REPLICA;
 }
@@ -159,7 +160,7 @@ static const char *current_error(const struct postgres *postgres)
 {
     const struct scan_state *scan = datadir_scan_state(postgres->scan);
     if (postgres->server.state == PG_DOWN && scan->dir_known &&
-        scan->result.dir.dir == DATA_DIR_BROKEN)
+        scan->result.dir.dir == DATA_DIR_BROKEN && scan->result.dir.error[0] != '\0')
         return scan->result.dir.error;
     if (postgres->activity.last_error[0] != '\0')
         return postgres->activity.last_error;

@@ -35,3 +35,9 @@ void pg_plan_slots(struct pg_op *op, struct slots *slots, struct mono now);
 op_fn pg_check_leftovers; /* the end of STEP_CHECK_WAL_PAST_FORK */
 /* Writes the password file and looks up the version, for a program that connects to a member. */
 void pg_prepare_connection(struct pg_op *op, op_fn *next);
+
+/* step_upgrade.c. The first two need pg_plan_upgrade. */
+struct upgrade_survey;
+op_fn pg_prepare_upgrade, pg_run_upgrade, pg_move_upgrade_files;
+void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey,
+                     const struct view *view);

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/upgrade/upgrade.h"
 #include "sidecar/postgres/context.h"
 #include "sidecar/postgres/steps/step_list.h"
 
@@ -106,6 +107,9 @@ static void copy_from_view(struct pg_op *op, const struct view *view)
     op->reinit = view->requests.reinit;
     op->from_leader = view->requests.reinit && view->requests.from_leader;
     op->cookie = (struct guard_cookie){ view->lease.id, view->lease.create_revision };
+    op->from_leader |= upgrade_clones_from_leader(view);
+    if (op->step.kind == STEP_PREPARE_UPGRADE || op->step.kind == STEP_PG_UPGRADE)
+        pg_plan_upgrade(op, &op->steps->postgres->survey, view);
     if (op->step.kind == STEP_SLOTS)
         pg_plan_slots(op, op->steps->postgres->slots, view->now);
 }
@@ -209,6 +213,12 @@ static const struct {
     [STEP_CHECK_ARCHIVE] = { .begin = pg_check_archive, .writes = true },
     [STEP_CHECK_WAL_PAST_FORK] = { .begin = pg_check_wal_past_fork, .writes = true },
     [STEP_TRIM_WAL] = { .begin = pg_trim_wal, .writes = true },
+    [STEP_PREPARE_UPGRADE] = { .begin = pg_prepare_upgrade, .writes = true },
+    [STEP_PG_UPGRADE] = { .begin = pg_run_upgrade, .writes = true },
+    [STEP_INSTALL_UPGRADE] = { .begin = pg_move_upgrade_files, .writes = true },
+    [STEP_UNDO_UPGRADE] = { .begin = pg_move_upgrade_files, .writes = true },
+    [STEP_KEEP_OLD_DATA] = { .begin = pg_move_upgrade_files, .writes = true },
+    [STEP_RETURN_OLD_DATA] = { .begin = pg_move_upgrade_files, .writes = true },
 };
 
 /* A server that is promoted or follows another member recycles segments, and an unfinished append

@@ -49,6 +49,8 @@ struct archiver {
     struct mono retry_at, progress_at, spool_failing_since;
     uint64_t segment_size;
 
+    uint64_t system_id;    /* of the cluster whose WAL the fields below describe */
+    bool report_withdrawn; /* etcd may have a report about its predecessor */
     struct archive_keys keys;
     bool keys_known;
     /* This member leads a standby cluster, so the remote primary archives its WAL. */
@@ -450,6 +452,19 @@ static void update_leader_ledger(struct archiver *archiver, const struct view *v
         ledger->untracked = 0;
 }
 
+/* Timelines begin again after a major upgrade. */
+static void follow_identity(struct archiver *archiver, const struct view *view)
+{
+    if (archiver->system_id != 0 &&
+        archiver->system_id == upgrade_predecessor(&view->dcs.upgrade)) {
+        archiver->report_withdrawn |= archiver->report.tli != 0;
+        archiver->report = (struct archive_report){ .tli = 0 };
+        archiver->written_to = (struct wal_file){ .tli = 0 };
+        archiver->leader_key = archiver->inherited_on = 0;
+    }
+    archiver->system_id = view->dcs.initialize;
+}
+
 void archiver_update(struct archiver *archiver, const struct view *view,
                      const struct archive_keys *keys)
 {
@@ -461,6 +476,7 @@ void archiver_update(struct archiver *archiver, const struct view *view,
     if (!archiver->keys_known)
         return;
     archiver->keys = *keys;
+    follow_identity(archiver, view);
     (void)upkeep_set_role(&archiver->upkeep, archive_task_role(view));
     archiver->leads_standby_cluster = is_running_standby_leader(view);
     if (archiver->leader_key == 0 || archiver->leader_key != view->dcs.leader_create_revision)
@@ -517,12 +533,20 @@ void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli)
 
 const struct archive_report *archiver_report_to_publish(const struct archiver *archiver)
 {
-    return archiver->report.tli != 0 && archiver->ledger.tli != 0 ? &archiver->report : NULL;
+    bool reports = archiver->report.tli != 0 && archiver->ledger.tli != 0;
+    return reports || archiver->report_withdrawn ? &archiver->report : NULL;
 }
 
 uint64_t archiver_backlog(const struct archiver *archiver)
 {
     return archiver->scan.ready + archiver->scan.spooled + count_inherited(archiver);
+}
+
+bool archiver_is_behind(const struct archiver *archiver)
+{
+    return archiver->scan.spooled + count_inherited(archiver) > 0 || is_archiver_behind(archiver) ||
+           (acts_as_leader(archiver) && archiver->scan.ready > 0 &&
+            last_probe(archiver)->facts.archiver_failed);
 }
 
 uint64_t archiver_lag_s(const struct archiver *archiver)

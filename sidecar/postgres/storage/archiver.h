@@ -35,6 +35,8 @@ void archiver_set_foreign_timeline(struct archiver *archiver, uint32_t tli);
 
 /* The number of files that this member is responsible for and has not archived. */
 uint64_t archiver_backlog(const struct archiver *archiver);
+/* True if a clean shutdown would probably leave some of them unarchived. */
+bool archiver_is_behind(const struct archiver *archiver);
 uint64_t archiver_lag_s(const struct archiver *archiver);
 /* Sets *ret_lsn to the oldest WAL that this member may have to archive for another primary, or to
  * LSN_NONE. Returns false while that is not known. */

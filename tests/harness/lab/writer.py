@@ -87,7 +87,7 @@ class Writer:
                                        " returning pg_walfile_name(pg_current_wal_insert_lsn())",
                                        (node.name, lane, number))
                         now = time.monotonic()
-                        timeline = cursor.fetchone()[0][:8]
+                        timeline = f"{connection.server_version // 10000}/{cursor.fetchone()[0][:8]}"
                         if connection.notices:
                             self.warned.append((node.name, lane, number, connection.notices[-1]))
                             del connection.notices[:]

@@ -1,0 +1,128 @@
+/* Rules of a major upgrade (core/upgrade/upgrade.h). */
+#include "base/text.h"
+#include "sidecar/core/rejoin/history.h"
+#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/upgrade/obstacles.h"
+#include "sidecar/core/upgrade/upgrade.h"
+
+static bool decide_record(const struct view *view, struct decision *decision)
+{
+    struct upgrade next;
+    if (!upgrade_next_record(view, &next))
+        return false;
+    return set_decision(decision, ACT_RECORD_UPGRADE, "upgrade %s: %s",
+                        upgrade_phase_name(next.phase), next.reason);
+}
+
+static bool decide_move(struct decision *decision, enum upgrade_stage stage, const char *why)
+{
+    decision->stage = stage;
+    return set_decision(decision, ACT_SETTLE_UPGRADE, "%s", why);
+}
+
+/* /initialize decides between the two directories (U1), once no commit can arrive any more (U2). */
+static bool decide_unsettled(const struct view *view, struct decision *decision)
+{
+    const struct upgrade_files *files = &view->upgrade.files;
+    const struct upgrade *record = &view->dcs.upgrade;
+    if (view->pg.dir == DATA_DIR_UNKNOWN)
+        return set_decision(decision, ACT_WAIT, "inspecting the directories of the upgrade");
+    if (files->stage != STAGE_LINKING)
+        return decide_move(decision, files->stage,
+                           "the upgrade has not finished moving its directories");
+    if (files->system_id != 0 && files->system_id == view->dcs.initialize)
+        return decide_move(decision, STAGE_INSTALLING, "the upgrade is committed");
+    if (upgrade_is_committed(record) && text_equal(record->leader, view->self))
+        return set_decision(
+            decision, ACT_WAIT,
+            "the upgrade is committed, but its data in <data_dir>.upgrade/new cannot be read; repair the volume, or stop this member and revert the upgrade");
+    return decide_record(view, decision) ||
+           decide_move(decision, STAGE_LINKING,
+                       "the upgrade has failed, so the old version's data is used again");
+}
+
+static bool wait_for_upgraded_primary(const struct view *view, struct decision *decision)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    if (view->dcs.leader_exists || record->phase != UPGRADE_COMMITTED)
+        return set_decision(decision, ACT_WAIT, "waiting to clone the primary of PostgreSQL %d",
+                            record->to);
+    decision->race_blocked = true;
+    return set_decision(
+        decision, ACT_WAIT,
+        "no leader: this member has no clone of PostgreSQL %d yet; start %s, or give up all commits since the upgrade with \"pgvigilctl accept %s --revert-upgrade --dead %s\"",
+        record->to, record->leader, view->self, record->leader);
+}
+
+/* After a revert, the superseded data is the only copy of the commits that were given up. */
+static bool decide_superseded(const struct view *view, struct decision *decision)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    if (view->lease.owns_key)
+        return set_decision(decision, ACT_RELEASE,
+                            "this member's data is of another major version");
+    if (rule_resume_fencing(view, decision) || rule_reinit(view, decision))
+        return true;
+    if (upgrade_is_committed(record) && !view_leader_is_primary(view))
+        return wait_for_upgraded_primary(view, decision);
+    const char *obstacle = NULL;
+    if (record->phase == UPGRADE_REVERTED)
+        obstacle = "the upgrade was reverted, and this data has the commits since";
+    else if (view->upgrade.files.stage == STAGE_KEPT)
+        obstacle = "an old copy is kept already";
+    else if (view->pg.no_space && !record->accepts_space)
+        obstacle = "a clone does not fit beside it";
+    else if (view->policy.pause)
+        obstacle = "the cluster is paused";
+    decision->needs_reinit = obstacle != NULL;
+    if (obstacle != NULL)
+        return set_decision(
+            decision, ACT_WAIT,
+            "this member's data is of another major version than the cluster: %s; \"pgvigilctl reinit %s\" replaces it",
+            obstacle, view->self);
+    copy_member_name(decision->peer, view->dcs.leader);
+    decision->keeps_data = !view->pg.no_space;
+    return set_decision(decision, ACT_RECLONE, "the cluster was upgraded to PostgreSQL %d",
+                        record->to);
+}
+
+/* Keeps data that an upgrade has half changed, or has left behind, from the rules that follow. */
+bool rule_upgrade(const struct view *view, struct decision *decision)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    const struct upgrade_files *files = &view->upgrade.files;
+    bool down = !view->guard.tree_alive;
+    if (down && view->memory.upgrade.running)
+        return set_decision(decision, ACT_WAIT, "upgrading to PostgreSQL %d", record->to);
+    if (down && upgrade_stage_is_unsettled(files->stage))
+        return decide_unsettled(view, decision);
+    if (mono_before(view->now, view->memory.upgrade.revert_until) &&
+        upgrade_revert_objection(view) == NULL) {
+        decision->accepts_loss = true;
+        return set_decision(
+            decision, ACT_REVERT_UPGRADE,
+            "an administrator gave up the commits since the upgrade, to return to PostgreSQL %d",
+            record->from);
+    }
+    if (upgrade_data_is_superseded(view))
+        return decide_superseded(view, decision);
+    if (files->stage == STAGE_KEPT && view->pg.dir == DATA_DIR_EMPTY) {
+        if (record->phase == UPGRADE_REVERTED && files->system_id == view->dcs.initialize)
+            return decide_move(decision, STAGE_RETURNING, "the upgrade was reverted");
+        if (!view->dcs.leader_exists && upgrade_is_committed(record))
+            return wait_for_upgraded_primary(view, decision);
+    }
+    return upgrade_is_pending(record) && decide_record(view, decision);
+}
+
+/* An upgrade begins, and its progress is recorded, when the leader has nothing else to do. */
+bool rule_upgrade_due(const struct view *view, struct decision *decision)
+{
+    const struct upgrade *record = &view->dcs.upgrade;
+    if (!upgrade_is_active(record) || !view_self_leads(view))
+        return false;
+    if (record->phase != UPGRADE_PREPARING)
+        return decide_record(view, decision);
+    return set_decision(decision, view->memory.upgrade.prepared ? ACT_UPGRADE : ACT_PREPARE_UPGRADE,
+                        "an upgrade to PostgreSQL %d was requested", record->to);
+}

@@ -1,0 +1,119 @@
+#include "sidecar/core/upgrade/obstacles.h"
+
+#include <stdio.h>
+
+#include "base/text.h"
+
+enum { FIRST_THAT_KEEPS_SLOTS = 17 };
+
+static const struct {
+    enum upgrade_verdict verdict;
+    const char *text; /* follows the member's name */
+} findings[] = {
+    [UPGRADE_FOUND_UNKNOWN] = { UPGRADE_UNANSWERED,
+                                "has not reported whether it can be upgraded; it must run pgvigil 0.5.0 or later" },
+    [UPGRADE_FOUND_NOTHING] = { UPGRADE_POSSIBLE, "" },
+    [UPGRADE_FOUND_NO_PROGRAMS] = { UPGRADE_REFUSED,
+                                    "lacks the new version's programs; install a current release beside the old ones, with the same extensions" },
+    [UPGRADE_FOUND_BIN_DIR] = { UPGRADE_REFUSED,
+                                "is tied to one version by postgresql.bin_dir or bin_name; remove that setting, put both versions in PATH or the usual directories, and restart its sidecar" },
+    [UPGRADE_FOUND_LAYOUT] = { UPGRADE_REFUSED,
+                               "has a separate config_dir, or a data or WAL directory that cannot be renamed; keep the configuration in the data directory, and make both directories plain subdirectories of writable ones" },
+    [UPGRADE_FOUND_TABLESPACES] = { UPGRADE_REFUSED,
+                                    "has tablespaces; move their contents to pg_default and drop them, or upgrade by logical replication" },
+    [UPGRADE_FOUND_SHARED_ARCHIVE] = { UPGRADE_REFUSED,
+                                       "would mix both versions' timelines in one WAL archive; make the location in archive_command and restore_command depend on $(cat PG_VERSION)" },
+    [UPGRADE_FOUND_UNARCHIVED] = { UPGRADE_NOT_YET,
+                                   "has WAL that is not archived; see \"pgvigilctl doctor\"" },
+    [UPGRADE_FOUND_LEFTOVERS] = { UPGRADE_NOT_YET,
+                                  "still has the directory <data_dir>.upgrade; wait for its removal, or see its log" },
+    [UPGRADE_FOUND_NO_SPACE] = { UPGRADE_REFUSED,
+                                 "has no room for a clone beside its old data; enlarge its volume, or accept \"space\" to let it delete the old data first, which leaves no way back" },
+};
+
+static enum upgrade_verdict judge_member(const struct view *view, const char *name,
+                                         struct upgrade_report report, bool needs_space,
+                                         char why[LIMIT_REASON])
+{
+    if (report.survey != view->dcs.survey_revision)
+        report.finding = UPGRADE_FOUND_UNKNOWN;
+    if (report.finding == UPGRADE_FOUND_NO_SPACE && !needs_space)
+        return UPGRADE_POSSIBLE;
+    (void)snprintf(why, LIMIT_REASON, "%s %s", name, findings[report.finding].text);
+    return findings[report.finding].verdict;
+}
+
+static const char *refusal(const struct view *view, const struct upgrade *request)
+{
+    const struct policy *policy = &view->policy;
+    if (policy->standby_cluster)
+        return "a standby cluster has its source's version; upgrade the source, then create this cluster again";
+    if (policy->pause)
+        return "the cluster is paused; run \"pgvigilctl resume\"";
+    if (policy->sync_on && policy->sync_strict)
+        return "in strict mode, commits would wait until a standby is cloned; set synchronous_mode_strict to false for the upgrade";
+    if (!policy->sync_on && view->pg.primary.sync_names != SYNC_NAMES_EMPTY)
+        return "commits would wait until a standby is cloned; remove synchronous_standby_names for the upgrade";
+    if (view->pg.damage[0] != '\0')
+        return "the primary's data is damaged; see its alarm data-damaged";
+    if (request->to <= view->upgrade.major)
+        return "the cluster has this major version or a later one already";
+    unsigned lost = view->upgrade.major < FIRST_THAT_KEEPS_SLOTS ? view->upgrade.logical_slots
+                                                                 : view->upgrade.idle_slots;
+    if (lost > 0 && !request->accepts_slots)
+        return "logical slots survive only an upgrade from version 17 or later, and only with a running consumer; drop them, or accept \"slots\" to lose them";
+    return NULL;
+}
+
+static const char *reason_to_wait(const struct view *view)
+{
+    if (view->pg.state != PG_UP || !view_is_primary(view) || !view_self_leads(view))
+        return "this member is not the running primary; send the request to the leader";
+    if (view_failover_due(view))
+        return "a switchover is under way; repeat the request after it";
+    for (size_t i = 0; i < view->pg.n_walsenders; i++)
+        if (view->pg.walsenders[i].streaming)
+            return NULL;
+    return "no standby is streaming, so there would be no way back; start one";
+}
+
+enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade *request,
+                                   char ret_why[LIMIT_REASON])
+{
+    const char *refused = refusal(view, request);
+    const char *why = refused != NULL ? refused : reason_to_wait(view);
+    if (why != NULL) {
+        (void)text_copy(ret_why, LIMIT_REASON, why);
+        return refused != NULL ? UPGRADE_REFUSED : UPGRADE_NOT_YET;
+    }
+    const struct upgrade_report own = { view->upgrade.survey, view->upgrade.finding };
+    enum upgrade_verdict verdict = judge_member(view, view->self, own, false, ret_why);
+    for (size_t i = 0; i < view->dcs.n_peers && verdict == UPGRADE_POSSIBLE; i++) {
+        const struct member *member = &view->dcs.peers[i].member;
+        if (view->dcs.peers[i].has_key)
+            verdict =
+                judge_member(view, member->name, member->upgrade, !request->accepts_space, ret_why);
+    }
+    return verdict;
+}
+
+const char *upgrade_revert_objection(const struct view *view)
+{
+    const struct dcs_view *dcs = &view->dcs;
+    const struct upgrade_files *files = &view->upgrade.files;
+    if (dcs->upgrade.phase != UPGRADE_COMMITTED)
+        return "no upgrade is between its commit and its end; restore a backup to return to an earlier version";
+    if (view->policy.pause)
+        return "the cluster is paused, so the new version may be started by hand; run \"pgvigilctl resume\"";
+    if (dcs->leader_exists)
+        return "the cluster has a leader; stop that member, and repeat the command when its key has expired";
+    for (size_t i = 0; i < dcs->n_peers; i++)
+        if (view_peer_is_running(&dcs->peers[i]) && !dcs->peers[i].member.upgrade.superseded)
+            return "another member runs the new version and has later commits; promote it with \"pgvigilctl failover\"";
+    if (view->pg.system_id == dcs->initialize)
+        return "this member has a clone of the new version; promote it with \"pgvigilctl failover\"";
+    bool kept = files->stage == STAGE_KEPT && view->pg.dir == DATA_DIR_EMPTY;
+    if ((kept ? files->system_id : view->pg.system_id) != dcs->upgrade.old_system_id)
+        return "this member has no data of the old version; choose another, or restore a backup";
+    return NULL;
+}

@@ -1,0 +1,17 @@
+#pragma once
+/* What stands in the way of a major upgrade. The rehearsal judges the databases; this judges the
+ * cluster, at the request and again until the primary is stopped. */
+#include "sidecar/core/view/view.h"
+
+enum upgrade_verdict {
+    UPGRADE_POSSIBLE,
+    UPGRADE_UNANSWERED, /* a member has not answered the survey */
+    UPGRADE_NOT_YET,    /* the obstacle usually passes by itself */
+    UPGRADE_REFUSED,
+};
+
+/* Unless the upgrade is possible, `ret_why` gets the obstacle and its remedy. */
+enum upgrade_verdict upgrade_judge(const struct view *view, const struct upgrade *request,
+                                   char ret_why[LIMIT_REASON]);
+/* Why the cluster cannot return to the old version now (U6), or NULL. */
+const char *upgrade_revert_objection(const struct view *view);

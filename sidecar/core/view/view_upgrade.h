@@ -1,0 +1,61 @@
+#pragma once
+/* Part of the view (core/view/view.h): this member's share in a major upgrade. */
+#include "base/instant.h"
+#include "cluster/upgrade.h"
+#include "sidecar/core/view/view_struct.h"
+
+/* The state of <data_dir>.upgrade. Each text is the name of a marker file there. */
+#define UPGRADE_STAGES(X)                                                                          \
+    X(NONE, "none")                                                                                \
+    X(PREPARED, "prepared")     /* the data directory is untouched */                              \
+    X(LINKING, "linking")       /* pg_upgrade has begun */                                         \
+    X(INSTALLING, "installing") /* the new directory is taking the old one's place */              \
+    X(KEEPING, "keeping")       /* a standby's old data is being moved here */                     \
+    X(KEPT, "kept")                                                                                \
+    X(RETURNING, "returning") /* it is being moved back */                                         \
+    X(SPENT, "spent")         /* nothing here is needed */
+
+#define UPGRADE_STAGE_ENUM(name, text) STAGE_##name,
+enum upgrade_stage { UPGRADE_STAGES(UPGRADE_STAGE_ENUM) };
+#undef UPGRADE_STAGE_ENUM
+
+/* Nothing but the upgrade may use the data directory in such a stage (U1). */
+static inline bool upgrade_stage_is_unsettled(enum upgrade_stage stage)
+{
+    return stage == STAGE_LINKING || stage == STAGE_INSTALLING || stage == STAGE_KEEPING ||
+           stage == STAGE_RETURNING;
+}
+
+#define UPGRADE_FILES_FIELDS(FIELD, TEXT, LIST)                                                    \
+    FIELD(enum upgrade_stage, stage)                                                               \
+    FIELD(uint64_t, system_id) /* of the new data, or of the kept data; 0: not known */
+struct upgrade_files {
+    VIEW_MEMBERS(UPGRADE_FILES_FIELDS)
+};
+
+#define UPGRADE_VIEW_FIELDS(FIELD, TEXT, LIST)                                                     \
+    FIELD(struct upgrade_files, files)                                                             \
+    FIELD(int, major)      /* of the running server */                                             \
+    FIELD(int64_t, survey) /* with `finding`, as in struct upgrade_report */                       \
+    FIELD(enum upgrade_finding, finding)                                                           \
+    FIELD(unsigned, logical_slots)                                                                 \
+    FIELD(unsigned, idle_slots) /* those of them without a consumer */                             \
+    FIELD(bool, has_statistics) /* the new primary has at least rough ones */                      \
+    FIELD(bool, analyzed)       /* ANALYZE has run in every database */                            \
+    FIELD(bool, analyze_failed)
+struct upgrade_view {
+    VIEW_MEMBERS(UPGRADE_VIEW_FIELDS)
+};
+
+#define UPGRADE_MEMORY_FIELDS(FIELD, TEXT, LIST)                                                   \
+    FIELD(int64_t, request) /* the revision of the request that the next three belong to */        \
+    FIELD(struct mono, since)                                                                      \
+    FIELD(bool, prepared)                                                                          \
+    TEXT(failure, LIMIT_REASON)                                                                    \
+    FIELD(bool, running) /* the plan with pg_upgrade is */                                         \
+    /* until then, the stopped leader starts again and does not hand over */                       \
+    FIELD(struct mono, restart_until)                                                              \
+    FIELD(struct mono, revert_until) /* an administrator's request to revert expires then */
+struct upgrade_memory {
+    VIEW_MEMBERS(UPGRADE_MEMORY_FIELDS)
+};

@@ -1,0 +1,190 @@
+/* The steps of a major upgrade that run pgvigil-upgrade or move directories. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "base/file.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/postgres/steps/options.h"
+#include "sidecar/postgres/steps/step_list.h"
+#include "sidecar/postgres/steps/step_program.h"
+#include "sidecar/postgres/storage/spool.h"
+#include "sidecar/postgres/upgrade/files.h"
+#include "sidecar/postgres/upgrade/survey.h"
+
+enum { POLL_MS = 5, RESTART_MS = 3000 /* of the pause, kept for the start of either version */ };
+
+struct upgrading {
+    const struct upgrade_survey *survey;
+    struct upgrade record;
+    bool archives;
+    char last_line[ERR_TEXT_MAX];
+};
+
+struct job {
+    bool archives;
+    char wal[LIMIT_PATH];
+    char slots[]; /* to remove, one per line */
+};
+
+void pg_plan_upgrade(struct pg_op *op, const struct upgrade_survey *survey, const struct view *view)
+{
+    *op_state(op, struct upgrading) =
+        (struct upgrading){ survey, view->dcs.upgrade, view->pg.has_archived };
+}
+
+static void on_line(struct pg_op *op, const char *line)
+{
+    if (line[0] == '\0')
+        return;
+    log_info("upgrade: %s", line);
+    (void)text_copy(op_state(op, struct upgrading)->last_line, ERR_TEXT_MAX, line);
+}
+
+static void after_program(struct pg_op *op, const struct tool_result *result)
+{
+    struct err err = { .code = ERR_OK };
+    enum err_code code = tool_check_result(result, "pgvigil-upgrade", &err);
+    if (result->exit_code == 127)
+        err_set(&err, code,
+                "pgvigil-upgrade is not in PATH; set pgvigil.upgrade_program to its path");
+    else if (result->exit_code > 0)
+        err_set(&err, code, "%s", op_state(op, struct upgrading)->last_line);
+    if (op->step.kind == STEP_PG_UPGRADE)
+        op_rescan(op);
+    op->cleanup = NULL;
+    op_finish(op, code, &err);
+}
+
+static void run_program(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    const struct upgrading *state = op_state(op, struct upgrading);
+    const struct pg_server *server = op->server;
+    const struct job *job = op->job;
+    const char *program = server->config->upgrade_program;
+    auto_arguments struct arguments arguments = { .n = 0 };
+    char path[LIMIT_PATH];
+    if (op_fail_if_error(op, code, err))
+        return;
+    arguments_add(&arguments, "%s", program != NULL ? program : "pgvigil-upgrade");
+    arguments_add(&arguments, op->step.kind == STEP_PG_UPGRADE ? "run" : "prepare");
+    arguments_add(&arguments, "--old-data=%s", server->paths.data);
+    arguments_add(&arguments, "--new-data=%s", upgrade_path(path, server->paths.data, "new"));
+    arguments_add(&arguments, "--old-bin=%s", tools_bin_dir(server->tools));
+    arguments_add(&arguments, "--new-bin=%s", state->survey->programs.bin_dir);
+    arguments_add(&arguments, "--user=%s", server->config->postgresql.superuser.username);
+    if (job->wal[0] != '\0')
+        arguments_add(&arguments, "--new-wal=%s", upgrade_path(path, job->wal, "new"));
+    if (op->step.kind == STEP_PG_UPGRADE) {
+        int64_t left_ms = state->record.max_pause_ms - RESTART_MS -
+                          mono_diff(loop_now(server->loop), op->memory->upgrade_began);
+        arguments_add(&arguments, "--timeout=%d", left_ms > 1000 ? (int)(left_ms / 1000) : 1);
+    }
+    op_run_command(op, "/usr/bin/env", (const char *const *)arguments.item, NULL, on_line,
+                   after_program);
+}
+
+static enum err_code prepare_files(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct job *job = arg;
+    enum err_code code = upgrade_files_prepare(paths, err);
+    return code == ERR_OK ? upgrade_wal_directory(paths, job->wal, err) : code;
+}
+
+static void start_preparing(struct pg_op *op)
+{
+    op_work_with_job(op, mem_struct(struct job), free, prepare_files, run_program);
+}
+
+/* The program of an interrupted attempt may still be writing. */
+void pg_prepare_upgrade(struct pg_op *op)
+{
+    const struct upgrading *state = op_state(op, struct upgrading);
+    if (state->survey->major != state->record.to)
+        op_fail(op, ERR_CONFLICT, "another request has asked about another version");
+    else if (tools_busy(op->server->tools))
+        op_run_after(op, POLL_MS, pg_prepare_upgrade);
+    else
+        pg_ensure_version_known(op, start_preparing);
+}
+
+/* pg_upgrade refuses a logical slot with unconsumed changes. */
+static enum err_code remove_slots(const struct pg_paths *paths, char *names, struct err *err)
+{
+    char slots[LIMIT_PATH], removed[LIMIT_PATH], from[LIMIT_PATH], to[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    path_join(slots, paths->data, "pg_replslot");
+    for (const char *name; code == ERR_OK && (name = strsep(&names, "\n")) != NULL;) {
+        if (name[0] == '\0' || !file_exists(path_join(from, slots, name)))
+            continue;
+        log_warn("upgrade: dropping the logical slot %s, which has no consumer", name);
+        code = dir_make(upgrade_path(removed, paths->data, "slots"), 0700, err);
+        if (code == ERR_OK)
+            code = dir_rename(from, path_join(to, removed, name), err);
+    }
+    return code;
+}
+
+static enum err_code begin_linking(const struct pg_paths *paths, void *arg, struct err *err)
+{
+    struct job *job = arg;
+    struct spool_scan scan;
+    spool_scan(paths, &(struct spool_query){ .tli = 0 }, &scan);
+    if (job->archives && (!scan.readable || scan.ready + scan.spooled > 0))
+        return err_set(err, ERR_REFUSED,
+                       "WAL from before the stop is not archived; repair archiving");
+    enum err_code code = upgrade_files_begin(paths, err);
+    if (code == ERR_OK)
+        code = remove_slots(paths, job->slots, err);
+    return code == ERR_OK ? upgrade_wal_directory(paths, job->wal, err) : code;
+}
+
+void pg_run_upgrade(struct pg_op *op)
+{
+    const struct upgrading *state = op_state(op, struct upgrading);
+    if (!datadir_scan_state(op->scan)->dir_known) {
+        op_run_after(op, POLL_MS, pg_run_upgrade);
+        return;
+    }
+    if (!op_is_locked_without_server(op) || !op->found->control_known ||
+        op->found->control.state != CONTROL_SHUT_DOWN) {
+        op_fail(
+            op, ERR_REFUSED,
+            "the primary did not shut down cleanly in time; check its log, and that logical consumers confirm their changes");
+        return;
+    }
+    const char *slots = state->record.accepts_slots ? text_str(&state->survey->idle_slots) : "";
+    struct job *job = mem_new(sizeof(*job) + strlen(slots) + 1);
+    job->archives = state->archives;
+    memcpy(job->slots, slots, strlen(slots) + 1);
+    op->cleanup = op_rescan;
+    op_work_with_job(op, job, free, begin_linking, run_program);
+}
+
+static void after_move(struct pg_op *op, enum err_code code, const struct err *err)
+{
+    op->cleanup = NULL;
+    op_finish_and_rescan(op, code, err);
+}
+
+static void start_move(struct pg_op *op, const struct tool_result *result)
+{
+    static upgrade_files_fn *const moves[STEP_MAX] = {
+        [STEP_INSTALL_UPGRADE] = upgrade_files_install,
+        [STEP_UNDO_UPGRADE] = upgrade_files_undo,
+        [STEP_KEEP_OLD_DATA] = upgrade_files_keep,
+        [STEP_RETURN_OLD_DATA] = upgrade_files_return,
+    };
+    op->cleanup = op_rescan;
+    if (!op_fail_if_error(op, result->code, result->err))
+        op_work(op, moves[op->step.kind], after_move);
+}
+
+/* A pg_upgrade or a clone that was cancelled has to end first. */
+void pg_move_upgrade_files(struct pg_op *op)
+{
+    if (!op_is_locked_without_server(op))
+        op_fail(op, ERR_CONFLICT, "cannot move the data directory while PostgreSQL is running");
+    else /* the guard runs one program at a time, also across a restart of the sidecar */
+        op_run_tool(op, "/bin/true", (const char *const[]){ NULL }, NULL, NULL, start_move);
+}

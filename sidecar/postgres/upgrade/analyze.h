@@ -1,0 +1,17 @@
+#pragma once
+/* Runs ANALYZE in every database after an upgrade. Before version 18, pg_upgrade keeps no
+ * statistics, so a quick pass with small samples comes first. */
+#include "sidecar/postgres/upkeep.h"
+
+struct upgrade_analyze {
+    struct upkeep upkeep;         /* its session lists the databases */
+    struct session *rough, *full; /* to `database` */
+    char database[4 * LIMIT_NAME];
+    enum { ANALYZE_ROUGHLY, ANALYZE_FULLY, ANALYZE_DONE } pass;
+    int64_t done_oid, oid;
+    bool failed;
+};
+
+void upgrade_analyze_init(struct upgrade_analyze *analyze, const struct pg_server *server);
+void upgrade_analyze_update(struct upgrade_analyze *analyze, struct view *view);
+void upgrade_analyze_done(struct upgrade_analyze *analyze);

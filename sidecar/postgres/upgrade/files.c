@@ -1,0 +1,239 @@
+#include "sidecar/postgres/upgrade/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "base/clean.h"
+#include "base/file.h"
+#include "settings/data_dir.h"
+#include "sidecar/postgres/datadir/populate.h"
+#include "sidecar/postgres/storage/tree.h"
+
+#define STAGE_NAME(name, text) [STAGE_##name] = (text),
+static const char *const markers[] = { UPGRADE_STAGES(STAGE_NAME) };
+
+const char *upgrade_path(char buffer[LIMIT_PATH], const char *directory, const char *name)
+{
+    (void)snprintf(buffer, LIMIT_PATH, "%.*s.upgrade%s%s", PG_PATHS_MAX_LEN, directory,
+                   name[0] != '\0' ? "/" : "", name);
+    return buffer;
+}
+
+enum err_code upgrade_wal_directory(const struct pg_paths *paths, char ret_wal[LIMIT_PATH],
+                                    struct err *err)
+{
+    char link[LIMIT_PATH];
+    ssize_t len = readlink(upgrade_path(link, paths->data, "wal"), ret_wal, LIMIT_PATH - 1);
+    ret_wal[len > 0 ? len : 0] = '\0';
+    return len > 0 || errno == ENOENT ? ERR_OK : err_errno(err, errno, "could not read %s", link);
+}
+
+/* In every version, pg_control begins with the system identifier. */
+struct upgrade_files upgrade_files_read(const struct pg_paths *paths)
+{
+    char path[LIMIT_PATH];
+    struct upgrade_files files = { STAGE_NONE, 0 };
+    for (enum upgrade_stage stage = STAGE_PREPARED; stage <= STAGE_SPENT; stage++)
+        if (file_exists(upgrade_path(path, paths->data, markers[stage])))
+            files.stage = stage;
+    upgrade_path(path, paths->data,
+                 files.stage == STAGE_KEPT ? "old/global/pg_control" : "new/global/pg_control");
+    auto_close int fd = open(path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0 || read(fd, &files.system_id, sizeof(files.system_id)) != sizeof(files.system_id))
+        files.system_id = 0;
+    return files;
+}
+
+enum upgrade_finding upgrade_files_obstacle(const struct pg_paths *paths)
+{
+    char path[LIMIT_PATH];
+    bool empty = false;
+    if (paths->fixed || strcmp(paths->conf_dir, paths->data) != 0)
+        return UPGRADE_FOUND_LAYOUT;
+    auto_free char *wal = realpath(path_join(path, paths->data, "pg_wal"), NULL);
+    if (wal != NULL && (strlen(wal) > PG_PATHS_MAX_LEN || data_dir_is_unrenamable(wal)))
+        return UPGRADE_FOUND_LAYOUT;
+    if (dir_is_empty(path_join(path, paths->data, "pg_tblspc"), &empty, NULL) != ERR_OK || !empty)
+        return UPGRADE_FOUND_TABLESPACES;
+    return UPGRADE_FOUND_NOTHING;
+}
+
+/* Renames the marker, which needs no free space. Fails unless the stage is `from` or `to`. */
+static enum err_code advance(const struct pg_paths *paths, enum upgrade_stage from,
+                             enum upgrade_stage to, struct err *err)
+{
+    char before[LIMIT_PATH], after[LIMIT_PATH];
+    if (file_exists(upgrade_path(after, paths->data, markers[to])))
+        return dir_fsync(upgrade_path(after, paths->data, ""), err);
+    return dir_rename(upgrade_path(before, paths->data, markers[from]), after, err);
+}
+
+/* The marker goes last, so that what a crash leaves is still recognized. */
+enum err_code upgrade_files_remove(const struct pg_paths *paths, enum upgrade_stage stage,
+                                   struct err *err)
+{
+    char wal[LIMIT_PATH], top[LIMIT_PATH], path[LIMIT_PATH];
+    enum err_code code = upgrade_wal_directory(paths, wal, err);
+    if (code == ERR_OK)
+        code = advance(paths, stage, STAGE_SPENT, err);
+    if (code == ERR_OK && wal[0] != '\0')
+        code = dir_remove(upgrade_path(path, wal, ""), err);
+    auto_dir DIR *dir = opendir(upgrade_path(top, paths->data, ""));
+    for (const char *name; code == ERR_OK && (name = dir_next(dir)) != NULL;)
+        if (strcmp(name, markers[STAGE_SPENT]) != 0)
+            code = dir_remove(path_join(path, top, name), err);
+    return code == ERR_OK ? dir_remove(top, err) : code;
+}
+
+static enum err_code make_empty_directory(const char *path, struct err *err)
+{
+    bool empty = false;
+    enum err_code code = dir_is_empty(path, &empty, err);
+    if (code == ERR_OK && !empty)
+        return err_set(err, ERR_REFUSED, "%s is in the way; move it elsewhere", path);
+    return code == ERR_OK ? dir_make(path, 0700, err) : code;
+}
+
+static enum err_code replace_link(const char *link, const char *target, struct err *err)
+{
+    char made[LIMIT_PATH];
+    (void)unlink(upgrade_path(made, link, ""));
+    if (symlink(target, made) != 0)
+        return err_errno(err, errno, "could not create %s", made);
+    return dir_rename(made, link, err);
+}
+
+static enum err_code prepare_wal_directory(const struct pg_paths *paths, struct err *err)
+{
+    char path[LIMIT_PATH];
+    if (!path_is_link(path_join(path, paths->data, "pg_wal")))
+        return ERR_OK;
+    auto_free char *wal = realpath(path, NULL);
+    if (wal == NULL)
+        return err_errno(err, errno, "could not resolve %s", path);
+    enum err_code code = make_empty_directory(upgrade_path(path, wal, ""), err);
+    return code == ERR_OK ? replace_link(upgrade_path(path, paths->data, "wal"), wal, err) : code;
+}
+
+static enum err_code check_layout(const struct pg_paths *paths, struct err *err)
+{
+    if (upgrade_files_obstacle(paths) == UPGRADE_FOUND_NOTHING)
+        return ERR_OK;
+    return err_set(
+        err, ERR_REFUSED,
+        "%s has tablespaces or cannot be renamed; on a standby, run \"pgvigilctl reinit\"",
+        paths->data);
+}
+
+enum err_code upgrade_files_prepare(const struct pg_paths *paths, struct err *err)
+{
+    char path[LIMIT_PATH];
+    enum upgrade_stage stage = upgrade_files_read(paths).stage;
+    enum err_code code = check_layout(paths, err);
+    if (code == ERR_OK && (stage == STAGE_PREPARED || stage == STAGE_SPENT))
+        code = upgrade_files_remove(paths, stage, err);
+    if (code == ERR_OK)
+        code = make_empty_directory(upgrade_path(path, paths->data, ""), err);
+    if (code != ERR_OK)
+        return code;
+    auto_close int fd = open(upgrade_path(path, paths->data, markers[STAGE_PREPARED]),
+                             O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    if (fd < 0 || fsync(fd) != 0)
+        return err_errno(err, errno, "could not create %s", path);
+    code = dir_fsync(upgrade_path(path, paths->data, ""), err);
+    return code == ERR_OK ? prepare_wal_directory(paths, err) : code;
+}
+
+enum err_code upgrade_files_begin(const struct pg_paths *paths, struct err *err)
+{
+    enum err_code code = check_layout(paths, err);
+    return code == ERR_OK ? advance(paths, STAGE_PREPARED, STAGE_LINKING, err) : code;
+}
+
+/* pg_upgrade renames the old control file before it links, and changes no linked file. The new
+ * directory goes at once, because it may have filled the volume. */
+enum err_code upgrade_files_undo(const struct pg_paths *paths, struct err *err)
+{
+    char control[LIMIT_PATH], disabled[LIMIT_PATH];
+    enum err_code code = ERR_OK;
+    if (!file_exists(path_join(control, paths->data, "global/pg_control")))
+        code = dir_rename(path_join(disabled, paths->data, "global/pg_control.old"), control, err);
+    if (code == ERR_OK)
+        code = dir_fsync(path_join(control, paths->data, "global"), err);
+    return code == ERR_OK ? upgrade_files_remove(paths, STAGE_LINKING, err) : code;
+}
+
+/* ---- moves of the data directory, and likewise of a separate WAL directory ---- */
+
+typedef enum err_code move_fn(const char *directory, struct err *err);
+
+static enum err_code move_out(const char *directory, struct err *err)
+{
+    char old[LIMIT_PATH];
+    return file_exists(upgrade_path(old, directory, "old")) ? ERR_OK
+                                                            : dir_rename(directory, old, err);
+}
+
+static enum err_code exchange(const char *directory, struct err *err)
+{
+    char new[LIMIT_PATH];
+    if (file_is_absent(upgrade_path(new, directory, "new")))
+        return dir_fsync(directory, err);
+    enum err_code code = move_out(directory, err);
+    return code == ERR_OK ? dir_rename(new, directory, err) : code;
+}
+
+/* What is in the way belongs to a clone that did not finish. It goes with the rest. */
+static enum err_code move_back(const char *directory, struct err *err)
+{
+    char old[LIMIT_PATH], new[LIMIT_PATH];
+    if (file_is_absent(upgrade_path(old, directory, "old")))
+        return dir_fsync(directory, err);
+    enum err_code code = file_is_absent(directory)
+                             ? ERR_OK
+                             : dir_rename(directory, upgrade_path(new, directory, "new"), err);
+    return code == ERR_OK ? dir_rename(old, directory, err) : code;
+}
+
+static enum err_code move_directories(const struct pg_paths *paths, move_fn *move,
+                                      const enum upgrade_stage stages[3], struct err *err)
+{
+    char wal[LIMIT_PATH], link[LIMIT_PATH];
+    enum err_code code = upgrade_wal_directory(paths, wal, err);
+    if (code == ERR_OK)
+        code = advance(paths, stages[0], stages[1], err);
+    if (code == ERR_OK && wal[0] != '\0')
+        code = move(wal, err);
+    if (code == ERR_OK)
+        code = move(paths->data, err);
+    if (code == ERR_OK && wal[0] != '\0' && move == exchange)
+        code = replace_link(path_join(link, paths->data, "pg_wal"), wal, err);
+    return code == ERR_OK ? advance(paths, stages[1], stages[2], err) : code;
+}
+
+enum err_code upgrade_files_install(const struct pg_paths *paths, struct err *err)
+{
+    static const enum upgrade_stage stages[] = { STAGE_LINKING, STAGE_INSTALLING, STAGE_SPENT };
+    return move_directories(paths, exchange, stages, err);
+}
+
+enum err_code upgrade_files_keep(const struct pg_paths *paths, struct err *err)
+{
+    static const enum upgrade_stage stages[] = { STAGE_PREPARED, STAGE_KEEPING, STAGE_KEPT };
+    bool begun = upgrade_files_read(paths).stage == STAGE_KEEPING;
+    enum err_code code = begun ? ERR_OK : upgrade_files_prepare(paths, err);
+    return code == ERR_OK ? move_directories(paths, move_out, stages, err) : code;
+}
+
+/* The remains of a clone go first: their removal empties the WAL directory that they link to. */
+enum err_code upgrade_files_return(const struct pg_paths *paths, struct err *err)
+{
+    static const enum upgrade_stage stages[] = { STAGE_KEPT, STAGE_RETURNING, STAGE_SPENT };
+    bool begun = upgrade_files_read(paths).stage != STAGE_KEPT;
+    enum err_code code = begun ? ERR_OK : populate_remove_leftovers(paths, err);
+    return code == ERR_OK ? move_directories(paths, move_back, stages, err) : code;
+}

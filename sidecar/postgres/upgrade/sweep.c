@@ -1,0 +1,60 @@
+#include "sidecar/postgres/upgrade/sweep.h"
+
+#include <stdlib.h>
+
+#include "base/clean.h"
+#include "base/log.h"
+#include "base/mem.h"
+#include "sidecar/core/upgrade/upgrade.h"
+#include "sidecar/postgres/upgrade/files.h"
+
+enum { INTERVAL_MS = 500, RETRY_MS = 30000 };
+
+struct job {
+    struct upgrade_sweep *sweep;
+    struct pg_paths paths;
+    struct upgrade_files files;
+    bool removes;
+    struct err err;
+};
+
+static void sweep_files(void *arg)
+{
+    struct job *job = arg;
+    if (job->removes)
+        (void)upgrade_files_remove(&job->paths, job->files.stage, &job->err);
+    job->files = upgrade_files_read(&job->paths);
+}
+
+static void on_swept(void *arg)
+{
+    auto_free struct job *job = arg;
+    struct upkeep *upkeep = &job->sweep->upkeep;
+    upkeep->work = source_free(upkeep->work);
+    job->sweep->files = job->files;
+    upkeep_schedule_in(upkeep, job->err.code == ERR_OK ? INTERVAL_MS : RETRY_MS);
+    if (job->err.code != ERR_OK)
+        log_warn("upgrade: %s; retrying", job->err.text);
+    else if (job->removes)
+        log_info("upgrade: removed %s.upgrade", job->paths.data);
+    pg_server_changed(upkeep->server);
+}
+
+void upgrade_sweep_update(struct upgrade_sweep *sweep, const struct scan_result *found,
+                          struct view *view)
+{
+    struct upkeep *upkeep = &sweep->upkeep;
+    if (view->pg.state == PG_DOWN)
+        sweep->files = found->dir.upgrade;
+    view->upgrade.files = sweep->files;
+    bool needed =
+        sweep->files.stage != STAGE_NONE || sweep->revision != view->dcs.upgrade.mod_revision;
+    if (!needed || view->pg.state != PG_UP || view->memory.upgrade.running ||
+        tools_busy(upkeep->server->tools) || !upkeep_is_due(upkeep, view->now))
+        return;
+    struct job *job = mem_struct(struct job);
+    *job = (struct job){ sweep, upkeep->server->paths, sweep->files,
+                         upgrade_files_are_obsolete(view) };
+    sweep->revision = view->dcs.upgrade.mod_revision;
+    upkeep->work = loop_work(upkeep->server->loop, sweep_files, on_swept, free, job);
+}

@@ -1,0 +1,151 @@
+"""Major upgrades that run to their end, or fail and are undone."""
+import contextlib
+import signal
+import subprocess
+
+from lab import majors, upgrade
+from lab.cluster import CLIENT_BIN, PASSWORDS, wait_for
+from lab.pooler import APP, Pgbench, accept_poolers, create_app, start_pooler
+
+from . import case
+
+TABLES = """create table t as select n, md5(n::text) from generate_series(1, 20000) n;
+            alter table t set (autovacuum_enabled = off);
+            create unlogged table u as select 1"""
+
+
+def up(context, pair, edit=accept_poolers, **options):
+    cluster = context.make(**pair.options(edit), **options)
+    cluster.start()
+    cluster.wait_leader(120)
+    upgrade.wait_whole(cluster, pair.old)
+    context.load(lanes=1, pause=0.02)
+    return cluster
+
+
+def history_rows(cluster):
+    return cluster.wait_leader().sql(f"select count(*) from {APP}.pgbench_history")[0][0]
+
+
+def wait_pgbench(cluster):
+    before = history_rows(cluster)
+    wait_for("pgbench's transactions", lambda: history_rows(cluster) > before + 200, 90, 0.2)
+
+
+@contextlib.contextmanager
+def no_failed_transaction(context):
+    cluster = context.cluster
+    create_app(cluster.leader())
+    pooler = start_pooler(cluster)
+    context.others.append(pooler)
+    with Pgbench(pooler, "-R", "100").initialize() as bench:
+        wait_pgbench(cluster)
+        yield pooler
+        wait_pgbench(cluster)
+    assert bench.result.clean, bench.result.output
+    assert history_rows(cluster) == bench.result.transactions
+
+
+def fail_over(context):
+    old = context.cluster.wait_leader()
+    old.signal("postgres", signal.SIGKILL)
+    context.cluster.wait_leader(other_than=old)
+    context.settle()
+    context.compare_copies()
+
+
+def under_load(context, pair, **options):
+    cluster = up(context, pair, **options)
+    cluster.wait_healthy().ctl("switchover", "--force")
+    primary = cluster.wait_healthy()
+    primary.sql(TABLES, timeout=30)
+    with no_failed_transaction(context) as pooler:
+        primary.ctl("upgrade", "--to", str(pair.new), "--force", timeout=400)
+    assert cluster.sync_standbys() and upgrade.major(primary) == pair.new
+    assert primary.sql("table u") == [(1,)]
+    assert primary.sql("select cardinality(histogram_bounds) from pg_stats where tablename = 't'") == [(101,)] * 2
+    assert pooler.connect().server_version // 10000 == pair.new
+    upgrade.wait_whole(cluster, pair.new)
+    wait_for("no alarm", lambda: not any(node.alarms() for node in cluster.data), 30)
+    pause = context.writer.gap()
+    fail_over(context)
+    return f"longest pause {pause:.1f} s"
+
+
+@case("major-upgrade-16-to-17")
+def to_17(context):
+    """No transaction through the pooler fails, and a failover afterwards loses nothing."""
+    return under_load(context, majors.V16_TO_17)
+
+
+@case("major-upgrade-17-to-18")
+def to_18(context):
+    """The same with three members in quorum mode, a separate WAL directory and no checksums."""
+    def edit(node, config):
+        accept_poolers(node, config)
+        upgrade.with_wal_directory(node, config)
+    result = under_load(context, majors.V17_TO_18, edit=edit, data=3, dcs={"synchronous_mode": "quorum"})
+    for node in context.cluster.data:
+        assert node.exec("readlink", f"{upgrade.PGDATA}/pg_wal") == upgrade.WAL
+        assert node.sql("show data_checksums") == [("off",)]
+    return result
+
+
+@case("major-upgrade-undone")
+def undone(context):
+    """pg_upgrade fails, and then outlasts its limit. The same member serves the old version again, and says why."""
+    cluster = up(context, majors.V16_TO_17)
+    primary = cluster.wait_healthy()
+    primary.sql(f"{TABLES}; create table obstacle (p regproc)", timeout=30)
+    with no_failed_transaction(context):
+        upgrade.request(cluster, 17)
+        reasons = [upgrade.wait_end(cluster, "failed")]
+        assert cluster.wait_healthy() is primary
+        primary.sql("drop table obstacle; " + "".join(f"create table t{n} (t text);" for n in range(300)), timeout=60)
+        upgrade.request(cluster, 17, max_pause=4)
+        reasons.append(upgrade.wait_end(cluster, "failed"))
+    assert "reg*" in reasons[0] and " 1 s" in reasons[1], reasons
+    assert context.settle() is primary and primary.sql("table u") == [(1,)]
+    upgrade.wait_whole(cluster, 16)
+
+
+@case("major-upgrade-obstacles")
+def obstacles(context):
+    """Each refusal names a remedy that works. The upgrade then runs in asynchronous mode, and keeps a slot in use."""
+    logical = {"parameters": {"wal_level": "logical"}}
+    cluster = up(context, majors.V17_TO_18, dcs={"synchronous_mode_strict": True, "postgresql": logical})
+    primary = cluster.wait_healthy()
+    postmaster = primary.postmaster()
+
+    def refused(words, to=18):
+        def look():
+            status, text = upgrade.ask(cluster, to=to, check=True)
+            if status != 409 or words not in text:
+                raise ValueError(status, text)
+            return True
+        wait_for(f"a refusal with {words}", look, 30, 0.5)
+
+    assert upgrade.ask(cluster, to=18, check="true")[0] == 400
+    refused("synchronous_mode_strict")
+    primary.rest("/config", "PATCH", {"synchronous_mode_strict": False, "synchronous_mode": False})
+    refused("already", to=17)
+    refused("lacks the new version", to=19)
+    primary.sql("create tablespace s location ''", options="-c allow_in_place_tablespaces=on")
+    refused("tablespaces")
+    primary.sql("drop tablespace s")
+    for slot in ("idle", "used"):
+        primary.sql("select pg_create_logical_replication_slot(%s, 'test_decoding')", slot, timeout=60)
+    refused('"slots"')
+    assert primary.postmaster() == postmaster and cluster.key("pgvigil/upgrade") is None
+
+    consumer = subprocess.Popen(
+        [f"{CLIENT_BIN}/pg_recvlogical", "-h", primary.ip, "-U", "postgres", "-d", "postgres", "-S", "used", "--start",
+         "-f", "/dev/null"], env={"PGPASSWORD": PASSWORDS["postgres"]}, stderr=subprocess.DEVNULL)
+    context.more.append(consumer.kill)
+    slots = "select slot_name from pg_replication_slots where slot_type = 'logical'"
+    wait_for("the consumer", lambda: primary.sql(f"{slots} and active"), 30)
+    upgrade.request(cluster, 18, accept=["slots"])
+    upgrade.wait_end(cluster, "done")
+    assert primary.sql(slots) == [("used",)]
+    upgrade.wait_whole(cluster, 18)
+    context.settle(sync=False)
