@@ -93,6 +93,7 @@ static void fill_dcs(struct dcs_view *dcs)
     memset(dcs->with_data, 0, LIMIT_NAME);
     memset(dcs->unreported, 0, LIMIT_NAME);
     text_copy(dcs->with_data, LIMIT_NAME, "b");
+    dcs->upgrade = (struct upgrade){ UPGRADE_REVERTED, "id", "why", .sync = dcs->sync };
     dcs->initialize = UINT64_MAX;
     fill_timeline(&dcs->confirmed);
     memset(dcs->peers, 0, sizeof(dcs->peers));
@@ -113,6 +114,7 @@ static void fill_memory(struct memory *memory)
     memset(memory->failsafe_ack_to, 0, LIMIT_NAME);
     memset(memory->rewinder, 0, LIMIT_NAME);
     memset(memory->former_stall, 0, MEMBER_STALL_MAX);
+    memset(memory->upgrade.failure, 0, LIMIT_REASON);
     memset(memory->backoffs, 0, sizeof(memory->backoffs));
     memory->n_backoffs = LIMIT_MEMBERS;
     for (size_t i = 0; i < LIMIT_MEMBERS; i++)

@@ -28,6 +28,7 @@ static void reset(void (*situation)(struct view *))
     view.dcs.failsafe_mod_revision = 14;
     view.dcs.renewed_mod_revision = 15;
     view.dcs.failover.mod_revision = 16;
+    view.dcs.upgrade.mod_revision = 17;
     view.lease.id = VIEW_LEASE;
     view.lease.mod_revision = 102;
     keeper = (struct keeper){ .policy.ttl_ms = VIEW_TTL_MS, .lease = view.lease };
@@ -50,9 +51,9 @@ static enum err_code begin(enum step_kind kind)
 /* "leader.create=0 -> leader@700 -sync": comparisons, then puts with their lease, and deletions. */
 static const char *words(const struct txn *txn)
 {
-    static const char *const keys[] = { "leader",     "holder",   "renewed",   "sync",
-                                        "initialize", "failover", "data",      "timeline",
-                                        "config",     "failsafe", "confirmed", "history" };
+    static const char *const keys[] = { "leader",   "holder", "renewed",  "sync",      "initialize",
+                                        "failover", "data",   "timeline", "upgrade",   "status",
+                                        "ledger",   "config", "failsafe", "confirmed", "history" };
     static const char *const fields[] = { "create", "mod", "lease" };
     static char buffer[512];
     auto_text struct text text = text_new(sizeof(buffer));
@@ -139,7 +140,7 @@ START_TEST(take_compares_what_was_decided_on)
 {
     reset(view_of_leaderless);
     SENDS(STEP_ACQUIRE_KEY,
-          "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 failsafe.mod=14 "
+          "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 failsafe.mod=14 upgrade.mod=17 "
           "renewed.mod=15 -> leader@700 holder renewed");
     ck_assert_int_eq(keeper.lease.acquire_attempt_id, VIEW_LEASE);
     ck_assert_int_eq(op.deadline.ms, now.ms + 3000);
@@ -147,8 +148,9 @@ START_TEST(take_compares_what_was_decided_on)
     ck_assert(op.txn.holder.lease_id == VIEW_LEASE && !op.txn.holder.released);
     memory.config_mod_revision = 3;
     memory.sync_mod_revision = 4;
-    SENDS(STEP_ACQUIRE_KEY, "leader.create=0 holder.mod=11 sync.mod=4 config.mod=3 failsafe.mod=14 "
-                            "renewed.mod=15 -> leader@700 holder renewed");
+    SENDS(STEP_ACQUIRE_KEY,
+          "leader.create=0 holder.mod=11 sync.mod=4 config.mod=3 failsafe.mod=14 upgrade.mod=17 "
+          "renewed.mod=15 -> leader@700 holder renewed");
     view.dcs.holder = (struct lease_holder){ .exists = true, .lease_id = VIEW_OTHER_LEASE };
     REFUSES(STEP_ACQUIRE_KEY);
     reset(view_of_leader);
@@ -169,7 +171,7 @@ START_TEST(retake_ignores_our_own_trace)
         view.lease.keyless = !owns;
         keeper.lease = view.lease;
         SENDS(STEP_ACQUIRE_KEY, "leader.create=0 holder.mod=11 sync.mod=12 config.mod=13 "
-                                "failsafe.mod=14 -> leader@700 holder renewed");
+                                "failsafe.mod=14 upgrade.mod=17 -> leader@700 holder renewed");
     }
 }
 END_TEST
@@ -323,7 +325,8 @@ START_TEST(transactions_beside_the_steps)
                                   "confirmed.mod=17 -> renewed confirmed");
     txn_init(&txn, "a");
     txn_put_failsafe(&txn, &keeper.lease, 14);
-    ck_assert_str_eq(words(&txn), "leader.create=100 failsafe.mod=14 leader.mod=102 -> failsafe");
+    ck_assert_str_eq(words(&txn),
+                     "leader.create=100 failsafe.mod=14 upgrade.mod=17 leader.mod=102 -> failsafe");
     txn_init(&txn, "a");
     lease_move_txn(&(struct lease_move){ .lease_id = 900, .holder_revision = 11 }, &keeper.lease,
                    &txn);
