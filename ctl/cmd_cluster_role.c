@@ -6,9 +6,10 @@
 
 #include "base/clean.h"
 #include "base/clock.h"
+#include "cluster/operation_json.h"
 #include "cluster/rest.h"
-#include "ctl/alarms.h"
 #include "ctl/ctl.h"
+#include "ctl/operation.h"
 #include "settings/standby_cluster.h"
 
 enum { WAIT_S = 600, POLL_MS = 200, ASK_MS = 3000 };
@@ -24,51 +25,46 @@ static bool leader_has_new_role(const struct ctl_cluster *cluster, const struct 
     return strcmp(json_string_or_empty(ctl_cluster_leader(cluster), "role"), change->role) == 0;
 }
 
-/* Prints why the promotion is waiting, whenever that changes. */
-static void print_promotion_wait_reason(const json_t *status, struct text *message)
+/* Gets the record of the promotion or, with --accept-loss, of the consent. There is none before the
+ * leader has seen the request, after the promotion, or if the leader is older than 0.5.0. */
+static bool find_promotion(struct ctl *ctl, const char *api_url, struct operation *operation)
 {
-    const char *reason = json_text_at_path(status, "pgvigil.reason");
-    const char *why = ctl_alarm_message(status, "promotion-blocked");
-    if (why == NULL)
-        why = strstr(reason, "the promotion waits") != NULL ? reason : "";
-    if (why[0] == '\0' || strcmp(why, text_str(message)) == 0)
-        return;
-    text_clear(message);
-    text_add(message, why);
-    puts(why);
-    (void)fflush(stdout);
-}
-
-/* Polls the leader, and returns true if it is still in recovery. Resends --accept-loss each time,
- * because the leader forgets it when it loses the leader key or restarts. */
-static bool poll_promotion_pending(struct ctl *ctl, const struct ctl_cluster *cluster,
-                                   struct text *message)
-{
-    const char *api_url = ctl_member_url(ctl_cluster_leader(cluster));
-    if (api_url[0] == '\0')
-        return false;
     if (ctl->args.accept_loss) {
         auto_json json_t *empty = json_object();
-        struct ctl_answer consent =
-            ctl_rest_request(ctl, "POST", api_url, REST_ACCEPT_LOSS, empty, ASK_MS);
-        ctl_answer_done(&consent);
+        auto_answer struct ctl_answer consent =
+            ctl_rest_request(ctl, "POST", api_url, REST_ACCEPT_LOSS REST_ASYNC, empty, ASK_MS);
+        return ctl_operation_from_answer(&consent, operation);
     }
+    auto_json json_t *records = ctl_operation_list(ctl, api_url);
+    for (size_t i = 0; i < json_array_size(records); i++)
+        if (operation_from_json(json_array_get(records, i), operation, NULL) == ERR_OK &&
+            operation->kind == OPERATION_PROMOTE_CLUSTER && operation->outcome == OPERATION_PENDING)
+            return true;
+    return false;
+}
+
+static bool is_in_recovery(struct ctl *ctl, const char *api_url)
+{
     auto_json json_t *status = ctl_get_json(ctl, api_url, NULL, ASK_MS);
-    print_promotion_wait_reason(status, message);
     return status != NULL && strcmp(json_string_or_empty(status, "role"), "primary") != 0;
 }
 
 static int wait_for_role(struct ctl *ctl, const struct change *change, int64_t wait_s)
 {
     struct mono until = mono_add(clock_mono(), wait_s * 1000);
-    auto_text struct text message = text_new(LIMIT_LOG_LINE);
     for (; mono_before(clock_mono(), until); loop_run_for(ctl->loop, POLL_MS)) {
         auto_cluster struct ctl_cluster cluster = { 0 };
-        if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK)
+        if (ctl_cluster_load(ctl, &cluster, NULL) != ERR_OK || cluster.leader == NULL)
             continue;
-        bool in_recovery =
-            json_is_null(change->section) && poll_promotion_pending(ctl, &cluster, &message);
-        if (!in_recovery && leader_has_new_role(&cluster, change) &&
+        const struct ctl_wait wait = { ctl_member_url(ctl_cluster_leader(&cluster)), &cluster,
+                                       mono_diff(until, clock_mono()) };
+        bool promotes = json_is_null(change->section);
+        struct operation operation;
+        if (promotes && find_promotion(ctl, wait.api_url, &operation) &&
+            !ctl_operation_wait(ctl, &wait, &operation))
+            return ctl_fail("the promotion is not complete: %s", operation.reason);
+        if (!(promotes && is_in_recovery(ctl, wait.api_url)) &&
+            leader_has_new_role(&cluster, change) &&
             ctl_member_is_up(ctl_cluster_leader(&cluster))) {
             char now[CTL_UTC_MAX];
             printf("%s cluster is successfully %sd\n", ctl_format_utc(clock_wall().ms / 1000, now),
@@ -121,10 +117,9 @@ static int64_t parse_positive(const char *text, int64_t max)
 static int change_role(struct ctl *ctl, const struct change *change)
 {
     auto_cluster struct ctl_cluster cluster = { 0 };
-    int64_t wait_s =
-        ctl->args.timeout != NULL ? parse_positive(ctl->args.timeout, INT32_MAX) : WAIT_S;
+    int64_t wait_s = ctl_timeout_ms(&ctl->args, WAIT_S) / 1000;
     if (wait_s == 0)
-        return ctl_fail("--timeout: expected a positive number of seconds");
+        return CTL_FAILED;
     if (!ctl_cluster_load_or_report(ctl, &cluster))
         return CTL_FAILED;
     int status = request_role_change(ctl, &cluster, change);

@@ -9,9 +9,10 @@
 #include "cluster/rest.h"
 #include "ctl/alarms.h"
 #include "ctl/ctl.h"
+#include "ctl/operation.h"
 
-enum { RESTART_WAIT_MS = 330000, REQUEST_MS = 20000, REINIT_WAIT_MS = 6 * 3600 * 1000 };
-enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20, ALARM_POLLS = 5, ALARM_POLL_MS = 250 };
+enum { RESTART_WAIT_MS = 330000, REQUEST_MS = 20000, OUTCOME_WAIT_MS = 6 * 3600 * 1000 };
+enum { STATUS_MS = 5000, REINIT_FAILED_POLLS = 20 };
 
 struct job {
     const char *method;      /* NULL: POST */
@@ -34,12 +35,12 @@ static bool confirm_members(struct ctl *ctl, const json_t *members, const char *
     return false;
 }
 
-static void print_success(const struct job *job, const char *name, const struct ctl_answer *answer)
+static void print_success(const struct job *job, const char *name)
 {
     if (strcmp(job->verb, "reload") == 0)
         printf("Reload request received for member %s and will be processed within 1 second\n",
                name);
-    else if (answer->status == 202)
+    else if (json_object_get(job->body, "schedule") != NULL)
         printf("Success: %s scheduled on member %s\n", job->verb, name);
     else
         printf("Success: %s %s member %s\n", job->verb, job->preposition, name);
@@ -59,7 +60,7 @@ static bool print_outcome(const json_t *member, const struct job *job,
     const char *name = json_string_or_empty(member, "name");
     bool good = answer->code == ERR_OK && (answer->status == 200 || answer->status == 202);
     if (good)
-        print_success(job, name, answer);
+        print_success(job, name);
     else if (answer->code != ERR_OK)
         fprintf(stderr, "Failed: %s for member %s: %s\n", job->verb, name, answer->error);
     else
@@ -72,6 +73,22 @@ static bool request_and_print(struct ctl *ctl, const json_t *member, const struc
 {
     auto_answer struct ctl_answer answer = send_member_request(ctl, member, job);
     return print_outcome(member, job, &answer);
+}
+
+/* Prints the reason and returns false unless the operation succeeds. */
+static bool await_operation(struct ctl *ctl, const json_t *member, const struct job *job,
+                            struct operation *operation)
+{
+    const struct ctl_wait wait = { ctl_member_url(member), .timeout_ms = OUTCOME_WAIT_MS };
+    if (ctl_operation_wait(ctl, &wait, operation))
+        return true;
+    fprintf(stderr, "Failed: %s for member %s%s %s\n", job->verb,
+            json_string_or_empty(member, "name"),
+            operation->outcome == OPERATION_CANCELED  ? " was canceled because"
+            : operation->outcome == OPERATION_EXPIRED ? " timed out:"
+                                                      : ":",
+            operation->reason);
+    return false;
 }
 
 /* The member's GET /patroni, or NULL. New reference. */
@@ -105,27 +122,6 @@ static json_t *restart_body(const struct ctl_args *args, const char *schedule)
     return body;
 }
 
-/* Prints the reason and returns false if the member is down or runs on its fallback configuration.
- * Polls several times, so that the alarm of an earlier failure can clear. */
-static bool started_as_configured(struct ctl *ctl, const json_t *member)
-{
-    for (int polls = 1;; polls++) {
-        auto_json json_t *status = fetch_status(ctl, member);
-        const char *reason = ctl_alarm_message(status, "start-failed");
-        if (reason == NULL)
-            reason = status != NULL ? ctl_alarm_message(status, "config-rejected")
-                                    : "its REST API does not answer";
-        if (reason == NULL)
-            return true;
-        if (polls == ALARM_POLLS) {
-            fprintf(stderr, "Failed: restart for member %s: %s\n",
-                    json_string_or_empty(member, "name"), reason);
-            return false;
-        }
-        loop_run_for(ctl->loop, ALARM_POLL_MS);
-    }
-}
-
 static int restart_members(struct ctl *ctl, const json_t *members, const struct job *job)
 {
     int status = CTL_OK;
@@ -134,8 +130,10 @@ static int restart_members(struct ctl *ctl, const json_t *members, const struct 
         auto_answer struct ctl_answer answer = send_member_request(ctl, member, job);
         /* A member that --pg-version or --pending excludes was not touched. */
         bool excluded = text_starts_with(answer.body, "restart conditions are not satisfied");
-        bool attempted = answer.status == 200 || text_starts_with(answer.body, "restart failed");
-        bool good = (!attempted || started_as_configured(ctl, member)) &&
+        struct operation operation;
+        bool begun =
+            ctl_operation_from_answer(&answer, &operation) && operation.scheduled_at.ms == 0;
+        bool good = (!begun || await_operation(ctl, member, job, &operation)) &&
                     print_outcome(member, job, &answer);
         if (!good && !excluded)
             return skip_remaining_members(members, i, job);
@@ -168,7 +166,7 @@ int ctl_cmd_restart(struct ctl *ctl)
     }
     auto_json json_t *body = restart_body(&ctl->args, schedule);
     const struct job job = { .verb = "restart",
-                             .path = REST_RESTART,
+                             .path = REST_RESTART REST_ASYNC,
                              .preposition = "on",
                              .body = body,
                              .timeout_ms = RESTART_WAIT_MS };
@@ -195,17 +193,6 @@ int ctl_cmd_reload(struct ctl *ctl)
 
 /* ---- reinit ---------------------------------------------------------------------------------- */
 
-static void print_progress(const json_t *status, struct text *last)
-{
-    auto_text struct text now =
-        text_newf(LIMIT_LOG_LINE, "%s %s", json_string_or_empty(status, "state"),
-                  json_text_at_path(status, "pgvigil.progress"));
-    if (strcmp(text_str(&now), text_str(last)) != 0)
-        printf("  %s\n", text_str(&now));
-    text_clear(last);
-    text_add(last, text_str(&now));
-}
-
 /* Why the member is making no progress, or NULL. Its alarm may date from before the reinit. */
 static const char *reinit_blocking_reason(const json_t *status)
 {
@@ -219,17 +206,14 @@ static const char *reinit_blocking_reason(const json_t *status)
     return message != NULL ? message : ctl_alarm_message(status, "operation-failed");
 }
 
-static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
+/* A member before 0.5.0 keeps no record, so only its state can be followed. */
+static bool await_unrecorded_reinit(struct ctl *ctl, const json_t *member)
 {
-    auto_text struct text last = text_new(LIMIT_LOG_LINE);
     const char *name = json_string_or_empty(member, "name");
-    struct mono until = mono_add(clock_mono(), REINIT_WAIT_MS);
-    printf("Waiting for reinitialize on %s\n", name);
+    struct mono until = mono_add(clock_mono(), OUTCOME_WAIT_MS);
     loop_run_for(ctl->loop, 2000);
     for (int failures = 0; mono_before(clock_mono(), until); loop_run_for(ctl->loop, 1000)) {
         auto_json json_t *status = fetch_status(ctl, member);
-        if (status != NULL)
-            print_progress(status, &last);
         const char *canceled = json_text_at_path(status, "pgvigil.reinit_canceled");
         if (canceled[0] != '\0') {
             fprintf(stderr, "Failed: reinitialize for member %s was canceled because %s\n", name,
@@ -237,7 +221,10 @@ static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
             return false;
         }
         if (strcmp(json_string_or_empty(status, "state"), "running") == 0) {
-            printf("Reinitialize is completed on: %s\n", name);
+            fprintf(
+                stderr,
+                "Warning: %s is running, but its version cannot confirm the new copy; see its log\n",
+                name);
             return true;
         }
         const char *obstacle = reinit_blocking_reason(status);
@@ -250,6 +237,20 @@ static bool wait_for_reinit(struct ctl *ctl, const json_t *member)
     return false;
 }
 
+static bool wait_for_reinit(struct ctl *ctl, const json_t *member, const struct job *job,
+                            const struct ctl_answer *answer)
+{
+    const char *name = json_string_or_empty(member, "name");
+    struct operation operation;
+    printf("Waiting for reinitialize on %s\n", name);
+    bool done = ctl_operation_from_answer(answer, &operation)
+                    ? await_operation(ctl, member, job, &operation)
+                    : await_unrecorded_reinit(ctl, member);
+    if (done)
+        printf("Reinitialize is completed on: %s\n", name);
+    return done;
+}
+
 static int reinit_members(struct ctl *ctl, const json_t *members)
 {
     for (size_t i = 0; i < json_array_size(members); i++) {
@@ -260,12 +261,13 @@ static int reinit_members(struct ctl *ctl, const json_t *members)
         if (ctl->args.from_leader)
             json_object_set_new(body, "from_leader", json_true());
         struct job job = { .verb = "reinitialize",
-                           .path = REST_REINITIALIZE,
+                           .path = REST_REINITIALIZE REST_ASYNC,
                            .preposition = "for",
                            .body = body,
                            .timeout_ms = REQUEST_MS };
-        if (!request_and_print(ctl, member, &job) ||
-            (ctl->args.wait && !wait_for_reinit(ctl, member)))
+        auto_answer struct ctl_answer answer = send_member_request(ctl, member, &job);
+        if (!print_outcome(member, &job, &answer) ||
+            (ctl->args.wait && !wait_for_reinit(ctl, member, &job, &answer)))
             return skip_remaining_members(members, i, &job);
     }
     return CTL_OK;

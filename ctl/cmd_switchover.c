@@ -1,4 +1,4 @@
-/* switchover and failover: prompt as patronictl does, send one POST and print the response. */
+/* switchover and failover: prompt as patronictl does, send one POST and wait for the outcome. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -7,8 +7,9 @@
 #include "base/mem.h"
 #include "cluster/rest.h"
 #include "ctl/ctl.h"
+#include "ctl/operation.h"
 
-enum { SWITCHOVER_TIMEOUT_MS = 90000 };
+enum { SWITCHOVER_TIMEOUT_MS = 90000, LEADERLESS_TIMEOUT_MS = 20000, WAIT_MS = 900000 };
 
 struct switchover_request {
     bool failover;
@@ -132,6 +133,28 @@ static const char *request_target_url(struct ctl *ctl, const struct ctl_cluster 
     return url[0] == '\0' && ctl->args.rest != NULL ? ctl->args.rest : url;
 }
 
+static int await_outcome(struct ctl *ctl, const struct ctl_cluster *cluster,
+                         const struct switchover_request *request, struct operation *operation)
+{
+    const struct ctl_wait wait = {
+        .api_url = request_target_url(ctl, cluster, request),
+        .cluster = cluster,
+        .timeout_ms = WAIT_MS,
+        .phase_timeout_ms = cluster->leader != NULL ? SWITCHOVER_TIMEOUT_MS : LEADERLESS_TIMEOUT_MS,
+    };
+    if (operation->scheduled_at.ms != 0) {
+        puts("Switchover scheduled");
+        return CTL_OK;
+    }
+    /* As in Patroni, it is no error if a member other than the candidate has taken over. */
+    if (!ctl_operation_wait(ctl, &wait, operation) && operation->new_leader[0] == '\0')
+        return ctl_fail("%s %s: %s", request->failover ? "Failover" : "Switchover",
+                        operation->outcome == OPERATION_PENDING ? "status unknown" : "failed",
+                        operation->reason);
+    puts(operation->reason);
+    return CTL_OK;
+}
+
 static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
                         const struct switchover_request *request)
 {
@@ -140,13 +163,17 @@ static int send_request(struct ctl *ctl, const struct ctl_cluster *cluster,
     json_set_nonempty(body, "leader", request->leader);
     json_set_nonempty(body, "candidate", request->candidate);
     json_set_nonempty(body, "scheduled_at", request->scheduled);
-    auto_answer struct ctl_answer answer = ctl_rest_request(
-        ctl, "POST", request_target_url(ctl, cluster, request),
-        request->failover ? REST_FAILOVER : REST_SWITCHOVER, body, SWITCHOVER_TIMEOUT_MS);
+    auto_answer struct ctl_answer answer =
+        ctl_rest_request(ctl, "POST", request_target_url(ctl, cluster, request),
+                         request->failover ? REST_FAILOVER REST_ASYNC : REST_SWITCHOVER REST_ASYNC,
+                         body, SWITCHOVER_TIMEOUT_MS);
     if (answer.code != ERR_OK)
         return ctl_fail("%s failed: %s: %s", what, answer.url, answer.error);
     if (answer.status != 200 && answer.status != 202)
         return ctl_fail("%s failed, details: %d, %s", what, answer.status, answer.body);
+    struct operation operation;
+    if (ctl_operation_from_answer(&answer, &operation))
+        return await_outcome(ctl, cluster, request, &operation);
     puts(answer.body);
     return CTL_OK;
 }

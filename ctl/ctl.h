@@ -218,6 +218,7 @@ ctl_cmd_fn ctl_cmd_resume;
 ctl_cmd_fn ctl_cmd_demote_cluster;
 ctl_cmd_fn ctl_cmd_promote_cluster;
 ctl_cmd_fn ctl_cmd_history;
+ctl_cmd_fn ctl_cmd_operations;
 ctl_cmd_fn ctl_cmd_show_config;
 ctl_cmd_fn ctl_cmd_edit_config;
 ctl_cmd_fn ctl_cmd_recover_quorum;

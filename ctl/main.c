@@ -28,6 +28,8 @@ static const struct {
     { "get", ctl_cmd_get, "PATH [KEY]", "Print a reply of the local REST API, or one key of it",
       true },
     { "history", ctl_cmd_history, "[-f FORMAT]", "Show the history of failovers and switchovers" },
+    { "operations", ctl_cmd_operations, "[ID [--wait] [--timeout S]] [-f FORMAT]",
+      "Show requested restarts, switchovers and the like, with their outcomes", true },
     { "switchover", ctl_cmd_switchover, "[--leader NAME] [--candidate NAME] [--scheduled TIME]",
       "Switch the primary role to a standby" },
     { "failover", ctl_cmd_failover, "--candidate NAME",

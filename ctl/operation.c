@@ -1,6 +1,7 @@
 #include "ctl/operation.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
@@ -25,6 +26,24 @@ bool ctl_operation_from_answer(const struct ctl_answer *answer, struct operation
         return false;
     auto_json json_t *json = json_parse_or_null(answer->body, strlen(answer->body));
     return operation_from_json(json, ret_operation, NULL) == ERR_OK;
+}
+
+json_t *ctl_operation_list(struct ctl *ctl, const char *api_url)
+{
+    auto_json json_t *list = ctl_get_json(ctl, api_url, REST_OPERATIONS, ASK_MS);
+    return json_is_array(list) ? take(list) : NULL;
+}
+
+int64_t ctl_timeout_ms(const struct ctl_args *args, int64_t default_s)
+{
+    if (args->timeout == NULL)
+        return default_s * 1000;
+    char *end;
+    long long seconds = strtoll(args->timeout, &end, 10);
+    if (*end == '\0' && seconds > 0 && seconds <= INT32_MAX)
+        return seconds * 1000;
+    ctl_fail("--timeout: expected a positive number of seconds");
+    return 0;
 }
 
 enum lookup { LOOKUP_SILENT, LOOKUP_UNKNOWN, LOOKUP_FOUND };
@@ -103,8 +122,9 @@ static void give_up(struct operation *operation, const char *why)
 {
     auto_text struct text reason = text_newf(
         LIMIT_LOG_LINE,
-        "%s (%s%s%.700s). The request is still pending; run \"pgvigilctl operations %s --wait\"", why,
-        operation->phase, operation->reason[0] != '\0' ? ": " : "", operation->reason, operation->id);
+        "%s (%s%s%.700s). The request is still pending; run \"pgvigilctl operations %s --wait\"",
+        why, operation->phase, operation->reason[0] != '\0' ? ": " : "", operation->reason,
+        operation->id);
     (void)text_copy(operation->reason, sizeof(operation->reason), text_str(&reason));
 }
 

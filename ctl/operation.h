@@ -7,6 +7,12 @@
  * does. */
 bool ctl_operation_from_answer(const struct ctl_answer *answer, struct operation *ret_operation);
 
+/* The records that a member knows (new reference), or NULL. */
+json_t *ctl_operation_list(struct ctl *ctl, const char *api_url);
+
+/* The value of --timeout, or else `default_s`, in milliseconds; 0 after printing an error. */
+int64_t ctl_timeout_ms(const struct ctl_args *args, int64_t default_s);
+
 struct ctl_wait {
     const char *api_url;               /* the member to ask first */
     const struct ctl_cluster *cluster; /* whose members are asked next; may be NULL */

@@ -91,7 +91,7 @@ static const struct ctl_option {
     { "insecure", ALL, FLAG(insecure), .letter = 'k' },
     { "scope", ALL, TEXT(scope) },
     { "format",
-      "list query remove doctor history switchover failover "
+      "list query remove doctor history operations switchover failover "
       "restart reload reinit backup show-config",
       PARSED(store_format), .letter = 'f' },
     { "extended", "list topology switchover failover restart reload reinit", FLAG(extended),
@@ -126,7 +126,8 @@ static const struct ctl_option {
     { "candidate", "switchover failover", TEXT(candidate) },
     { "scheduled", "switchover restart", TEXT(scheduled) },
     { "pg-version", "restart", TEXT(pg_version) },
-    { "timeout", "doctor restart backup upgrade demote-cluster promote-cluster relocate rollout",
+    { "timeout",
+      "doctor operations restart backup upgrade demote-cluster promote-cluster relocate rollout",
       TEXT(timeout) },
     { "apply", "edit-config", TEXT(apply) },
     { "replace", "edit-config", TEXT(replace) },

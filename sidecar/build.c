@@ -139,6 +139,9 @@ static void build_recorder(struct sidecar *sidecar)
         .send = sidecar_send,
         .arg = sidecar,
     });
+    sidecar->operations_file =
+        operations_file_new(sidecar->loop, sidecar->config->state_dir, sidecar->config->name,
+                            &sidecar->machine.journal, sidecar_send, sidecar);
 }
 
 static bool format_confirmed_key(void *arg, struct text *value, int64_t *ret_sync_revision)
@@ -211,6 +214,8 @@ static void build_dcs_components(struct sidecar *sidecar)
         .cluster = sidecar->cluster,
         .keeper = sidecar->keeper,
     });
+    sidecar->operation_keys =
+        operation_keys_new(sidecar->loop, sidecar->etcd, sidecar->cluster, &sidecar->machine);
 }
 
 static void on_password_set(void *arg, const char *role, const char *password)
@@ -405,6 +410,8 @@ struct sidecar *sidecar_free(struct sidecar *sidecar)
     postgres_free(sidecar->postgres);
     watchdog_link_free(sidecar->watchdog);
     supervisor_free(sidecar->supervisor);
+    operation_keys_free(sidecar->operation_keys);
+    operations_file_free(sidecar->operations_file);
     publish_free(sidecar->publish);
     lease_keeper_free(sidecar->keeper);
     cluster_free(sidecar->cluster);

@@ -32,11 +32,16 @@ static void on_reload_request(void *arg)
     sidecar_reload(arg);
 }
 
-static const char *check_restart(void *arg, struct mono since)
+static bool save_operations(void *arg)
 {
     const struct sidecar *sidecar = arg;
-    struct ssl_check *check = postgres_ssl_check(sidecar->postgres);
-    return ssl_check_refresh(check, since) ? ssl_check_error(check) : NULL;
+    return operations_file_save(sidecar->operations_file);
+}
+
+static json_t *list_operations(void *arg)
+{
+    const struct sidecar *sidecar = arg;
+    return operation_keys_list(sidecar->operation_keys);
 }
 
 static void answer_failsafe(void *arg, const struct api_control_request *request,
@@ -88,6 +93,8 @@ static void create_control_handlers(struct sidecar *sidecar)
         .http = sidecar->http,
         .tls = sidecar->peer_tls,
         .config = sidecar->config,
+        .machine = &sidecar->machine,
+        .send = sidecar_send,
         .state = get_refreshed_api_state,
         .changed = sidecar_schedule_urgent_cycle,
         .drop_slot = drop_slot,
@@ -101,12 +108,11 @@ static void create_control_handlers(struct sidecar *sidecar)
         return;
     const struct control_local_spec local = {
         .loop = sidecar->loop,
-        .requests = &sidecar->view.requests,
+        .machine = &sidecar->machine,
         .send = sidecar_send,
         .state = get_refreshed_api_state,
-        .changed = sidecar_schedule_urgent_cycle,
         .reload = on_reload_request,
-        .check_restart = check_restart,
+        .save = save_operations,
         .arg = sidecar,
     };
     sidecar->control_local = control_local_new(&local, &sidecar->control);
@@ -153,6 +159,7 @@ enum err_code sidecar_rest_new(struct sidecar *sidecar, struct err *err)
         .keeper = sidecar->keeper,
         .longest_cycle_ms = &sidecar->longest_cycle_ms,
         .rule_counts = sidecar->decisions.rule_counts,
+        .operations = { list_operations, sidecar },
         .views = sidecar->views,
         .postgres = sidecar->postgres,
         .alarms = &sidecar->alarms,

@@ -10,6 +10,7 @@
 #include "cluster/keys.h"
 #include "sidecar/act/failsafe_key.h"
 #include "sidecar/core/health/alarms.h"
+#include "sidecar/core/operations/restart.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/observe/stops_key.h"
 #include "sidecar/report/limit_alarm.h"
@@ -189,6 +190,45 @@ static void publish(struct sidecar *sidecar, const struct member *self)
     announcer_update(sidecar->announcer, &sidecar->alarms);
 }
 
+/* --- report --- */
+
+static struct server_report describe_server(struct sidecar *sidecar)
+{
+    const struct pg_facts *facts = postgres_facts(sidecar->postgres);
+    struct ssl_check *ssl = postgres_ssl_check(sidecar->postgres);
+    struct mono check_since = restart_check_since(&sidecar->machine.journal);
+    return (struct server_report){
+        .state = facts->state,
+        .role = facts->role,
+        .version = facts->server_version,
+        .pending_restart = facts->n_pending > 0,
+        .postmaster_start_us = facts->postmaster_start_us,
+        .progress = facts->progress,
+        .ssl_checking = check_since.ms != 0 && !ssl_check_refresh(ssl, check_since),
+        .ssl_error = ssl_check_error(ssl),
+        .alarms = &sidecar->alarms,
+    };
+}
+
+static void log_outcomes(const struct journal *journal, uint64_t after)
+{
+    for (size_t i = 0; i < journal->n; i++) {
+        const struct operation *record = &journal->entries[i].record;
+        if (journal->entries[i].ended > after && journal->entries[i].acting)
+            log_info("operation: %s %s: %s", record->id, operation_outcome_name(record->outcome),
+                     record->reason);
+    }
+}
+
+static void report_operations(struct sidecar *sidecar, struct server_report server)
+{
+    operation_keys_read(sidecar->operation_keys, sidecar_send, sidecar);
+    sidecar_send(sidecar, &(struct machine_event){ MACHINE_REPORTED, .server = &server });
+    operation_keys_write(sidecar->operation_keys);
+    log_outcomes(&sidecar->machine.journal, sidecar->operations_logged);
+    sidecar->operations_logged = sidecar->machine.journal.changes;
+}
+
 /* --- the state machine's effects --- */
 
 void sidecar_send(void *arg, const struct machine_event *event)
@@ -273,9 +313,11 @@ static void run_member_cycle(struct sidecar *sidecar)
     observe(sidecar);
     decide_on_view(sidecar);
     publish(sidecar, &self);
+    report_operations(sidecar, describe_server(sidecar));
     sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_PLAN });
     sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_ACT });
 
+    (void)operations_file_save(sidecar->operations_file);
     failsafe_key_set_round_members(sidecar->failsafe, sidecar->cluster, &self, &sidecar->view);
     snapshot_update(sidecar->snapshot);
     pooler_role_update(sidecar->pooler_role, &sidecar->view);
@@ -289,7 +331,10 @@ static void run_witness_cycle(struct sidecar *sidecar)
 {
     observe_cluster(sidecar);
     sidecar->view.lease = *lease_keeper_lease(sidecar->keeper);
-    sidecar_send(sidecar, &(struct machine_event){ .kind = MACHINE_WITNESS_CYCLE });
+    sidecar_send(sidecar, &(struct machine_event){ MACHINE_WITNESS_CYCLE,
+                                                   .observed.wall_offset_ms =
+                                                       clock_wall().ms - sidecar->view.now.ms });
+    report_operations(sidecar, (struct server_report){ .state = MEMBER_STOPPED });
     view_ring_add(sidecar->views, &sidecar->view, &sidecar->machine.decision);
     member_key_publish_witness(sidecar->publish, sidecar->config);
     snapshot_update(sidecar->snapshot);

@@ -4,6 +4,7 @@
 #include "sidecar/act/confirmed_key.h"
 #include "sidecar/act/failsafe_round.h"
 #include "sidecar/act/lease_keeper.h"
+#include "sidecar/act/operation_keys.h"
 #include "sidecar/act/publish.h"
 #include "sidecar/act/remote_key.h"
 #include "sidecar/act/runner.h"
@@ -32,6 +33,7 @@
 #include "sidecar/report/decision_log.h"
 #include "sidecar/report/snapshot.h"
 #include "sidecar/sidecar.h"
+#include "sidecar/state/operations_file.h"
 #include "sidecar/state/recorder.h"
 #include "sidecar/wal_offer/offer.h"
 
@@ -67,6 +69,8 @@ struct sidecar {
     struct cluster *cluster;
     struct lease_keeper *keeper;
     struct publish *publish;
+    struct operation_keys *operation_keys;
+    uint64_t operations_logged;      /* journal.changes at that time */
     struct etcd_member *etcd_member; /* NULL: this member manages no etcd */
     struct etcd_health *etcd_health; /* NULL unless etcd is external */
     struct decision_log decisions;
@@ -78,6 +82,7 @@ struct sidecar {
 
     /* NULL on a witness: */
     struct recorder *recorder;
+    struct operations_file *operations_file;
     struct supervisor *supervisor;
     struct guard_client *guard; /* owned by the supervisor */
     struct postgres *postgres;

@@ -10,6 +10,8 @@
 #include "base/limits.h"
 #include "base/text.h"
 
+enum { FAILOVER_LATE_MS = 30000 }; /* how late a scheduled switchover may still begin */
+
 struct failover {
     bool exists;                /* the key names a leader or a candidate; false for `{}` */
     char leader[LIMIT_NAME];    /* "" when not named */

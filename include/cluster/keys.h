@@ -24,7 +24,7 @@
 #define KEY_EVENTS "pgvigil/events/"      /* + position in the ring of events */
 #define KEY_UPGRADE "pgvigil/upgrade"     /* the last major upgrade */
 #define KEY_UPGRADE_SURVEY "pgvigil/upgrade-survey" /* asks each member about this major version */
-#define KEY_OPERATIONS "pgvigil/operations/" /* + ID of an operation */
+#define KEY_OPERATIONS "pgvigil/operations/"        /* + ID of an operation */
 #define ARCHIVE_LEDGER_KEY "pgvigil/archive"
 #define ARCHIVE_REPORT_PREFIX "pgvigil/archived/" /* + member name */
 

@@ -34,9 +34,9 @@ enum { OPERATION_ID_MAX = 80, OPERATION_PHASE_MAX = 64, OPERATION_REASON_MAX = 1
 struct operation {
     char id[OPERATION_ID_MAX];
     enum operation_kind kind;
-    char target[LIMIT_NAME];         /* a member, or an upgrade's major version; "": any member */
-    char phase[OPERATION_PHASE_MAX]; /* for display only; the last one stays after the outcome */
-    enum operation_outcome outcome;  /* final unless it is OPERATION_PENDING */
+    char target[LIMIT_NAME];           /* a member, or an upgrade's major version; "": any member */
+    char phase[OPERATION_PHASE_MAX];   /* for display only; the last one stays after the outcome */
+    enum operation_outcome outcome;    /* final unless it is OPERATION_PENDING */
     char reason[OPERATION_REASON_MAX]; /* for the outcome; until then, progress or an obstacle */
     unsigned failures;                 /* failed attempts so far */
     struct wall requested_at, updated_at, scheduled_at, expires_at; /* 0: none */

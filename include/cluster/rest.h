@@ -26,7 +26,7 @@
 #define REST_BACKUP REST_PGVIGIL "/backup"
 #define REST_ETCD REST_PGVIGIL "/etcd"
 #define REST_ETCD_RECOVER REST_ETCD "/recover"
-#define REST_MEMBERS REST_PGVIGIL "/members/" /* + member name */
+#define REST_MEMBERS REST_PGVIGIL "/members/"      /* + member name */
 #define REST_OPERATIONS REST_PGVIGIL "/operations" /* + "/" and an ID, for one record */
 #define REST_OVERVIEW REST_PGVIGIL "/overview"
 #define REST_POOLER REST_PGVIGIL "/pooler"

@@ -47,7 +47,8 @@ static bool read_time(const json_t *json, const char *key, struct wall *ret_at)
            iso_parse(json_string_or_empty(json, key), ret_at) == ISO_OK;
 }
 
-#define READ_TEXT(field) text_copy(read.field, sizeof(read.field), json_string_or_empty(json, #field))
+#define READ_TEXT(field)                                                                           \
+    text_copy(read.field, sizeof(read.field), json_string_or_empty(json, #field))
 #define READ_TIME(field) read_time(json, #field, &read.field)
 
 enum err_code operation_from_json(const json_t *json, struct operation *ret_operation,

@@ -10,6 +10,7 @@
 #include "sidecar/api/routes.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/operations/restart.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "json/json.h"
 
@@ -87,20 +88,6 @@ static struct reply check_schedule(const struct request *request, const char *ke
 
 /* ---- restart --------------------------------------------------------------------------------- */
 
-/* Converts "17.4" or "9.6.1" to the format of server_version_num; returns 0 if it is invalid. */
-static int parse_server_version(const char *text)
-{
-    unsigned major, minor, patch;
-    char end;
-    int n = sscanf(text, "%u.%u.%u%c", &major, &minor, &patch, &end);
-    if ((n != 2 && n != 3) || text[strlen(text) - 1] == '.' || major < 9 || major > 99 ||
-        minor > 99)
-        return 0;
-    if (n == 3)
-        return patch > 99 ? 0 : (int)(major * 10000 + minor * 100 + patch);
-    return (int)(major * 10000 + minor);
-}
-
 static bool parse_restart_timeout(const json_t *value, int64_t *ret_ms)
 {
     int64_t seconds = 0;
@@ -121,23 +108,25 @@ static bool is_restart_role(const char *role)
 }
 
 static struct reply check_restart_key(const struct request *request, const char *key,
-                                      struct api_control_request *control)
+                                      struct restart_options *restart)
 {
     const char *text = json_string_or_empty(request->json, key);
     if (strcmp(key, "schedule") == 0) {
         struct reply refusal = check_schedule(request, key, "restart");
         if (refusal.status == 0)
-            (void)iso_normalize(text, control->schedule);
+            (void)iso_normalize(text, restart->schedule);
         return refusal;
     }
-    if (strcmp(key, "role") == 0 && !is_restart_role(text))
+    if (strcmp(key, "role") == 0 &&
+        !(is_restart_role(text) && text_copy(restart->role, LIMIT_NAME, text)))
         return reply_text(400,
                           "PostgreSQL role should be either primary, standby_leader, or replica");
-    if (strcmp(key, "postgres_version") == 0 && parse_server_version(text) == 0)
+    if (strcmp(key, "postgres_version") == 0 &&
+        (restart_parse_version(text) == 0 || !text_copy(restart->below_version, LIMIT_NAME, text)))
         return reply_textf(
             400, "Invalid PostgreSQL version '%s'. Please specify a version like 17.4", text);
     if (strcmp(key, "timeout") == 0 &&
-        !parse_restart_timeout(json_object_get(request->json, key), &control->timeout_ms))
+        !parse_restart_timeout(json_object_get(request->json, key), &restart->timeout_ms))
         return reply_text(400, "Timeout should be a positive number of seconds");
     static const char *const known[] = { "role", "postgres_version", "timeout", "restart_pending",
                                          NULL };
@@ -146,39 +135,37 @@ static struct reply check_restart_key(const struct request *request, const char 
                : reply_textf(400, "Unknown filter for the scheduled restart: %s", key);
 }
 
-const char *api_restart_mismatch(const struct api_state *state, const json_t *body)
+static bool meets_restart_conditions(const struct api_state *state,
+                                     const struct restart_options *restart)
 {
-    const char *role = json_string_or_empty(body, "role");
-    if (role[0] != '\0' && strcmp(role, member_role_name(state->postgres.role)) != 0)
-        return "the role does not match";
-    const char *version = json_string_or_empty(body, "postgres_version");
-    if (version[0] != '\0' && parse_server_version(version) <= state->postgres.server_version)
-        return "PostgreSQL is already at the requested version";
-    if (json_object_get(body, "restart_pending") != NULL && !state->pending_restart)
-        return "no restart is pending";
-    return NULL;
+    const struct server_report server = { .role = state->postgres.role,
+                                          .version = state->postgres.server_version,
+                                          .pending_restart = state->pending_restart };
+    return restart_mismatch(restart, &server) == NULL;
 }
 
 struct reply api_post_restart(const struct api_state *state, const struct request *request)
 {
-    struct api_control_request control = { .kind = API_RESTART };
+    struct api_control_request control = { .kind = API_RESTART, .restart.checked = true };
     const json_t *body = request->json;
+    control.restart.postmaster_start_us = state->postgres.postmaster_start_us;
+    control.restart.if_pending = json_object_get(body, "restart_pending") != NULL;
     if (api_paused(state) && json_object_get(body, "schedule") != NULL)
         return reply_text(500, "Can't schedule restart in the paused state");
     const char *key;
     json_t *value;
     json_object_foreach ((json_t *)(uintptr_t)body, key, value) {
-        struct reply refusal = check_restart_key(request, key, &control);
+        struct reply refusal = check_restart_key(request, key, &control.restart);
         if (refusal.status != 0)
             return refusal;
     }
-    if (control.schedule[0] != '\0') {
+    if (control.restart.schedule[0] != '\0') {
         if (state->scheduled_restart != NULL)
             return reply_text(409, "Another restart is already scheduled");
         control.kind = API_RESTART_SCHEDULE;
         return (struct reply){ .control = control };
     }
-    if (api_restart_mismatch(state, body) != NULL)
+    if (!meets_restart_conditions(state, &control.restart))
         return reply_text(503, "restart conditions are not satisfied");
     if (state->running != NULL)
         return reply_textf(503, "%s already in progress", state->running);

@@ -11,6 +11,7 @@
 
 #include "base/clock.h"
 #include "base/limits.h"
+#include "sidecar/core/operations/journal.h"
 
 #define API_CONTROL_REQUESTS(X)                                                                    \
     X(NONE, "none")                                                                                \
@@ -59,10 +60,11 @@ struct api_control_request {
     char leader[LIMIT_NAME]; /* SWITCHOVER: "" when not named */
     /* SWITCHOVER: the candidate, or "" for any. MEMBER_REMOVE: the member to remove. */
     char member[LIMIT_NAME];
-    char schedule[CLOCK_ISO_MAX]; /* in iso_normalize's format; "": not scheduled */
-    int64_t timeout_ms;           /* RESTART: 0 means the default */
-    bool force;                   /* REINITIALIZE: cancel the running action */
-    bool from_leader;             /* REINITIALIZE */
+    char schedule[CLOCK_ISO_MAX]; /* SWITCHOVER: in iso_normalize's format; "": not scheduled */
+    struct restart_options restart;
+    bool async;       /* reply with the record, and do not wait for the outcome */
+    bool force;       /* REINITIALIZE: cancel the running action */
+    bool from_leader; /* REINITIALIZE */
     struct api_pooler_poll pooler;
 };
 
@@ -76,6 +78,9 @@ void api_pending_reply(struct api_pending *pending, int status, const char *body
 /* Like api_pending_reply, with an extra header such as `lsn` for POST /failsafe. */
 void api_pending_reply_header(struct api_pending *pending, int status, const char *body,
                               const char *header, const char *value);
+/* Replies with the record if `async`, and otherwise with `status` and `text`. */
+void api_pending_reply_operation(struct api_pending *pending, const struct operation *record,
+                                 bool async, int status, const char *text);
 
 typedef void api_op_fn(void *arg, const struct api_control_request *request,
                        struct api_pending *pending);

@@ -20,7 +20,8 @@ struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_
     op->kind = request->kind;
     op->body = request->body != NULL ? json_deep_copy(request->body) : NULL;
     op->failover = request->failover;
-    op->failed_at = MONO_NEVER;
+    op->async = request->async;
+    op->objections = text_new(LIMIT_LOG_LINE);
     text_copy(op->candidate, sizeof(op->candidate), request->member);
     text_copy(op->leader, sizeof(op->leader), request->leader);
     text_copy(op->schedule, sizeof(op->schedule), request->schedule);
@@ -37,7 +38,8 @@ static void op_free(struct dcs_op *op)
     *link = op->next;
     etcd_call_free(op->call);
     for (size_t i = 0; i < op->n_asked; i++)
-        http_call_free(op->asked[i]);
+        http_call_free(op->asked[i].call);
+    text_done(&op->objections);
     source_free(op->timer);
     json_decref(op->body);
     json_decref(op->value);
@@ -48,6 +50,13 @@ static void op_free(struct dcs_op *op)
 void dcs_op_end(struct dcs_op *op, int status, const char *text)
 {
     api_pending_reply(op->pending, status, text);
+    op_free(op);
+}
+
+void dcs_op_end_operation(struct dcs_op *op, const struct operation *record, int status,
+                          const char *text)
+{
+    api_pending_reply_operation(op->pending, record, op->async, status, text);
     op_free(op);
 }
 

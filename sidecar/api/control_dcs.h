@@ -9,6 +9,7 @@
 #include "settings/config.h"
 #include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
+#include "sidecar/core/machine.h"
 #include "sidecar/observe/cluster.h"
 
 struct control_dcs;
@@ -20,6 +21,8 @@ struct control_dcs_spec {
     struct http *http;           /* used to query the candidates */
     const struct http_tls *tls;  /* for the candidates' REST APIs; may be NULL */
     const struct config *config; /* used to validate new settings; replaced on reload */
+    const struct machine *machine;
+    machine_send_fn *send;
     api_state_fn *state;
     loop_fn *changed; /* requests a cycle after a write */
     /* Drops the slot that this primary created for a member, and returns false if there is none.

@@ -33,17 +33,21 @@ struct dcs_op {
     int64_t upgrade_revision, survey_revision; /* of an upgrade's keys */
 
     /* switchover and failover */
-    bool failover;
-    char candidate[LIMIT_NAME];  /* also the member to remove */
-    char leader[LIMIT_NAME];     /* as named in the request */
-    char old_leader[LIMIT_NAME]; /* the leader when /failover was written */
+    bool failover, async;
+    char candidate[LIMIT_NAME]; /* also the member to remove */
+    char leader[LIMIT_NAME];    /* as named in the request */
+    char id[OPERATION_ID_MAX];
     char schedule[CLOCK_ISO_MAX];
-    struct http_call *asked[LIMIT_MEMBERS];
+    struct candidate_query {
+        struct dcs_op *op;
+        struct http_call *call;
+        char name[LIMIT_NAME];
+    } asked[LIMIT_MEMBERS];
     size_t n_asked;
     size_t n_answered;
     bool has_good_candidate; /* at least one candidate can be promoted */
     bool leader_stalled;     /* the old leader was seen stalled during the wait */
-    struct mono failed_at;   /* since when the switchover looks failed; else MONO_NEVER */
+    struct text objections;  /* why the other candidates cannot be promoted */
 };
 
 struct control_dcs {
@@ -57,6 +61,8 @@ struct dcs_op *dcs_op_new(struct control_dcs *control, const struct api_control_
                           struct api_pending *pending);
 /* Sends the reply and frees the operation. */
 void dcs_op_end(struct dcs_op *op, int status, const char *text);
+void dcs_op_end_operation(struct dcs_op *op, const struct operation *record, int status,
+                          const char *text);
 void dcs_op_endf(struct dcs_op *op, int status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Writes a key if it is at `mod_revision`. A successful write enters the cached cluster state and

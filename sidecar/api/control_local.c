@@ -1,264 +1,149 @@
-/* Restart, reload and reinitialize requests: passes them to the cycle, and polls for a restart's
- * outcome. */
 #include "sidecar/api/control_local.h"
 
 #include <stdlib.h>
 #include <string.h>
 
 #include "base/clean.h"
-#include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "cluster/failover.h"
 #include "sidecar/api/routes.h"
 #include "json/json.h"
 
-enum {
-    LOCAL_POLL_MS = 50,
-    CHECK_MS = 5000,             /* longest wait for spec.check_restart */
-    RESTART_TIMEOUT_MS = 300000, /* used if primary_start_timeout is not positive */
-    SCHEDULE_CHECK_MS = 1000,    /* how often to check the schedule and the wall clock */
-    SCHEDULE_LATE_MS = 15000     /* skip a restart later than this (1.5 × Patroni's loop_wait) */
+enum { POLL_MS = 20, SAVE_MS = 2000 };
+
+/* A client that waits for its reply. */
+struct waiter {
+    struct waiter *next;
+    struct api_pending *pending;
+    char id[OPERATION_ID_MAX];
+    bool async;
+    int status; /* with `text`, sent once the record is saved; 0: wait for a restart's outcome */
+    const char *text;
+    struct mono since;
 };
 
 struct control_local {
     struct control_local_spec spec;
-    /* The restart in progress. `pending` is NULL if no client waits for it. */
-    struct api_pending *pending;
-    int64_t old_start_us;
-    int64_t restart_timeout_ms;
-    struct mono until;
+    struct waiter *waiters;
     struct source *poll;
-    /* The check that precedes it. */
-    struct source *check;
-    struct mono requested_at;
-    int64_t requested_timeout_ms;
-    /* The scheduled restart. */
-    json_t *schedule; /* NULL: none */
-    char *schedule_text;
-    struct wall due;
-    int64_t schedule_timeout_ms;
-    int64_t schedule_start_us; /* start time of the postmaster to be restarted */
-    struct source *schedule_timer;
+    struct text schedule;
 };
 
-static const struct api_state *get_api_state(const struct control_local *local)
+static const struct journal_entry *pending_restart(const struct control_local *local,
+                                                   bool scheduled)
 {
-    return local->spec.state(local->spec.arg);
+    return journal_pending(&local->spec.machine->journal, OPERATION_RESTART, scheduled);
 }
 
-static void request_cycle(const struct control_local *local)
+/* Patroni's reply for a restart that has ended. */
+static const char *restart_reply(const struct api_state *state, const struct journal_entry *entry)
 {
-    if (local->spec.changed != NULL)
-        local->spec.changed(local->spec.arg);
+    enum operation_outcome outcome = entry->record.outcome;
+    if (outcome == OPERATION_SUCCEEDED || entry->stage == ENTRY_CHECKING)
+        return entry->record.reason;
+    if (outcome == OPERATION_EXPIRED && state->postgres.state == MEMBER_STARTING)
+        return "postgres is still starting";
+    if (state->postgres.state == MEMBER_RUNNING &&
+        alarm_active(&state->alarms, ALARM_CONFIG_REJECTED))
+        return "restart failed: running with the last working configuration";
+    return "restart failed";
 }
 
-/* ---- restart --------------------------------------------------------------------------------- */
-
-static void end_restart(struct control_local *local, int status, const char *text)
+static bool try_reply(const struct control_local_spec *spec, const struct waiter *waiter)
 {
-    struct api_pending *pending = take(local->pending);
-    source_disarm(local->poll);
-    if (pending != NULL)
-        api_pending_reply(pending, status, text);
+    const struct journal_entry *entry = journal_find(&spec->machine->journal, waiter->id);
+    if (entry == NULL) {
+        api_pending_reply(waiter->pending, 503, "status unknown");
+    } else if (waiter->async || waiter->status != 0) {
+        if (!spec->save(spec->arg) && mono_diff(loop_now(spec->loop), waiter->since) < SAVE_MS)
+            return false;
+        api_pending_reply_operation(waiter->pending, &entry->record, waiter->async, waiter->status,
+                                    waiter->text);
+    } else {
+        if (entry->record.outcome == OPERATION_PENDING)
+            return false;
+        api_pending_reply_operation(waiter->pending, &entry->record, false,
+                                    entry->record.outcome == OPERATION_SUCCEEDED ? 200 : 503,
+                                    restart_reply(spec->state(spec->arg), entry));
+    }
+    return true;
 }
 
-static bool is_failed_state(enum member_state state)
-{
-    return state == MEMBER_START_FAILED || state == MEMBER_RESTART_FAILED ||
-           state == MEMBER_STOP_FAILED;
-}
-
-/* True during a restart's checkpoint and shutdown, which the timeout excludes, as in Patroni. */
-static bool is_shutting_down(const struct api_state *state)
-{
-    enum member_state postgres = state->postgres.state;
-    return postgres == MEMBER_STOPPING || (postgres == MEMBER_RUNNING && state->running != NULL);
-}
-
-static void poll_restart_outcome(void *arg)
+static void reply_to_waiters(void *arg)
 {
     struct control_local *local = arg;
-    const struct api_state *state = get_api_state(local);
-    const struct api_postgres *pg = &state->postgres;
-    bool new_postmaster =
-        pg->postmaster_start_us != 0 && pg->postmaster_start_us != local->old_start_us;
-    if (!new_postmaster && is_shutting_down(state))
-        local->until = mono_add(loop_now(local->spec.loop), local->restart_timeout_ms);
-    bool up = new_postmaster && pg->queryable && pg->state == MEMBER_RUNNING;
-    if (up && alarm_active(&state->alarms, ALARM_CONFIG_REJECTED))
-        end_restart(local, 503, "restart failed: running with the last working configuration");
-    else if (up)
-        end_restart(local, 200, "restarted successfully");
-    else if (!local->spec.requests->restart && is_failed_state(pg->state))
-        end_restart(local, 503, "restart failed");
-    else if (!mono_before(loop_now(local->spec.loop), local->until))
-        end_restart(local, 503,
-                    pg->state == MEMBER_STARTING ? "postgres is still starting" : "restart failed");
-    else
-        source_arm_in(local->poll, LOCAL_POLL_MS);
-}
-
-/* Requests a restart. `timeout_ms` limits both the client's wait and the time before a slowly
- * starting primary is replaced; 0 selects the default. */
-static void start_restart(struct control_local *local, int64_t timeout_ms)
-{
-    const struct api_state *state = get_api_state(local);
-    local->old_start_us = state->postgres.postmaster_start_us;
-    int64_t limit_ms = timeout_ms;
-    if (limit_ms <= 0 && state->view != NULL)
-        limit_ms = state->view->policy.primary_start_timeout_ms;
-    local->restart_timeout_ms = limit_ms > 0 ? limit_ms : RESTART_TIMEOUT_MS;
-    local->until = mono_add(loop_now(local->spec.loop), local->restart_timeout_ms);
-    source_arm_in(local->poll, LOCAL_POLL_MS);
-    local->spec.send(local->spec.arg,
-                     &(struct machine_event){ MACHINE_RESTART, .restart = { timeout_ms } });
-}
-
-static void restart_when_checked(void *arg)
-{
-    struct control_local *local = arg;
-    const char *error = local->spec.check_restart != NULL
-                            ? local->spec.check_restart(local->spec.arg, local->requested_at)
-                            : "";
-    if (error == NULL && mono_diff(loop_now(local->spec.loop), local->requested_at) < CHECK_MS) {
-        source_arm_in(local->check, LOCAL_POLL_MS);
-        return;
+    for (struct waiter **link = &local->waiters; *link != NULL;) {
+        struct waiter *waiter = *link;
+        if (try_reply(&local->spec, waiter)) {
+            *link = waiter->next;
+            free(waiter);
+        } else {
+            link = &waiter->next;
+        }
     }
-    source_disarm(local->check);
-    if (error == NULL)
-        error = get_api_state(local)->postgres.ssl_error;
-    if (error == NULL || error[0] == '\0') {
-        start_restart(local, local->requested_timeout_ms);
-        return;
-    }
-    auto_text struct text refusal = text_newf(
-        LIMIT_LOG_LINE,
-        "restart refused, because PostgreSQL could not start again: %s. Correct the ssl parameters or the file",
-        error);
-    log_warn("rest: %s", text_str(&refusal));
-    end_restart(local, 503, text_str(&refusal));
-    request_cycle(local);
+    if (local->waiters != NULL)
+        source_arm_in(local->poll, POLL_MS);
 }
 
-static void check_and_restart(struct control_local *local, int64_t timeout_ms)
+/* Passes a request to the machine, and replies as `reply` says. */
+static void submit(struct control_local *local, struct machine_event event, struct waiter reply)
 {
-    source_disarm(local->poll);
-    local->requested_at = loop_now(local->spec.loop);
-    local->requested_timeout_ms = timeout_ms;
-    restart_when_checked(local);
+    event.at = loop_now(local->spec.loop);
+    local->spec.send(local->spec.arg, &event);
+    struct waiter *waiter = mem_struct(struct waiter);
+    *waiter = reply;
+    (void)text_copy(waiter->id, sizeof(waiter->id), machine_last_request(local->spec.machine)->id);
+    waiter->since = event.at;
+    waiter->next = local->waiters;
+    local->waiters = waiter;
+    source_arm_in(local->poll, 1);
 }
 
 static void run_restart(void *arg, const struct api_control_request *request,
                         struct api_pending *pending)
 {
     struct control_local *local = arg;
-    if (local->pending != NULL || local->spec.requests->restart) {
+    bool scheduled = request->kind == API_RESTART_SCHEDULE;
+    if (!scheduled && pending_restart(local, false) != NULL) {
         api_pending_reply(pending, 503, "restart already in progress");
         return;
     }
-    local->pending = pending;
-    check_and_restart(local, request->timeout_ms);
-}
-
-/* ---- scheduled restart ----------------------------------------------------------------------- */
-
-static void clear_schedule(struct control_local *local)
-{
-    json_decref(take(local->schedule));
-    free(take(local->schedule_text));
-    source_disarm(local->schedule_timer);
-}
-
-/* True if PostgreSQL has restarted since the restart was scheduled. An unknown start time does not
- * count as a change. */
-static bool schedule_is_outdated(const struct control_local *local, const struct api_state *state)
-{
-    int64_t start_us = state->postgres.postmaster_start_us;
-    return start_us != 0 && local->schedule_start_us != 0 && start_us != local->schedule_start_us;
-}
-
-/* Returns why the scheduled restart must be skipped, or NULL if it should run. */
-static const char *reason_to_skip_restart(const struct control_local *local,
-                                          const struct api_state *state)
-{
-    if (schedule_is_outdated(local, state))
-        return "PostgreSQL was restarted after it was scheduled";
-    if (clock_wall().ms - local->due.ms > SCHEDULE_LATE_MS)
-        return "the scheduled time was missed";
-    if (api_paused(state))
-        return "the cluster is paused";
-    return api_restart_mismatch(state, local->schedule);
-}
-
-static void on_schedule_timer(void *arg)
-{
-    struct control_local *local = arg;
-    const struct api_state *state = get_api_state(local);
-    int64_t left_ms = local->due.ms - clock_wall().ms;
-    if (left_ms > 0 && !schedule_is_outdated(local, state)) {
-        source_arm_in(local->schedule_timer,
-                      left_ms < SCHEDULE_CHECK_MS ? left_ms : SCHEDULE_CHECK_MS);
-        return;
-    }
-    const char *reason = reason_to_skip_restart(local, state);
-    clear_schedule(local);
-    if (reason != NULL) {
-        log_info("rest: scheduled restart canceled: %s", reason);
-        request_cycle(local); /* removes the schedule from the member key */
-        return;
-    }
-    log_info("rest: scheduled restart is due; restarting PostgreSQL");
-    check_and_restart(local, local->schedule_timeout_ms);
-}
-
-static void run_schedule_restart(void *arg, const struct api_control_request *request,
-                                 struct api_pending *pending)
-{
-    struct control_local *local = arg;
-    if (local->schedule != NULL) {
-        api_pending_reply(pending, 409, "Another restart is already scheduled");
-        return;
-    }
-    const struct api_state *state = get_api_state(local);
-    char started[STATUS_TIME_MAX];
-    local->schedule = json_deep_copy(request->body);
-    json_object_set_new(local->schedule, "schedule", json_string(request->schedule));
-    if (request->timeout_ms > 0)
-        json_object_set_new(local->schedule, "timeout", json_integer(request->timeout_ms / 1000));
-    local->schedule_timeout_ms = request->timeout_ms;
-    local->schedule_start_us = state->postgres.postmaster_start_us;
-    json_object_set_new(local->schedule, "postmaster_start_time",
-                        json_string(status_format_time(local->schedule_start_us, started)));
-    struct text text = text_new(LIMIT_HTTP_BODY);
-    json_write(&text, local->schedule);
-    local->schedule_text = text_take(&text);
-    (void)iso_parse(request->schedule, &local->due);
-    source_arm_in(local->schedule_timer, 1);
-    request_cycle(local);
-    api_pending_reply(pending, 202, "Restart scheduled");
+    submit(local, (struct machine_event){ MACHINE_RESTART, .restart = request->restart },
+           (struct waiter){ .pending = pending,
+                            .async = request->async,
+                            .status = scheduled ? 202 : 0,
+                            .text = "Restart scheduled" });
 }
 
 static void run_cancel_scheduled_restart(void *arg, const struct api_control_request *request,
                                          struct api_pending *pending)
 {
-    struct control_local *local = arg;
     (void)request;
-    if (local->schedule == NULL) {
-        api_pending_reply(pending, 404, "no restarts are scheduled");
-        return;
-    }
-    clear_schedule(local);
-    request_cycle(local);
-    api_pending_reply(pending, 200, "scheduled restart deleted");
+    submit(
+        arg, (struct machine_event){ .kind = MACHINE_CANCEL_RESTART },
+        (struct waiter){ .pending = pending, .status = 200, .text = "scheduled restart deleted" });
 }
 
-const char *control_local_scheduled_restart(const struct control_local *local)
+const char *control_local_scheduled_restart(struct control_local *local)
 {
-    return local->schedule_text;
+    const struct journal_entry *entry = pending_restart(local, true);
+    if (entry == NULL)
+        return NULL;
+    const struct restart_options *restart = &entry->restart;
+    char started[STATUS_TIME_MAX];
+    auto_json json_t *json = json_pack("{s:s}", "schedule", restart->schedule);
+    json_set_nonempty(json, "role", restart->role);
+    json_set_nonempty(json, "postgres_version", restart->below_version);
+    if (restart->if_pending)
+        json_object_set_new(json, "restart_pending", json_true());
+    if (restart->timeout_ms > 0)
+        json_object_set_new(json, "timeout", json_integer(restart->timeout_ms / 1000));
+    json_set_nonempty(json, "postmaster_start_time",
+                      status_format_time(restart->postmaster_start_us, started));
+    text_clear(&local->schedule);
+    json_write(&local->schedule, json);
+    return text_str(&local->schedule);
 }
-
-/* ---- reload, reinitialize -------------------------------------------------------------------- */
 
 static void run_reload(void *arg, const struct api_control_request *request,
                        struct api_pending *pending)
@@ -275,40 +160,39 @@ static void run_reinitialize(void *arg, const struct api_control_request *reques
                              struct api_pending *pending)
 {
     struct control_local *local = arg;
-    (void)request;
-    if (local->spec.requests->reinit && !request->force) {
+    if (local->spec.machine->view->requests.reinit && !request->force) {
         api_pending_reply(pending, 503, "reinitialize already in progress");
         return;
     }
-    local->spec.send(local->spec.arg,
-                     &(struct machine_event){ MACHINE_REINIT, .reinit = { request->from_leader } });
-    api_pending_reply(pending, 200, "reinitialize started");
+    submit(local, (struct machine_event){ MACHINE_REINIT, .reinit = { request->from_leader } },
+           (struct waiter){ .pending = pending,
+                            .async = request->async,
+                            .status = 200,
+                            .text = "reinitialize started" });
 }
 
 static void run_accept_loss(void *arg, const struct api_control_request *request,
                             struct api_pending *pending)
 {
     struct control_local *local = arg;
-    (void)request;
-    if (!local->spec.requests->accept_loss)
+    if (!local->spec.machine->view->requests.accept_loss)
         log_warn("promotion: an administrator accepted the loss of WAL that has not arrived");
-    local->spec.send(local->spec.arg, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
-    api_pending_reply(pending, 200, "the promotion waits for no further WAL");
+    submit(local, (struct machine_event){ .kind = MACHINE_ACCEPT_LOSS },
+           (struct waiter){ .pending = pending,
+                            .async = request->async,
+                            .status = 200,
+                            .text = "the promotion waits for no further WAL" });
 }
-
-/* ---- construction ---------------------------------------------------------------------------- */
 
 struct control_local *control_local_new(const struct control_local_spec *spec,
                                         struct api_control *control)
 {
     struct control_local *local = mem_struct(struct control_local);
     local->spec = *spec;
-    local->poll = loop_timer(spec->loop, poll_restart_outcome, local);
-    local->check = loop_timer(spec->loop, restart_when_checked, local);
-    local->schedule_timer = loop_timer(spec->loop, on_schedule_timer, local);
+    local->poll = loop_timer(spec->loop, reply_to_waiters, local);
+    local->schedule = text_new(LIMIT_LOG_LINE);
     control->ops[API_RESTART] = (struct api_op){ .run = run_restart, .arg = local };
-    control->ops[API_RESTART_SCHEDULE] =
-        (struct api_op){ .run = run_schedule_restart, .arg = local };
+    control->ops[API_RESTART_SCHEDULE] = control->ops[API_RESTART];
     control->ops[API_RESTART_CANCEL] =
         (struct api_op){ .run = run_cancel_scheduled_restart, .arg = local };
     control->ops[API_ACCEPT_LOSS] = (struct api_op){ .run = run_accept_loss, .arg = local };
@@ -321,10 +205,13 @@ struct control_local *control_local_free(struct control_local *local)
 {
     if (local == NULL)
         return NULL;
-    clear_schedule(local);
+    while (local->waiters != NULL) {
+        struct waiter *next = local->waiters->next;
+        free(local->waiters);
+        local->waiters = next;
+    }
     source_free(local->poll);
-    source_free(local->check);
-    source_free(local->schedule_timer);
+    text_done(&local->schedule);
     free(local);
     return NULL;
 }

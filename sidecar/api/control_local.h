@@ -1,7 +1,7 @@
 #pragma once
 /* Control requests that this member executes through its own cycle: restart (immediate or
  * scheduled), reload, reinitialize and accept-loss. Each becomes an event for the state machine.
- * The outcome of a restart is polled from the API state until it is known or times out. */
+ * The reply waits until the operation's record is saved or, for a restart, has its outcome. */
 #include "loop/loop.h"
 #include "sidecar/api/control.h"
 #include "sidecar/api/server.h"
@@ -11,15 +11,12 @@ struct control_local;
 
 struct control_local_spec {
     struct loop *loop;
-    const struct admin_requests *requests; /* the pending administrator's requests */
+    const struct machine *machine;
     machine_send_fn *send;
     api_state_fn *state;
-    loop_fn *changed; /* requests a cycle after the scheduled restart has changed */
-    loop_fn *reload;  /* rereads the configuration for POST /reload, as SIGHUP does; may be NULL */
-    /* Returns why PostgreSQL could not start again, or "", from a check that is not older than
-     * `since`; NULL while that runs. May be NULL. */
-    const char *(*check_restart)(void *arg, struct mono since);
-    void *arg; /* passed to the callbacks */
+    loop_fn *reload; /* rereads the configuration for POST /reload, as SIGHUP does; may be NULL */
+    bool (*save)(void *arg); /* saves the journal; false while that is in progress */
+    void *arg;               /* passed to the callbacks */
 };
 
 struct control_local *control_local_new(const struct control_local_spec *spec,
@@ -29,4 +26,4 @@ struct control_local *control_local_free(struct control_local *local);
 
 /* The scheduled restart as JSON, for api_state.scheduled_restart and the member key; NULL: none.
  * Valid until control returns to the loop. */
-const char *control_local_scheduled_restart(const struct control_local *local);
+const char *control_local_scheduled_restart(struct control_local *local);

@@ -25,45 +25,11 @@ static const struct api_state *get_api_state(const struct dcs_op *op)
 
 /* ---- waiting for the outcome ---- */
 
-static void end_with_success(struct dcs_op *op, const char *leader)
-{
-    if (op->candidate[0] == '\0' || strcmp(op->candidate, leader) == 0)
-        dcs_op_endf(op, 200, "Successfully %s over to \"%s\"", op->failover ? "failed" : "switched",
-                    leader);
-    else
-        dcs_op_endf(op, 200, "%s over to \"%s\" instead of \"%s\"",
-                    op->failover ? "Failed" : "Switched", leader, op->candidate);
-}
-
-/* True once /failover has been gone for a second while the old leader still leads. The delay allows
- * for lag in this member's view. */
-static bool switchover_looks_failed(struct dcs_op *op, const struct dcs_view *dcs, struct mono now)
-{
-    if (dcs->failover.exists || !dcs->leader_exists) {
-        op->failed_at = MONO_NEVER;
-        return false;
-    }
-    if (op->failed_at.ms == MONO_NEVER.ms)
-        op->failed_at = now;
-    return mono_diff(now, op->failed_at) >= 1000;
-}
-
-/* True if the leader's server runs as a primary or, in a standby cluster, as the standby leader. */
-static bool leader_has_taken_over(const struct api_state *state)
-{
-    const struct peer *peer = view_peer(state->view, state->view->dcs.leader);
-    bool self = strcmp(state->view->dcs.leader, state->name) == 0;
-    if (!self && peer == NULL)
-        return false;
-    enum member_role role = self ? state->postgres.role : peer->member.role;
-    return (self ? state->postgres.state : peer->member.state) == MEMBER_RUNNING &&
-           (role == MEMBER_ROLE_PRIMARY || role == MEMBER_ROLE_STANDBY_LEADER);
-}
-
 /* Waits up to 3 ttl for a stalled leader, whose lease must expire if it cannot be killed (G1). */
-static void extend_wait_for_stall(struct dcs_op *op, const struct view *view, struct mono now)
+static void extend_wait_for_stall(struct dcs_op *op, const struct view *view,
+                                  const char *old_leader, struct mono now)
 {
-    const struct peer *leader = view_peer(view, op->old_leader);
+    const struct peer *leader = view_peer(view, old_leader);
     if (op->leader_stalled ||
         !(leader != NULL ? leader->member.stalled : stall_leader_is_stalled(view)))
         return;
@@ -71,39 +37,41 @@ static void extend_wait_for_stall(struct dcs_op *op, const struct view *view, st
     op->until = mono_max(op->until, mono_add(now, 3 * view->policy.ttl_ms));
 }
 
+static void end_without_new_leader(struct dcs_op *op, const struct operation *record)
+{
+    const struct dcs_view *dcs = &op->dcs->spec.machine->view->dcs;
+    bool pending = record->outcome == OPERATION_PENDING;
+    auto_text struct text text =
+        text_newf(LIMIT_LOG_LINE, "%s %s", action_title(op), pending ? "status unknown" : "failed");
+    if (pending && dcs->leader_exists && strcmp(dcs->leader, record->old_leader) != 0)
+        text_addf(&text,
+                  ": \"%s\" has the leader key but accepts no writes yet; run \"pgvigilctl list\" "
+                  "to follow its promotion",
+                  dcs->leader);
+    dcs_op_end_operation(op, record, 503, text_str(&text));
+}
+
 static void poll_switchover_outcome(void *arg)
 {
     struct dcs_op *op = arg;
-    const struct api_state *state = get_api_state(op);
+    const struct machine *machine = op->dcs->spec.machine;
+    const struct journal_entry *entry = journal_find(&machine->journal, op->id);
     struct mono now = loop_now(op->dcs->spec.loop);
-    if (state->view != NULL) {
-        const struct dcs_view *dcs = &state->view->dcs;
-        bool moved = dcs->leader_exists && strcmp(dcs->leader, op->old_leader) != 0;
-        /* The checkpoint before a handover can take minutes; its steps have their own deadlines. */
-        if (text_equal(state->running, action_name(ACT_HANDOVER)))
-            op->until = mono_max(op->until, mono_add(now, state->view->policy.ttl_ms));
-        extend_wait_for_stall(op, state->view, now);
-        if (moved && leader_has_taken_over(state)) {
-            end_with_success(op, dcs->leader);
-            return;
-        }
-        if (moved && !mono_before(now, op->until)) {
-            dcs_op_endf(op, 503,
-                        "%s status unknown: \"%s\" has the leader key but accepts no writes yet; "
-                        "run \"pgvigilctl list\" to follow its promotion",
-                        action_title(op), dcs->leader);
-            return;
-        }
-        if (!moved && switchover_looks_failed(op, dcs, now)) {
-            dcs_op_endf(op, 503, "%s failed", action_title(op));
-            return;
-        }
-    }
-    if (!mono_before(now, op->until)) {
+    if (entry == NULL) {
         dcs_op_endf(op, 503, "%s status unknown", action_title(op));
         return;
     }
-    source_arm_in(op->timer, POLL_MS);
+    const struct operation *record = &entry->record;
+    /* The checkpoint before a handover can take minutes; its steps have their own deadlines. */
+    if (run_current_action(&machine->run) == ACT_HANDOVER)
+        op->until = mono_max(op->until, mono_add(now, machine->view->policy.ttl_ms));
+    extend_wait_for_stall(op, machine->view, record->old_leader, now);
+    if (record->new_leader[0] != '\0')
+        dcs_op_end_operation(op, record, 200, record->reason);
+    else if (record->outcome != OPERATION_PENDING || !mono_before(now, op->until))
+        end_without_new_leader(op, record);
+    else
+        source_arm_in(op->timer, POLL_MS);
 }
 
 /* Returns how long to wait for the outcome: 2 × max(10 s, loop_wait), as in Patroni. */
@@ -116,18 +84,36 @@ static int64_t outcome_timeout_ms(const struct api_state *state)
 
 /* ---- writing the key ------------------------------------------------------------------------- */
 
+/* Passes the request to the machine: written at `revision`, or else refused. */
+static const struct operation *record_request(const struct dcs_op *op, int64_t revision,
+                                              const char *refusal)
+{
+    const struct control_dcs_spec *spec = &op->dcs->spec;
+    struct wall at = { 0 };
+    struct failover_request request = { .mod_revision = revision,
+                                        .scheduled = iso_parse(op->schedule, &at) == ISO_OK };
+    request.scheduled_at_ms = at.ms;
+    text_copy(request.leader, sizeof(request.leader), op->leader);
+    text_copy(request.candidate, sizeof(request.candidate), op->candidate);
+    spec->send(spec->arg,
+               &(struct machine_event){ MACHINE_SWITCHOVER, .switchover = { &request, refusal },
+                                        .at = loop_now(spec->loop) });
+    return machine_last_request(spec->machine);
+}
+
 static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome *outcome,
                                     bool applied)
 {
-    (void)outcome;
     if (!applied) {
         dcs_op_end(op, 503, "failed to write failover key into DCS");
         return;
     }
-    if (op->schedule[0] != '\0') {
-        dcs_op_endf(op, 202, "%s scheduled", action_title(op));
+    const struct operation *record = record_request(op, outcome->header.revision, NULL);
+    if (op->schedule[0] != '\0' || op->async) {
+        dcs_op_end_operation(op, record, 202, "Switchover scheduled");
         return;
     }
+    text_copy(op->id, sizeof(op->id), record->id);
     op->until = mono_add(loop_now(op->dcs->spec.loop), outcome_timeout_ms(get_api_state(op)));
     op->timer = loop_timer(op->dcs->spec.loop, poll_switchover_outcome, op);
     source_arm_in(op->timer, POLL_MS);
@@ -135,9 +121,6 @@ static void on_failover_key_written(struct dcs_op *op, const struct etcd_outcome
 
 static void write_failover_key(struct dcs_op *op)
 {
-    const struct api_state *state = get_api_state(op);
-    if (state->view != NULL && state->view->dcs.leader_exists)
-        text_copy(op->old_leader, sizeof(op->old_leader), state->view->dcs.leader);
     struct failover failover = { .exists = true, .scheduled = op->schedule[0] != '\0' };
     text_copy(failover.leader, sizeof(failover.leader), op->leader);
     text_copy(failover.candidate, sizeof(failover.candidate), op->candidate);
@@ -152,34 +135,48 @@ static void write_failover_key(struct dcs_op *op)
 
 /* ---- asking the candidates ------------------------------------------------------------------- */
 
-/* True if the candidate is reachable and running, and nothing forbids its promotion. */
-static bool can_be_promoted(const struct http_result *result)
+/* Returns why the candidate with this status cannot be promoted, or NULL. */
+static const char *objection_to_candidate(const json_t *status)
 {
     struct tags tags;
-    auto_json json_t *body = NULL;
-    if (result->code != ERR_OK || result->status != 200 ||
-        json_parse(result->body, result->body_len, "candidate", &body, NULL) != ERR_OK)
-        return false;
-    if (json_object_get(body, "xlog") == NULL ||
-        tags_from_json(json_object_get(body, "tags"), &tags, NULL) != ERR_OK || tags.nofailover)
-        return false;
+    if (status == NULL)
+        return "does not answer";
+    if (json_object_get(status, "xlog") == NULL)
+        return "is not running PostgreSQL";
+    if (json_true_at(status, "watchdog_failed"))
+        return "has no working watchdog";
     /* Without a leader, an administrator may accept the loss. */
-    if (json_true_at(body, "replay_stalled") && !json_true_at(body, "cluster_unlocked"))
-        return false;
-    return !json_true_at(body, "watchdog_failed");
+    if (json_true_at(status, "replay_stalled") && !json_true_at(status, "cluster_unlocked"))
+        return "has stopped replaying WAL";
+    if (tags_from_json(json_object_get(status, "tags"), &tags, NULL) != ERR_OK || tags.nofailover)
+        return "is tagged nofailover";
+    return NULL;
 }
 
 static void end_without_candidate(struct dcs_op *op)
 {
-    dcs_op_endf(op, 412, "%s is not possible: no good candidates have been found",
-                op->failover ? "failover" : "switchover");
+    const char *action = op->failover ? "failover" : "switchover";
+    auto_text struct text reply =
+        text_newf(LIMIT_LOG_LINE, "%s is not possible: no good candidates have been found", action);
+    auto_text struct text reason =
+        text_newf(LIMIT_LOG_LINE, "%s is not possible: %s", action,
+                  op->n_asked > 0 ? text_str(&op->objections) : "no candidate has a REST address");
+    dcs_op_end_operation(op, record_request(op, 0, text_str(&reason)), 412, text_str(&reply));
 }
 
 static void on_candidate_status(void *arg, const struct http_result *result)
 {
-    struct dcs_op *op = arg;
+    const struct candidate_query *query = arg;
+    struct dcs_op *op = query->op;
+    auto_json json_t *status = result->code == ERR_OK && result->status == 200
+                                   ? json_parse_or_null(result->body, result->body_len)
+                                   : NULL;
+    const char *objection = objection_to_candidate(status);
     op->n_answered++;
-    if (!op->has_good_candidate && can_be_promoted(result)) {
+    if (objection != NULL)
+        text_addf(&op->objections, "%s%s %s", op->objections.len > 0 ? "; " : "", query->name,
+                  objection);
+    if (!op->has_good_candidate && objection == NULL) {
         op->has_good_candidate = true;
         write_failover_key(op);
     } else if (!op->has_good_candidate && op->n_answered == op->n_asked) {
@@ -208,9 +205,12 @@ static void query_candidates(struct dcs_op *op)
         const struct http_request request = { .url = json_string_at(member, "api_url"),
                                               .timeout_ms = PEER_TIMEOUT_MS,
                                               .tls = op->dcs->spec.tls };
-        if (request.url != NULL && is_candidate(op, state, key->name))
-            op->asked[op->n_asked++] =
-                http_start(op->dcs->spec.http, &request, on_candidate_status, op);
+        if (request.url == NULL || !is_candidate(op, state, key->name))
+            continue;
+        struct candidate_query *query = &op->asked[op->n_asked++];
+        query->op = op;
+        text_copy(query->name, sizeof(query->name), key->name);
+        query->call = http_start(op->dcs->spec.http, &request, on_candidate_status, query);
     }
 }
 

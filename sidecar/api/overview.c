@@ -7,6 +7,7 @@
 #include "cluster/archive_json.h"
 #include "cluster/roster_json.h"
 #include "sidecar/api/details.h"
+#include "sidecar/api/routes.h"
 #include "json/json.h"
 
 /* The overview needs no authentication, so clients share one set of requests to the members and its
@@ -73,9 +74,9 @@ static void build_overview_response(struct overview *overview)
         json_t *status = json_object_get(json_array_get(roster, i), "status");
         (void)json_object_del(json_object_get(status, "details"), "members");
     }
-    auto_json json_t *body =
-        json_pack("{s:s,s:s,s:o,s:o}", "scope", state->scope, "member", state->name, "members",
-                  roster, "history", recent_history(state->dcs.history));
+    auto_json json_t *body = json_pack(
+        "{s:s,s:s,s:o,s:o,s:o}", "scope", state->scope, "member", state->name, "members", roster,
+        "history", recent_history(state->dcs.history), "operations", api_list_operations(state));
     text_clear(&overview->result);
     json_write_python(&overview->result, body);
     overview->result_at = clock_mono();

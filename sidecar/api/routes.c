@@ -37,6 +37,7 @@ static const struct {
     { METHOD(POST),
       REST_FAILSAFE,
       { ROUTE_NO_MEMBERS, BODY_REQUIRED, .handler = api_post_failsafe } },
+    { METHOD(GET), REST_OPERATIONS, { .handler = api_get_operations } },
     { METHOD(GET), REST_BACKUP, { ROUTE_CHECKED, .handler = api_get_backup } },
     { METHOD(POST), REST_BACKUP, { ROUTE_CHECKED, BODY_OPTIONAL, .handler = api_post_backup } },
     { METHOD(POST), REST_WAL, { ROUTE_CHECKED, BODY_REQUIRED, .control = API_UNSENT_WAL } },
@@ -120,5 +121,6 @@ struct reply route_answer(const struct api_state *state, const struct request *r
     }
     reply.control_body = body;
     reply.control.body = body;
+    reply.control.async = text_equal(request_arg(request, "async"), "1");
     return reply;
 }

@@ -132,6 +132,10 @@ json_t *status_pgvigil_json(const struct api_state *state, struct mono now);
 enum { STATUS_TIME_MAX = 40 };
 const char *status_format_time(int64_t us, char buffer[STATUS_TIME_MAX]);
 
+/* operations.c */
+api_handler_fn api_get_operations;
+json_t *api_list_operations(const struct api_state *state); /* a new reference */
+
 /* page.c */
 api_handler_fn api_page;
 void page_add_headers(struct text *to);
@@ -141,9 +145,6 @@ api_handler_fn api_metrics;
 
 /* control.c: these handlers only validate; control.h describes how the requests are executed. */
 api_handler_fn api_post_restart;
-/* Returns why the conditions in a restart request do not match the running server, or NULL if they
- * match. */
-const char *api_restart_mismatch(const struct api_state *state, const json_t *body);
 api_handler_fn api_delete_restart;
 api_handler_fn api_post_reinitialize;
 api_handler_fn api_post_switchover;

@@ -88,6 +88,12 @@ struct api_etcd {
     const char *warning;     /* a problem that needs an administrator (E4, E5); NULL: none */
 };
 
+/* The records of operations, which are collected only on demand. */
+struct api_operations {
+    json_t *(*list)(void *arg); /* returns a new array; may be NULL */
+    void *arg;
+};
+
 struct api_state {
     const char *scope;               /* never NULL */
     const char *name;                /* never NULL */
@@ -99,6 +105,7 @@ struct api_state {
     struct api_postgres postgres;
     struct api_dcs dcs;
     struct api_etcd etcd;
+    struct api_operations operations;
     struct storage_usage storage;
     json_t *certificates; /* path to expiry, in seconds since 1970; may be NULL */
     json_t *backup;       /* the body of GET /pgvigil/backup; NULL: backups are not enabled */

@@ -9,9 +9,12 @@
 #include "sidecar/core/health/damage.h"
 #include "sidecar/core/health/replay_stall.h"
 #include "sidecar/core/health/stall.h"
+#include "sidecar/core/operations/operations.h"
 #include "sidecar/core/operations/pause.h"
 #include "sidecar/core/operations/promotion.h"
 #include "sidecar/core/operations/reinit.h"
+#include "sidecar/core/operations/restart.h"
+#include "sidecar/core/operations/switchover.h"
 #include "sidecar/core/plan/gate.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rejoin/cascade.h"
@@ -36,6 +39,7 @@ void machine_init(struct machine *machine, struct view *view, struct mono now,
     memset(machine, 0, sizeof(*machine));
     view->memory.started_at = now;
     machine->view = view;
+    machine->journal.now = now;
     machine->decision = (struct decision){ .action = ACT_WAIT, .rule = "starting" };
     machine->guard.silent_since = MONO_NEVER;
     machine->wall_offset_ms = wall_offset_ms;
@@ -173,13 +177,6 @@ static void schedule_plan_retry(struct retry *retry, enum action action, struct 
     *retry = (struct retry){ action, pause_ms, mono_add(now, pause_ms) };
 }
 
-/* Starting a server that is down also fulfills a restart request. */
-static bool satisfies_restart_request(const struct ended *end)
-{
-    return end->action == ACT_RESTART || end->action == ACT_START_PRIMARY ||
-           end->action == ACT_START_STANDBY || end->kind == STEP_START_PRIMARY;
-}
-
 static void record_plan_success(struct view *view, enum action action)
 {
     pause_note_plan_success(view, action);
@@ -229,8 +226,7 @@ static void handle_plan_end(struct machine *machine, struct effects *effects)
     }
     if (end->plan == OUTCOME_FAILED)
         schedule_plan_retry(&machine->retry, end->action, view->now);
-    if (end->plan != OUTCOME_INTERRUPTED && satisfies_restart_request(end))
-        view->requests.restart = false;
+    restart_note_plan_end(view, end);
     if (end->plan != OUTCOME_INTERRUPTED && end->action == ACT_REWIND)
         record_rewind_result(view, end);
     record_resumption_result(view, end);
@@ -298,8 +294,10 @@ static void advance_plan(struct machine *machine, struct effects *effects)
         run_begin(run, machine->view, effects);
     if (effects->ended.kind == STEP_FETCH_WAL && effects->ended.step == OUTCOME_COMPLETED)
         machine->view->memory.rewinder[0] = '\0';
-    if (effects->ended.step != OUTCOME_NONE)
+    if (effects->ended.step != OUTCOME_NONE) {
         reinit_note_step(machine->view, &run->plan.steps[run->at], effects);
+        operations_note_step(&machine->journal, &effects->ended);
+    }
     if (effects->ended.plan != OUTCOME_NONE)
         handle_plan_end(machine, effects);
     if (is_handing_over(run))
@@ -346,7 +344,60 @@ struct cycle_timing machine_next_cycle_timing(const struct machine *machine)
                        lease_demote_threshold_ms(&view->lease, view->policy.cpu_limited);
     if (view_is_primary(view) && spare_ms >= 0)
         schedule_no_later_than(&timing, spare_ms + 1);
+    schedule_no_later_than(&timing, operations_due_in_ms(&machine->journal));
     return timing;
+}
+
+/* --- operations --- */
+
+static void set_journal_time(struct machine *machine, struct mono at)
+{
+    struct journal *journal = &machine->journal;
+    journal->now = mono_max(journal->now, mono_max(machine->view->now, at));
+    journal->wall.ms = journal->now.ms + machine->wall_offset_ms;
+}
+
+static void accept_request(struct machine *machine, const struct machine_event *event)
+{
+    struct journal *journal = &machine->journal;
+    struct view *view = machine->view;
+    const struct journal_entry *entry;
+    if (event->kind == MACHINE_RESTART) {
+        entry = restart_request(journal, view, &event->restart);
+    } else if (event->kind == MACHINE_CANCEL_RESTART) {
+        entry = restart_cancel_schedule(journal);
+    } else if (event->kind == MACHINE_SWITCHOVER) {
+        entry =
+            switchover_request(journal, view, event->switchover.request, event->switchover.refusal);
+    } else if (event->kind == MACHINE_REINIT) {
+        reinit_request(view, event->reinit.from_leader);
+        entry = operations_consent(journal, view, OPERATION_REINIT);
+    } else {
+        view->requests.accept_loss = true;
+        entry = operations_consent(journal, view, OPERATION_ACCEPT_LOSS);
+    }
+    if (entry != NULL)
+        journal->requested = (size_t)(entry - journal->entries);
+}
+
+const struct operation *machine_last_request(const struct machine *machine)
+{
+    return &machine->journal.entries[machine->journal.requested].record;
+}
+
+static void advance_operations(struct machine *machine, const struct server_report *server,
+                               struct effects *effects)
+{
+    struct view *view = machine->view;
+    const struct admin_requests before = view->requests, *after = &view->requests;
+    operations_advance(&(struct operation_cycle){ &machine->journal, view, &machine->decision,
+                                                  &machine->run, server, effects });
+    /* This cycle's decision may rest on a request that has just expired. */
+    if (before.reinit > after->reinit || before.restart > after->restart ||
+        before.accept_loss > after->accept_loss) {
+        machine->decision = decide(view);
+        effects->cycle_now = true;
+    }
 }
 
 /* --- events --- */
@@ -355,9 +406,13 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
 {
     struct view *view = machine->view;
     struct effects effects = { .cycle_now = false };
+    set_journal_time(machine, event->at);
     switch (event->kind) { /* coverage: there is no other kind */
     case MACHINE_OBSERVED:
         observe_and_decide(machine, event, &effects);
+        break;
+    case MACHINE_REPORTED:
+        advance_operations(machine, event->server, &effects);
         break;
     case MACHINE_PLAN:
         plan_next_action(machine, &effects);
@@ -366,6 +421,7 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         advance_plan(machine, &effects);
         break;
     case MACHINE_WITNESS_CYCLE:
+        machine->wall_offset_ms = event->observed.wall_offset_ms;
         machine->decision = (struct decision){
             .action = ACT_WAIT,
             .rule = "witness",
@@ -379,18 +435,21 @@ struct effects machine_step(struct machine *machine, const struct machine_event 
         run_step_has_no_operation(&machine->run, &effects);
         break;
     case MACHINE_RESTART:
-        view->requests.restart = effects.cycle_now = true;
-        view->requests.start_timeout_ms = event->restart.timeout_ms;
+    case MACHINE_CANCEL_RESTART:
+    case MACHINE_SWITCHOVER:
+    case MACHINE_REINIT:
+    case MACHINE_ACCEPT_LOSS:
+        accept_request(machine, event);
+        effects.cycle_now = true;
+        break;
+    case MACHINE_JOURNAL_LOADED:
+        operations_inherit(&machine->journal, event->saved);
+        break;
+    case MACHINE_OPERATION_STORED:
+        operations_merge(&machine->journal, view, event->stored);
         break;
     case MACHINE_RELOAD:
         view->requests.reload = effects.cycle_now = true;
-        break;
-    case MACHINE_REINIT:
-        reinit_request(view, event->reinit.from_leader);
-        effects.cycle_now = true;
-        break;
-    case MACHINE_ACCEPT_LOSS:
-        view->requests.accept_loss = effects.cycle_now = true;
         break;
     case MACHINE_ACCEPT: /* if etcd has no cluster, this member initializes it from its data */
         view->accept_restored = effects.cycle_now = true;

@@ -5,6 +5,7 @@
  *   observe  the caller fills the view
  *   decide   MACHINE_OBSERVED
  *   publish  the caller writes the member key (machine_fill_member)
+ *   report   MACHINE_REPORTED
  *   plan     MACHINE_PLAN
  *   act      MACHINE_ACT
  *
@@ -19,6 +20,7 @@
 #include "sidecar/core/election/record.h"
 #include "sidecar/core/lease/failsafe.h"
 #include "sidecar/core/lease/guard_watch.h"
+#include "sidecar/core/operations/journal.h"
 #include "sidecar/core/run.h"
 
 enum {
@@ -43,6 +45,7 @@ struct machine {
     struct retry retry;
     struct record record;
     struct guard_watch guard;
+    struct journal journal;
     int64_t leader_seen;     /* create_revision of the leader key in the last cycle */
     struct mono observed_at; /* 0: never */
     int64_t wall_offset_ms;
@@ -50,20 +53,25 @@ struct machine {
 
 enum machine_event_kind {
     MACHINE_OBSERVED,      /* the view is updated: update the memory and decide */
+    MACHINE_REPORTED,      /* the alarms are known: advance the journal's operations */
     MACHINE_PLAN,          /* interrupt a less urgent plan; if none runs, build the next one */
     MACHINE_ACT,           /* begin that plan, or advance the running one */
     MACHINE_WITNESS_CYCLE, /* the whole cycle of a witness, which has nothing to decide */
     MACHINE_OPERATION_ENDED,
     MACHINE_NO_OPERATION, /* the step has no operation to start, only a condition */
-    MACHINE_RESTART,      /* this and the next three are an administrator's requests */
+    MACHINE_RESTART,      /* this and the next five are an administrator's requests */
+    MACHINE_CANCEL_RESTART,
+    MACHINE_SWITCHOVER,
     MACHINE_RELOAD,
     MACHINE_REINIT,
     MACHINE_ACCEPT_LOSS,
-    MACHINE_ACCEPT, /* trust this etcd although it does not match the state file (S6) */
-    MACHINE_REVERT_UPGRADE,
-    MACHINE_FAILSAFE_ACKED, /* a primary's POST /failsafe was acknowledged (L6) */
-    MACHINE_RECORD_LOADED,  /* the state file was read (S6) */
-    MACHINE_RECORDED,       /* a write of the state file has ended (S6) */
+    MACHINE_ACCEPT,           /* trust this etcd although it does not match the state file (S6) */
+    MACHINE_REVERT_UPGRADE, /* return to the version before a major upgrade */
+    MACHINE_FAILSAFE_ACKED,   /* a primary's POST /failsafe was acknowledged (L6) */
+    MACHINE_JOURNAL_LOADED,   /* an entry that the previous process saved */
+    MACHINE_OPERATION_STORED, /* an operation's record in etcd */
+    MACHINE_RECORD_LOADED,    /* the state file was read (S6) */
+    MACHINE_RECORDED,         /* a write of the state file has ended (S6) */
 };
 
 struct machine_event {
@@ -78,9 +86,14 @@ struct machine_event {
             enum err_code code;
             const struct err *err; /* may be NULL */
         } operation;
+        const struct server_report *server;
+        const struct journal_entry *saved;
+        const struct operation *stored;
+        struct restart_options restart;
         struct {
-            int64_t timeout_ms; /* for the start; 0: use primary_start_timeout */
-        } restart;
+            const struct failover_request *request;
+            const char *refusal; /* NULL: it was written to /failover */
+        } switchover;
         struct {
             bool from_leader;
         } reinit;
@@ -96,6 +109,7 @@ struct machine_event {
             bool succeeded;
         } recorded;
     };
+    struct mono at; /* of an administrator's request; 0: the time of the view */
 };
 
 /* Passes an event to the code that runs the machine and carries out its effects. */
@@ -105,6 +119,9 @@ typedef void machine_send_fn(void *arg, const struct machine_event *event);
 void machine_init(struct machine *machine, struct view *view, struct mono now,
                   int64_t wall_offset_ms);
 struct effects machine_step(struct machine *machine, const struct machine_event *event);
+
+/* The record of the administrator's request that was just passed to machine_step(). */
+const struct operation *machine_last_request(const struct machine *machine);
 
 /* Returns true if a plan is running and the current decision does not interrupt it. */
 bool machine_defers_decision(const struct machine *machine);

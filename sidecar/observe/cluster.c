@@ -17,9 +17,8 @@
 #include "json/json.h"
 
 enum {
-    LEASE_QUERY_MS = 500,       /* interval between queries of the last leader's lease (L7) */
-    SCHEDULE_WINDOW_MS = 30000, /* how late a scheduled switchover may still begin */
-    READ_TIMEOUT_MIN_MS = 300,  /* minimum timeout of a read, however short the ttl */
+    LEASE_QUERY_MS = 500,      /* interval between queries of the last leader's lease (L7) */
+    READ_TIMEOUT_MIN_MS = 300, /* minimum timeout of a read, however short the ttl */
 };
 
 struct cluster {
@@ -217,8 +216,9 @@ static void fill_switchover_schedule(const struct cluster *cluster,
     const struct failover *failover = &cluster->parsed.failover;
     int64_t late_ms = failover->scheduled ? clock_wall().ms - failover->scheduled_at.ms : 0;
     request->scheduled = failover->scheduled;
-    request->due = late_ms >= 0 && late_ms < SCHEDULE_WINDOW_MS;
-    request->stale = late_ms >= SCHEDULE_WINDOW_MS;
+    request->scheduled_at_ms = failover->scheduled_at.ms;
+    request->due = late_ms >= 0 && late_ms < FAILOVER_LATE_MS;
+    request->stale = late_ms >= FAILOVER_LATE_MS;
 }
 
 void cluster_fill_view(struct cluster *cluster, struct mono now, struct dcs_view *ret_view)

@@ -20,6 +20,7 @@ struct snapshot_spec {
     const char *scope;
     const char *name;
     struct config *const *config;
+    struct api_operations operations;
     const struct machine *machine;
     const struct cluster *cluster;
     const struct lease_keeper *keeper;
@@ -27,11 +28,11 @@ struct snapshot_spec {
     const uint64_t *rule_counts;
     const struct view_ring *views;
     const struct alarms *alarms;
-    struct postgres *postgres;                 /* NULL on a witness */
-    const struct backups *backups;             /* NULL on a witness */
-    const struct control_local *control_local; /* NULL on a witness */
-    struct etcd_member *etcd_member;           /* NULL: this member manages no etcd */
-    const struct etcd_health *etcd_health;     /* may be NULL */
+    struct postgres *postgres;             /* NULL on a witness */
+    const struct backups *backups;         /* NULL on a witness */
+    struct control_local *control_local;   /* NULL on a witness */
+    struct etcd_member *etcd_member;       /* NULL: this member manages no etcd */
+    const struct etcd_health *etcd_health; /* may be NULL */
 };
 
 struct snapshot *snapshot_new(const struct snapshot_spec *spec);

@@ -23,6 +23,8 @@ static void judge(struct sim *sim, int node, enum irreversible action, const cha
 void evidence_note_event(struct sim *sim, int node, const struct machine_event *event)
 {
     sim->evidence[node].reinit |= event->kind == MACHINE_REINIT;
+    if (event->kind == MACHINE_REINIT && !sim->node[node].machine.run.running)
+        sim->evidence[node].cloned = false;
     sim->evidence[node].loss_accepted |= event->kind == MACHINE_ACCEPT_LOSS;
 }
 
@@ -93,6 +95,8 @@ void evidence_for_txn(struct sim *sim, const struct request *request, const stru
 {
     const struct kv *kv = dcs_now(sim);
     int node = node_index(request->txn->self);
+    if (kv->leader.exists && kv->leader.owner != NODE_NONE)
+        sim->evidence[kv->leader.owner].led_rev = kv->rev;
     if (request->node == NODE_NONE) { /* an operator */
         if (kv->failover.mod == kv->rev && node == NODE_NONE && kv->failover.candidate != NODE_NONE)
             sim->evidence[kv->failover.candidate].failover_rev = kv->rev;
@@ -209,6 +213,7 @@ void evidence_for_removal(struct sim *sim, int node, bool deletes)
 void evidence_for_clone(struct sim *sim, int node)
 {
     enum data_dir dir = sim->pg[node].dir;
+    sim->evidence[node].cloned = true;
     judge(sim, node, IRREVERSIBLE_CLONE,
           dir != DATA_DIR_EMPTY && dir != DATA_DIR_STAGED ? "its directory is not empty" : NULL);
 }

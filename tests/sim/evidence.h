@@ -26,12 +26,15 @@ enum irreversible { IRREVERSIBLE_ACTIONS(IRREVERSIBLE_ENUM) IRREVERSIBLE_MAX };
 
 /* What has happened to one node. It outlasts the node's sidecar. */
 struct evidence {
-    int64_t failover_rev; /* of an operator's last request for a failover to it */
-    bool reinit;          /* was requested of this sidecar, and has not completed */
-    bool loss_accepted;   /* by an operator, for its current promotion */
-    bool vouched;         /* when it acquired the key, /sync or a switchover named it */
-    bool reached;         /* during its current plan, the leader has responded as a primary, */
-    int leader_branch;    /* on this branch */
+    int64_t failover_rev;   /* of an operator's last request for a failover to it */
+    bool reinit;            /* was requested of this sidecar, and has not completed */
+    bool cloned;            /* since that request, or by the plan that ran then */
+    uint32_t starts_before; /* of its server, at the request for a restart */
+    int64_t led_rev;        /* the last revision at which it was seen with the leader key */
+    bool loss_accepted;     /* by an operator, for its current promotion */
+    bool vouched;           /* when it acquired the key, /sync or a switchover named it */
+    bool reached;           /* during its current plan, the leader has responded as a primary, */
+    int leader_branch;      /* on this branch */
 };
 
 struct request;

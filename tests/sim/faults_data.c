@@ -1,5 +1,6 @@
 /* Faults of Postgres and its volume, and what people ask for. */
 #include "tests/sim/faults.h"
+#include "tests/sim/operations.h"
 #include "tests/sim/sim.h"
 
 bool fault_postmaster_killed(struct sim *sim, struct fault *fault)
@@ -36,7 +37,7 @@ bool fault_starts_fail(struct sim *sim, struct fault *fault)
     if (rng_chance(&sim->rng, 500))
         (void)fault_postmaster_killed(sim, fault);
     else if (sim->node[fault->target].alive)
-        node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_RESTART });
+        operation_request_restart(sim, fault->target);
     return true;
 }
 
@@ -494,7 +495,7 @@ bool fault_orders(struct sim *sim, struct fault *fault)
         return false;
     int64_t what = rng_range(&sim->rng, 0, 3);
     if (what == 0)
-        node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_RESTART });
+        operation_request_restart(sim, fault->target);
     else if (what == 1)
         node_send(sim, fault->target, &(struct machine_event){ .kind = MACHINE_RELOAD });
     else if (what == 2)

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "sidecar/core/health/replay_stall.h"
+#include "tests/sim/operations.h"
 #include "tests/sim/sim.h"
 
 static const char *const names[DATA_MAX] = { "n1", "n2", "n3", "n4", "n5" };
@@ -145,6 +146,7 @@ static void on_cycle(struct sim *sim, const struct event *event)
     publish(sim, i);
     if (view_is_primary(&node->view) && view_self_leads(&node->view))
         confirmed_add_record_boundary(&node->boundaries, node->seen.flush);
+    operation_report(sim, i);
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_PLAN });
     node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACT });
     if (!node->alive)
@@ -199,7 +201,9 @@ void node_boot(struct sim *sim, int i)
     node->last_action = ACT_MAX;
     node->guard_seen.tree_alive = true; /* nothing is gone before the guard was heard */
     node->cycle_us = sim->now_us;
+    const struct journal saved = node->machine.journal;
     init_view(sim, i);
+    operation_load(sim, i, &saved);
     say_line(sim, i, "sidecar: starts");
     node_send(sim, i,
               &(struct machine_event){ MACHINE_RECORD_LOADED, .loaded = { &node->state_file } });

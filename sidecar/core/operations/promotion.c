@@ -205,3 +205,69 @@ void promotion_raise_alarm(struct alarms *alarms, const struct view *view)
             "switchover --candidate %s\" or, to give up that WAL, %s",
             ahead->name, ahead->name, give_up);
 }
+
+/* --- the records --- */
+
+void promotion_notice(struct journal *journal, const struct view *view)
+{
+    int64_t revision = view->dcs.config_mod_revision;
+    if (view->policy.promoting && !promotion_is_done(view) &&
+        journal_pending(journal, OPERATION_PROMOTE_CLUSTER, false) == NULL &&
+        journal_at_revision(journal, revision) == NULL)
+        (void)journal_begin(journal, OPERATION_PROMOTE_CLUSTER, "", revision);
+}
+
+static void end_with_primary(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    copy_member_name(entry->record.new_leader, cycle->view->dcs.leader);
+    journal_end(cycle->journal, entry, OPERATION_SUCCEEDED, "%s is the primary",
+                cycle->view->dcs.leader);
+}
+
+static void report_progress(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    const char *obstacle =
+        server_alarm_or(cycle->server, ALARM_PROMOTION_BLOCKED, cycle->decision->reason);
+    if (cycle->run->running)
+        journal_set_phase(cycle->journal, entry, step_name(run_current_step(cycle->run)->kind), "");
+    else
+        journal_set_phase(cycle->journal, entry, "waiting", obstacle);
+}
+
+void promotion_advance(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    const struct view *view = cycle->view;
+    entry->acting = view_self_leads(view);
+    if (promotion_is_done(view))
+        end_with_primary(cycle, entry);
+    else if (view->policy.standby_cluster && !view->policy.promoting)
+        journal_end(cycle->journal, entry, OPERATION_CANCELED, "standby_cluster was set again");
+    else if (entry->acting)
+        report_progress(cycle, entry);
+    else if (!view->dcs.leader_exists)
+        journal_set_phase(cycle->journal, entry, "waiting", "the cluster has no leader");
+}
+
+void promotion_advance_consent(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    struct view *view = cycle->view;
+    if (promotion_is_done(view) && view_self_leads(view)) {
+        end_with_primary(cycle, entry);
+    } else if (!view->requests.accept_loss) {
+        journal_end(cycle->journal, entry, entry->inherited ? OPERATION_LOST : OPERATION_CANCELED,
+                    "%s, which ends the consent to the loss; check \"pgvigilctl list\", and repeat "
+                    "the request if it is still needed",
+                    entry->inherited       ? "the sidecar restarted"
+                    : view->lease.owns_key ? "standby_cluster was set again"
+                                           : "this member is no longer the leader");
+    } else if (journal_has_expired(cycle->journal, entry) && !cycle->run->running &&
+               cycle->decision->action != ACT_PROMOTE) {
+        view->requests.accept_loss = false;
+        view->memory.promotion.cleared_for = 0;
+        journal_end(cycle->journal, entry, OPERATION_EXPIRED,
+                    "the promotion could not begin within %d minutes: %s", CONSENT_MS / 60000,
+                    cycle->decision->reason);
+    } else {
+        report_progress(cycle, entry);
+    }
+}

@@ -10,6 +10,7 @@
 
 #include "cluster/alarm.h"
 #include "sidecar/core/decide.h"
+#include "sidecar/core/operations/journal.h"
 #include "sidecar/core/view/view.h"
 
 /* Called in every cycle before the decision. Updates memory.promotion and drops an --accept-loss
@@ -34,3 +35,9 @@ bool promotion_decide_wait(const struct view *view, struct decision *decision);
 bool promotion_decide_enable_archive(const struct view *view, struct decision *decision);
 
 void promotion_raise_alarm(struct alarms *alarms, const struct view *view);
+
+/* Begins a record when standby_cluster has been removed, by whichever tool. */
+void promotion_notice(struct journal *journal, const struct view *view);
+void promotion_advance(const struct operation_cycle *cycle, struct journal_entry *entry);
+/* Consent to a loss holds for this process and this leader key, and expires. */
+void promotion_advance_consent(const struct operation_cycle *cycle, struct journal_entry *entry);

@@ -72,14 +72,18 @@ static const char *reason_to_cancel(const struct view *view)
     return view->lease.owns_key ? "this member is now the leader" : NULL;
 }
 
+static bool makes_copy(enum action action)
+{
+    return action == ACT_RECLONE || action == ACT_CLONE || action == ACT_BOOTSTRAP;
+}
+
 /* A running plan passes the gate before it removes anything. */
 void reinit_update(struct view *view, enum action running, struct effects *effects)
 {
     if (!view->requests.reinit)
         return;
     view->requests.reinit_emptied |= view->pg.dir == DATA_DIR_EMPTY;
-    bool copies = running == ACT_RECLONE || running == ACT_CLONE || running == ACT_BOOTSTRAP;
-    const char *why = copies ? NULL : reason_to_cancel(view);
+    const char *why = makes_copy(running) ? NULL : reason_to_cancel(view);
     if (why != NULL)
         cancel(view, why, effects);
 }
@@ -97,4 +101,86 @@ void reinit_note_step(struct view *view, const struct step *last, struct effects
         cancel(view,
                "the connection to the remote primary failed; see this member's log for the cause",
                effects);
+}
+
+/* --- the record --- */
+
+enum { FAILED_STARTS_MAX = 3 };
+
+void reinit_record_step(struct journal *journal, struct journal_entry *entry,
+                        const struct ended *end)
+{
+    if ((end->kind == STEP_BASE_BACKUP && end->step == OUTCOME_COMPLETED) ||
+        ((end->action == ACT_CLONE || end->action == ACT_RECLONE) &&
+         end->plan == OUTCOME_COMPLETED)) {
+        entry->stage = ENTRY_COPIED;
+        journal_expire_in(journal, entry, 0);
+        journal_set_phase(journal, entry, "starting", "");
+    } else if (makes_copy(end->action) && end->plan == OUTCOME_FAILED) {
+        journal_count_failure(journal, entry);
+    }
+}
+
+static void await_start(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    const struct view *view = cycle->view;
+    if (view->pg.start_failures > entry->start_failures && !view->pg.fallback_due)
+        entry->failed_starts++;
+    bool stays_down = view->pg.state == PG_DOWN && view->pg.dir != DATA_DIR_UNKNOWN &&
+                      view->dcs.reachable && view->guard.connected && !cycle->run->running &&
+                      cycle->decision->action == ACT_WAIT;
+    mono_track_since(&entry->since, stays_down, view->now);
+    if (view->pg.state == PG_UP || view_standby_is_closed(view))
+        journal_end(cycle->journal, entry, OPERATION_SUCCEEDED, "PostgreSQL runs on the new copy");
+    else if (entry->failed_starts >= FAILED_STARTS_MAX ||
+             mono_true_for(entry->since, view->now, 2 * view->policy.ttl_ms))
+        journal_end(cycle->journal, entry, OPERATION_FAILED, "the new copy does not start: %s",
+                    server_alarm_or(cycle->server, ALARM_START_FAILED, cycle->decision->reason));
+    else
+        journal_set_phase(cycle->journal, entry, "starting", "");
+}
+
+/* Without the request, only an empty data directory is cloned, and not in a pause. */
+static bool ended_with_sidecar(const struct view *view)
+{
+    return !view->requests.reinit && (view->pg.state == PG_UP || view->pg.dir == DATA_DIR_VALID ||
+                                      view->pg.dir == DATA_DIR_BROKEN || view->policy.pause);
+}
+
+static void await_copy(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    struct journal *journal = cycle->journal;
+    struct view *view = cycle->view;
+    const char *obstacle =
+        entry->record.failures > 0
+            ? server_alarm_or(cycle->server, ALARM_OPERATION_FAILED, cycle->decision->reason)
+            : cycle->decision->reason;
+    if (view->pg.dir == DATA_DIR_EMPTY) /* nothing is left to lose */
+        journal_expire_in(journal, entry, 0);
+    if (makes_copy(run_current_action(cycle->run))) {
+        journal_set_phase(journal, entry, step_name(run_current_step(cycle->run)->kind),
+                          cycle->server->progress != NULL ? cycle->server->progress : "");
+    } else if (ended_with_sidecar(view)) {
+        journal_end(journal, entry, OPERATION_LOST,
+                    "the sidecar restarted before a new copy was complete, and does not resume a "
+                    "deletion; repeat the request if it is still needed");
+    } else if (journal_has_expired(journal, entry)) {
+        cancel(view, "it has expired", cycle->effects);
+        journal_end(journal, entry, OPERATION_EXPIRED,
+                    "the copy could not begin within %d minutes: %s", CONSENT_MS / 60000, obstacle);
+    } else {
+        journal_set_phase(journal, entry, "waiting", obstacle);
+    }
+}
+
+void reinit_advance(const struct operation_cycle *cycle, struct journal_entry *entry)
+{
+    const struct admin_requests *requests = &cycle->view->requests;
+    if (requests->reinit_canceled[0] != '\0')
+        journal_end(cycle->journal, entry, OPERATION_CANCELED, "%s", requests->reinit_canceled);
+    else if (entry->stage == ENTRY_COPIED && !requests->reinit)
+        await_start(cycle, entry);
+    else
+        await_copy(cycle, entry);
+    entry->start_failures = cycle->view->pg.start_failures;
 }

@@ -53,8 +53,9 @@ struct peer {
     TEXT(leader, LIMIT_NAME)    /* "" when not named */                                            \
     TEXT(candidate, LIMIT_NAME) /* "" when not named */                                            \
     FIELD(bool, scheduled)                                                                         \
-    FIELD(bool, due)   /* not scheduled, or its time has come */                                   \
-    FIELD(bool, stale) /* its scheduled time was missed, so it must be cleared */                  \
+    FIELD(int64_t, scheduled_at_ms) /* wall-clock time, for the record only */                     \
+    FIELD(bool, due)                /* not scheduled, or its time has come */                      \
+    FIELD(bool, stale)              /* its scheduled time was missed, so it must be cleared */     \
     FIELD(int64_t, mod_revision)                                                                   \
     FIELD(int64_t, age_ms)         /* time since this process first saw it */                      \
     FIELD(bool, after_leader_loss) /* written after the leader key disappeared */

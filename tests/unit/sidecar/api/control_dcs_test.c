@@ -24,6 +24,8 @@ struct world {
     struct etcd_cluster servers;
     struct dcs_node node;
     struct api_stub stub;
+    struct machine machine;
+    struct source *cycle;
     struct api_control control;
     struct control_dcs *dcs;
     struct api_server *server;
@@ -55,6 +57,21 @@ static const struct api_state *world_state(void *arg)
     stub->state.dcs.failover = cluster_value(world->node.cluster, "failover");
     stub->lease.held_until = mono_add(clock_mono(), 8000);
     return &stub->state;
+}
+
+static void on_event(void *arg, const struct machine_event *event)
+{
+    struct world *world = arg;
+    machine_step(&world->machine, event);
+}
+
+static void run_cycle(void *arg)
+{
+    struct world *world = arg;
+    const struct api_postgres *pg = &world_state(world)->postgres;
+    const struct server_report server = { pg->state, pg->role };
+    on_event(world, &(struct machine_event){ MACHINE_REPORTED, .server = &server });
+    source_arm_in(world->cycle, 10);
 }
 
 static bool drop_slot(void *arg, const char *member)
@@ -118,7 +135,10 @@ static struct world *world_new(void)
     world->loop = loop_new();
     etcd_cluster_start(&world->servers, world->loop, 1, NULL);
     dcs_node_start(&world->node, &world->servers, "a", 10000);
+    machine_init(&world->machine, &world->stub.view, clock_mono(), 0);
     api_stub_leader(&world->stub);
+    world->cycle = loop_timer(world->loop, run_cycle, world);
+    run_cycle(world);
     write_config(world);
     world->dcs = control_dcs_new(&(struct control_dcs_spec){ .loop = world->loop,
                                                              .etcd = world->node.etcd,
@@ -127,6 +147,8 @@ static struct world *world_new(void)
                                                              .config = world->config,
                                                              .state = world_state,
                                                              .drop_slot = drop_slot,
+                                                             .machine = &world->machine,
+                                                             .send = on_event,
                                                              .arg = world });
     control_dcs_install(world->dcs, &world->control);
     struct api_server_spec spec = { .loop = world->loop,
@@ -151,6 +173,7 @@ static struct world *world_new(void)
 
 static void world_free(struct world *world)
 {
+    source_free(world->cycle);
     control_dcs_free(world->dcs);
     api_server_free(world->server);
     dcs_node_stop(&world->node);
@@ -279,6 +302,8 @@ START_TEST(no_good_candidate)
     tags->all[0] = (struct tag){ "nofailover", "true" };
     rest_expect(&world->rest, "POST /switchover", "{\"leader\":\"a\"}", 412,
                 "switchover is not possible: no good candidates have been found");
+    ck_assert_str_eq(machine_last_request(&world->machine)->reason,
+                     "switchover is not possible: b is tagged nofailover");
     /* The priority counts for nothing where the word itself is given; but who does not run
      * takes over nothing. */
     tags->n = 2;

@@ -26,7 +26,8 @@ struct world {
     struct control_local *local;
     struct api_server *server;
     int cycles;
-    int reloads;
+    bool saving;
+    struct source *cycle;
 };
 
 static const struct api_state *world_state(void *arg)
@@ -37,15 +38,31 @@ static const struct api_state *world_state(void *arg)
     return &world->stub.state;
 }
 
-static void on_changed(void *arg)
+static bool save(void *arg)
 {
-    ((struct world *)arg)->cycles++;
+    return !((struct world *)arg)->saving;
 }
 
 static void on_event(void *arg, const struct machine_event *event)
 {
     struct world *world = arg;
     world->cycles += machine_step(&world->machine, event).cycle_now;
+}
+
+static void run_cycle(void *arg)
+{
+    struct world *world = arg;
+    const struct api_state *state = &world->stub.state;
+    const struct api_postgres *pg = &state->postgres;
+    const struct server_report server = { pg->state, pg->role, pg->server_version,
+                                          .postmaster_start_us = pg->postmaster_start_us,
+                                          .alarms = &state->alarms };
+    world->view.now = clock_mono();
+    world->view.pg.state = pg->state == MEMBER_STOPPING                   ? PG_STOPPING
+                           : pg->state == MEMBER_RUNNING && pg->queryable ? PG_UP
+                                                                          : PG_STARTING;
+    on_event(world, &(struct machine_event){ MACHINE_REPORTED, .server = &server });
+    source_arm_in(world->cycle, 10);
 }
 
 static struct world *world_new(void)
@@ -56,15 +73,17 @@ static struct world *world_new(void)
     world->rest.loop = world->loop;
     world->rest.http = http_new(world->loop, 5000);
     api_stub_standby(&world->stub);
-    machine_init(&world->machine, &world->view, clock_mono(), 0);
-    world->local =
-        control_local_new(&(struct control_local_spec){ .loop = world->loop,
-                                                        .requests = &world->view.requests,
-                                                        .send = on_event,
-                                                        .state = world_state,
-                                                        .changed = on_changed,
-                                                        .arg = world },
-                          &world->control);
+    machine_init(&world->machine, &world->view, clock_mono(),
+                 clock_wall().ms - clock_mono().ms - 1);
+    world->cycle = loop_timer(world->loop, run_cycle, world);
+    run_cycle(world);
+    world->local = control_local_new(&(struct control_local_spec){ .loop = world->loop,
+                                                                   .machine = &world->machine,
+                                                                   .send = on_event,
+                                                                   .state = world_state,
+                                                                   .save = save,
+                                                                   .arg = world },
+                                     &world->control);
     struct api_server_spec spec = { .loop = world->loop,
                                     .settings = { .host = "127.0.0.1" },
                                     .state = world_state,
@@ -78,6 +97,7 @@ static struct world *world_new(void)
 static void world_free(struct world *world)
 {
     http_free(world->rest.http);
+    source_free(world->cycle);
     control_local_free(world->local);
     api_server_free(world->server);
     loop_free(world->loop);
@@ -89,6 +109,7 @@ START_TEST(restart_on_fallback)
     struct world *world = world_new();
     struct http_call *call = rest_start(&world->rest, "POST /restart", "{}");
     WAIT_UNTIL(world->loop, world->view.requests.restart);
+    world->view.requests.restart = false;
     alarm_raise(&world->stub.state.alarms, ALARM_CONFIG_REJECTED, "FATAL");
     world->stub.state.postgres.postmaster_start_us += 5;
     rest_wait(&world->rest);
@@ -138,6 +159,8 @@ START_TEST(restart_that_fails)
     ck_assert_str_eq(world->rest.body, "restart failed");
     world->stub.state.postgres.state = MEMBER_RUNNING;
     rest_expect(&world->rest, "POST /restart", "{\"timeout\":1}", 503, "restart failed");
+    ck_assert(!world->view.requests.restart);
+    rest_expect(&world->rest, "POST /restart?async=1", NULL, 202, NULL);
     rest_expect(&world->rest, "POST /restart", "{\"timeout\":1}", 503,
                 "restart already in progress");
     world_free(world);
@@ -149,12 +172,12 @@ START_TEST(restart_that_stops_slowly)
 {
     struct world *world = world_new();
     struct api_state *state = &world->stub.state;
-    state->running = NULL;
-    world->stub.view.policy.primary_start_timeout_ms = 300;
+    world->machine.decision.action = ACT_RESTART;
+    world->view.policy.primary_start_timeout_ms = 300;
     struct http_call *call = rest_start(&world->rest, "POST /restart", NULL);
-    run_for(world->loop, 100);
-    state->running = "restart";
+    WAIT_UNTIL(world->loop, world->view.requests.restart);
     run_for(world->loop, 400);
+    world->machine.decision.action = ACT_WAIT;
     state->postgres.state = MEMBER_STOPPING;
     run_for(world->loop, 400);
     ck_assert(!world->rest.done);
@@ -181,7 +204,14 @@ START_TEST(scheduled)
                      "\"postmaster_start_time\":\"2026-01-31 23:59:59.123456+00:00\"}");
     rest_expect(&world->rest, "POST /restart", "{\"schedule\":\"2099-01-01T00:00:00+00:00\"}", 409,
                 "Another restart is already scheduled");
-    rest_expect(&world->rest, "DELETE /restart", NULL, 200, "scheduled restart deleted");
+    world->saving = true;
+    struct http_call *call = rest_start(&world->rest, "DELETE /restart", NULL);
+    run_for(world->loop, 100);
+    ck_assert(!world->rest.done);
+    world->saving = false;
+    rest_wait(&world->rest);
+    http_call_free(call);
+    ck_assert_str_eq(world->rest.body, "scheduled restart deleted");
     ck_assert_ptr_null(control_local_scheduled_restart(world->local));
     const struct wall due = { clock_wall().ms + 1000 };
     clock_iso(due, at);

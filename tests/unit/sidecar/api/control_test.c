@@ -313,7 +313,7 @@ START_TEST(orders)
     ck_assert_str_eq(reply.control.schedule, "2030-01-01T00:00:00+00:00");
     reply_done(&reply);
     reply = api_stub_ask(&stub, "POST /restart", "{\"timeout\":\"1min\"}");
-    ck_assert_int_eq(reply.control.timeout_ms, 60000);
+    ck_assert_int_eq(reply.control.restart.timeout_ms, 60000);
     reply_done(&reply);
     reply = api_stub_ask(&stub, "PATCH /config", "{\"ttl\":5}");
     ck_assert_int_eq(json_integer_value(json_object_get(reply.control.body, "ttl")), 5);
