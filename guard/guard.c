@@ -43,6 +43,7 @@ static struct proto_status guard_status_now(const struct guard *guard)
                      (guard->stop.requested ? PROTO_STOP_REQUESTED : 0U) |
                      (child->lock_fd >= 0 ? PROTO_LOCK_HELD : 0U) |
                      (guard->watchdog.armed ? PROTO_WATCHDOG_ARMED : 0U) |
+                     (guard->options->has_commands ? PROTO_HAS_COMMANDS : 0U) |
                      (guard->options->no_deadline ? PROTO_NO_DEADLINE : 0U);
     return (struct proto_status){ .deadline_ms = deadline->is_set ? deadline->at.ms : 0,
                                   .lease_id = deadline->cookie.lease_id,

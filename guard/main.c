@@ -10,6 +10,9 @@
 #include "guard/observe.h"
 #include "guard/os.h"
 #include "guard/supervise.h"
+#include "guard/commands.h"
+#include "guard/processes.h"
+#include "guard/programs.h"
 
 #ifndef PGVIGIL_VERSION
 #define PGVIGIL_VERSION "0"
@@ -138,6 +141,12 @@ int main(int argc, char **argv)
     if (argc == 2 && strcmp(argv[1], "--help") == 0)
         return fputs(usage, stdout) < 0;
     open_standard_files();
+    if (argc == 2 && strcmp(argv[1], GUARD_FIND_PROGRAMS) == 0)
+        return programs_main();
+    int status = argc > 1 ? processes_main(argv + 1) : -1;
+    if (status >= 0)
+        return status;
+    options.guard.has_commands = access(GUARD_PROGRAM, X_OK) == 0;
     if (argc < 1 || !parse_arguments(&options, argv + 1)) {
         (void)fputs(usage, stderr);
         return USAGE_ERROR;

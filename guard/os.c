@@ -141,3 +141,31 @@ void os_log(const char *format, ...)
     write_log_line(line, len + 1);
     errno = saved;
 }
+
+/* An entry as returned by getdents64. readdir() is avoided because it would allocate memory. */
+struct os_dirent {
+    unsigned long long ino;
+    long long off;
+    unsigned short reclen;
+    unsigned char type;
+    char name[];
+};
+
+bool os_list_directory(const char *path, os_entry_fn *visit, void *arg)
+{
+    enum { BATCH = 4096 };
+    int fd = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    _Alignas(struct os_dirent) char batch[BATCH];
+    long got = 0;
+    while ((got = syscall(SYS_getdents64, fd, batch, sizeof(batch))) > 0) {
+        const struct os_dirent *entry = NULL;
+        for (long at = 0; at < got; at += entry->reclen) {
+            entry = (const void *)(batch + at);
+            visit(fd, entry->name, arg);
+        }
+    }
+    close(fd);
+    return got == 0;
+}

@@ -25,3 +25,7 @@ int os_signal_fd(void);
  * dropped, because a full pipe must not delay fencing. */
 void os_log_open(const char *program);
 void os_log(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
+/* Calls `visit` for each entry, without allocating memory. Returns false after an error. */
+typedef void os_entry_fn(int directory, const char *name, void *arg);
+bool os_list_directory(const char *path, os_entry_fn *visit, void *arg);

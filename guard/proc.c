@@ -1,6 +1,5 @@
 #include "guard/proc.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <signal.h>
@@ -9,24 +8,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/syscall.h>
 #include <unistd.h>
+
+#include "guard/os.h"
 
 enum { PROC_DEPTH_MAX = 64, PROC_BATCH = 4096, PROC_STAT_MAX = 512 };
 
-/* An entry as returned by getdents64. readdir() is avoided because it would allocate memory. */
-struct proc_dirent {
-    unsigned long long ino;
-    long long off;
-    unsigned short reclen;
-    unsigned char type;
-    char name[];
-};
-
-typedef bool proc_visit_fn(int pid, const void *arg);
-
-/* Returns the parent's pid, or -1 if the process no longer exists. */
-static int proc_parent(int pid)
+int proc_parent(int pid)
 {
     char text[PROC_STAT_MAX];
     (void)snprintf(text, sizeof(text), "/proc/%d/stat", pid);
@@ -57,30 +45,27 @@ static bool proc_is_descendant(int pid, int root)
     return true;
 }
 
-/* Calls `visit` for every process and counts its true results; -1 if /proc is unreadable. */
-static int proc_for_each(proc_visit_fn *visit, const void *arg)
+struct proc_pass {
+    proc_visit_fn *visit;
+    const void *arg;
+    int seen, count;
+};
+
+static void proc_visit_entry(int directory, const char *name, void *arg)
 {
-    int fd = open("/proc", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0)
-        return -1;
-    _Alignas(struct proc_dirent) char batch[PROC_BATCH];
-    int seen = 0;
-    int count = 0;
-    long got = 0;
-    while ((got = syscall(SYS_getdents64, fd, batch, sizeof(batch))) > 0) {
-        const struct proc_dirent *entry = NULL;
-        for (long at = 0; at < got; at += entry->reclen) {
-            entry = (const void *)(batch + at);
-            int pid = (int)strtol(entry->name, NULL, 10);
-            if (pid <= 0)
-                continue;
-            seen++;
-            if (visit(pid, arg))
-                count++;
-        }
-    }
-    close(fd);
-    return got < 0 || seen == 0 ? -1 : count;
+    struct proc_pass *pass = arg;
+    int pid = (int)strtol(name, NULL, 10);
+    (void)directory;
+    if (pid <= 0)
+        return;
+    pass->seen++;
+    pass->count += pass->visit(pid, pass->arg);
+}
+
+int proc_for_each(proc_visit_fn *visit, const void *arg)
+{
+    struct proc_pass pass = { visit, arg };
+    return os_list_directory("/proc", proc_visit_entry, &pass) && pass.seen > 0 ? pass.count : -1;
 }
 
 static bool proc_kill_if_descendant(int pid, const void *arg)

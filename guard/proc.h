@@ -20,3 +20,10 @@ void proc_kill_tree(int root);
 
 /* Signals every direct child of this process. Returns their number, or -1 if /proc is unusable. */
 int proc_signal_children(int signum);
+
+/* Calls `visit` for every process and counts its true results; -1 if /proc is unreadable. */
+typedef bool proc_visit_fn(int pid, const void *arg);
+int proc_for_each(proc_visit_fn *visit, const void *arg);
+
+/* Returns the parent's pid, or -1 if the process no longer exists. */
+int proc_parent(int pid);

@@ -73,6 +73,7 @@ enum proto_flag {
     PROTO_NO_DEADLINE = 32, /* the child is etcd, which is never fenced */
     PROTO_EXITING = 64,     /* dying, and no remaining process can run code any more (G1) */
     PROTO_WATCHDOG_ARMED = 128,
+    PROTO_HAS_COMMANDS = 256, /* those of commands.h */
 };
 
 struct proto_header {

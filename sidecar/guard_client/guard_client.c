@@ -197,6 +197,7 @@ static bool handle_status(struct guard_client *client, struct frame *frame)
     status->stop_by = (struct mono){ reported.stop_by_ms };
     status->lock_held = (reported.flags & PROTO_LOCK_HELD) != 0;
     status->fencing_suspended = (reported.flags & PROTO_FENCING_SUSPENDED) != 0;
+    status->has_commands = (reported.flags & PROTO_HAS_COMMANDS) != 0;
     status->watchdog_armed = (reported.flags & PROTO_WATCHDOG_ARMED) != 0;
     client_notify_change(client);
     client_arm_timeout(client);

@@ -5,30 +5,20 @@
 #include "base/log.h"
 #include "sidecar/postgres/version.h"
 
-/* Prints the listing that version_choose parses. The directories are those of Debian, RHEL, Alpine,
- * SUSE, a source build and Bitnami; the chart's pgvigil.findPrograms has the same list. */
-static const char list_installations[] =
-    "show() { [ -x \"$2/postgres\" ] && [ -x \"$2/pg_controldata\" ] &&"
-    " v=$(\"$2/postgres\" --version 2>/dev/null) && printf '%s\\t%s\\t%s\\n' \"$1\" \"$2\" \"$v\"; };"
-    "set -f; IFS=:; for d in $PATH; do show path \"$d\"; done; set +f;"
-    "for d in /usr/lib/postgresql/*/bin /usr/pgsql-*/bin /usr/libexec/postgresql*"
-    " /usr/lib/postgresql[0-9]*/bin /usr/local/pgsql/bin /opt/bitnami/postgresql/bin;"
-    " do case :$PATH: in *:\"$d\":*) ;; *) show other \"$d\";; esac; done; exit 0";
-
 struct tool_spec programs_lookup_command(const struct pg_server *server)
 {
-    static const char *const search[] = { "-c", list_installations, NULL };
+    static const char *const search[] = { GUARD_FIND_PROGRAMS, NULL };
     static const char *const version[] = { "--version", NULL };
     if (tools_is_configured(server->tools))
         return (struct tool_spec){ .program = "postgres", .args = version };
-    return (struct tool_spec){ .program = "/bin/sh", .args = search };
+    return (struct tool_spec){ .program = GUARD_PROGRAM, .args = search };
 }
 
 enum err_code programs_store_lookup(const struct pg_server *server,
                                     const struct tool_result *result, int major, struct err *err)
 {
     struct installation found;
-    enum err_code code = tool_check_result(result, programs_lookup_command(server).program, err);
+    enum err_code code = tool_check_result(result, tools_is_configured(server->tools) ? "postgres" : GUARD_FIND_PROGRAMS, err);
     if (code != ERR_OK)
         return code;
     if (tools_is_configured(server->tools)) {

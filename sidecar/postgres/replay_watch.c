@@ -5,21 +5,12 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "base/text.h"
-#include "sidecar/postgres/processes.h"
 
 enum {
     SAMPLE_MS = 2000,
     CANCEL_MS = 300, /* for PostgreSQL's own cancellation, which lets a session live */
     TIMEOUT_MS = 5000,
 };
-
-/* Prints a checksum that changes with the I/O of the startup process. A series of fsync calls shows
- * only in the open files, and a series of unlink calls only in new waits for the disk. Bytes that
- * are written to a pipe are left out, because a process that waits may log that. */
-static const char sample_script[] = EACH_SERVER_PROCESS(
-    "startup", "{ grep -E '^(rchar|read_bytes|write_bytes)' $p/io;"
-               " ls -l $p/fd | grep -o '> .*';"
-               " grep -q '^State:.D' $p/status && grep ^voluntary $p/status; } | cksum");
 
 /* A backend that waits for its client in the middle of a message ignores a cancellation. PostgreSQL
  * names the blockers only if they hold a lock. */
@@ -55,13 +46,13 @@ static void on_sampled(void *arg, const struct tool_result *result)
 
 static void sample_io_if_due(struct replay_watch *watch, struct mono now)
 {
-    const char *const args[] = { "-c", sample_script, watch->server->paths.data, NULL };
+    const char *const args[] = { GUARD_SAMPLE_IO, watch->server->paths.data, NULL };
     if (watch->tool != NULL || mono_before(now, watch->sample_at) ||
         tools_busy(watch->server->tools))
         return;
     watch->sample_at = mono_add(now, SAMPLE_MS);
     watch->tool =
-        pg_server_run_program(watch->server, "/bin/sh", args, TIMEOUT_MS, on_sampled, watch);
+        pg_server_run_program(watch->server, GUARD_PROGRAM, args, TIMEOUT_MS, on_sampled, watch);
 }
 
 static void on_terminated(void *arg, const struct session_answer *answer)

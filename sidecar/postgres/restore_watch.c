@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "sidecar/core/rejoin/remote.h"
 #include "sidecar/core/view/cluster_kind.h"
-#include "sidecar/postgres/processes.h"
 
 enum { PROMOTING_MS = 200, IDLE_MS = 2000, CHECK_TIMEOUT_MS = 2000, BYPASS_MS = 30000 };
 enum {
@@ -191,8 +190,8 @@ void restore_watch_update(struct restore_watch *watch, unsigned exits, struct vi
     watch->check_at = mono_add(view->now, interval_ms);
     if (!conf_reads_archive(watch->conf))
         return;
-    const char *const args[] = { "-c", FIND_RESTORE_COMMAND, watch->server->paths.data, NULL };
-    watch->tool = pg_server_run_program(watch->server, "/bin/sh", args, CHECK_TIMEOUT_MS,
+    const char *const args[] = { GUARD_FIND_RESTORE_COMMAND, watch->server->paths.data, NULL };
+    watch->tool = pg_server_run_program(watch->server, GUARD_PROGRAM, args, CHECK_TIMEOUT_MS,
                                         on_restore_command_checked, watch);
 }
 

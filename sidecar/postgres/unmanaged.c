@@ -4,7 +4,6 @@
 
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/processes.h"
 
 enum {
     CHECK_INTERVAL_MS = 1000,
@@ -99,7 +98,7 @@ void unmanaged_update(struct unmanaged *unmanaged, struct view *view)
         unmanaged->tool != NULL || tools_busy(unmanaged->server->tools))
         return;
     unmanaged->check_at = mono_add(view->now, CHECK_INTERVAL_MS);
-    const char *const args[] = { "-c", FIND_POSTMASTER, unmanaged->server->paths.data, NULL };
-    unmanaged->tool = pg_server_run_program(unmanaged->server, "/bin/sh", args, CHECK_TIMEOUT_MS,
+    const char *const args[] = { GUARD_FIND_SERVER, unmanaged->server->paths.data, NULL };
+    unmanaged->tool = pg_server_run_program(unmanaged->server, GUARD_PROGRAM, args, CHECK_TIMEOUT_MS,
                                             on_postmaster_checked, unmanaged);
 }

@@ -7,7 +7,6 @@
 #include "base/mem.h"
 #include "sidecar/core/election/wal_end.h"
 #include "sidecar/postgres/conf/conf_watch.h"
-#include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/wal_reader.h"
 
 enum { INTERVAL_MS = 1000, SAMPLE_MS = 10000, ASLEEP_SAMPLES = 8 };
@@ -87,10 +86,10 @@ void wal_end_watch_update(struct wal_end_watch *watch, struct view *view)
     if (watch->wanted_since.ms == 0)
         watch->wanted_since = view->now;
     if (round_is_due(watch, view)) {
-        const char *const args[] = { "-c", SAMPLE_RECOVERY, watch->server->paths.data, NULL };
+        const char *const args[] = { GUARD_SAMPLE_RECOVERY, watch->server->paths.data, NULL };
         watch->detached = !pg->pending_reload && !conf_busy(watch->conf);
         watch->tool =
-            pg_server_run_program(watch->server, "/bin/sh", args, SAMPLE_MS, on_sampled, watch);
+            pg_server_run_program(watch->server, GUARD_PROGRAM, args, SAMPLE_MS, on_sampled, watch);
     }
     if (pg->standby.upstream[0] != '\0')
         watch->detached = watch->facts.final = false;

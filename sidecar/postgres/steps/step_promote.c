@@ -7,7 +7,6 @@
 #include "base/log.h"
 #include "base/mem.h"
 #include "sidecar/postgres/oid_gap.h"
-#include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/spool.h"
 #include "sidecar/postgres/storage/wal_files.h"
@@ -76,9 +75,9 @@ static void after_promotion_signalled(struct pg_op *op, const struct tool_result
 
 static void request_promotion(struct pg_op *op)
 {
-    const char *const args[] = { "-c", SIGNAL_PROMOTION, op->server->paths.data, NULL };
+    const char *const args[] = { GUARD_PROMOTE, op->server->paths.data, NULL };
     if (op->step.sessionless)
-        op_run_tool(op, "/bin/sh", args, NULL, NULL, after_promotion_signalled);
+        op_run_tool(op, GUARD_PROGRAM, args, NULL, NULL, after_promotion_signalled);
     else
         op_query(op, "SELECT CASE WHEN pg_is_in_recovery() THEN pg_promote(false) ELSE true END", 1,
                  after_promotion_requested);

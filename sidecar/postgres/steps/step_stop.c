@@ -8,7 +8,6 @@
 #include "base/file.h"
 #include "base/log.h"
 #include "base/mem.h"
-#include "sidecar/postgres/processes.h"
 #include "sidecar/postgres/steps/step_list.h"
 #include "sidecar/postgres/storage/spool.h"
 
@@ -76,13 +75,12 @@ static void expedite_stop(struct pg_op *op)
         elapsed_ms < SENDERS_MS + stop->round_after_ms)
         return;
     stop->round_after_ms = elapsed_ms - SENDERS_MS + ROUND_MS;
-    text_add(&spare, "SPARE= ");
+    text_add(&spare, " ");
     for (size_t i = 0; i < facts->n_walsenders; i++)
         if (names_has(&op->step.names, facts->walsenders[i].application_name))
             text_addf(&spare, "%d ", facts->walsenders[i].pid);
-    const char *const args[] = { "-c", TERMINATE_WALSENDERS, op->server->paths.data, NULL };
-    const char *const env[] = { text_str(&spare), NULL };
-    op_run_tool(op, "/bin/sh", args, env, NULL, after_senders_terminated);
+    const char *const args[] = { GUARD_STOP_WALSENDERS, op->server->paths.data, text_str(&spare), NULL };
+    op_run_tool(op, GUARD_PROGRAM, args, NULL, NULL, after_senders_terminated);
 }
 
 /* Detects that a primary in fast shutdown has finished its shutdown checkpoint (G1). Nothing
@@ -240,10 +238,10 @@ static void after_unmanaged_stop(struct pg_op *op, const struct tool_result *res
 
 void pg_stop_unmanaged(struct pg_op *op, struct unmanaged *unmanaged)
 {
-    const char *const args[] = { "-c", STOP_POSTMASTER, op->server->paths.data, NULL };
+    const char *const args[] = { GUARD_STOP_SERVER, op->server->paths.data, NULL };
     op_state(op, struct unmanaged_stop)->unmanaged = unmanaged;
     if (op_guard(op)->child != GUARD_CHILD_NONE)
         op_fail(op, ERR_CONFLICT, "PostgreSQL is running under the guard");
     else
-        op_run_tool(op, "/bin/sh", args, NULL, NULL, after_unmanaged_stop);
+        op_run_tool(op, GUARD_PROGRAM, args, NULL, NULL, after_unmanaged_stop);
 }

@@ -6,14 +6,15 @@ import tempfile
 import pytest
 
 import cases
+import cases_commands
 import cases_instance
 import cases_life
 import cases_log
 import cases_postgres
 import cases_watchdog
 
-CASES = [case for module in (cases, cases_instance, cases_life, cases_log, cases_postgres, cases_watchdog)
-         for case in module.CASES]
+MODULES = (cases, cases_commands, cases_instance, cases_life, cases_log, cases_postgres, cases_watchdog)
+CASES = [case for module in MODULES for case in module.CASES]
 
 
 def describe(case):
