@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/limits.h"
 #include "cluster/lsn.h"
+#include "cluster/timeline.h"
 
 struct history_entry {
     uint32_t tli;
@@ -30,10 +31,8 @@ struct history {
     struct history_entry entries[LIMIT_TIMELINES];
 };
 
-/* Parses the content of `<tli>.history`. Times and leaders are left empty. Errors: as
- * timeline_parse. */
-enum err_code history_from_file(uint32_t tli, const char *text, struct history *ret_history,
-                                struct err *err);
+/* Times and leaders are left empty. */
+void history_from_timeline(const struct timeline *timeline, struct history *ret_history);
 /* Copies the time and leader of matching entries from `old`. If the last entry still has no time,
  * it gets `at` and `leader`. */
 void history_copy_times_and_leaders(struct history *history, const struct history *old,

@@ -36,32 +36,15 @@ static void copy_reason(const char *line, char ret_reason[LIMIT_REASON])
     (void)snprintf(ret_reason, LIMIT_REASON, "%.*s", (int)len, line);
 }
 
-static bool is_entry_line(const char *line)
+void history_from_timeline(const struct timeline *timeline, struct history *ret_history)
 {
-    line += strspn(line, " \t\r");
-    return *line != '\n' && *line != '#' && *line != '\0';
-}
-
-enum err_code history_from_file(uint32_t tli, const char *text, struct history *ret_history,
-                                struct err *err)
-{
-    struct timeline timeline;
-    enum err_code code = timeline_parse(tli, text, &timeline, err);
-    if (code != ERR_OK)
-        return code;
     ret_history->n = 0;
-    for (const char *line = text; line != NULL;) {
-        if (is_entry_line(line))
-            copy_reason(line, append_entry(ret_history)->reason);
-        line = strchr(line, '\n');
-        if (line != NULL)
-            line++;
+    for (uint32_t i = 0; i < timeline->n; i++) {
+        struct history_entry *entry = append_entry(ret_history);
+        entry->tli = timeline->entries[i].tli;
+        entry->lsn = timeline->entries[i].switch_at;
+        (void)text_copy(entry->reason, sizeof(entry->reason), "no recovery target specified");
     }
-    for (size_t i = 0; i < ret_history->n; i++) { /* both arrays keep the newest entries */
-        ret_history->entries[i].tli = timeline.entries[i].tli;
-        ret_history->entries[i].lsn = timeline.entries[i].switch_at;
-    }
-    return ERR_OK;
 }
 
 static const struct history_entry *find_equal_entry(const struct history *history,

@@ -11,15 +11,9 @@
 void history_key_format(const struct cluster *cluster, const struct view *view, const char *file,
                         size_t max, struct text *to)
 {
-    const struct timeline *timeline = &view->pg.timeline;
     auto_free struct history *history = mem_array(2, sizeof(*history));
     struct history *old = history + 1;
-    for (uint32_t i = 0; i < timeline->n; i++) {
-        struct history_entry *entry = &history->entries[history->n++];
-        entry->tli = timeline->entries[i].tli;
-        entry->lsn = timeline->entries[i].switch_at;
-        (void)text_copy(entry->reason, sizeof(entry->reason), "no recovery target specified");
-    }
+    history_from_timeline(&view->pg.timeline, history);
     struct cluster_key key;
     if (cluster_get(cluster, KEY_HISTORY, &key))
         (void)history_from_json(key.value, key.len, old, NULL);

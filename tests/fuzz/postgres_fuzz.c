@@ -34,9 +34,10 @@ static void fuzz_history(const char *bytes)
         FUZZ_HOLDS(timeline_equal(&timeline, &timeline) && timeline_cmp(&timeline, &timeline) == 0);
         for (uint32_t i = 1; i < timeline.n; i++)
             FUZZ_HOLDS(timeline.entries[i - 1].tli < timeline.entries[i].tli);
-        FUZZ_HOLDS(history_from_file(FUZZ_TIMELINE, bytes, history, &err) == ERR_OK);
+        history_from_timeline(&timeline, history);
         FUZZ_HOLDS(history->n == timeline.n);
         auto_json json_t *json = history_to_json(history, 0);
+        (void)history_prepend_older_rows(json, bytes, NULL, 0);
         struct text written = text_new(1 << 20);
         json_write(&written, json);
         FUZZ_HOLDS(history_from_json(text_str(&written), written.len, history, &err) == ERR_OK);

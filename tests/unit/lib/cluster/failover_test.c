@@ -264,16 +264,10 @@ START_TEST(history_there_and_back)
 }
 END_TEST
 
-/* The file of the present timeline, with times and leaders of what was known before (1.9). */
-START_TEST(history_of_a_file)
+START_TEST(history_keeps_known_times)
 {
     auto_free struct history *old = read_history(history_text);
-    auto_free struct history *history = mem_struct(struct history);
-    ck_assert_int_eq(history_from_file(4,
-                                       "# comment\n1\t0/64\tno recovery target specified\r\n\n"
-                                       " 2\t0/C8\t  a reason\n3\t0/1F4\n",
-                                       history, &err),
-                     ERR_OK);
+    auto_free struct history *history = read_history("[[1,100,\"no recovery target specified\"],[2,200,\"a reason\"],[3,500,\"\"]]");
     history_copy_times_and_leaders(history, old, "2026-03-01T00:00:00+00:00", "b");
     check_history(history, 0,
                   "[[1,100,\"no recovery target specified\",\"2026-01-31T23:59:59+00:00\",\"a\"],"
@@ -282,20 +276,19 @@ START_TEST(history_of_a_file)
     /* Again: nothing that is known is changed. */
     history_copy_times_and_leaders(history, history, "2099-01-01T00:00:00+00:00", "c");
     ck_assert_str_eq(history->entries[2].leader, "b");
-    ck_assert_int_eq(history_from_file(3, "nonsense", history, &err), ERR_PROTOCOL);
 }
 END_TEST
 
 START_TEST(history_of_timeline_1)
 {
     auto_free struct history *history = mem_struct(struct history);
-    ck_assert_int_eq(history_from_file(1, "", history, &err), ERR_OK);
+    history_from_timeline(&(struct timeline){ .tli = 1 }, history);
     history_copy_times_and_leaders(history, history, "x", "b");
     check_history(history, 0, "[]");
 }
 END_TEST
 
-/* Too many: the newest are kept. A reason that is cut inside a character is left out, not sent. */
+/* Too many: the newest are kept. */
 START_TEST(history_limits)
 {
     auto_text struct text json = text_new(LIMIT_FILE);
@@ -307,21 +300,6 @@ START_TEST(history_limits)
     ck_assert_uint_eq(history->n, LIMIT_TIMELINES);
     ck_assert_uint_eq(history->entries[0].tli, 3);
     ck_assert_uint_eq(history_timeline(history), LIMIT_TIMELINES + 3);
-
-    text_clear(&json);
-    for (int i = 1; i <= LIMIT_TIMELINES + 2; i++)
-        text_addf(&json, "%d\t0/%X\treason %d\n", i, i, i);
-    ck_assert_int_eq(history_from_file(1000, text_str(&json), history, &err), ERR_OK);
-    ck_assert_uint_eq(history->n, LIMIT_TIMELINES);
-    ck_assert_uint_eq(history->entries[0].tli, 3);
-    ck_assert_str_eq(history->entries[0].reason, "reason 3");
-
-    text_clear(&json);
-    text_add(&json, "1\t0/1\t");
-    for (int i = 0; i < LIMIT_REASON; i++)
-        text_add(&json, "\xc3\xa4");
-    ck_assert_int_eq(history_from_file(2, text_str(&json), history, &err), ERR_OK);
-    check_history(history, 0, "[[1,1,\"\"]]");
 }
 END_TEST
 
@@ -354,7 +332,7 @@ int main(void)
     tcase_add_loop_test(tc, failover_refused, 0, COUNT(bad_wishes));
     tcase_add_loop_test(tc, failover_limits, 0, 4);
     tcase_add_test(tc, history_there_and_back);
-    tcase_add_test(tc, history_of_a_file);
+    tcase_add_test(tc, history_keeps_known_times);
     tcase_add_test(tc, history_of_timeline_1);
     tcase_add_test(tc, history_limits);
     tcase_add_loop_test(tc, history_refused, 0, COUNT(bad_histories));

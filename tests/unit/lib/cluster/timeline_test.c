@@ -343,7 +343,9 @@ START_TEST(the_key_has_every_row)
     auto_free struct history *history = mem_struct(struct history);
     for (int i = 1; i <= 1000; i++)
         text_addf(&file, "%d\t0/%X\treason %d\n\n", i, i == 5 ? 0xFFFFFF : i * 16, i);
-    ck_assert_int_eq(history_from_file(1001, text_str(&file), history, NULL), ERR_OK);
+    struct timeline timeline;
+    ck_assert_int_eq(timeline_parse(1001, text_str(&file), &timeline, NULL), ERR_OK);
+    history_from_timeline(&timeline, history);
     auto_json json_t *rows = history_to_json(history, 0);
     ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), old, 900), 100);
     ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), old, 0), 0);
@@ -364,8 +366,9 @@ START_TEST(a_new_key_is_bounded_whatever_the_setting)
     auto_free struct history *history = mem_struct(struct history);
     for (int i = 1; i <= HISTORY_ROWS_MAX + 2; i++)
         text_addf(&file, "%d\t0/%X\treason %d\n", i, i * 16, i);
-    ck_assert_int_eq(history_from_file(HISTORY_ROWS_MAX + 3, text_str(&file), history, NULL),
-                     ERR_OK);
+    struct timeline timeline;
+    ck_assert_int_eq(timeline_parse(HISTORY_ROWS_MAX + 3, text_str(&file), &timeline, NULL), ERR_OK);
+    history_from_timeline(&timeline, history);
     auto_json json_t *rows = history_to_json(history, 0);
     ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), NULL, SIZE_MAX), 2);
     ck_assert_uint_eq(json_array_size(rows), HISTORY_ROWS_MAX);
