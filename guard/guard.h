@@ -18,7 +18,7 @@ struct guard_options {
     const char *socket_path;
     const char *lock_path; /* lock file (G3); may be NULL only with no_deadline */
     const char *lock_dir;  /* data directory to lock as well (G3); may be NULL */
-    bool has_commands; /* it can run its own program; false without a usable /proc */
+    bool has_commands;     /* it can run its own program; false without a usable /proc */
     bool no_deadline;      /* the child is etcd */
     int64_t grace_ms;      /* time from the stop signal until the guard is killed (G2) */
 };

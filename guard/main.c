@@ -6,13 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "guard/commands.h"
 #include "guard/guard.h"
 #include "guard/observe.h"
 #include "guard/os.h"
-#include "guard/supervise.h"
-#include "guard/commands.h"
 #include "guard/processes.h"
 #include "guard/programs.h"
+#include "guard/supervise.h"
 
 #ifndef PGVIGIL_VERSION
 #define PGVIGIL_VERSION "0"

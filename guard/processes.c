@@ -79,7 +79,8 @@ static bool is_kind(int pid, const struct data_dir *data, const char *kind)
 {
     static const char prefix[] = "postgres: ";
     char title[TEXT_MAX];
-    if (!works_in(pid, data) || strncmp(process_text(pid, "cmdline", title), prefix, strlen(prefix)) != 0)
+    if (!works_in(pid, data) ||
+        strncmp(process_text(pid, "cmdline", title), prefix, strlen(prefix)) != 0)
         return false;
     size_t len = strlen(kind);
     for (const char *at = title; (at = strstr(at, ": ")) != NULL; at += 2)
@@ -136,8 +137,9 @@ static bool print_recovery_state(int pid, const void *data)
 {
     char title[TEXT_MAX];
     if (is_kind(pid, data, "walreceiver"))
-        puts(strstr(process_text(pid, "cmdline", title), " streaming ") != NULL ? "receiver\nstreaming"
-                                                                                : "receiver");
+        puts(strstr(process_text(pid, "cmdline", title), " streaming ") != NULL
+                 ? "receiver\nstreaming"
+                 : "receiver");
     if (!is_kind(pid, data, "startup"))
         return false;
     for (int i = 0; i < SAMPLES; i++) {
@@ -252,7 +254,8 @@ int processes_main(char **args)
         { GUARD_SAMPLE_IO, .visit = print_io_checksum },
     };
     for (size_t i = 0; i < sizeof(commands) / sizeof(commands[0]); i++) {
-        if (strcmp(args[0], commands[i].name) != 0 || args[1] == NULL || strlen(args[1]) > TEXT_MAX / 2)
+        if (strcmp(args[0], commands[i].name) != 0 || args[1] == NULL ||
+            strlen(args[1]) > TEXT_MAX / 2)
             continue;
         struct data_dir data = { .path = args[1], .spared = args[2] != NULL ? args[2] : "" };
         if (!proc_in_own_pid_namespace()) {
@@ -261,7 +264,8 @@ int processes_main(char **args)
         }
         if (stat(data.path, &data.identity) != 0 && errno != ENOENT) /* else no process matches */
             return fail(data.path);
-        return commands[i].run != NULL ? commands[i].run(&data) : visit_all(commands[i].visit, &data);
+        return commands[i].run != NULL ? commands[i].run(&data)
+                                       : visit_all(commands[i].visit, &data);
     }
     return -1;
 }

@@ -31,7 +31,8 @@ static bool read_version(char *program, char output[OUTPUT_MAX])
     int ends[2], result_fd, status;
     if (pipe2(ends, O_CLOEXEC) != 0)
         return false;
-    pid_t pid = spawn_start(&(struct spawn){ .argv = argv, .env = environ, .output = ends[1] }, &result_fd);
+    pid_t pid =
+        spawn_start(&(struct spawn){ .argv = argv, .env = environ, .output = ends[1] }, &result_fd);
     close(ends[1]);
     size_t len = 0;
     for (ssize_t got; (got = read(ends[0], output + len, OUTPUT_MAX - 1 - len)) > 0;)
@@ -53,7 +54,8 @@ static void show(const char *origin, const char *directory, int len)
     (void)snprintf(path, sizeof(path), "%.*s/postgres", len, directory);
     if (!read_version(path, output))
         return;
-    const char *banner = strstr(output, "(PostgreSQL) "); /* warnings of the loader may precede it */
+    const char *banner =
+        strstr(output, "(PostgreSQL) "); /* warnings of the loader may precede it */
     banner = banner != NULL ? banner : output;
     printf("%s\t%.*s\t%.*s\n", origin, len, directory, (int)strcspn(banner, "\n"), banner);
 }

@@ -12,8 +12,8 @@
 #include "json/json.h"
 
 enum {
-    KEPT = 32,      /* records in etcd, apart from those that are still being advanced */
-    DELAY_MS = 500, /* lets a takeover's writes go first, and merges changes */
+    OPERATIONS_KEPT = 32, /* records in etcd, apart from those that are still being advanced */
+    DELAY_MS = 500,       /* lets a takeover's writes go first, and merges changes */
     WRITE_MS = 2000,
 };
 
@@ -110,7 +110,7 @@ static void write_entry_if_newer(struct operation_keys *keys, const struct journ
         newer = stored.outcome == OPERATION_PENDING &&
                 (!pending || (entry->acting && own->updated_at.ms != stored.updated_at.ms));
     else /* unless it was deleted for its age */
-        newer = pending || oldest->n < KEPT || own->updated_at.ms > oldest->at.ms;
+        newer = pending || oldest->n < OPERATIONS_KEPT || own->updated_at.ms > oldest->at.ms;
     if (newer)
         replace_key(keys, &key, own);
 }
@@ -131,7 +131,7 @@ static void write_next(void *arg)
     const struct history_end oldest = find_oldest(keys);
     for (size_t i = 0; i < journal->n && keys->txn == NULL; i++)
         write_entry_if_newer(keys, &journal->entries[i], &oldest);
-    if (keys->txn == NULL && oldest.n > KEPT)
+    if (keys->txn == NULL && oldest.n > OPERATIONS_KEPT)
         replace_key(keys, &oldest.key, NULL);
 }
 

@@ -12,9 +12,9 @@
 #include "base/err.h"
 #include "base/instant.h"
 #include "base/limits.h"
+#include "guard/commands.h"
 #include "guard/cookie.h"
 #include "loop/loop.h"
-#include "guard/commands.h"
 
 struct guard_client;
 
@@ -44,7 +44,7 @@ struct guard_status {
     bool lock_held;            /* the guard holds the lock file beside PGDATA (G3) */
     bool fencing_suspended;    /* the child runs without a deadline until a new one is set (L8) */
     bool watchdog_armed;       /* the watchdog device is armed (G4) */
-    bool has_commands; /* those of guard/commands.h */
+    bool has_commands;         /* those of guard/commands.h */
     struct mono guard_since;   /* the guard's start time; a new value means a new guard */
     int guard_pid;             /* 0 if the guard is in another PID namespace (another container) */
     unsigned disconnect_count; /* number of times that the connection was lost */

@@ -18,7 +18,8 @@ enum err_code programs_store_lookup(const struct pg_server *server,
                                     const struct tool_result *result, int major, struct err *err)
 {
     struct installation found;
-    enum err_code code = tool_check_result(result, tools_is_configured(server->tools) ? "postgres" : GUARD_FIND_PROGRAMS, err);
+    enum err_code code = tool_check_result(
+        result, tools_is_configured(server->tools) ? "postgres" : GUARD_FIND_PROGRAMS, err);
     if (code != ERR_OK)
         return code;
     if (tools_is_configured(server->tools)) {

@@ -1,7 +1,5 @@
 #pragma once
-/* Detects a restore_command that blocks recovery, and bypasses it. The startup process neither
- * streams nor promotes while the command runs, and exits if the command is killed, so the remedy is
- * a restart without it (rule restore-stalled). The same applies to a command that exits with a status above 125, as ssh does, which PostgreSQL treats as fatal. */
+/* Times restore_command, and applies the decisions of core/rejoin/archive_use.h. */
 #include "sidecar/postgres/probe/upstream.h"
 #include "sidecar/postgres/storage/archiver.h"
 

@@ -99,6 +99,6 @@ void unmanaged_update(struct unmanaged *unmanaged, struct view *view)
         return;
     unmanaged->check_at = mono_add(view->now, CHECK_INTERVAL_MS);
     const char *const args[] = { GUARD_FIND_SERVER, unmanaged->server->paths.data, NULL };
-    unmanaged->tool = pg_server_run_program(unmanaged->server, GUARD_PROGRAM, args, CHECK_TIMEOUT_MS,
-                                            on_postmaster_checked, unmanaged);
+    unmanaged->tool = pg_server_run_program(unmanaged->server, GUARD_PROGRAM, args,
+                                            CHECK_TIMEOUT_MS, on_postmaster_checked, unmanaged);
 }

@@ -13,6 +13,7 @@ enum { RULES_MAX = 96, FAULTS_MAX = 96 };
     X(THIRD_START_FAILED, "a third start in a row failed")                                         \
     X(BACKLOG_AT_PROMOTION, "a promotion had to replay a backlog")                                 \
     X(BACKLOG_AT_START, "a standby started with a backlog")                                        \
+    X(ARCHIVE_FATAL, "fatal restore_command bypassed")                                             \
     X(CLOSED_PROMOTED, "a standby that never opened was promoted")                                 \
     X(CASCADE, "a standby followed its tag replicatefrom")                                         \
     X(CASCADE_PROMOTED, "a cascading standby's upstream was promoted")                             \

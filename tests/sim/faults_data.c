@@ -34,6 +34,8 @@ bool fault_starts_fail(struct sim *sim, struct fault *fault)
     if (pg->start != START_SUCCEEDS)
         return false;
     pg->start = rng_chance(&sim->rng, 500) ? START_FAILS_AT_ONCE : START_FAILS_IN_RECOVERY;
+    if (pg->start == START_FAILS_IN_RECOVERY && sim->now_us % 2 == 0)
+        pg->start = START_FAILS_WITH_ARCHIVE;
     if (rng_chance(&sim->rng, 500))
         (void)fault_postmaster_killed(sim, fault);
     else if (sim->node[fault->target].alive)

@@ -113,15 +113,19 @@ static void answer_stall(struct sim *sim, int i)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_REINIT });
 }
 
-/* As postgres/restore_watch.c. An operator accepts the loss when a promotion stays blocked. */
+/* An operator accepts the loss when a promotion stays blocked. */
 static void follow_archive(struct sim *sim, int i)
 {
     struct node *node = &sim->node[i];
     const struct pg_view *pg = &node->view.pg;
-    bool needed = view_needs_archive(&node->view);
-    if (needed || (pg->state == PG_UP && (pg->standby.streaming || !pg->in_recovery)))
-        node->bypasses_archive = false;
-    if (needed && pg->standby.restore_stalled_ms > 0)
+    const struct archive_facts facts = { .exits = sim->pg[i].restore_exits,
+                                         .replayed = pg->standby.replayed,
+                                         .stalled_ms = pg->standby.restore_stalled_ms,
+                                         .streams = pg->standby.streaming,
+                                         .reads_archive = !node->archive.access.bypassed };
+    sim->counters.situation[SITUATION_ARCHIVE_FATAL] +=
+        archive_use_update(&node->archive, &facts, &node->view).fatal;
+    if (view_needs_archive(&node->view) && pg->standby.restore_stalled_ms > 0)
         node_send(sim, i, &(struct machine_event){ .kind = MACHINE_ACCEPT_LOSS });
 }
 
@@ -197,6 +201,8 @@ void node_boot(struct sim *sim, int i)
     memset(node, 0, offsetof(struct node, machine));
     node->alive = true;
     node->heard_us = -1;
+    node->archive = archive_use_new();
+    sim->pg[i].restore_exits = 0;
     node->watch = NODE_NONE;
     node->last_action = ACT_MAX;
     node->guard_seen.tree_alive = true; /* nothing is gone before the guard was heard */

@@ -9,6 +9,7 @@
 #include "sidecar/core/election/wal_end.h"
 #include "sidecar/core/lease/holder_expiry.h"
 #include "sidecar/core/machine.h"
+#include "sidecar/core/rejoin/archive_use.h"
 #include "sidecar/core/sync/confirmed.h"
 #include "sidecar/core/sync/follower.h"
 #include "sidecar/core/sync/sync.h"
@@ -87,7 +88,7 @@ struct node {
     uint32_t wal_end_of; /* the start that it describes */
     int64_t wal_end_us;
     bool wal_end_follows;
-    bool bypasses_archive; /* until the server streams or is a primary */
+    struct archive_use archive;
     bool pending_reload;
     int slots_known;
     struct kv_member published, publishing_now;

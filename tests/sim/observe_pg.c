@@ -177,7 +177,6 @@ static void fill_replay(struct sim *sim, int i, struct pg_view *view)
     if (reading != READING_LATE)
         view->standby.restore_stalled_ms =
             reading == READING_FRESH ? (sim->now_us - pg->restore_hung_us) / 1000 : 0;
-    view->standby.archive_skipped = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
 }
 
 static void fill_data(struct sim *sim, int i, struct pg_view *view)
@@ -293,7 +292,8 @@ void observe_pg(struct sim *sim, int i)
         followers_update(node->followers, view, node->seen_at);
     followers_fill_view(node->followers, view, node->seen_at, &node->view);
     view->primary.checkpointed = pg->checkpointed;
+    bool skips_archive = pg->state != PG_DOWN && pg->without_archive && pg->in_recovery;
     view->pending_reload =
-        node->pending_reload || (view->standby.archive_skipped && !node->bypasses_archive);
+        node->pending_reload || (skips_archive && !node->archive.access.bypassed);
     view->slots_differ = node->slots_known != sim->n && pg->state == PG_UP && !pg->in_recovery;
 }

@@ -268,7 +268,9 @@ static void on_recovered(struct sim *sim, const struct event *event)
     struct pg *pg = &sim->pg[node];
     if (pg->state != PG_STARTING || !pg->postmaster)
         return;
-    if (pg->start != START_SUCCEEDS) {
+    bool fatal = pg->start == START_FAILS_WITH_ARCHIVE && pg->in_recovery && !pg->without_archive;
+    pg->restore_exits += fatal;
+    if (fatal || (pg->start != START_SUCCEEDS && pg->start != START_FAILS_WITH_ARCHIVE)) {
         pg_dead(sim, node);
         return;
     }
@@ -320,7 +322,7 @@ void pg_start(struct sim *sim, int node, bool as_primary)
     pg->checkpointed = false;
     pg->blockers_ended = false;
     pg->restore_hung_us = 0;
-    pg->without_archive = sim->node[node].bypasses_archive;
+    pg->without_archive = sim->node[node].archive.access.bypassed;
     pg->replaying = pg->start != START_FAILS_AT_ONCE;
     pg->hung = rng_chance(&sim->rng, 20) && sim->healed_us == 0;
     pg->sync_names = pg->sync_names_disk;

@@ -29,7 +29,12 @@ struct sync_names {
 };
 
 enum replay_pace { REPLAY_KEEPS_UP, REPLAY_IS_SLOW, REPLAY_IS_PAUSED, REPLAY_IS_DELAYED };
-enum start_result { START_SUCCEEDS, START_FAILS_AT_ONCE, START_FAILS_IN_RECOVERY };
+enum start_result {
+    START_SUCCEEDS,
+    START_FAILS_AT_ONCE,
+    START_FAILS_WITH_ARCHIVE, /* restore_command has an exit status above 125 */
+    START_FAILS_IN_RECOVERY
+};
 
 /* A walsender on the primary, for the standby of that index. */
 struct sender {
@@ -78,6 +83,7 @@ struct pg {
     uint32_t reserved_tli; /* the promotion skips the timelines up to this one (V3) */
     bool blockers_ended;
     int64_t restore_hung_us; /* since when restore_command blocks the promotion; 0: it does not */
+    unsigned restore_exits;  /* caused by that command, since the sidecar started */
     bool without_archive;    /* it was started without restore_command */
     bool checkpointed;
     unsigned start_failures;

@@ -419,7 +419,7 @@ static enum outcome end_blockers(struct sim *sim, int i, const struct step *step
 static enum outcome bypass_archive(struct sim *sim, int i, const struct step *step)
 {
     (void)step;
-    sim->node[i].bypasses_archive = true;
+    archive_use_bypass(&sim->node[i].archive, node_clock(sim, i));
     return DONE;
 }
 
@@ -514,7 +514,7 @@ static enum outcome reload(struct sim *sim, int i, const struct step *step)
 {
     (void)step;
     sim->node[i].pending_reload = false;
-    sim->pg[i].without_archive &= sim->node[i].bypasses_archive;
+    sim->pg[i].without_archive &= sim->node[i].archive.access.bypassed;
     if (sim->pg[i].state == PG_UP || sim->pg[i].state == PG_STARTING)
         pg_reload(sim, i);
     return DONE;

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "cluster/failover.h"
-#include "sidecar/core/rules/rules.h"
+#include "sidecar/core/rejoin/history.h"
 
 enum { REASON_MS = 1500 }; /* the time for another member to publish why the request has ended */
 

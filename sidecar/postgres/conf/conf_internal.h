@@ -17,7 +17,7 @@ struct pg_conf {
     /* What the files are generated from, besides the settings. */
     struct conf_role role, previous_role;
     bool role_known;
-    struct conf_archive archive;
+    struct archive_access archive;
     json_t *remote_recovery; /* standby_cluster's recovery parameters; kept until promotion */
     bool slot_feedback, slot_sync;
     bool no_recycling; /* see conf_input */

@@ -93,7 +93,7 @@ const char *conf_local_host(const struct pg_conf *conf)
     return listen_name_host(conf->listen);
 }
 
-void conf_set_archive(struct pg_conf *conf, struct conf_archive archive)
+void conf_set_archive(struct pg_conf *conf, struct archive_access archive)
 {
     conf->archive = archive;
 }

@@ -1,6 +1,7 @@
 #pragma once
 /* The configuration files of the local server: what they should contain, and whether the disk and
  * the server have it. A difference shows as pending_reload. Only steps write the files. */
+#include "sidecar/core/rejoin/archive_use.h"
 #include "sidecar/postgres/conf/conf_survey.h"
 #include "sidecar/postgres/datadir/scan.h"
 
@@ -36,13 +37,7 @@ const char *conf_local_host(const struct pg_conf *conf); /* for local connection
 
 /* ---- inputs from other modules, which take effect at the next conf_compare_with_disk ---- */
 
-struct conf_archive {
-    bool bypassed;        /* restore_command is left out */
-    bool from_repository; /* recovery may read the backup repository; see settings/backup.h */
-    /* The highest timeline that recovery may learn of from that repository; 0: any. */
-    uint32_t newest_timeline;
-};
-void conf_set_archive(struct pg_conf *conf, struct conf_archive archive);
+void conf_set_archive(struct pg_conf *conf, struct archive_access archive);
 void conf_set_slot_parameters(struct pg_conf *conf, bool feedback, bool sync); /* see conf_input */
 /* `fill` replaces the password file whenever the files are generated. */
 typedef void conf_pgpass_fn(const void *arg, struct conf_files *files);

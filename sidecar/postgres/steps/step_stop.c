@@ -79,7 +79,8 @@ static void expedite_stop(struct pg_op *op)
     for (size_t i = 0; i < facts->n_walsenders; i++)
         if (names_has(&op->step.names, facts->walsenders[i].application_name))
             text_addf(&spare, "%d ", facts->walsenders[i].pid);
-    const char *const args[] = { GUARD_STOP_WALSENDERS, op->server->paths.data, text_str(&spare), NULL };
+    const char *const args[] = { GUARD_STOP_WALSENDERS, op->server->paths.data, text_str(&spare),
+                                 NULL };
     op_run_tool(op, GUARD_PROGRAM, args, NULL, NULL, after_senders_terminated);
 }
 

@@ -267,7 +267,8 @@ END_TEST
 START_TEST(history_keeps_known_times)
 {
     auto_free struct history *old = read_history(history_text);
-    auto_free struct history *history = read_history("[[1,100,\"no recovery target specified\"],[2,200,\"a reason\"],[3,500,\"\"]]");
+    auto_free struct history *history = read_history(
+        "[[1,100,\"no recovery target specified\"],[2,200,\"a reason\"],[3,500,\"\"]]");
     history_copy_times_and_leaders(history, old, "2026-03-01T00:00:00+00:00", "b");
     check_history(history, 0,
                   "[[1,100,\"no recovery target specified\",\"2026-01-31T23:59:59+00:00\",\"a\"],"

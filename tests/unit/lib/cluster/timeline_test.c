@@ -367,7 +367,8 @@ START_TEST(a_new_key_is_bounded_whatever_the_setting)
     for (int i = 1; i <= HISTORY_ROWS_MAX + 2; i++)
         text_addf(&file, "%d\t0/%X\treason %d\n", i, i * 16, i);
     struct timeline timeline;
-    ck_assert_int_eq(timeline_parse(HISTORY_ROWS_MAX + 3, text_str(&file), &timeline, NULL), ERR_OK);
+    ck_assert_int_eq(timeline_parse(HISTORY_ROWS_MAX + 3, text_str(&file), &timeline, NULL),
+                     ERR_OK);
     history_from_timeline(&timeline, history);
     auto_json json_t *rows = history_to_json(history, 0);
     ck_assert_uint_eq(history_prepend_older_rows(rows, text_str(&file), NULL, SIZE_MAX), 2);

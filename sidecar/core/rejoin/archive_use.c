@@ -1,0 +1,146 @@
+#include "sidecar/core/rejoin/archive_use.h"
+
+#include "sidecar/core/rejoin/remote.h"
+#include "sidecar/core/view/cluster_kind.h"
+
+enum {
+    BYPASS_MS = 30000,
+    FATAL_EXITS = 2, /* one exit may have any cause */
+    TRIAL_MS = 3000, /* a command that was fatal runs this long before a promotion relies on it */
+    FORGET_EXITS_MS = 300000,
+};
+
+/* The first start can come before the ledger is read, and PostgreSQL keeps any history file that it
+ * has fetched. */
+struct archive_use archive_use_new(void)
+{
+    return (struct archive_use){ .access.newest_timeline = 1 };
+}
+
+void archive_use_bypass(struct archive_use *use, struct mono now)
+{
+    use->access.bypassed = true;
+    use->bypass_ends_at = mono_add(now, BYPASS_MS);
+}
+
+/* May a standby without sessions still be making progress without the archive? Enabling a fatal
+ * command would make it replay the same WAL again and again. */
+static bool may_still_replay(const struct view *view)
+{
+    const struct pg_view *pg = &view->pg;
+    bool only_source =
+        view->tags.nostream || pg->standby.wal_missing ||
+        (remote_is_wal_source(view) && !view->policy.remote_streams && !view->policy.promoting) ||
+        (pg->in_backup && !view_other_leads(view));
+    return !view_standby_is_running(view) && !only_source;
+}
+
+static void end_bypass_if_due(struct archive_use *use, struct view *view, bool healthy,
+                              struct archive_effects *effects)
+{
+    bool fatal = use->exits >= FATAL_EXITS;
+    if (fatal && may_still_replay(view))
+        use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
+    bool needed = !fatal && (view->pg.standby.wal_missing || view_needs_archive(view));
+    /* A promotion that may skip a fatal command must not meet it again. */
+    bool due = !mono_before(view->now, use->bypass_ends_at) && !(fatal && use->promoting);
+    if (!healthy && !needed && !due) {
+        view->pg.standby.wal_missing = false; /* the archive may have it (I2) */
+        return;
+    }
+    use->enabled_at = view->now;
+    use->returning = true;
+    effects->enabled = true;
+    use->access.bypassed = false;
+    use->needed = !healthy;
+    view->pg.standby.wal_missing = false; /* the archive may have the missing WAL */
+    effects->reload = true;
+}
+
+/* Lets recovery read the backup repository, but only while the upstream lacks the next WAL, or if
+ * this member may be promoted without WAL that the last leader has reported (I2). */
+static void update_repository_use(struct archive_use *use, const struct archive_facts *facts,
+                                  struct view *view, bool healthy, struct archive_effects *effects)
+{
+    /* A backup that was restored without a leader has no other way to become consistent. */
+    bool restored = view->policy.clone_without_leader && !view->dcs.leader_exists &&
+                    view->pg.state != PG_UP && facts->backup_label;
+    bool may_promote = !view->policy.pause || view_failover_due(view) || view->lease.owns_key;
+    bool behind = may_promote && view_needs_archive(view) && view->pg.position < view->dcs.optime;
+    bool lacks = view->pg.standby.wal_missing || view->tags.nostream || restored || behind;
+    bool wanted = (use->access.from_repository || lacks) && !healthy;
+    if (!facts->has_repository || wanted == use->access.from_repository)
+        return;
+    use->access.from_repository = wanted;
+    if (wanted) {
+        use->returning = true;
+        effects->fetching = true;
+        view->pg.standby.wal_missing = false;
+    }
+    effects->reload = true;
+}
+
+/* Limits recovery to the newest timeline that this cluster has archived (the archive ledger). Until
+ * the leader has archived its history file, the archive's latest may be another cluster's. */
+static void update_newest_timeline(struct archive_use *use, const struct archive_ledger *ledger,
+                                   struct archive_effects *effects)
+{
+    if (ledger == NULL || (use->ledger_read &&
+                           (ledger->tli == use->access.newest_timeline || ledger->history_pending)))
+        return;
+    use->ledger_read = true;
+    use->access.newest_timeline = ledger->tli;
+    if (use->access.from_repository)
+        effects->reload = true;
+}
+
+/* Tries the next start without restore_command if the standby keeps exiting with it. If that start
+ * fails too, the command was not the cause, or recovery cannot begin without it. */
+static void bypass_if_fatal(struct archive_use *use, const struct archive_facts *facts,
+                            const struct view *view, bool healthy, struct archive_effects *effects)
+{
+    if (healthy ||
+        (!use->access.bypassed && mono_diff(view->now, use->exited_at) > FORGET_EXITS_MS))
+        use->exits = 0;
+    if (facts->exits == use->exits_seen)
+        return;
+    use->exits_seen = facts->exits;
+    use->exited_at = view->now;
+    if (use->access.bypassed) {
+        use->exits = 0;
+        use->access.bypassed = false;
+    } else if (facts->reads_archive && ++use->exits >= FATAL_EXITS) {
+        effects->fatal = true;
+        archive_use_bypass(use, view->now);
+    }
+}
+
+struct archive_effects archive_use_update(struct archive_use *use,
+                                          const struct archive_facts *facts, struct view *view)
+{
+    struct pg_view *pg = &view->pg;
+    bool healthy = pg->state == PG_UP && (!pg->in_recovery || facts->streams);
+    bool recovers = (pg->state == PG_UP || pg->state == PG_STARTING) && pg->in_recovery && !healthy;
+    struct archive_effects effects = { .restart_timing =
+                                           !recovers || facts->replayed != use->replayed };
+    if (effects.restart_timing)
+        use->bypass_ends_at = mono_add(view->now, BYPASS_MS);
+    use->replayed = facts->replayed;
+    use->promoting = view->lease.owns_key && cluster_kind(view)->leader_is_primary;
+    use->needed &= !healthy;
+    use->returning &= facts->writing_conf || pg->pending_reload;
+    update_newest_timeline(use, facts->ledger, &effects);
+    bypass_if_fatal(use, facts, view, healthy, &effects);
+    update_repository_use(use, facts, view, healthy, &effects);
+    if (use->access.bypassed)
+        end_bypass_if_due(use, view, healthy, &effects);
+    pg->standby.archive_skipped = use->access.bypassed || use->returning;
+    pg->standby.archive_fatal =
+        use->exits >= FATAL_EXITS &&
+        (pg->standby.archive_skipped || mono_diff(view->now, use->enabled_at) < TRIAL_MS);
+    bool only_source = remote_is_wal_source(view) && !view->policy.remote_streams;
+    effects.keep_timing = (!use->needed || use->promoting) && !only_source;
+    pg->standby.restore_stalled_ms =
+        effects.keep_timing && !effects.restart_timing ? facts->stalled_ms : 0;
+    return effects;
+}

@@ -1,0 +1,106 @@
+#include "sidecar/core/rejoin/archive_use.h"
+
+#include <check.h>
+
+#include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
+
+static struct view view;
+static struct archive_use use;
+static struct archive_facts facts;
+
+static void set_up(void)
+{
+    view_of_standby(&view);
+    use = archive_use_new();
+    facts = (struct archive_facts){ .reads_archive = true };
+}
+
+static struct archive_effects after(int64_t ms)
+{
+    view.now.ms += ms;
+    return archive_use_update(&use, &facts, &view);
+}
+
+static bool exit_is_fatal(void)
+{
+    facts.exits++;
+    return after(100).fatal;
+}
+
+START_TEST(wal_is_missing_only_after_the_archive_was_tried)
+{
+    if (_i == 0)
+        archive_use_bypass(&use, view.now);
+    facts.has_repository = _i == 1;
+    view.pg.standby.wal_missing = true;
+    ck_assert(after(1).reload);
+    ck_assert(!view.pg.standby.wal_missing && view.pg.standby.archive_skipped);
+    ck_assert(!use.access.bypassed && use.access.from_repository == (_i == 1));
+    view.pg.standby.wal_missing = true;
+    after(1);
+    ck_assert(view.pg.standby.wal_missing && !view.pg.standby.archive_skipped);
+}
+END_TEST
+
+START_TEST(a_bypass_that_did_not_help_is_not_repeated)
+{
+    facts.stalled_ms = 60000;
+    archive_use_bypass(&use, view.now);
+    ck_assert(!after(29000).enabled);
+    ck_assert(after(1000).enabled);
+    ck_assert_int_eq(view.pg.standby.restore_stalled_ms, 0);
+    facts.streams = true;
+    ck_assert(after(1).keep_timing);
+}
+END_TEST
+
+START_TEST(a_fatal_command_is_bypassed_and_tried_again)
+{
+    ck_assert(!exit_is_fatal());
+    ck_assert(exit_is_fatal());
+    view.pg.standby.wal_missing = true;
+    after(1);
+    ck_assert(view.pg.standby.archive_fatal && !view.pg.standby.wal_missing);
+    ck_assert(after(30000).enabled);
+    after(1000);
+    ck_assert(view.pg.standby.archive_fatal);
+    after(2000);
+    ck_assert(!view.pg.standby.archive_fatal);
+}
+END_TEST
+
+START_TEST(an_exit_without_the_command_clears_it)
+{
+    exit_is_fatal();
+    exit_is_fatal();
+    ck_assert(!exit_is_fatal());
+    ck_assert(!use.access.bypassed && !view.pg.standby.archive_fatal);
+}
+END_TEST
+
+START_TEST(recovery_learns_only_of_timelines_that_this_cluster_archived)
+{
+    struct archive_ledger ledger = { .tli = 3 };
+    ck_assert_uint_eq(use.access.newest_timeline, 1);
+    facts.ledger = &ledger;
+    after(1);
+    ledger = (struct archive_ledger){ .tli = 4, .history_pending = true };
+    after(1);
+    ck_assert_uint_eq(use.access.newest_timeline, 3);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("core/archive_use");
+    TCase *tests = tcase_create("all");
+    tcase_add_checked_fixture(tests, set_up, NULL);
+    tcase_add_loop_test(tests, wal_is_missing_only_after_the_archive_was_tried, 0, 2);
+    tcase_add_test(tests, a_bypass_that_did_not_help_is_not_repeated);
+    tcase_add_test(tests, a_fatal_command_is_bypassed_and_tried_again);
+    tcase_add_test(tests, an_exit_without_the_command_clears_it);
+    tcase_add_test(tests, recovery_learns_only_of_timelines_that_this_cluster_archived);
+    suite_add_tcase(suite, tests);
+    return suite_run(suite);
+}
