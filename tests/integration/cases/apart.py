@@ -1,34 +1,10 @@
 """Postgres in a container of its own beside the sidecar's, as in a pod: the sidecar cannot see its processes."""
-from lab.cluster import DATA, wait_for
+from lab.cluster import wait_for
 from lab.docker import docker
+from scenarios import evidence
+from scenarios.apart import container_of, up_apart
 
-from . import case, evidence, now, within
-
-SOCKET = f"{DATA}/pg/postgres.sock"
-
-
-def container_of(node):
-    return f"{node.container}-pg"
-
-
-def start_postgres_container(node):
-    """On the node's network and volume, in a pid namespace of its own."""
-    docker("run", "-d", "--name", container_of(node), "--label", f"pgvigil={node.cluster.name}",
-           "--network", f"container:{node.container}", "--shm-size", "256m", "-v", f"{node.volume}:{DATA}",
-           "--entrypoint", "pgvigil-guard", node.cluster.image,
-           "--socket", SOCKET, "--lock", f"{DATA}/pg/pgvigil/lock")
-
-
-def up_apart(context, **options):
-    def edit(node, config):
-        if not node.witness:
-            config["pgvigil"]["guard"] = {"postgres_socket": SOCKET}
-    cluster = context.make(edit=edit, **options)
-    cluster.start()
-    for node in cluster.data:
-        start_postgres_container(node)
-    cluster.wait_healthy()
-    return cluster
+from . import case, now, within
 
 
 @case("postgres-container-gone", short=True)

@@ -1,78 +1,20 @@
 """The WAL archive stays complete across failovers."""
-import json
 
 from lab.cluster import DATA, wait_for
+from scenarios.archive import (
+    archived,
+    archiving,
+    backlog,
+    ledger,
+    quick_switchover,
+    reinit,
+    slots,
+    wait_archived,
+    wait_quiet,
+    write_segments,
+)
 
-from . import case, evidence, now, within
-
-# Like the example in the PostgreSQL manual, this refuses a file that is already archived.
-ARCHIVE = ("while test -e /shared/hang; do sleep 0.1; done; test ! -e /shared/down && test ! -f /shared/%f"
-           " && cp %p /shared/tmp.$(hostname).$$ && mv /shared/tmp.$(hostname).$$ /shared/%f")
-
-
-def small_wal(node, config):
-    if not node.witness:
-        config["postgresql"]["parameters"].update(max_wal_size="64MB", min_wal_size="32MB")
-
-
-def roles(cluster):
-    primary = cluster.wait_leader()
-    return primary, next(n for n in cluster.data if n is not primary)
-
-
-def archived(cluster):
-    return set(cluster.witness.exec("ls", "/shared").split())
-
-
-def write_segments(primary, n):
-    """Completes n segments and returns their names."""
-    return {primary.sql("select pg_logical_emit_message(false, 'test', 'x'), pg_walfile_name(pg_switch_wal())",
-                        timeout=30)[0][1] for _ in range(n)}
-
-
-def wait_archived(cluster, names):
-    wait_for(f"{sorted(names)} in the archive", lambda: names <= archived(cluster), 60, 0.3)
-
-
-def wait_quiet(*nodes):
-    for node in nodes:
-        wait_for(f"no alarm and no backlog on {node}",
-                 lambda n=node: not n.alarms() and n.metric("pgvigil_archive_pending_files") == 0, 60, 0.3)
-
-
-def ledger(cluster):
-    return json.loads(cluster.key("pgvigil/archive") or "{}")
-
-
-def slots(node):
-    return {row[0] for row in node.sql("select slot_name from pg_replication_slots")}
-
-
-def archiving(context, **parameters):
-    """A cluster under load whose archive is up to date; (cluster, primary, standby)."""
-    parameters = {"archive_mode": "on", "archive_command": ARCHIVE, "wal_keep_size": "16MB", **parameters}
-    cluster = context.up(shared=True, edit=small_wal, dcs={"postgresql": {"parameters": parameters}})
-    context.load()
-    primary, standby = roles(cluster)
-    (name,) = write_segments(primary, 1)
-    wait_for("the archiver's progress in etcd", lambda: ledger(cluster)["next"] > int(name[8:], 16), 20, 0.2)
-    wait_for("the standby's archive slot", lambda: "pgvigil_archive" in slots(standby), 20, 0.2)
-    return cluster, primary, standby
-
-
-def backlog(context, primary):
-    context.cluster.witness.exec("touch", "/shared/down")
-    names = write_segments(primary, 4)
-    primary.sql("checkpoint", timeout=30)
-    primary.sql("create table after_backlog as select 42 as n",
-                options="-c synchronous_commit=remote_apply", timeout=30)
-    return names
-
-
-def reinit(node):
-    before = node.postmaster()
-    assert node.rest("/reinitialize", "POST", {"force": True}, timeout=30)[0] == 200
-    wait_for(f"{node} is cloned", lambda: node.postmaster() != before and node.rest("/sync")[0] == 200, 90, 0.3)
+from . import case
 
 
 @case("archive-filled-by-successor", short=True)
@@ -152,20 +94,6 @@ def hole_acknowledged(context):
     new.ctl(*message.split('"')[1].split()[1:], "--force")
     wait_for("the alarm is cleared", lambda: "archive-gap" not in new.alarms(), 20, 0.2)
     context.settle(sync=False)
-
-
-def quick_switchover(context, old, new):
-    """Status 200, a write gap of at most 2 s, and no rewind."""
-    data_id = context.cluster.key(f"pgvigil/data/{old}")
-    began = now()
-    status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=60)
-    assert status == 200, (status, body)
-    context.writer.wait_writes(30)
-    evidence.assert_handed_over(old)
-    words = within("write gap", context.writer.gap(began), 2.0)
-    context.cluster.wait_sync(60, standby=old)
-    assert context.cluster.key(f"pgvigil/data/{old}") == data_id, f"{old} was rewound or cloned"
-    return words
 
 
 @case("switchover-archiver-hung", short=True)

@@ -2,14 +2,12 @@
 from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.docker import docker, in_network_of
+from scenarios.archive import current_segment, ledger, small_wal, wait_quiet, write_segments
+from scenarios.members import roles, wait_alarm
+from scenarios.rejoin import PGDATA, catch_up, timeline
+from scenarios.restore import Program, archive_all, step, switch_over, with_backups
 
 from . import case
-from .archive import ledger, roles, small_wal, wait_quiet, write_segments
-from .comeback import PGDATA, catch_up, timeline
-from .new_clients import wait_alarm
-from .pitr import Program
-from .restore_histories import archive_all, step, switch_over, with_backups
-from .unsent_wal import current_segment
 
 
 def archive_sums(node):

@@ -1,7 +1,8 @@
 """A lost primary that comes back after its successor has written far more than wal_keep_size (part 6)."""
 from lab.cluster import wait_for
+from scenarios import evidence
 
-from . import case, evidence
+from . import case
 
 SMALL = {"wal_keep_size": "32MB", "max_wal_size": "64MB", "min_wal_size": "32MB"}
 

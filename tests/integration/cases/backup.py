@@ -6,9 +6,9 @@ import yaml
 
 from lab.cluster import BIN, DATA, PASSWORDS, wait_for
 from lab.docker import run
+from scenarios.members import restart
 
 from . import case
-from .order import restart
 
 PAGE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "docs", "backup", "backup.md")
 

@@ -7,10 +7,10 @@ import statistics
 from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.latency import delayed
+from scenarios.archive import write_segments
+from scenarios.backups import begin, on_s3, restores_every_row, switch_over
 
 from . import case, now, within
-from .archive import write_segments
-from .backups import begin, on_s3, restores_every_row, switch_over
 
 ARCHIVER = r"^postgres: .*archiver"
 PGDATA = f"{DATA}/pg/data"

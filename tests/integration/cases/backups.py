@@ -8,63 +8,18 @@ from concurrent.futures import ThreadPoolExecutor
 from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.docker import docker, run
-from lab.s3 import S3
+from scenarios.archive import small_wal, wait_quiet, write_segments
+from scenarios.backups import VOLUME, begin, on_s3, restores_every_row, switch_over
+from scenarios.browser import Browser, build_image, shot, wait_page
+from scenarios.members import restart, roles
 
-from . import case, evidence, now, within
-from .archive import roles, small_wal, wait_quiet, write_segments
-from .browser import Browser, build_image
-from .order import restart
-from .status_page import shot, wait_page
+from . import case, now, within
 
-VOLUME = {"repo1-path": "/shared/repository"}
 # pgBackRest starts its workers by name, after it has created the backup's directory.
 HOLDING = """#!/bin/bash
 while [[ $* = *backup:local && -e /shared/hold ]]; do touch /shared/held; sleep 0.1; done
 exec -a pgbackrest /usr/bin/pgbackrest "$@"
 """
-
-
-def on_s3(cluster):
-    s3 = S3.beside(cluster)
-    for node in cluster.nodes:
-        authority = s3.trust(node.container)
-    return s3, s3.options(authority)
-
-
-def begin(context, options, schedule=None, timer=False):
-    """Starts the cluster that has been made, with backups and a writer; (primary, standby)."""
-    cluster = context.cluster
-    backup.enable(cluster, options, schedule)
-    cluster.start()
-    backup.start(*cluster.data, timer=timer)
-    cluster.wait_healthy()
-    context.load()
-    return roles(cluster)
-
-
-def restores_every_row(context, sync=True):
-    """Restores the newest backup and all WAL on the witness, and finds every acknowledged row there."""
-    primary, spare = context.settle(sync=sync), context.cluster.witness
-    write_segments(primary, 1)
-    wait_for("the archive is complete", lambda: primary.sql(
-        "select count(*) from pg_ls_archive_statusdir() where name like '%.ready'") == [(0,)], 90, 0.3)
-    wait_quiet(primary)
-    backup.pgbackrest(spare, "--pg1-path=/tmp/restore", "restore", timeout=120)
-    spare.exec("sh", "-ec", "cd /tmp/restore; pg_ctl start -t 120 -D . -l log -o '-c archive_mode=off "
-               "-c hba_file=pg_hba.conf -c ident_file=pg_ident.conf -c synchronous_standby_names='", timeout=130)
-    wait_for("every acknowledged row in the restored backup", lambda: not context.writer.missing(spare), 90, 0.5)
-
-
-def switch_over(context, old, new):
-    """Returns the write gap."""
-    began = now()
-    status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=60)
-    assert status == 200, (status, body)
-    context.writer.wait_writes(30)
-    gap = context.writer.gap(began)
-    context.cluster.wait_sync(60, standby=old)
-    evidence.assert_handed_over(old)
-    return gap
 
 
 def doctor(node):

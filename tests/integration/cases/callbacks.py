@@ -3,10 +3,9 @@ import os
 import signal
 
 from lab.cluster import DATA, wait_for
+from scenarios.members import restart_sidecar, roles, switch
 
 from . import case, now, within
-from .archive import roles
-from .sidecar import SIDECAR
 
 CALLBACKS = ("on_start", "on_stop", "on_restart", "on_reload", "on_role_change")
 # Logs its arguments, then hangs or fails if a control file with its name requests that.
@@ -40,16 +39,6 @@ class Calls:
         self.expected += more
         wait_for(f"{more} on {self.node}", lambda: len(calls(self.node)) >= len(self.expected), 40, 0.2)
         assert calls(self.node) == self.expected, f"{self.node}: {calls(self.node)}, expected {self.expected}"
-
-
-def restart_sidecar(node):
-    before = node.pids(SIDECAR)
-    node.signal(SIDECAR, signal.SIGKILL)
-    wait_for("a new sidecar", lambda: node.pids(SIDECAR) not in ([], before) and node.rest("/health")[0] == 200, 15)
-
-
-def switch(old, new):
-    return old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=40)[0]
 
 
 @case("callbacks")

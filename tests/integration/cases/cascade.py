@@ -2,22 +2,12 @@
 import json
 
 from lab.cluster import wait_for
+from scenarios import evidence
+from scenarios.archive import ARCHIVE, slots, write_segments
+from scenarios.members import streaming, up_three
+from scenarios.standbys import set_tags, wait_source
 
-from . import case, evidence, now, within
-from .archive import ARCHIVE, slots, write_segments
-from .three import streaming, up_three
-
-
-def set_tags(cluster, node, **tags):
-    node.configure({**cluster.config_of(node), "tags": tags})
-    assert node.rest("/reload", "POST", {})[0] == 202
-
-
-def wait_source(node, source):
-    """Until `node` streams from `source`, with its own slot there."""
-    query = ("select pid from pg_stat_replication join pg_replication_slots on active_pid = pid"
-             " where application_name = %s and slot_name = %s and state = 'streaming'")
-    wait_for(f"{node} streams from {source}", lambda: source.sql(query, node.name, node.name), 40, 0.2)
+from . import case, now, within
 
 
 def wait_rows(writer, node):

@@ -3,40 +3,15 @@ import signal
 
 from lab import stall
 from lab.cluster import BIN, DATA, wait_for
+from lab.proc import SIDECAR
+from scenarios.members import roles, streaming
+from scenarios.promotion import follow_remote
+from scenarios.rejoin import ASYNC, PGDATA, catch_up, kill_postmaster, timeline, up
 
 from . import case, now
-from .archive import roles
-from .promotion import follow_remote
-from .sidecar import SIDECAR
-from .three import streaming
 
-PGDATA = f"{DATA}/pg/data"
-ASYNC = {"synchronous_mode": False}
 STRICT = {"synchronous_mode_strict": True}
 SSH_LIKE = {"recovery_conf": {"restore_command": "if [ -e /shared/down ]; then exit 255; else exit 1; fi"}}
-
-
-def up(context, **options):
-    """A cluster under load in which every standby streams. Returns the primary and a standby."""
-    cluster = context.make(**options)
-    cluster.start()
-    primary = cluster.wait_leader(120)
-    wait_for("the standbys stream",
-             lambda: all(node.name in streaming(primary) for node in cluster.data if node is not primary), 120, 0.3)
-    wait_for("three etcd voters", lambda: len(cluster.voters_started()) == 3, 120, 0.3)
-    if cluster.dcs.get("synchronous_mode", True):
-        cluster.wait_sync()
-    context.load(pause=0.02)
-    return primary, next(node for node in cluster.data if node is not primary)
-
-
-def timeline(node):
-    return node.rest("/patroni")[1]["timeline"]
-
-
-def catch_up(primary, standby):
-    position = primary.sql("select pg_current_wal_flush_lsn()")[0][0]
-    wait_for("replay", lambda: standby.sql("select pg_last_wal_replay_lsn() >= %s", position)[0][0], 60, 0.2)
 
 
 def overflow_snapshot(context, primary, standbys):
@@ -49,10 +24,6 @@ def overflow_snapshot(context, primary, standbys):
     for standby in standbys:
         catch_up(primary, standby)
         standby.sql("checkpoint", timeout=60)
-
-
-def kill_postmaster(node):
-    node.exec("sh", "-c", f"kill -9 $(head -n 1 {PGDATA}/postmaster.pid)")
 
 
 def restart_closed(standby):

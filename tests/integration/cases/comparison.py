@@ -4,9 +4,9 @@ import pytest
 from lab import copies
 from lab.cluster import DATA
 from lab.session import Session
+from scenarios.members import roles
 
 from . import case
-from .archive import roles
 
 
 @case("wrong-copy-noticed")

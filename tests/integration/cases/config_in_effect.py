@@ -5,9 +5,9 @@ import re
 import signal
 
 from lab.cluster import DATA, wait_for
+from scenarios.settings import HBA, cluster_wide_hba, on_all, patch
 
 from . import case, now
-from .bad_config import HBA, cluster_wide_hba, on_all, patch
 
 PGDATA = f"{DATA}/pg/data"
 STRICT = {"synchronous_mode_strict": True}

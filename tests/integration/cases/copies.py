@@ -1,18 +1,17 @@
 """Volumes that start at other addresses (E7): copies beside the running original, and members that move."""
-import json
 import re
 from types import SimpleNamespace
 
 from lab import backup, released
 from lab.cluster import BIN, DATA, IMAGE, Cluster, Node, wait_for
 from lab.docker import docker, in_network_of, run
+from lab.tls import put_files
 from lab.writer import Writer
+from scenarios.certificates import Authority, assert_secure, use_mode, use_tls_in_test
+from scenarios.relocation import cluster_id, relocate, wait_held
+from scenarios.standby_cluster import hosts, put_in_site_b, two_sites, wait_rows, wait_site
 
 from . import case
-from .external import put_files
-from .fixtures import Authority
-from .standby_cluster import hosts, put_in_site_b, two_sites, wait_rows, wait_site
-from .tls_online import assert_secure, use_mode, use_tls_in_test
 
 TTL = 30  # a member is frozen while its volume is copied
 ELSEWHERE = 100
@@ -85,25 +84,6 @@ class Packets:
         self.assert_none()
         self.sender.exec(f"{BIN}/pg_isready", "-h", self.nodes[0].ip, check=False)
         assert self.count(self.nodes[0]) > 0
-
-
-def wait_held(nodes, packets=None, words="pgvigilctl relocate copy"):
-    def held(node):
-        if packets:
-            packets.assert_none()
-        return words in node.alarms()["address-changed"]
-    for node in nodes:
-        wait_for(f"the alarm on {node}", lambda n=node: held(n), 60, 0.3)
-        assert not node.pids(r"^\S*(etcd|postgres) ")
-        assert (node.rest("/liveness")[0], node.rest("/readiness")[0]) == (200, 503)
-
-
-def relocate(node, word, *argv, ok=True):
-    return node.ctl("relocate", word, "--force", "--timeout", "240", *argv, ok=ok, timeout=300)
-
-
-def cluster_id(cluster):
-    return json.loads(cluster.etcd("member", "list", "-w", "json"))["header"]["cluster_id"]
 
 
 def assert_works(copy, rows, leader):

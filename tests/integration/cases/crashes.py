@@ -2,9 +2,10 @@
 import signal
 
 from lab.cluster import wait_for
+from scenarios import evidence
+from scenarios.rejoin import kill_postmaster, up
 
-from . import case, evidence
-from .comeback import kill_postmaster, up
+from . import case
 
 
 def crashes(node):

@@ -6,11 +6,12 @@ import psycopg2
 
 from lab.cluster import wait_for
 from lab.docker import docker
+from scenarios import evidence
+from scenarios.members import psql, wait_alarm, wait_no_alarms
+from scenarios.rejoin import PGDATA, catch_up, kill_postmaster
+from scenarios.stall import first_commit, holds, rejoined, stop_postmaster, up
 
-from . import case, evidence, now
-from .comeback import PGDATA, catch_up, kill_postmaster
-from .new_clients import psql, wait_alarm, wait_no_alarms
-from .stall import first_commit, holds, rejoined, stop_postmaster, up
+from . import case, now
 
 DAMAGED = "data-damaged"
 

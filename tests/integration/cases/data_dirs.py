@@ -4,10 +4,12 @@ import signal
 
 from lab.cluster import DATA, wait_for
 from lab.docker import run
+from scenarios import evidence
+from scenarios.archive import ARCHIVE, reinit, wait_archived, write_segments
+from scenarios.members import roles
+from scenarios.rejoin import break_rewind
 
-from . import case, evidence
-from .archive import ARCHIVE, reinit, roles, wait_archived, write_segments
-from .self_healing import break_rewind
+from . import case
 
 # It makes a whole copy and then waits, so only the marker can tell that it has not ended.
 CLONE = """#!/bin/sh -e

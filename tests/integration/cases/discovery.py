@@ -6,10 +6,10 @@ import types
 from lab.cluster import BIN, DATA, wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import CommandFailed, docker, host_path
+from lab.proc import SIDECAR
+from scenarios.members import scratch, wait_renewals
 
 from . import case
-from .fixtures import scratch, wait_renewals
-from .sidecar import SIDECAR
 
 DOMAIN = "pgvigil.test"
 ETCD = f"etcd.{DOMAIN}"

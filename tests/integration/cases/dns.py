@@ -5,11 +5,13 @@ import signal
 from lab.cluster import wait_for
 from lab.dns import NameServer, name_of
 from lab.docker import docker, host_path
+from lab.proc import SIDECAR
+from lab.tls import CERTS, put_files
+from scenarios import evidence
+from scenarios.certificates import Authority
+from scenarios.members import scratch, wait_renewals
 
-from . import case, evidence, now, unharmed, within
-from .external import CERTS, put_files
-from .fixtures import Authority, scratch, wait_renewals
-from .sidecar import SIDECAR
+from . import case, now, unharmed, within
 
 TTL = 6
 

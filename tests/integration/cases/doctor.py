@@ -10,12 +10,12 @@ import threading
 from lab.cluster import wait_for
 from lab.docker import run
 from lab.proc import SIDECAR
+from lab.tls import CERTS, put_files
+from scenarios.archive import archiving, backlog
+from scenarios.certificates import Authority, rest_over_tls
+from scenarios.members import roles
 
 from . import case, now, within
-from .archive import archiving, backlog, roles
-from .external import CERTS, put_files
-from .fixtures import Authority
-from .trust import rest_over_tls
 
 CHECKS = ["members", "quorum", "leader", "sync-standby", "lag", "disk", "archive", "backup", "slots",
           "certificates", "pending-restart", "pause", "alarms"]

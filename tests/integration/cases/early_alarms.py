@@ -11,13 +11,14 @@ from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.docker import docker
 from lab.tls import FILES, put_files
+from scenarios.archive import archiving, wait_archived, wait_quiet, write_segments
+from scenarios.backups import VOLUME, begin, switch_over
+from scenarios.certificates import Authority
+from scenarios.etcd import up_external
+from scenarios.members import roles
+from scenarios.settings import patch, start
 
 from . import case
-from .archive import archiving, roles, wait_archived, wait_quiet, write_segments
-from .backups import VOLUME, begin, switch_over
-from .bad_config import patch, start
-from .external import up_external
-from .fixtures import Authority
 
 PGDATA = f"{DATA}/pg/data"
 

@@ -1,9 +1,9 @@
 """The environment of the PostgreSQL container reaches the server and its tools."""
 from lab.cluster import DATA, wait_for
 from lab.docker import docker
+from scenarios.apart import SOCKET, container_of
 
 from . import case
-from .apart import SOCKET, container_of
 
 VARIABLES = ["BUCKET=a b", f"PATH={DATA}/bin:/usr/local/bin:/usr/bin:/bin", "PGVIGIL_RESTAPI_PASSWORD=secret",
              "PGOPTIONS=-c no_such_setting=1", "PGHOST=/nonexistent", "PGUSER=nobody", "PGPASSWORD=wrong",

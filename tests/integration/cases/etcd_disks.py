@@ -2,12 +2,11 @@
 from lab import stall
 from lab.cluster import DATA, wait_for
 from lab.tls import FILES, put_files
+from scenarios.certificates import Authority, use_tls_in_test, wait_ready
+from scenarios.etcd import ACCEPT, ETCD_DATA
+from scenarios.members import reason, roles
 
 from . import case, now, unharmed
-from .archive import roles
-from .fixtures import Authority
-from .restored import ACCEPT, ETCD_DATA, reason
-from .tls_online import use_tls_in_test, wait_ready
 
 WRAPPER = f"{DATA}/wrapper"
 

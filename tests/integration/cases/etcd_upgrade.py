@@ -5,9 +5,9 @@ import urllib.request
 
 from lab.cluster import wait_for
 from lab.docker import docker, host_path, run
+from scenarios.members import scratch
 
 from . import case
-from .fixtures import scratch
 
 MOUNT = "/opt/etcd"
 

@@ -2,89 +2,14 @@
 import os
 import re
 import signal
-import tempfile
 
 from lab.cluster import wait_for
-from lab.docker import CommandFailed, docker, run
-from lab.tls import CERTS, put_files
+from lab.docker import CommandFailed, docker
+from lab.tls import CERTS
+from scenarios.etcd import up_external
+from scenarios.members import wait_renewals
 
 from . import case, now, unharmed, within
-from .fixtures import wait_renewals
-
-
-def make_certs(ip):
-    """{name: PEM} of a CA and of a server at this address."""
-    with tempfile.TemporaryDirectory() as folder:
-        def openssl(*argv):
-            run("openssl", *argv)
-        ca, key = os.path.join(folder, "ca.pem"), os.path.join(folder, "ca.key")
-        request = os.path.join(folder, "server.csr")
-        openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=lab CA",
-                "-keyout", key, "-out", ca)
-        openssl("req", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=etcd", "-addext", f"subjectAltName=IP:{ip}",
-                "-keyout", os.path.join(folder, "server.key"), "-out", request)
-        openssl("x509", "-req", "-in", request, "-CA", ca, "-CAkey", key, "-CAcreateserial", "-days", "2",
-                "-copy_extensions", "copy", "-out", os.path.join(folder, "server.pem"))
-        files = {}
-        for name in ("ca.pem", "server.pem", "server.key"):
-            with open(os.path.join(folder, name), "rb") as f:
-                files[name] = f.read()
-        return files
-
-
-class ExternalEtcd:
-    """One etcd of its own with TLS and, once they are enabled, users."""
-
-    def __init__(self, cluster, quota, options=()):
-        self.cluster = cluster
-        self.container = f"{cluster.name}-etcd"
-        self.ip = f"{cluster.subnet}.50"
-        self.url = f"https://{self.ip}:2379"
-        self.files = make_certs(self.ip)
-        self.login = []
-        docker("create", "--name", self.container, "--network", cluster.network, "--ip", self.ip,
-               "--label", f"pgvigil={cluster.name}", "--entrypoint", "etcd", cluster.image,
-               "--name=lab", "--data-dir=/tmp/etcd", f"--listen-client-urls={self.url}",
-               f"--advertise-client-urls={self.url}", f"--cert-file={CERTS}/server.pem",
-               f"--key-file={CERTS}/server.key", f"--quota-backend-bytes={quota}", "--log-level=warn",
-               "--heartbeat-interval=50", "--election-timeout=500", *options)
-        put_files(self.container, self.files)
-        docker("start", self.container)
-        wait_for("the external etcd", lambda: "true" in self.ctl("endpoint", "health", "-w", "json"), 30)
-
-    def ctl(self, *argv, node=None, timeout=20):
-        return docker("exec", self.container, "etcdctl", f"--endpoints={self.url}", f"--cacert={CERTS}/ca.pem",
-                      *self.login, *argv, timeout=timeout)
-
-    def protect(self):
-        for argv in (("user", "add", "root:lab-root"), ("user", "grant-role", "root", "root"),
-                     ("role", "add", "demo"),
-                     ("role", "grant-permission", "demo", "readwrite", "--prefix=true", "/service/demo/"),
-                     ("user", "add", "demo:lab-demo"), ("user", "grant-role", "demo", "demo"), ("auth", "enable")):
-            self.ctl(*argv)
-        self.login = ["--user=root:lab-root"]
-
-    def set_password(self, password):
-        docker("exec", self.container, "sh", "-c", f"echo {password} | etcdctl --endpoints={self.url} "
-               f"--cacert={CERTS}/ca.pem --user=root:lab-root user passwd demo --interactive=false")
-
-
-def up_external(context, quota=2 << 30, ttl=3, options=()):
-    def edit(node, config):
-        del config["pgvigil"]["etcd"]
-        config["etcd3"] = {"hosts": [f"{node.cluster.subnet}.50:2379"], "protocol": "https",
-                           "cacert": f"{CERTS}/ca.pem", "username": "demo", "password": "lab-demo"}
-    cluster = context.make(ttl=ttl, edit=edit)
-    etcd = ExternalEtcd(cluster, quota, options)
-    etcd.protect()
-    for node in cluster.data:
-        put_files(node.container, {"ca.pem": etcd.files["ca.pem"]})
-    cluster.etcd = etcd.ctl
-    cluster.voters = []
-    cluster.start(cluster.data)
-    cluster.wait_leader(90)
-    cluster.wait_sync(90)
-    return cluster, etcd
 
 
 @case("external-etcd-tls-password", short=True)

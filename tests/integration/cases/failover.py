@@ -5,9 +5,11 @@ import signal
 
 from lab.cluster import BIN, DATA, wait_for
 from lab.docker import docker
+from scenarios import evidence
+from scenarios.rejoin import follows_without_rewind, timeline_of
 from suite import speed
 
-from . import case, evidence, now, within
+from . import case, now, within
 
 ROUTED = 1.2  # seconds: kube-proxy holds a change back for one at most, and has to write it
 LINGERS = 2   # seconds for which a former primary's guards outlive PostgreSQL
@@ -87,11 +89,6 @@ def key_revision(cluster):
     return re.search(r'"CreateRevision" : (\d+)', cluster.etcd("get", "/service/demo/leader", "-w", "fields")).group(1)
 
 
-def timeline_of(node):
-    """The timeline that a primary writes."""
-    return int(node.sql("select pg_walfile_name(pg_current_wal_lsn())")[0][0][:8], 16)
-
-
 def as_lsn(text):
     high, low = text.split("/")
     return int(high, 16) << 32 | int(low, 16)
@@ -106,12 +103,6 @@ def came_after_shutdown(old, new):
     history = new.sql("select pg_read_file('pg_wal/' || %s || '.history')", f"{timeline_of(new):08X}")[0][0]
     fork = as_lsn([line.split()[1] for line in history.splitlines() if line.strip()][-1])
     assert fork > record, f"shutdown record at {record:X}, promoted from {fork:X}"
-
-
-def follows_without_rewind(old):
-    wait_for("the old primary follows", lambda: old.rest("/replica")[0] == 200, 30)
-    # with the shutdown record on both sides there is nothing to rewind, even where pg_rewind was asked
-    assert evidence.planned(old, "pg_rewind") == old.logs().count("no rewind required"), f"{old} was rewound"
 
 
 @case("switchover", short=True)

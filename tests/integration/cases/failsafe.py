@@ -3,52 +3,21 @@ import json
 import signal
 
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
+from scenarios import evidence
+from scenarios.etcd import freeze_etcd, pause, thaw_etcd, wait_failsafe
+from scenarios.members import freeze_supervisor_and_kill, other_than, thaw_supervisor
 
-from . import case, evidence, now, unharmed, within
-from .sidecar import SIDECAR, freeze_supervisor_and_kill, thaw_supervisor
-
-ETCD = r"(^|/)etcd --"
-
-
-def freeze_etcd(cluster):
-    for node in cluster.nodes:
-        node.signal(ETCD, signal.SIGSTOP)
-    return now()
-
-
-def thaw_etcd(cluster):
-    for node in cluster.nodes:
-        node.signal(ETCD, signal.SIGCONT)
+from . import case, now, unharmed, within
 
 
 def wait_until(at):
     wait_for("the time has passed", lambda: now() > at, at - now() + 20, 0.2)
 
 
-def other_than(cluster, primary):
-    return next(n for n in cluster.data if n is not primary)
-
-
 def metric(node, name):
     line = next(li for li in node.rest("/metrics")[1].splitlines() if li.startswith(name + "{"))
     return float(line.split()[-1])
-
-
-def wait_failsafe(cluster):
-    """Until /failsafe names every data node with its address."""
-    wanted = {n.name: f"http://{n.ip}:8008/patroni" for n in cluster.data}
-    wait_for("/failsafe names all", lambda: json.loads(cluster.key("failsafe") or "{}") == wanted, 15, 0.2)
-
-
-def pause(cluster, on=True):
-    """Sets or ends the pause, and waits until it has come to effect on the leader's guard."""
-    leader = cluster.wait_leader()
-    status, _ = leader.rest("/config", "PATCH", {"pause": True if on else None})
-    assert status == 200, status
-    wait_for(f"the deadline is {'lifted' if on else 'back'}",
-             lambda: bool(json.loads(cluster.key("pgvigil/release")).get("lifted")) == on, 20, 0.1)
-    if on:
-        wait_for("the guard says so", lambda: "suspending the fencing deadline" in leader.logs(), 10, 0.2)
 
 
 def etcd_away(context, ttl, seconds, **options):

@@ -5,12 +5,12 @@ import time
 from lab import backup
 from lab.cluster import DATA, wait_for
 from lab.tls import FILES, put_files
+from scenarios.certificates import Authority
+from scenarios.members import roles
+from scenarios.restore import PGDATA, archive_all, with_backups
+from scenarios.settings import fail_over_and_rewind, set_parameters
 
 from . import case
-from .archive import roles
-from .bad_config import fail_over_and_rewind, set_parameters
-from .fixtures import Authority
-from .restore_histories import PGDATA, archive_all, with_backups
 
 
 @case("files-survive-rewind")

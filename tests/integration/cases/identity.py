@@ -4,13 +4,12 @@ from lab import backup
 from lab.cluster import wait_for
 from lab.docker import docker
 from lab.tls import put_files
+from scenarios.etcd import up_external
+from scenarios.members import roles
+from scenarios.relocation import cluster_id, relocate, wait_held
+from scenarios.restore import Program, archive_all, fail_over, step, with_backups
 
 from . import case
-from .archive import roles
-from .copies import cluster_id, relocate, wait_held
-from .external import up_external
-from .pitr import Program, fail_over
-from .restore_histories import archive_all, step, with_backups
 
 
 def use_hosts(cluster, host_of):

@@ -2,9 +2,9 @@
 import signal
 
 from lab.cluster import wait_for
+from scenarios.members import roles
 
 from . import case
-from .archive import roles
 
 PEER_PORT = 2380
 ETCD = r"^\S*etcd "

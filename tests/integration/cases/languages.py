@@ -4,11 +4,19 @@ import struct
 
 from lab.cluster import DATA, PG, wait_for
 from lab.docker import host_path, run
+from scenarios.members import roles, scratch
+from scenarios.settings import (
+    HBA,
+    TYPO,
+    cluster_wide_hba,
+    fail_over_and_rewind,
+    on_all,
+    patch,
+    restart_nodes,
+    set_parameters,
+)
 
 from . import case
-from .archive import roles
-from .bad_config import HBA, TYPO, cluster_wide_hba, fail_over_and_rewind, on_all, patch, restart_nodes, set_parameters
-from .fixtures import scratch
 
 RUSSIAN = "ru_RU.UTF-8"
 # The image has no message catalogs.

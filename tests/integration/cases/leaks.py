@@ -2,9 +2,9 @@
 import os
 
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
 
 from . import case
-from .sidecar import SIDECAR
 
 GUARD = r"^\S*pgvigil-guard .*--socket"
 TURNS = 20

@@ -3,13 +3,14 @@ import signal
 
 from lab import copies, stall
 from lab.cluster import wait_for
+from scenarios import evidence
+from scenarios.archive import wait_first_checkpoint
+from scenarios.members import streaming
+from scenarios.rejoin import ASYNC, PGDATA, catch_up
+from scenarios.restore import switch_over
+from scenarios.stall import POSTGRES, up
 
-from . import case, evidence
-from .comeback import ASYNC, PGDATA, catch_up
-from .restore_histories import switch_over
-from .stall import POSTGRES, up
-from .three import streaming
-from .unsent_wal import wait_first_checkpoint
+from . import case
 
 NEXT_OID = "pg_nextoid('pg_am', 'oid', 'pg_am_oid_index')::int8"
 CLUSTER = "cluster t using t_pkey"

@@ -8,11 +8,11 @@ import urllib.request
 
 from lab import pooler
 from lab.cluster import wait_for
+from scenarios.members import roles
+from scenarios.roles import FILE, alarm, extensions, groups, logs_in, use_file, write
+from scenarios.slots import patch, slots_of
 
 from . import case
-from .archive import roles
-from .roles import FILE, alarm, extensions, groups, logs_in, use_file, write
-from .slots import patch, slots_of
 
 PREFIX = "/service/demo/"
 

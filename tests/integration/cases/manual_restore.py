@@ -3,10 +3,10 @@
 from lab import backup
 from lab.cluster import wait_for
 from lab.docker import run
+from scenarios.members import roles
+from scenarios.restore import PGDATA, SOURCE, archive_all, step, with_backups
 
 from . import case
-from .archive import roles
-from .restore_histories import PGDATA, SOURCE, archive_all, step, with_backups
 
 FINGERPRINT = f"cd {PGDATA}; find . -type f -printf '%p %s %T@\\n' | sort | md5sum"
 RECOVER = (

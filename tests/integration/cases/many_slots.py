@@ -5,11 +5,11 @@ import signal
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
+from scenarios.members import roles
+from scenarios.slots import CDC, check_stream, consume, patch, slots_of, switch_over, wait_synchronized
+from scenarios.standbys import set_tags
 
 from . import case
-from .archive import roles
-from .cascade import set_tags
-from .slots import CDC, check_stream, consume, patch, slots_of, switch_over, wait_synchronized
 
 QUIET = "-c log_min_error_statement=panic"  # or the whole statement is logged for each logical slot
 

@@ -2,11 +2,10 @@
 import json
 
 from lab.cluster import wait_for
+from scenarios.members import roles, streaming
+from scenarios.stall import ALARM, stop_postmaster
 
 from . import case
-from .archive import roles
-from .stall import ALARM, stop_postmaster
-from .three import streaming
 
 LAG_BYTES = 4 << 20  # the default limit is 1 MB
 

@@ -12,9 +12,10 @@ from clusters import PATRONI, PATRONI_IMAGE, ClusterOnEtcd
 
 from lab.cluster import BIN, PASSWORDS, Node, wait_for
 from lab.docker import docker
+from scenarios import evidence
+from scenarios.etcd import theirs_etcd
 
-from . import case, evidence, now
-from .moving import theirs_etcd
+from . import case, now
 
 CONFIG = "/etc/patroni/config.yml"
 HOME = "/var/lib/postgresql"

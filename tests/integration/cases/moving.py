@@ -2,10 +2,12 @@
 import json
 
 from clusters import ClusterOnEtcd, PatroniCluster, wait_ready
-from lab.cluster import BIN, DATA, IMAGE, PASSWORDS, wait_for
-from lab.docker import docker
 
-from . import case, evidence, now
+from lab.cluster import BIN, DATA, IMAGE, PASSWORDS, wait_for
+from scenarios import evidence
+from scenarios.etcd import theirs_etcd
+
+from . import case, now
 
 ROWS = 1000
 
@@ -79,10 +81,6 @@ def from_patroni(context):
     context.load()
     context.settle()
     return f"{first} led {took:.1f} s after its start; nobody was cloned"
-
-
-def theirs_etcd(cluster, *argv):
-    return docker("exec", cluster.etcds.names[0], "etcdctl", "--endpoints=http://127.0.0.1:2379", *argv, timeout=10)
 
 
 @case("moved-to-managed-etcd")

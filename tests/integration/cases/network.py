@@ -1,8 +1,8 @@
 """Partitions: the right primary each time, no overlap of commits at any level, heals by itself."""
 from lab.cluster import wait_for
+from scenarios.pinned import SideBySide
 
 from . import case, now, within
-from .pinned import SideBySide
 
 ETCD = (2379, 2380)
 

@@ -4,22 +4,11 @@ import os
 import signal
 
 from lab.cluster import PASSWORDS, wait_for
+from scenarios import evidence
+from scenarios.members import psql, wait_alarm, wait_no_alarms
+from scenarios.stall import ALARM, first_commit, rejoined, replaced, up
 
-from . import case, evidence, now
-from .stall import ALARM, first_commit, rejoined, replaced, up
-
-
-def psql(node, sql, database="postgres", password=PASSWORDS["postgres"]):
-    return node.exec("psql", "-At", f"host=/tmp dbname={database} password={password}", "-c", sql)
-
-
-def wait_alarm(node, code, words=""):
-    wait_for(f"{code} on {node}", lambda: words in node.alarms()[code], 90, 0.5)
-
-
-def wait_no_alarms(*nodes):
-    for node in nodes:
-        wait_for(f"no alarm on {node}", lambda n=node: not n.alarms(), 60, 0.5)
+from . import case, now
 
 
 def remove_shared_memory(node):

@@ -3,10 +3,11 @@ import signal
 import threading
 
 from lab.cluster import PASSWORDS, wait_for
+from scenarios import evidence
+from scenarios.members import restart, streaming, up_three
+from scenarios.settings import set_parameters
 
-from . import case, evidence, now
-from .bad_config import set_parameters
-from .three import streaming, up_three
+from . import case, now
 
 
 class Strangers:
@@ -81,15 +82,6 @@ def beside(context):
 def beside_own_names(context):
     """The same under names of their own: they never count, and do not keep the standby out."""
     return grow_beside(context, False)
-
-
-def restart(node):
-    """As a person would: again, where another plan is in progress."""
-    def asked():
-        status, body = node.rest("/restart", "POST", {}, timeout=60)
-        assert status in (200, 503), (node, status, body)
-        return status == 200
-    wait_for(f"a restart of {node}", asked, 60, 0.3)
 
 
 @case("max-connections-lowered", short=True)

@@ -9,10 +9,11 @@ import urllib.request
 import psycopg2
 
 from lab.cluster import PASSWORDS, wait_for
+from lab.proc import SIDECAR
+from scenarios.etcd import freeze_etcd, thaw_etcd, wait_failsafe
+from scenarios.members import other_than
 
 from . import case
-from .failsafe import freeze_etcd, other_than, thaw_etcd, wait_failsafe
-from .sidecar import SIDECAR
 
 ROLES = {"postgres": "superuser", "replicator": "replication", "rewinder": "rewind"}
 # SASLprep leaves the first non-ASCII password as it is, and changes the second.

@@ -2,28 +2,10 @@
 import json
 
 from lab.cluster import wait_for
+from scenarios.etcd import pause
+from scenarios.members import other_than, pg_ctl, wait_reason, wait_state
 
 from . import case
-from .failsafe import other_than, pause
-
-
-def pg_ctl(cluster, node, *argv):
-    config = cluster.config_of(node)["postgresql"]
-    data = config["data_dir"]
-    node.exec(f"{config['bin_dir']}/pg_ctl", "-D", data, "-l", f"{data}.log", *argv)
-
-
-def wait_state(cluster, node, state):
-    """Until the member key, the member's own REST API and the other member's /cluster agree."""
-    def states():
-        listed = next(m for m in other_than(cluster, node).rest("/cluster")[1]["members"] if m["name"] == node.name)
-        return {json.loads(cluster.key(f"members/{node.name}"))["state"], node.rest("/patroni")[1]["state"],
-                listed["state"].replace("streaming", "running")}
-    wait_for(f"{node} is {state}", lambda: states() == {state}, 20, 0.2)
-
-
-def wait_reason(node, words):
-    wait_for(f"{node} says '{words}'", lambda: words in node.rest("/patroni")[1]["pgvigil"]["reason"], 30, 0.2)
 
 
 def restart(node):

@@ -5,11 +5,11 @@ import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.cluster import wait_for
+from lab.proc import SIDECAR
+from scenarios.etcd import pause
+from scenarios.members import freeze_supervisor_and_kill, other_than, pg_ctl, thaw_supervisor, wait_reason, wait_state
 
 from . import case
-from .failsafe import other_than, pause
-from .pause_by_hand import pg_ctl, wait_reason, wait_state
-from .sidecar import SIDECAR, freeze_supervisor_and_kill, thaw_supervisor
 
 ETCD_PORTS = [2379, 2380]
 

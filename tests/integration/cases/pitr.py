@@ -6,14 +6,13 @@ import time
 from unittest import mock
 
 from lab import backup
-from lab.cluster import BIN, DATA, PASSWORDS, wait_for
-from lab.docker import CommandFailed
+from lab.cluster import DATA, PASSWORDS, wait_for
 from lab.s3 import S3
+from scenarios.restore import SOURCE_CONFIG, Program, fail_over, lose_everything, now_on, rows_of
 
 from . import case
 
 SOURCE, OWN = "/source", "/restored"
-SOURCE_CONFIG = "/etc/pgvigil/source"
 CA = "/etc/pgvigil/s3-ca.crt"
 ENCRYPTED = {"repo1-cipher-type": "aes-256-cbc", "repo1-cipher-pass": "demo-passphrase"}
 WINDOW = re.compile(r"window is from \d{4}-\S+Z \(LSN \w+/\w+\) to .*\d{4}-\d\d-\d\d")
@@ -34,37 +33,12 @@ def source_cluster(context, **more):
     return cluster, s3
 
 
-def fail_over(context):
-    cluster = context.cluster
-    old = cluster.wait_leader()
-    cluster.wait_sync()
-    old.kill()
-    new = cluster.wait_leader(other_than=old)
-    old.start()
-    backup.start(old)
-    cluster.wait_sync(standby=old)
-    context.writer.wait_writes()
-    return new
-
-
 def archive_all(primary, s3):
     """Returns the name of the last WAL file once it is in the repository."""
     primary.sql("select pg_logical_emit_message(true, 'test', 'end')")
     name = primary.sql("select pg_walfile_name(pg_switch_wal())")[0][0]
     wait_for(f"{name} in the archive", lambda: any(f"/{name}-" in key for key in s3.objects()), 60, 0.5)
     return name
-
-
-def now_on(primary):
-    return primary.sql("select clock_timestamp()::text")[0][0]
-
-
-def lose_everything(context):
-    """Removes the members and their volumes. Only the repository is left."""
-    context.check_primaries()
-    context.check_logs()
-    for node in context.cluster.nodes:
-        node.remove()
 
 
 def configure_restore(cluster, s3, restore, own=OWN, **more):
@@ -82,10 +56,6 @@ def configure_restore(cluster, s3, restore, own=OWN, **more):
         s3.trust(node.container, CA)
         backup.configure(node, {**s3.options(CA, SOURCE), **more}, SOURCE_CONFIG)
     backup.enable(cluster, {**s3.options(CA, own), **more})
-
-
-def rows_of(acks):
-    return {(ack.node, ack.lane, ack.number) for ack in acks}
 
 
 @case("backup-pitr")
@@ -142,45 +112,6 @@ def backup_pitr(context):
     context.settle()
     assert s3.objects(SOURCE) == source, "the source's repository has changed"
     return f"{len(wanted)} rows from 3 timelines, none of {len(later)} later ones"
-
-
-class Program:
-    """pgvigil-restore on a machine that has no part of the cluster's data."""
-
-    def __init__(self, node):
-        self.node = node
-
-    def run(self, *argv, ok=True):
-        try:
-            said = self.node.exec(
-                "pgvigil-restore", *argv, "--stanza=demo", f"--config-path={backup.CONFIG_PATH}", timeout=180
-            )
-        except CommandFailed as error:
-            assert not ok, error
-            return error.said.splitlines()[-1]
-        assert ok, f"{argv} succeeded: {said}"
-        return said
-
-    def restore(self, *argv, ok=True):
-        self.node.exec("rm", "-rf", "/tmp/restored")
-        return self.run("restore", "--datadir=/tmp/restored", *argv, ok=ok)
-
-    def steps(self, *argv):
-        """The content of the table `steps` after a restore."""
-        self.restore(*argv)
-        said = self.node.exec(
-            f"{BIN}/postgres",
-            "--single",
-            "-D",
-            "/tmp/restored",
-            "-c",
-            "config_file=/tmp/restored/postgresql.base.conf",
-            "-c",
-            "max_prepared_transactions=0",
-            "postgres",
-            stdin="select string_agg(step, '' order by step) as steps from steps\n",
-        )
-        return re.search(r'steps = "(\w*)"', said).group(1)
 
 
 @case("restore-targets")

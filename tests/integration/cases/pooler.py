@@ -8,40 +8,11 @@ import psycopg2
 import pytest
 
 from lab.cluster import PASSWORDS, wait_for
-from lab.pooler import AGENT, APP, PASSWORD, PGBOUNCER, Clients, Pgbench, accept_poolers, create_app, start_pooler
+from lab.pooler import AGENT, APP, PASSWORD, PGBOUNCER, Clients, Pgbench
 from lab.proc import SIDECAR
+from scenarios.pooler import open_transaction, rejoined, request_switchover, set_up, switch_over, works
 
 from . import case, now, within
-
-
-def set_up(context, poolers=1, config=None, **options):
-    cluster = context.up(**{"edit": accept_poolers, **options})
-    context.load(lanes=1, pause=0.02)
-    create_app(cluster.leader())
-    started = [start_pooler(cluster, number + 1, **(config or {})) for number in range(poolers)]
-    context.others += started
-    return cluster, *started
-
-
-def request_switchover(cluster):
-    """Returns the old primary at once."""
-    old = cluster.wait_leader()
-
-    def ask():
-        with contextlib.suppress(OSError):
-            old.rest("/switchover", "POST", {"leader": old.name}, timeout=60)
-    threading.Thread(target=ask, daemon=True).start()
-    return old
-
-
-def rejoined(cluster, old):
-    new = cluster.wait_leader(60, other_than=old)
-    cluster.wait_sync(standby=old)
-    return new
-
-
-def switch_over(cluster):
-    return rejoined(cluster, request_switchover(cluster))
 
 
 def history_rows(node):
@@ -54,18 +25,6 @@ def wait_pgbench(cluster):
         return history_rows(cluster.wait_leader())
     before = rows()
     wait_for("pgbench's transactions", lambda: rows() > before + 200, 60, 0.1)
-
-
-def open_transaction(pooler):
-    connection = pooler.connect()
-    connection.cursor().execute("begin; select 1")
-    return connection
-
-
-def works(connection):
-    with connection.cursor() as cursor:
-        cursor.execute("select pg_is_in_recovery()")
-        return cursor.fetchone() == (False,)
 
 
 def set_pause_timeout(cluster, seconds):

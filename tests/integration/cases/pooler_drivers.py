@@ -11,10 +11,10 @@ from lab.cluster import BIN, wait_for
 from lab.docker import docker, in_network_of, is_running
 from lab.drivers import TABLE, Pools, lines_of, run_application
 from lab.pooler import AGENT, APP, APP_PASSWORD, Pgbench, accept_poolers
+from scenarios.pooler import open_transaction, set_up, switch_over, works
+from scenarios.roles import FILE, logs_in, use_file, write
 
 from . import case, within
-from .pooler import open_transaction, set_up, switch_over, works
-from .roles import FILE, logs_in, use_file, write
 
 
 def login(pooler):

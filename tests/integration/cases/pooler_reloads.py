@@ -9,11 +9,11 @@ from lab.cluster import wait_for
 from lab.docker import docker, run
 from lab.pooler import AGENT, Clients, new_pooler, start_pooler
 from lab.tls import FILES, POOLER_TLS, put_files
+from scenarios.certificates import Authority
+from scenarios.pooler import set_up, switch_over
+from scenarios.settings import set_parameters
 
 from . import case
-from .bad_config import set_parameters
-from .fixtures import Authority
-from .pooler import set_up, switch_over
 
 CHANGES = 500
 LOG = "/tmp/pgbouncer.log"

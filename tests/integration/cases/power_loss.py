@@ -9,9 +9,9 @@ import pytest
 from lab import loop_disk
 from lab.cluster import DATA, wait_for
 from lab.docker import docker
+from scenarios.members import roles
 
 from . import case
-from .archive import roles
 
 ROUNDS = 12
 UNSYNCED = f"{DATA}/unsynced"

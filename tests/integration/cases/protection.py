@@ -2,11 +2,11 @@
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.tls import FILES, put_files
+from scenarios.certificates import Authority
+from scenarios.promotion import assert_complete, follow_remote, remove_standby_cluster, wait_blocked, wait_primary
+from scenarios.settings import set_parameters, start
 
 from . import case
-from .bad_config import set_parameters, start
-from .fixtures import Authority
-from .promotion import assert_complete, follow_remote, remove_standby_cluster, wait_blocked, wait_primary
 
 
 @case("fallback-keeps-ssl")

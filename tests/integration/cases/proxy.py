@@ -9,8 +9,9 @@ import psycopg2
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.writer import Writer
+from scenarios import evidence
 
-from . import case, evidence, now, within
+from . import case, now, within
 
 TEMPLATE = os.path.join(os.path.dirname(__file__), "..", "..", "..", "deploy", "haproxy", "haproxy.cfg")
 

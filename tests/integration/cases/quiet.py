@@ -10,10 +10,10 @@ from lab import backup
 from lab.cluster import wait_for
 from lab.drivers import run_application
 from lab.pooler import Pgbench, accept_poolers, create_app, start_pooler
+from scenarios.backups import VOLUME, begin
+from scenarios.pooler import switch_over
 
 from . import case
-from .backups import VOLUME, begin
-from .pooler import switch_over
 
 ROOT = Path(__file__).parents[3]
 PROMETHEUS = ("printenv CONFIG >config.yml; printenv RULES >rules.yml; "

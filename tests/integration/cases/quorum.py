@@ -1,23 +1,10 @@
 """synchronous_mode: quorum (design part 5, S8 and S9)."""
-import json
 
 from lab.cluster import wait_for
+from scenarios.standbys import wait_commits, wait_names, wait_voters
+from scenarios.sync_choice import set_tags
 
 from . import case, now, within
-from .sync_choice import set_tags
-
-
-def wait_voters(cluster, primary, voters, needed, timeout=60):
-    """Until /sync and the primary agree that commits wait for any `needed` of the voters."""
-    names = ",".join(sorted(node.name for node in voters))
-    sync = {"leader": primary.name, "quorum": len(voters) - needed, "sync_standby": names}
-    wait_for(f"/sync is {sync}", lambda: json.loads(cluster.key("sync") or "{}") == sync, timeout)
-    wait_names(primary, f"ANY {needed} ({names})")
-
-
-def wait_names(primary, value):
-    wait_for(f"synchronous_standby_names is {value!r}",
-             lambda: primary.sql("show synchronous_standby_names") == [(value,)], 20)
 
 
 def up_quorum(context, ttl):
@@ -29,11 +16,6 @@ def up_quorum(context, ttl):
     context.load()
     cluster.move_raft_leader(cluster.witness)
     return cluster, primary, voters
-
-
-def wait_commits(writer, count=200):
-    before = len(writer.acks)
-    wait_for(f"{count} more commits", lambda: len(writer.acks) > before + count, 30)
 
 
 def configure(primary, **settings):

@@ -4,12 +4,12 @@ import signal
 
 from lab import backup
 from lab.cluster import DATA, wait_for
+from scenarios import evidence
+from scenarios.members import roles, streaming
+from scenarios.rejoin import old_directories, write_wal
+from scenarios.restore import SOURCE, archive_all
 
-from . import case, evidence, now
-from .archive import roles
-from .restore_histories import SOURCE, archive_all
-from .self_healing import old_directories, write_wal
-from .three import streaming
+from . import case, now
 
 LOCAL = "-c synchronous_commit=local"
 REMOVES = {"remove_data_directory_on_diverged_timelines": True, "remove_data_directory_on_rewind_failure": True}

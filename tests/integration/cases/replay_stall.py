@@ -2,10 +2,10 @@
 import signal
 
 from lab.cluster import BIN, DATA, wait_for
+from scenarios import evidence
+from scenarios.members import roles, streaming
 
-from . import case, evidence
-from .archive import roles
-from .three import streaming
+from . import case
 
 
 def up_asynchronous(context):

@@ -1,36 +1,13 @@
 """Replica and bootstrap methods as Patroni's users write them, on real pgBackRest."""
-from lab import backup
 from lab.cluster import DATA, wait_for
+from scenarios import evidence
+from scenarios.archive import write_segments
+from scenarios.members import roles
+from scenarios.replica_methods import ARCHIVING, PGDATA, RESTORE, make_with_pgbackrest, restoring, take_backup
 
-from . import case, evidence
-from .archive import roles, write_segments
+from . import case
 
-PGDATA = f"{DATA}/pg/data"
-RESTORE = "pgbackrest --stanza=demo --delta restore"
-ARCHIVING = {"parameters": {"archive_mode": "on", "archive_command": "pgbackrest --stanza=demo archive-push %p"},
-             "recovery_conf": {"restore_command": "pgbackrest --stanza=demo archive-get %f %p"}}
 UNCHANGED = f"{PGDATA}/base/1/PG_VERSION"
-
-
-def make_with_pgbackrest(context, edit, **options):
-    cluster = context.make(ttl=5, shared=True, edit=edit, **options,
-                           docker_options=["-e", f"PGBACKREST_CONFIG_PATH={backup.CONFIG_PATH}"])
-    for node in cluster.nodes:
-        backup.configure(node, {"repo1-path": "/shared/repository", "process-max": "1",
-                                "[demo]\npg1-socket-path": "/tmp", "pg1-path": PGDATA})
-    return cluster
-
-
-def take_backup(node, password="demo-superuser"):
-    node.exec("env", f"PGPASSWORD={password}", "sh", "-ec",
-              "pgbackrest --stanza=demo stanza-create; pgbackrest --stanza=demo backup", timeout=120)
-
-
-def restoring(node, config):
-    if not node.witness:
-        config["postgresql"].update(
-            create_replica_methods=["pgbackrest", "basebackup"],
-            pgbackrest={"command": RESTORE, "keep_data": True, "no_params": True, "no_leader": 1})
 
 
 def reinitialize(node, *options):

@@ -3,50 +3,26 @@
 import json
 
 from lab import backup
-from lab.cluster import BIN, DATA, wait_for
+from lab.cluster import BIN, wait_for
 from lab.docker import docker
+from scenarios.members import roles
+from scenarios.restore import (
+    PGDATA,
+    SOURCE,
+    SOURCE_CONFIG,
+    Program,
+    archive_all,
+    fail_over,
+    lose_everything,
+    rows_of,
+    step,
+    switch_over,
+    with_backups,
+)
 
 from . import case
-from .archive import roles
-from .pitr import SOURCE_CONFIG, Program, fail_over, lose_everything, now_on, rows_of
 
-PGDATA = f"{DATA}/pg/data"
-SOURCE = {"repo1-path": "/shared/source"}
 OWN = {"repo1-path": "/shared/restored"}
-
-
-def with_backups(context, **options):
-    cluster = context.make(shared=True, **options)
-    backup.enable(cluster, SOURCE)
-    cluster.start()
-    primary = cluster.wait_healthy()
-    backup.start(*cluster.data)
-    context.load(pause=0.02)
-    backup.wait_backups(primary, ["full"])
-    primary.sql("create table steps(step text)")
-    return cluster
-
-
-def step(cluster, name):
-    """Returns a time after this step and before the next."""
-    primary = cluster.wait_leader()
-    primary.sql("insert into steps values (%s)", name, timeout=30)
-    return now_on(primary)
-
-
-def switch_over(cluster):
-    old = cluster.wait_leader()
-    cluster.wait_sync()
-    old.ctl("switchover", "--force")
-    new = cluster.wait_leader(other_than=old)
-    cluster.wait_sync(standby=old)
-    return new
-
-
-def archive_all(node):
-    node.sql("select pg_logical_emit_message(true, 'test', 'end')", timeout=30)
-    name = node.sql("select pg_walfile_name(pg_switch_wal())", timeout=30)[0][0]
-    wait_for(f"{name} in the archive", lambda: node.exec("find", "/shared", "-name", f"{name}-*"), 90, 0.5)
 
 
 def rewind_the_primary(context):

@@ -3,16 +3,11 @@ import json
 from concurrent.futures import ThreadPoolExecutor
 
 from lab.cluster import DATA, wait_for
+from scenarios.etcd import ACCEPT, ETCD_DATA
+from scenarios.members import reason
+from scenarios.tools import Patronictl
 
 from . import case, now
-from .tools import Patronictl
-
-ETCD_DATA = f"{DATA}/etcd/data"
-ACCEPT = "may have been replaced or restored"
-
-
-def reason(node):
-    return node.rest("/patroni", timeout=1)[1].get("pgvigil", {}).get("reason", "")
 
 
 def restore(cluster, snapshot, newest):

@@ -5,59 +5,16 @@ import json
 import os
 import signal
 
-import psycopg2
 import yaml
 
-from lab.cluster import DATA, PASSWORDS, wait_for
+from lab.cluster import wait_for
+from scenarios.roles import FILE, PASSWORD_FILE, alarm, extensions, groups, logs_in, query, use_file, write
 
 from . import case
 
-FILE, PASSWORD_FILE = f"{DATA}/roles.yml", f"{DATA}/shop.password"
 ODD = "O'Brien \"x\" \\ $(id) `id` $$ %I é😀\n;--"
 ODD_DATABASE = "host=nowhere dbname='Café' \"x\""
 ODD_PASSWORD = "p'w\"\\ $$ %s ü"
-
-
-def use_file(node, config):
-    if not node.witness:
-        config["pgvigil"]["roles_file"] = FILE
-
-
-def write(cluster, path, text):
-    for node in cluster.data:
-        node.exec("sh", "-c", f"cat >{path}.new && mv {path}.new {path}", stdin=text)
-
-
-def query(node, sql, user="postgres", password=PASSWORDS["postgres"], database="postgres"):
-    connection = psycopg2.connect(
-        host=node.ip, port=node.pg_port, user=user, password=password, dbname=database, connect_timeout=5
-    )
-    with contextlib.closing(connection), connection, connection.cursor() as cursor:
-        cursor.execute(sql)
-        return cursor.fetchall() if cursor.description else []
-
-
-def logs_in(node, user, password):
-    try:
-        return query(node, "select current_user", user, password) == [(user,)]
-    except psycopg2.OperationalError:
-        return False
-
-
-def groups(node, role):
-    sql = (
-        "select pg_get_userbyid(roleid), inherit_option from pg_auth_members where pg_get_userbyid(member) = %s"
-    )
-    return dict(node.sql(sql, role))
-
-
-def extensions(node, database):
-    sql = "select extname, extnamespace::regnamespace::text, extversion from pg_extension where extname <> 'plpgsql'"
-    return {name: rest for name, *rest in query(node, sql, database=database)}
-
-
-def alarm(node):
-    return node.alarms().get("reconcile-failed", "")
 
 
 def is_idle(node):

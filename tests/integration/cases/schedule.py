@@ -12,10 +12,10 @@ import time
 from lab import stall
 from lab.cluster import wait_for
 from lab.docker import CommandFailed, docker
+from lab.proc import SIDECAR
+from scenarios.pinned import Pinned
 
 from . import case, now
-from .pinned import Pinned
-from .sidecar import SIDECAR
 
 TURNS = 25
 WHOLE = 120         # seconds from the last mending to a cluster that is whole: a ttl of 20, a rewind, a clone, an etcd member

@@ -1,18 +1,10 @@
 """Members rejoin without an administrator, and without losing their old data."""
-from lab.cluster import BIN, DATA, wait_for
+from lab.cluster import DATA, wait_for
+from scenarios.archive import reinit, small_wal, write_segments
+from scenarios.members import roles
+from scenarios.rejoin import break_rewind, diverge, old_directories, write_wal
 
 from . import case
-from .archive import reinit, roles, small_wal, write_segments
-from .start import diverge
-
-
-def old_directories(node):
-    return node.exec("sh", "-c", f"ls -d {DATA}/pg/data.old-*", check=False).split()
-
-
-def write_wal(primary, megabytes):
-    for _ in range(megabytes // 10):
-        primary.sql("select pg_logical_emit_message(true, 'test', repeat('x', 10 << 20))", timeout=30)
 
 
 def separate_wal(node, config):
@@ -90,11 +82,6 @@ def rewind_obstacles(context):
     assert old.sql("select n from lonely") == [(0,)] and not old_directories(old)
     kept = old.exec("sh", "-ec", f"cd {DATA}/pg/data; cat tls/key crt; stat -c %a tls/key; readlink log")
     assert kept.split() == [old.name, old.name, "400", "/tmp/logs"], kept
-
-
-def break_rewind(cluster):
-    for node in cluster.data:
-        node.exec("chmod", "a-x", f"{BIN}/pg_rewind", user="root")
 
 
 @case("rewind-fails-data-set-aside")

@@ -12,11 +12,13 @@ import psycopg2
 
 from lab.cluster import BIN, DATA, wait_for
 from lab.docker import docker, pid_of
+from lab.proc import SIDECAR
+from scenarios import evidence
+from scenarios.members import freeze_supervisor_and_kill, thaw_supervisor
+from scenarios.pinned import SideBySide
 
-from . import case, evidence, now, unharmed, within
-from .pinned import SideBySide
+from . import case, now, unharmed, within
 
-SIDECAR = r"^\S*pgvigil-sidecar "   # not its supervisor, which has the same words behind --
 CHILD = r"^postgres: "               # of a postmaster
 CLIENT = CHILD + r".*postgres postgres [\d.]+\("   # its backend of one who came through the network
 
@@ -69,18 +71,6 @@ def no_overlap(context, hurt, ttl, bound, mend):
     gap = writer.gap(began - 1)
     context.settle()
     return f"{within('write gap', gap, bound)}, {both.judge()}"
-
-
-def freeze_supervisor_and_kill(node):
-    """For good: the supervisor cannot restart it."""
-    for pid in node.pids(r"^\S*pgvigil-guard --supervise"):
-        os.kill(pid, signal.SIGSTOP)
-    node.signal(SIDECAR, signal.SIGKILL)
-
-
-def thaw_supervisor(node):
-    for pid in node.pids(r"^\S*pgvigil-guard --supervise"):
-        os.kill(pid, signal.SIGCONT)
 
 
 @case("sidecar-killed-for-good", short=True)

@@ -5,11 +5,12 @@ import psycopg2
 
 from lab.cluster import DATA, wait_for
 from lab.docker import pid_of, run
+from scenarios.archive import small_wal
+from scenarios.members import roles
+from scenarios.rejoin import old_directories
+from scenarios.slots import patch, slots_of, wait_slot
 
 from . import case
-from .archive import roles, small_wal
-from .self_healing import old_directories
-from .slots import patch, slots_of, wait_slot
 
 
 @case("use-slots-turned-off")

@@ -1,70 +1,28 @@
 """Permanent slots and member slots survive a change of the primary."""
 import json
 import os
-import re
 import signal
 
-from lab.cluster import PASSWORDS, PG, wait_for
+from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
+from scenarios.archive import write_segments
+from scenarios.etcd import freeze_etcd, thaw_etcd, wait_failsafe
+from scenarios.members import roles
+from scenarios.slots import (
+    CDC,
+    LOGICAL,
+    check_stream,
+    consume,
+    patch,
+    rows_in,
+    slots_of,
+    switch_over,
+    wait_slot,
+    wait_synchronized,
+)
+from scenarios.standbys import set_tags, wait_commits, wait_source, wait_voters
 
 from . import case
-from .archive import roles, write_segments
-from .cascade import set_tags, wait_source
-from .failsafe import freeze_etcd, thaw_etcd, wait_failsafe
-from .quorum import wait_commits, wait_voters
-
-LOGICAL = {"postgresql": {"parameters": {"wal_level": "logical", "max_connections": 60}}}
-CDC = {"type": "logical", "database": "postgres", "plugin": "test_decoding"}
-ROW = re.compile(r"table public\.load: INSERT: node\[text\]:'(\w+)' lane\[integer\]:(\d+) number\[bigint\]:(\d+)\n")
-SYNCHRONIZES = int(PG) >= 17
-
-
-def patch(cluster, body):
-    status, reply = cluster.wait_leader().rest("/config", "PATCH", body, timeout=10)
-    assert status == 200, (status, reply)
-
-
-def slots_of(node):
-    """{name: position} of the slots that a promotion would keep."""
-    return dict(node.sql("select slot_name, (coalesce(confirmed_flush_lsn, restart_lsn) - '0/0')::bigint"
-                         " from pg_replication_slots where not temporary"))
-
-
-def wait_slot(node, name, at_least=1):
-    return wait_for(f"slot {name} on {node} at {at_least}",
-                    lambda: (at := slots_of(node).get(name) or 0) >= at_least and at, 60, 0.2)
-
-
-def wait_synchronized(node, name):
-    if SYNCHRONIZES:
-        wait_for(f"{name} is synchronized to {node}", lambda: node.sql(
-            "select 1 from pg_replication_slots where slot_name = %s and synced and not temporary", name), 60, 0.2)
-    wait_slot(node, name)
-
-
-def switch_over(context, old, new):
-    context.cluster.wait_sync(60, standby=new)
-    status, body = old.rest("/switchover", "POST", {"leader": old.name, "candidate": new.name}, timeout=60)
-    assert status == 200, (status, body)
-    context.writer.wait_writes(30)
-
-
-def rows_in(text):
-    return {(node, int(lane), int(number)) for node, lane, number in ROW.findall(text)}
-
-
-def consume(node, name="cdc"):
-    changes = node.sql("select data from pg_logical_slot_get_changes(%s, null, null)", name, timeout=60)
-    return rows_in("".join(f"{data}\n" for data, in changes))
-
-
-def check_stream(context, leader, received):
-    """The consumer has every acknowledged row, and none that the primary lacks."""
-    acknowledged = {(ack.node, ack.lane, ack.number) for ack in context.writer.acks}
-    assert acknowledged and not acknowledged - received, f"missed {sorted(acknowledged - received)[:5]}"
-    phantoms = received - set(leader.sql("select node, lane, number from load"))
-    assert not phantoms or not SYNCHRONIZES, f"{leader} lacks {sorted(phantoms)[:5]}"
-    return f"{len(acknowledged)} rows"
 
 
 @case("slots-logical", short=True)

@@ -4,9 +4,11 @@ import signal
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
+from scenarios import evidence
+from scenarios.archive import quick_switchover
+from scenarios.members import roles
 
-from . import case, evidence, now, within
-from .archive import quick_switchover, roles
+from . import case, now, within
 
 RESTORE = "while test -e /tmp/hang; do sleep 0.1; done; exit 1"
 

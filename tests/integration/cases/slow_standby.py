@@ -5,9 +5,9 @@ import signal
 from lab import stall
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
+from scenarios.stall import first_commit, holds, rejoined, up
 
 from . import case, now
-from .stall import first_commit, holds, rejoined, up
 
 STARTUP_WAIT = "select wait_event from pg_stat_activity where backend_type = 'startup'"
 CONFLICTS = ("relation", "RecoveryConflictSnapshot", "BufferPin")

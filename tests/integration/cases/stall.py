@@ -8,68 +8,21 @@ import psycopg2
 from lab import stall
 from lab.cluster import wait_for
 from lab.proc import live_process
+from scenarios.stall import (
+    ALARM,
+    POSTGRES,
+    STREAMING_SENDER,
+    TTL,
+    first_commit,
+    holds,
+    rejoined,
+    replaced,
+    reported,
+    stop_postmaster,
+    up,
+)
 
 from . import Skip, case, now, within
-
-ALARM = "postgres-stalled"
-TTL = 10
-POSTGRES = r"^(\S*/)?postgres(:| )"
-# A member's test login starts a WAL sender too, which does not stream.
-STREAMING_SENDER = r"^postgres: .*walsender replicator .*(streaming|START_REPLICATION)"
-
-
-def up(context, **options):
-    """A healthy cluster under load whose disks can hang: (primary, another data member)."""
-    cluster = context.make(**options)
-    stall.install(cluster.data)
-    cluster.start()
-    primary = cluster.wait_leader(120)
-    if options.get("dcs", {}).get("synchronous_mode", True):
-        cluster.wait_healthy()
-    for node in cluster.data:
-        wait_for(f"{node} is ready", lambda n=node: n.rest("/readiness")[0] == 200, 120, 0.3)
-    context.load(pause=0.02)
-    return primary, next(n for n in cluster.data if n is not primary)
-
-
-def stop_postmaster(node):
-    os.kill(node.postmaster(), signal.SIGSTOP)
-
-
-def reported(node, began):
-    """The alarm comes within ttl, and load balancers are told to leave the member."""
-    wait_for(f"the alarm on {node}", lambda: ALARM in node.alarms(), 3 * TTL, 0.1)
-    took = now() - began
-    for page in ("/primary", "/replica", "/read-only", "/health", "/readiness"):
-        assert node.rest(page)[0] == 503, page
-    return within("alarm", took, TTL)
-
-
-def first_commit(context, node, began):
-    """Seconds from `began` to the first commit on that node."""
-    def look():
-        return next((a.at for a in list(context.writer.acks) if a.node == node.name and a.at > began), None)
-    return wait_for(f"a commit on {node}", look, 9 * TTL, 0.2) - began
-
-
-def replaced(context, primary, standby, began):
-    alarm = reported(primary, began)
-    assert standby.name in context.cluster.sync_standbys()
-    return f"{alarm}, {within('takeover', first_commit(context, standby, began), 3 * TTL)}"
-
-
-def rejoined(context, node):
-    context.cluster.wait_sync(120, standby=node)
-    wait_for(f"{node} is ready", lambda: node.rest("/readiness")[0] == 200 and ALARM not in node.alarms(), 60, 0.3)
-
-
-def holds(what, seconds, condition):
-    began = now()
-
-    def look():
-        assert condition(), f"{what}: no longer after {now() - began:.1f} s"
-        return now() - began > seconds
-    wait_for(what, look, 2 * seconds + 10, 0.5)
 
 
 def stays(primary, seconds):

@@ -9,10 +9,11 @@ import psycopg2
 from psycopg2.extras import PhysicalReplicationConnection
 
 from lab.cluster import PASSWORDS, wait_for
+from scenarios import evidence
+from scenarios.etcd import freeze_etcd, thaw_etcd, wait_failsafe
+from scenarios.stall import STREAMING_SENDER
 
-from . import case, evidence, now, within
-from .failsafe import freeze_etcd, thaw_etcd, wait_failsafe
-from .stall import STREAMING_SENDER
+from . import case, now, within
 
 
 def standby_of(cluster):

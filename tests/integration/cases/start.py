@@ -1,11 +1,11 @@
 """Empty start, and what a node does with what it finds."""
 import json
-import os
-import signal
 
 from lab.cluster import BIN, DATA, wait_for
+from scenarios import evidence
+from scenarios.rejoin import diverge
 
-from . import case, evidence, now
+from . import case, now
 
 
 @case("empty-start-one-late", short=True)
@@ -125,24 +125,6 @@ def foreign(context):
     context.load()
     context.settle(sync=False)
     return reason[:90]
-
-
-def diverge(context, postgresql=None, before=lambda cluster: None, **options):
-    """A primary that has commits of its own is killed while its standby is cut off; it comes back and has diverged.
-    before(cluster) is called on the healthy cluster."""
-    cluster = context.up(dcs={"postgresql": postgresql or {}}, **options)
-    before(cluster)
-    writer = context.load()
-    old = cluster.leader()
-    standby = next(n for n in cluster.data if n is not old)
-    old.sql("create table lonely(n int)")
-    standby.cut_wal(old)   # what the kernels hold of the rows is lost with the connection
-    old.sql("insert into lonely select generate_series(1, 20)", options="-c synchronous_commit=local")
-    os.kill(old.postmaster(), signal.SIGKILL)
-    cluster.wait_leader(40, other_than=old)
-    standby.heal()
-    writer.wait_writes(40)
-    return cluster, old
 
 
 @case("diverged-old-primary", short=True)

@@ -1,46 +1,16 @@
 """The status page in headless Chromium. Screenshots go to build/integration/<case>/."""
 import concurrent.futures
 import json
-import pathlib
 import signal
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.proc import SIDECAR
+from scenarios.browser import Browser, build_image, shot, wait_page
+from scenarios.members import roles
 
 from . import case
-from .archive import roles
-from .browser import Browser, build_image
 
-STATE = """(() => {
-  const all = selector => [...document.querySelectorAll(selector)];
-  const text = (node, selector) => node.querySelector(selector)?.textContent ?? "";
-  return {
-    level: document.querySelector("#verdict p")?.classList[1],
-    stale: !document.getElementById("stale").hidden,
-    roles: Object.fromEntries(all(".member").map(card => [text(card, "h3"), text(card, ".badge")])),
-    problems: all("#problems li").map(row => [text(row, ".badge"), text(row, "strong"), text(row, ".message")]),
-    history: all("#history tr").map(row => row.cells[1]?.textContent).filter(Boolean),
-    lease: parseFloat(all("#summary dd")[2]?.textContent) || 0,
-  };
-})()"""
 OVERFLOWS = "document.documentElement.scrollWidth > innerWidth"
-
-
-def wait_page(browser, what, holds):
-    seen = []
-
-    def look():
-        seen.append(browser.evaluate(STATE))
-        return holds(seen[-1])
-    try:
-        wait_for(what, look, 60, 0.2)
-    except Exception as error:
-        raise AssertionError(f"{error}; the page shows {seen[-1:]}") from error
-    return seen[-1]
-
-
-def shot(context, browser, name):
-    browser.screenshot(pathlib.Path("build", "integration", context.case.name, f"{name}.png"))
 
 
 @case("status-page-failover")

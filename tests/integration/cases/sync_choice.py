@@ -1,13 +1,10 @@
 """Which standby is synchronous: sync_priority and maximum_lag_on_syncnode (design part 5)."""
 from lab.cluster import PASSWORDS, wait_for
+from scenarios import evidence
+from scenarios.members import streaming, up_three
+from scenarios.sync_choice import set_tags
 
-from . import case, evidence, now, within
-from .three import streaming, up_three
-
-
-def set_tags(cluster, node, tags):
-    node.configure({**cluster.config_of(node), "tags": tags})
-    assert node.rest("/reload", "POST")[0] == 202
+from . import case, now, within
 
 
 @case("sync-priority")

@@ -4,9 +4,10 @@ import signal
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import docker
+from scenarios import evidence
+from scenarios.rejoin import timeline_of
 
-from . import case, evidence
-from .failover import timeline_of
+from . import case
 
 
 def checkpointed(cluster):

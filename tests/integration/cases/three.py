@@ -1,22 +1,8 @@
 """Three data nodes (design part 4): only members of /sync race, the third follows, the set is refilled."""
 from lab.cluster import wait_for
+from scenarios.members import streaming, up_three
 
 from . import case, now, within
-
-
-def up_three(context, ttl=3):
-    """Primary, sync standby and a third one that streams and is not in /sync."""
-    cluster = context.up(data=3, ttl=ttl)
-    primary = cluster.leader()
-    wait_for("two standbys stream", lambda: len(streaming(primary)) == 2, 60, 0.2)
-    sync = cluster.node(cluster.sync_standbys()[0])
-    third = next(n for n in cluster.data if n not in (primary, sync))
-    return cluster, primary, sync, third
-
-
-def streaming(primary):
-    return sorted(r[0] for r in primary.sql(
-        "select application_name from pg_stat_replication where state = 'streaming'"))
 
 
 @case("three-clonefrom")

@@ -1,39 +1,12 @@
 """pgvigil.tls on plain machines: a new cluster, and turning TLS on in a running one."""
 
-import json
 import signal
 
 from lab.cluster import wait_for
-from lab.docker import CommandFailed
-from lab.tls import AS_MEMBER, FILES, put_files
+from lab.tls import put_files
+from scenarios.certificates import Authority, assert_secure, use_mode, use_tls_in_test, wait_ready
 
 from . import case
-from .fixtures import Authority
-
-
-def etcdctl(node, target, scheme, *argv):
-    endpoint = f"--endpoints={scheme}://{target.ip}:2379"
-    return node.exec("etcdctl", endpoint, "--dial-timeout=1s", "--command-timeout=2s", *argv)
-
-
-def can_write(node, target, scheme, *options):
-    try:
-        return etcdctl(node, target, scheme, *options, "put", "/probe", "1") == "OK"
-    except CommandFailed:
-        return False
-
-
-def use_mode(cluster, mode):
-    cluster.edit = lambda _, config: config["pgvigil"].update(tls={"mode": mode, **FILES})
-
-
-def use_tls_in_test(cluster):
-    cluster.etcd = lambda *argv, **_: etcdctl(cluster.witness, cluster.witness, "https", *AS_MEMBER, *argv)
-
-
-def wait_ready(cluster):
-    wait_for("all members to be ready", lambda: all(n.rest("/readiness")[0] == 200 for n in cluster.nodes), 90, 0.5)
-    return cluster.wait_healthy()
 
 
 def restart(cluster, node, authority):
@@ -42,22 +15,6 @@ def restart(cluster, node, authority):
     node.configure(cluster.config_of(node))
     node.start()
     return wait_ready(cluster)
-
-
-def assert_secure(cluster):
-    wait_for("the alarms to clear", lambda: not any(node.alarms() for node in cluster.data), 60, 0.5)
-    primary = wait_ready(cluster)
-    standby = next(node for node in cluster.data if node is not primary)
-    members = json.loads(cluster.etcd("member", "list", "-w", "json"))["members"]
-    assert [member["peerURLs"][0][:6] for member in members] == ["https:"] * 3
-    for node in cluster.voters:
-        wait_for(f"a write to {node} over TLS", lambda n=node: can_write(standby, n, "https", *AS_MEMBER), 10)
-        assert not can_write(standby, node, "http"), f"{node} accepts plaintext"
-    assert not can_write(standby, primary, "https", AS_MEMBER[0]), "etcd needs no client certificate"
-    assert "sslmode='verify-full'" in standby.sql("show primary_conninfo")[0][0]
-    assert primary.sql("select distinct ssl from pg_stat_ssl join pg_stat_replication using (pid)") == [(True,)]
-    assert primary.name in standby.ctl("list")
-    return primary
 
 
 def quorum_warnings(cluster):

@@ -9,17 +9,11 @@ import yaml
 
 from lab.cluster import PASSWORDS, wait_for
 from lab.docker import pid_of
+from scenarios import evidence
+from scenarios.rejoin import follows_without_rewind
+from scenarios.tools import Patronictl, Tool
 
-from . import case, evidence, within
-from .failover import follows_without_rewind
-
-
-class Tool:
-    """A command line of the cluster: tool("list", …) → what it said; `ok`: whether it must succeed or fail, None: either."""
-
-    def members(self):
-        """{name: row} of list."""
-        return {row["Member"]: row for row in json.loads(self("list", "-f", "json"))}
+from . import case, within
 
 
 class Pgvigilctl(Tool):
@@ -33,28 +27,6 @@ class Pgvigilctl(Tool):
 
     def __call__(self, *argv, ok=True, timeout=60):
         return self.node.ctl(*argv, ok=ok, timeout=timeout)
-
-
-class Patronictl(Tool):
-    """patronictl here, told of etcd and of the REST API's password, as its users write it."""
-
-    def __init__(self, cluster):
-        config = {"scope": "demo", "namespace": "/service/",
-                  "etcd3": {"hosts": [f"{v.ip}:2379" for v in cluster.voters]},
-                  "ctl": {"authentication": {"username": "admin", "password": "demo-rest"}}}
-        with tempfile.NamedTemporaryFile("w", suffix=".yml", delete=False) as f:
-            yaml.safe_dump(config, f)
-        self.file = f.name
-
-    def close(self):
-        os.unlink(self.file)
-
-    def __call__(self, *argv, ok=True, timeout=60):
-        done = subprocess.run(["patronictl", "-c", self.file, *argv], capture_output=True, text=True, timeout=timeout,
-                              stdin=subprocess.DEVNULL, env={**os.environ, "PGPASSWORD": PASSWORDS["postgres"]})
-        out = done.stdout + done.stderr
-        assert ok is None or (done.returncode == 0) == ok, f"patronictl {' '.join(argv)}: exit {done.returncode}: {out[-1500:]}"
-        return out
 
 
 def started(context, kind=Patronictl):

@@ -5,14 +5,9 @@ import signal
 
 from lab.cluster import DATA, wait_for
 from lab.docker import pid_of, run
+from scenarios.members import said
 
 from . import case, now
-
-
-def said(node):
-    """What the node says of itself: reason, alarm and step, in one line."""
-    words = node.rest("/patroni", timeout=1)[1].get("pgvigil", {})
-    return " | ".join(str(words[k]) for k in ("reason", "alarm", "etcd") if words.get(k))
 
 
 def reconfigure(node, change):

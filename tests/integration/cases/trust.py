@@ -1,14 +1,10 @@
 """Which peers a member talks to: no proxy, only the configured CA, only the right host name."""
-import json
-import ssl
-import urllib.error
-import urllib.request
 
 from lab.cluster import wait_for
+from lab.tls import CERTS, put_files
+from scenarios.certificates import Authority, rest_over_tls
 
 from . import case
-from .external import CERTS, put_files
-from .fixtures import Authority
 
 
 @case("proxy-variables")
@@ -24,23 +20,6 @@ def proxy_variables(context):
     standby = next(node for node in cluster.data if node is not primary)
     primary.ctl("switchover", "--leader", primary.name, "--candidate", standby.name, "--force")
     assert context.settle() is standby
-
-
-def rest_over_tls(node):
-    """Node.rest for a server with any certificate."""
-    unverified = ssl.create_default_context()
-    unverified.check_hostname, unverified.verify_mode = False, ssl.CERT_NONE
-
-    def rest(path, method="GET", body=None, timeout=2.0):
-        request = urllib.request.Request(f"https://{node.ip}:8008{path}", body and json.dumps(body).encode(),
-                                         method=method)
-        try:
-            with urllib.request.urlopen(request, timeout=timeout, context=unverified) as answer:
-                text = answer.read().decode()
-                return answer.status, json.loads(text) if text.startswith("{") else text
-        except urllib.error.HTTPError as error:
-            return error.code, error.read().decode()
-    return rest
 
 
 @case("tls-member-verification")

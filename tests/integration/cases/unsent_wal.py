@@ -6,19 +6,25 @@ from concurrent.futures import ThreadPoolExecutor
 
 from lab.cluster import wait_for
 from lab.docker import docker
+from lab.proc import SIDECAR
+from lab.tls import put_files
+from scenarios import evidence
+from scenarios.apart import container_of, up_apart
+from scenarios.archive import (
+    archiving,
+    current_segment,
+    wait_archived,
+    wait_first_checkpoint,
+    wait_quiet,
+    write_segments,
+)
+from scenarios.certificates import Authority, assert_secure, use_mode, use_tls_in_test, wait_ready
+from scenarios.members import roles
+from scenarios.rejoin import PGDATA, catch_up, up
 
-from . import case, evidence
-from .apart import container_of, up_apart
-from .archive import archiving, roles, wait_archived, wait_quiet, write_segments
-from .comeback import PGDATA, catch_up, up
-from .sidecar import SIDECAR
-from .tls_online import Authority, assert_secure, put_files, use_mode, use_tls_in_test, wait_ready
+from . import case
 
 LOCAL = "-c synchronous_commit=local"
-
-
-def current_segment(primary):
-    return primary.sql("select pg_walfile_name(pg_current_wal_insert_lsn())")[0][0]
 
 
 def crash_with_unsent(context, primary, sql):
@@ -27,13 +33,6 @@ def crash_with_unsent(context, primary, sql):
     primary.sql(sql, options=LOCAL, timeout=30)
     os.kill(primary.postmaster(), signal.SIGKILL)
     return context.cluster.wait_leader(60, other_than=primary)
-
-
-def wait_first_checkpoint(primary):
-    """Also waits for the sidecar to have seen it, after which it requests no other."""
-    query = ("select timeline_id = ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int"
-             " from pg_control_checkpoint()")
-    wait_for("the first checkpoint", lambda: primary.sql(query) == [(True,)] and evidence.rule(primary) == "idle", 60)
 
 
 def recycles(node):

@@ -1,8 +1,9 @@
 """Upgrade from release 0.1.0 to this tree."""
 from lab import released
 from lab.cluster import IMAGE, wait_for
+from scenarios import evidence
 
-from . import case, evidence, now, within
+from . import case, now, within
 
 CHECKSUM = "select count(*), md5(string_agg(value, '' order by id)) from before_upgrade"
 

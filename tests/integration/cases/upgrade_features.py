@@ -13,14 +13,14 @@ from lab.docker import docker
 from lab.pooler import APP, APP_PASSWORD, Clients, accept_poolers, new_pooler
 from lab.proc import SIDECAR
 from lab.tls import FILES, POOLER_TLS, put_files
+from scenarios.archive import write_segments
+from scenarios.certificates import Authority, assert_secure, use_tls_in_test, wait_ready
+from scenarios.members import roles
+from scenarios.restore import Program, rows_of
+from scenarios.roles import FILE, PASSWORD_FILE, extensions, groups, logs_in, query, use_file, write
+from scenarios.slots import CDC, LOGICAL, check_stream, consume, patch, slots_of, wait_slot, wait_synchronized
 
 from . import case
-from .archive import roles, write_segments
-from .fixtures import Authority
-from .pitr import Program, rows_of
-from .roles import FILE, PASSWORD_FILE, extensions, groups, logs_in, query, use_file, write
-from .slots import CDC, LOGICAL, check_stream, consume, patch, slots_of, wait_slot, wait_synchronized
-from .tls_online import assert_secure, use_tls_in_test, wait_ready
 
 # Each new primary sets the pooler's password again, with another salt.
 ROLES = "select rolname, oid, case when rolname <> 'pgvigil_pooler' then rolpassword end from pg_authid order by 1"

@@ -7,10 +7,10 @@ import threading
 
 from lab.cluster import DATA, wait_for
 from lab.docker import pid_of
+from lab.proc import SIDECAR
+from scenarios.members import restart_sidecar, switch
 
 from . import case, now
-from .callbacks import restart_sidecar, switch
-from .sidecar import SIDECAR
 
 FIFO = f"{DATA}/watchdog"
 

@@ -5,11 +5,13 @@ import time
 
 import psycopg2
 from clusters import SIDECAR
-from lab.cluster import DATA, wait_for
 
-from . import case, evidence, now, unharmed, within
-from .bad_config import fail_over_and_rewind
-from .troubles import said
+from lab.cluster import DATA, wait_for
+from scenarios import evidence
+from scenarios.members import said
+from scenarios.settings import fail_over_and_rewind
+
+from . import case, now, unharmed, within
 
 
 def take_every_connection(node):

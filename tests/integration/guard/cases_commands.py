@@ -4,9 +4,8 @@ import signal
 import subprocess
 from pathlib import Path
 
-from lab.cluster import wait_for
-
 from cases_postgres import Postgres, postgres_bin, user
+from lab.cluster import wait_for
 
 
 def command(server, name, *more, data=None, status=0):

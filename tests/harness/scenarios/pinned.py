@@ -1,13 +1,14 @@
-"""Clients that stay on one node and commit at synchronous_commit=local: who accepts writes, and when (I1)."""
+"""Writers that stay with one member."""
 import os
 import threading
+import time
+from typing import Any
 
 import psycopg2
 
-from lab.cluster import PASSWORDS, wait_for
+from lab.cluster import PASSWORDS, Node, wait_for
 from lab.docker import CommandFailed, pid_of
-
-from . import now
+from scenarios import Context
 
 LOCAL = "-c synchronous_commit=local"
 
@@ -16,19 +17,19 @@ class Pinned:
     """Commits, `pause` seconds apart, while its node accepts anything, until stop(), or until it has `enough` commits.
     It connects through the node's Unix socket, which no cut of the network reaches."""
 
-    def __init__(self, node, enough=None, pause=0):
+    def __init__(self, node: Node, enough: int | None = None, pause: float = 0) -> None:
         self.node, self.enough, self.pause = node, enough, pause
         self.root = "/proc/0"
-        self.acks = []        # when each was acknowledged
-        self.timelines = []   # and the timeline it was written to
+        self.acks: list[float] = []  # when each was acknowledged
+        self.timelines: list[int] = []  # and the timeline it was written to
         self.ending = threading.Event()
         self.thread = threading.Thread(target=self._write, daemon=True)
         self.thread.start()
 
-    def _done(self):
+    def _done(self) -> bool:
         return self.ending.is_set() or (self.enough is not None and len(self.acks) >= self.enough)
 
-    def _socket(self):
+    def _socket(self) -> str:
         """Where its node's sockets lie as this process sees them; the path is another after each start of the node."""
         if not os.path.exists(self.root):
             pid = pid_of(self.node.container)
@@ -37,7 +38,7 @@ class Pinned:
             self.root = f"/proc/{pid}"
         return f"{self.root}/root/tmp"
 
-    def _write(self):
+    def _write(self) -> None:
         while not self._done():
             try:
                 connection = psycopg2.connect(host=self._socket(), user="postgres", password=PASSWORDS["postgres"],
@@ -51,11 +52,11 @@ class Pinned:
             except CommandFailed:
                 self.ending.wait(0.2)
 
-    def _commit(self, cursor):
+    def _commit(self, cursor: Any) -> None:
         try:
             cursor.execute("insert into pinned values (%s, %s) returning pg_walfile_name(pg_current_wal_insert_lsn())",
                            (self.node.name, len(self.acks)))
-            at = now()
+            at = time.monotonic()
             self.timelines.append(int(cursor.fetchone()[0][:8], 16))
             self.acks.append(at)
             if self.pause:
@@ -63,7 +64,7 @@ class Pinned:
         except psycopg2.errors.ReadOnlySqlTransaction:
             self.ending.wait(max(0.002, self.pause))  # on the same connection: a promotion opens it for writes
 
-    def stop(self):
+    def stop(self) -> None:
         self.ending.set()
         self.thread.join(10)
 
@@ -71,7 +72,7 @@ class Pinned:
 class SideBySide:
     """A pinned writer on the primary and one on the standby that is to take over; at no time do both commit."""
 
-    def __init__(self, context, old, new):
+    def __init__(self, context: Context, old: Node, new: Node) -> None:
         old.sql("create table pinned(node text, number bigint)")
         wait_for(f"the table on {new}", lambda: new.sql("select count(*) from pinned"), 10)
         self.old, self.new = Pinned(old), Pinned(new, enough=100)
@@ -79,11 +80,11 @@ class SideBySide:
         wait_for("the pinned writer writes", lambda: len(self.old.acks) > 100, 10)
         assert not self.new.acks, f"{new} accepts writes beside {old}"
 
-    def stop(self):
+    def stop(self) -> None:
         self.old.stop()
         self.new.stop()
 
-    def judge(self):
+    def judge(self) -> str:
         """The old primary's last commit, at any level, came before the new one's first; what is to be said of it."""
         self.stop()
         assert self.new.acks, f"{self.new.node} accepted nothing"

@@ -1,0 +1,36 @@
+"""Tags, cascading and quorum commit."""
+import json
+from typing import Any
+
+from lab.cluster import Cluster, Node, wait_for
+from lab.writer import Writer
+
+
+def set_tags(cluster: Cluster, node: Node, **tags: Any) -> None:
+    node.configure({**cluster.config_of(node), "tags": tags})
+    assert node.rest("/reload", "POST", {})[0] == 202
+
+
+def wait_source(node: Node, source: Node) -> None:
+    """Until `node` streams from `source`, with its own slot there."""
+    query = ("select pid from pg_stat_replication join pg_replication_slots on active_pid = pid"
+             " where application_name = %s and slot_name = %s and state = 'streaming'")
+    wait_for(f"{node} streams from {source}", lambda: source.sql(query, node.name, node.name), 40, 0.2)
+
+
+def wait_voters(cluster: Cluster, primary: Node, voters: list[Node], needed: int, timeout: float = 60) -> None:
+    """Until /sync and the primary agree that commits wait for any `needed` of the voters."""
+    names = ",".join(sorted(node.name for node in voters))
+    sync = {"leader": primary.name, "quorum": len(voters) - needed, "sync_standby": names}
+    wait_for(f"/sync is {sync}", lambda: json.loads(cluster.key("sync") or "{}") == sync, timeout)
+    wait_names(primary, f"ANY {needed} ({names})")
+
+
+def wait_names(primary: Node, value: str) -> None:
+    wait_for(f"synchronous_standby_names is {value!r}",
+             lambda: primary.sql("show synchronous_standby_names") == [(value,)], 20)
+
+
+def wait_commits(writer: Writer, count: int = 200) -> None:
+    before = len(writer.acks)
+    wait_for(f"{count} more commits", lambda: len(writer.acks) > before + count, 30)
