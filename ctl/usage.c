@@ -105,7 +105,7 @@ static const struct ctl_option {
     /* --force means "do not prompt", so subcommands that never prompt accept it too. */
     { "force", ALL, FLAG(force) },
     /* restart, switchover and failover always wait, unless scheduled. */
-    { "wait", "switchover failover restart reinit backup upgrade pause resume rollout",
+    { "wait", "operations switchover failover restart reinit backup upgrade pause resume rollout",
       FLAG(wait) },
     { "any", "restart", FLAG(any) },
     { "pending", "restart", FLAG(pending) },
