@@ -1,6 +1,6 @@
 /* Replica methods with no_leader. */
-#include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* An empty member of an initialized cluster without a leader. */
 static void view_of_orphan(struct view *view)

@@ -3,10 +3,10 @@
 
 #include <check.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/plan/await.h"
 #include "sidecar/core/plan/dcs_step.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 enum { RACE = 120 };
 

@@ -3,9 +3,9 @@
 
 #include <check.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/rejoin/history.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static void paused(struct view *view, void (*situation)(struct view *))
 {

@@ -4,9 +4,9 @@
 #include <check.h>
 #include <string.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rejoin/remote.h"
+#include "tests/unit/support/view_stub.h"
 
 #include "tests/unit/support/suite.h"
 

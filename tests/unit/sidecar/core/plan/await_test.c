@@ -4,8 +4,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static enum await ask(const struct view *view, enum step_kind kind)
 {

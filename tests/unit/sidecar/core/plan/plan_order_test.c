@@ -5,8 +5,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* Plans of every action in views that differ in whatever a plan looks at. */
 typedef void plan_fn(const struct view *view, const struct plan *plan, void *arg);

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 #define STOP "fast stop?, kill"
 #define PROMOTION                                                                                  \

@@ -3,10 +3,10 @@
 
 #include <check.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/sync/sync.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static struct member *add_relay(struct view *view, const char *name)
 {

@@ -7,8 +7,8 @@
 
 #include "sidecar/core/plan/await.h"
 
-#include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* a is a running standby on timeline 1; b leads timeline 2, which left timeline 1 at VIEW_LSN. */
 static void leader_on_two(struct view *view)

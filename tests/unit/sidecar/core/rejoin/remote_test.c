@@ -3,7 +3,6 @@
 
 #include <check.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/lease/keeper.h"
 #include "sidecar/core/machine.h"
 #include "sidecar/core/plan/await.h"
@@ -11,6 +10,7 @@
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 #define START_REMOTE "start standby:" REMOTE_NAME
 #define RECLONE(how)                                                                               \

@@ -2,10 +2,10 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/preempt.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 static void nobody_else(struct view *view)
 {

@@ -2,10 +2,10 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "base/text.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* Part 6: an empty cluster: whoever wins `initialize`. */
 START_TEST(bootstraps)

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* Part 3: "A dead guard is a dead postmaster": the sidecar kills what it left. */
 START_TEST(dead_guard)

@@ -2,10 +2,10 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/rejoin/history.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* The key is ours, Postgres is a standby: a promotion was cut short (S4). */
 static void half_promoted(struct view *view)

@@ -2,9 +2,9 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "sidecar/core/rules/rules.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* A5: act only with a clear head, whatever there would be to do. */
 START_TEST(dizzy)

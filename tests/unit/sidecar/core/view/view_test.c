@@ -4,8 +4,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "../../support/view_stub.h"
 #include "tests/unit/support/suite.h"
+#include "tests/unit/support/view_stub.h"
 
 /* Every situation of the stub is one in which only what its name says is to be done: tests that
  * change one thing prove something. */
